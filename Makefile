@@ -18,11 +18,12 @@ gotestsum_pkg   := gotest.tools/gotestsum
 
 export CGO_ENABLED := 0
 
-# Without data for debuggers, Go compiles in four fifths of the time. Tests use the same flags, to share the compiled code.
-NO_DWARF := -gcflags=all=-dwarf=false
-export GOFLAGS := $(filter-out $(NO_DWARF),$(GOFLAGS)) $(NO_DWARF)
+# Programs, tests and linters use the same flags, to share the compiled code. Without data for debuggers, Go compiles in four
+# fifths of the time.
+SHARED_FLAGS := -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(SHARED_FLAGS),$(GOFLAGS)) $(SHARED_FLAGS)
 
-GO_BUILD := go build -trimpath -buildvcs=false -ldflags '-s -w'
+GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
 STEP     := @scripts/step
 
 .DEFAULT_GOAL := help
@@ -51,7 +52,7 @@ test-tools: $(TEST_TOOLS:%=$(BIN)/%)
 
 # The Automation API rejects a pulumi without a version. The other flags only reduce the size.
 $(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS)): $(BIN)/%: tools/go.mod tools/go.sum
-	$(STEP) "build $*" go build -C tools -trimpath -o ../$@ -ldflags "-s -w $(if $(filter pulumi,$*),\
+	$(STEP) "build $*" go build -C tools -o ../$@ -ldflags "-s -w $(if $(filter pulumi,$*),\
 	  -X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=$$(sed -n 's|.*pulumi/pulumi/pkg/v3 v||p' tools/go.mod | head -n 1 | cut -d ' ' -f 1))" $($*_pkg)
 	@touch $@
 

@@ -20,6 +20,7 @@ import (
 	"devctl/internal/discovery/etcdtest"
 	"devctl/internal/snapshot"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // founded runs a cluster of three members with certificates and authentication.
@@ -83,7 +84,7 @@ func TestAllMembersLost(t *testing.T) {
 		}
 	}
 
-	r := snapshot.Restoration{Etcdutl: etcdtest.Binary(t, "etcdutl"), File: file, Token: "again"}
+	r := snapshot.Restoration{Etcdutl: program.Built(t, "etcdutl"), File: file, Token: "again"}
 	for _, m := range members {
 		r.Members = append(r.Members, snapshot.Member{Name: m.Name, Peer: m.Peer})
 	}
@@ -139,7 +140,7 @@ func TestRestoreOfSomethingElse(t *testing.T) {
 	if err := os.WriteFile(file, content('a', 3), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := snapshot.Restoration{Etcdutl: etcdtest.Binary(t, "etcdutl"), File: file, Token: "t", Members: []snapshot.Member{{Name: "main-1", Peer: "https://198.18.0.11:2380"}}}
+	r := snapshot.Restoration{Etcdutl: program.Built(t, "etcdutl"), File: file, Token: "t", Members: []snapshot.Member{{Name: "main-1", Peer: "https://198.18.0.11:2380"}}}
 	err := r.Restore(t.Context(), r.Members[0], filepath.Join(t.TempDir(), "data"))
 	if want := "create the data of etcd member main-1: exit status "; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s…", err, want)

@@ -23,6 +23,7 @@ import (
 
 	"devctl/internal/pki"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // Member is one etcd process. You can stop it and start it again. It keeps its ports and data.
@@ -64,7 +65,7 @@ func New(t testing.TB, name string) *Member {
 		Peer:    "http://" + freeAddress(t),
 		DataDir: filepath.Join(t.TempDir(), name),
 		t:       t,
-		bin:     Binary(t, "etcd"),
+		bin:     program.Built(t, "etcd"),
 	}
 	t.Cleanup(m.Stop)
 	return m
@@ -258,30 +259,6 @@ func freeAddress(t testing.TB) string {
 	}
 	t.Fatal("no free port")
 	return ""
-}
-
-// Binary returns the path of one of etcd's programs in the bin folder of this repository.
-func Binary(t testing.TB, name string) string {
-	t.Helper()
-	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			break
-		}
-		parent := filepath.Dir(dir)
-		if parent == dir {
-			t.Fatal("no go.mod above the test")
-		}
-		dir = parent
-	}
-	path := filepath.Join(dir, "bin", name)
-	if _, err := os.Stat(path); err != nil {
-		t.Fatalf("%v: run `make build` first", err)
-	}
-	return path
 }
 
 // buffer collects what a process writes.
