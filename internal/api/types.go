@@ -115,6 +115,7 @@ type RedisInstance struct {
 	State     string `json:"state"`               // cluster_state: ok | fail
 	Offset    int64  `json:"offset"`              // replication offset
 	DiskFull  bool   `json:"diskFull,omitempty"`  // its data disk is full
+	Direct    bool   `json:"direct,omitempty"`    // it sends clients to other members, and not to RedisSpec.Endpoint
 	// Copy says where the instance has a complete copy of its shard: on disk, in memory until its log is written, or
 	// nowhere. It is unknown after an error, and empty if the agent is older.
 	Copy string `json:"copy,omitempty"`
@@ -132,6 +133,8 @@ const (
 type LoadBalancer struct {
 	Backends int `json:"backends"` // servers that should receive traffic
 	Up       int `json:"up"`       // the healthy ones of these
+	// Config identifies the configuration that HAProxy has loaded. Older agents do not report it.
+	Config string `json:"config,omitempty"`
 }
 
 // NodeRecord is a node's heartbeat. etcd stores it under discovery.NodeKey with the node's lease.

@@ -3,6 +3,7 @@
 package haproxy
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"path"
 	"strings"
@@ -33,7 +34,7 @@ func Files(spec api.BalancerSpec, _ api.Identity) []api.File {
 	files := []api.File{{
 		Path:    path.Join(api.ServicesDir, "haproxy.service", "haproxy.cfg"),
 		Mode:    0o400,
-		Content: config(spec),
+		Content: withID(config(spec)),
 	}}
 	if spec.TLS != "" {
 		files = append(files, api.File{Path: certificate, Mode: 0o400, Content: api.EndpointCertificate})
@@ -44,6 +45,25 @@ func Files(spec api.BalancerSpec, _ api.Identity) []api.File {
 // Dirs returns the directory of the runtime socket.
 func Dirs() []api.File {
 	return []api.File{{Path: path.Dir(api.HAProxySocket), Mode: 0o755}}
+}
+
+const description = "    description "
+
+// withID adds a hash to a configuration. HAProxy reports it, which shows when a reload is over.
+func withID(config string) string {
+	return strings.Replace(config, "global\n", fmt.Sprintf("global\n%s%.6x\n", description, sha256.Sum256([]byte(config))), 1)
+}
+
+// ConfigID returns the hash that identifies a configuration, or "" if it has none.
+func ConfigID(config string) string { return restOfLine(config, description) }
+
+// loadedID returns the ConfigID in an answer to "show info".
+func loadedID(info string) string { return restOfLine(info, "\ndescription: ") }
+
+func restOfLine(text, start string) string {
+	_, rest, _ := strings.Cut(text, start)
+	line, _, _ := strings.Cut(rest, "\n")
+	return line
 }
 
 func config(spec api.BalancerSpec) string {

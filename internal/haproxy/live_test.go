@@ -194,6 +194,16 @@ func configure(t *testing.T, spec api.BalancerSpec) (sock, conf string, encrypti
 	return sock, conf, encryption
 }
 
+// idOf returns what HAProxy must report about the configuration of a spec.
+func idOf(t *testing.T, spec api.BalancerSpec) string {
+	t.Helper()
+	id := ConfigID(Files(spec, api.Identity{})[0].Content)
+	if id == "" {
+		t.Fatal("the configuration has no ID")
+	}
+	return id
+}
+
 // TestLive runs a real HAProxy in front of a real cluster. The backend must follow a failover without a reload. Only
 // connections to the old primary may be cut.
 func TestLive(t *testing.T) {
@@ -218,7 +228,7 @@ func TestLive(t *testing.T) {
 		t.Helper()
 		poll.Until(t, "all primaries are up", func() error {
 			got, err := Reconcile(t.Context(), sock, want)
-			if got != (api.LoadBalancer{Backends: 3, Up: 3}) {
+			if got != (api.LoadBalancer{Backends: 3, Up: 3, Config: idOf(t, lb)}) {
 				return fmt.Errorf("%+v: %w", got, err)
 			}
 			return nil
@@ -337,7 +347,8 @@ func early(t *testing.T, sock string, want []netip.AddrPort) error {
 // TestManyShards runs a real HAProxy in front of a cluster of 66 members. It must reach every primary, before and after
 // a failover.
 func TestManyShards(t *testing.T) {
-	sock, conf, _ := configure(t, api.BalancerSpec{Port: 17011, StatsPort: 17021})
+	balancer := api.BalancerSpec{Port: 17011, StatsPort: 17021}
+	sock, conf, _ := configure(t, balancer)
 	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
 	// Every member sends two pings to every other member in this time.
 	spec := api.RedisSpec{Shards: 22, Replicas: 2, MaxMemory: 16 << 20, NodeTimeoutMS: 5000}
@@ -347,7 +358,7 @@ func TestManyShards(t *testing.T) {
 		t.Helper()
 		poll.Until(t, "all primaries are up", func() error {
 			got, err := Reconcile(t.Context(), sock, want)
-			if got != (api.LoadBalancer{Backends: spec.Shards, Up: spec.Shards}) {
+			if got != (api.LoadBalancer{Backends: spec.Shards, Up: spec.Shards, Config: idOf(t, balancer)}) {
 				return fmt.Errorf("%+v: %w", got, err)
 			}
 			return nil

@@ -20,8 +20,12 @@ import (
 //
 // The servers must be IPv4 addresses. HAProxy would read what else a string or an IPv6 zone contains as commands.
 //
-// It returns the number of these servers, and how many of them pass HAProxy's check.
+// It returns the number of these servers, how many of them pass HAProxy's check, and which configuration it has loaded.
 func Reconcile(ctx context.Context, sock string, want []netip.AddrPort) (api.LoadBalancer, error) {
+	info, err := ask(ctx, sock, "show info") // first, so that the servers are not those of an older process
+	if err != nil {
+		return api.LoadBalancer{}, err
+	}
 	have, err := show(ctx, sock)
 	if err != nil {
 		return api.LoadBalancer{}, err
@@ -40,7 +44,7 @@ func Reconcile(ctx context.Context, sock string, want []netip.AddrPort) (api.Loa
 			return api.LoadBalancer{}, err
 		}
 	}
-	return api.LoadBalancer{Backends: len(want), Up: up(have, want)}, nil
+	return api.LoadBalancer{Backends: len(want), Up: up(have, want), Config: loadedID(info)}, nil
 }
 
 // slot is one server of the backend, as HAProxy reports it.

@@ -2,7 +2,6 @@ package haproxy
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -149,9 +148,7 @@ defaults
 			fmt.Fprintf(&b, "    server %s-unchecked %s:%d backup\n", i.Name, i.Addr, i.Port)
 		}
 	}
-	// HAProxy reports the description, so that Loaded recognizes this configuration.
-	text := strings.Replace(b.String(), "global\n", fmt.Sprintf("global\n%s%.6x\n", description, sha256.Sum256([]byte(b.String()))), 1)
-	return append([]api.File{{Path: servicesConfig, Mode: 0o444, Content: text}}, certificates...)
+	return append([]api.File{{Path: servicesConfig, Mode: 0o444, Content: withID(b.String())}}, certificates...)
 }
 
 // followPrimary completes the frontend of a Redis server with replicas. For each instance, one backend leads to it. Another one
@@ -215,8 +212,6 @@ backend %[1]s-sentinels
 // servicesConfig is the configuration of the HAProxy in front of the services.
 const servicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
 
-const description = "    description "
-
 // drainTime is how long requests of the old configuration may take before they no longer hold up a change.
 const drainTime = 3 * time.Second
 
@@ -232,8 +227,7 @@ func Loaded(ctx context.Context) error {
 
 // loaded does the work of Loaded. sock is the socket of HAProxy's master process.
 func loaded(ctx context.Context, sock, config string) error {
-	_, rest, _ := strings.Cut(config, description)
-	want, _, _ := strings.Cut(rest, "\n")
+	want := ConfigID(config)
 	var since time.Time // the old workers accept no connections
 	for {
 		busy, err := switched(ctx, sock, want)
@@ -264,7 +258,7 @@ func switched(ctx context.Context, sock, want string) (busy bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if !strings.Contains(info, "\ndescription: "+want+"\n") {
+	if loadedID(info) != want {
 		return false, errors.New("its worker has another configuration")
 	}
 	processes, err := ask(ctx, sock, "show proc;quit")

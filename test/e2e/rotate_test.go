@@ -93,7 +93,19 @@ func encryptClients(t *testing.T, s *stack) {
 	before := startTraffic(t, "a client without TLS", setting(plain, "plain-"))
 	s.editSpec(t, "    statsPort: 7020\n", "    statsPort: 7020\n    tls: optional\n")
 	s.must(t, "up", "--yes")
-	s.redis = nil // its outputs have changed
+	endpoint := strings.TrimSuffix(s.cidr, "0/24") + "10:"
+	err := plain.ForEachMaster(t.Context(), func(ctx context.Context, primary *redis.Client) error {
+		shards, err := primary.ClusterSlots(ctx).Result()
+		for _, shard := range shards {
+			if !strings.HasPrefix(shard.Nodes[0].Addr, endpoint) {
+				return fmt.Errorf("a primary sends clients to %s, which has no TLS", shard.Nodes[0].Addr)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatalf("after up: %v", err)
+	}
 	encrypted := s.client(t, patiently, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
 	after := startTraffic(t, "a client with TLS", setting(encrypted, "tls-"))
 	after.more(t, 100)

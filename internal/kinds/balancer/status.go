@@ -2,9 +2,11 @@ package balancer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
 )
 
@@ -26,6 +28,8 @@ func status(v kind.View) kind.Status {
 		case !live:
 		case lb == nil:
 			problem("HAProxy on %s does not answer", a.Node)
+		case lb.Config != "" && !slices.ContainsFunc(a.Files, func(f api.File) bool { return haproxy.ConfigID(f.Content) == lb.Config }):
+			problem("HAProxy on %s has not loaded its new configuration yet", a.Node)
 		case lb.Up < want:
 			problem("HAProxy on %s reaches %d of %d primaries", a.Node, lb.Up, want)
 			text = fmt.Sprintf("HAProxy on %s reaches %d of %d backends", a.Node, lb.Up, want)

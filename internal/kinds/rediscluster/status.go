@@ -20,7 +20,8 @@ func status(v kind.View) kind.Status {
 	}
 	lags := lagging(v)
 	return kind.Status{
-		Problems: slices.Concat(fullDisks(v), lags), Warnings: smallNodes(v), Lags: len(lags) > 0, Lines: []kind.Line{line(v, len(lags) > 0)},
+		Problems: slices.Concat(fullDisks(v), lags, bypassing(v)), Warnings: smallNodes(v),
+		Lags: len(lags) > 0, Lines: []kind.Line{line(v, len(lags) > 0)},
 	}
 }
 
@@ -37,6 +38,19 @@ func fullDisks(v kind.View) []string {
 		}
 	}
 	return out
+}
+
+// bypassing returns a member that should send clients to the endpoint, but does not yet. Clients with TLS cannot use the addresses that
+// they learn from it.
+func bypassing(v kind.View) []string {
+	for _, n := range v.Nodes {
+		for _, r := range n.Redis {
+			if r.Direct && v.Deployment.Redis.Endpoint != "" {
+				return []string{fmt.Sprintf("%s on %s does not send clients to the endpoint yet", units.Redis(r.Shard, "").Name, n.Name)}
+			}
+		}
+	}
+	return nil
 }
 
 // besideRedis is the memory that a data node needs in addition to Redis.

@@ -1,0 +1,32 @@
+package rediscluster
+
+import (
+	"slices"
+	"testing"
+
+	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
+)
+
+func TestMembersThatBypassTheEndpoint(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		endpoint string
+		direct   bool
+		want     []string
+	}{
+		{"", true, nil},
+		{"198.18.0.10", true, []string{"redis-1.service on data-1 does not send clients to the endpoint yet"}},
+		{"198.18.0.10", false, nil},
+	} {
+		got := status(kind.View{
+			Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1, Endpoint: tc.endpoint}},
+			Nodes:      []api.NodeRecord{{Identity: api.Identity{Name: "data-1"}, Redis: []api.RedisInstance{{Shard: 1, Direct: tc.direct}}}},
+			Cluster:    api.RedisStatus{State: "ok", Primaries: 1},
+		})
+		// The member waits for the others to change, so it must not hold them up.
+		if !slices.Equal(got.Problems, tc.want) || got.Lags {
+			t.Errorf("endpoint %q, direct %v: problems %q, lags %v", tc.endpoint, tc.direct, got.Problems, got.Lags)
+		}
+	}
+}
