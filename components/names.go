@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/pki"
 )
 
 // Keys of the tags of all cloud resources. They contain no spaces and no slashes, so that instances can read their own
@@ -21,8 +22,8 @@ const (
 )
 
 // StackID returns the ID of the stack whose authority has this certificate. Another stack with the same name has another
-// one.
-func StackID(caCert string) string { return shortHash(caCert) }
+// one. A rotation of the authority does not change it.
+func StackID(caCert string) string { return pki.Bundle(caCert).Origin() }
 
 // Made returns the value of TagMade for a resource with this name in the program.
 func Made(stackID, name string) string { return stackID + "/" + name }

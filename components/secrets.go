@@ -19,12 +19,19 @@ type Authority struct {
 	BootstrapKeys  pulumi.StringMapOutput `pulumi:"bootstrapKeys"`  // by role
 }
 
-// NewAuthority returns the certificate authority of a stack. It is created once and stored in the stack's state.
-func NewAuthority(ctx *pulumi.Context, stack string) (*Authority, error) {
+// AuthorityType is the resource type of an Authority.
+const AuthorityType = "devctl:pki:Authority"
+
+// NewAuthority returns the certificate authority of a stack. It is created once and stored in the stack's state. If advance is the
+// fingerprint of its pki.Bundle, it goes to the next phase of a rotation.
+func NewAuthority(ctx *pulumi.Context, stack, advance string) (*Authority, error) {
 	var a Authority
 	args := pulumi.Map{"stack": pulumi.String(stack)}
-	err := Register(ctx, "devctl:pki:Authority", "authority", args, &a,
-		pulumi.AdditionalSecretOutputs([]string{"caKey", "adminKey", "bootstrapKeys"}))
+	if advance != "" {
+		args["advance"] = pulumi.String(advance)
+	}
+	err := Register(ctx, AuthorityType, "authority", args, &a,
+		pulumi.AdditionalSecretOutputs([]string{"caKey", "nextKey", "adminKey", "bootstrapKeys"}))
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 // as an update knows them. A preview of a new stack never calls it.
 func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outputs)) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {
-		authority, err := components.NewAuthority(ctx, s.Stack)
+		authority, err := components.NewAuthority(ctx, s.Stack, s.Authority.Advance)
 		if err != nil {
 			return err
 		}
@@ -135,8 +135,12 @@ func (s *Spec) access() components.Access {
 
 // RoleConfig returns the input for the Ignition config of a role. boot contains the settings of a cloud.
 func (s *Spec) RoleConfig(role api.Role, etcdImage string, boot components.Boot) ignition.RoleConfig {
+	machine := s.machine(role)
+	if s.Authority.Trusted != "" {
+		machine += "authority " + s.Authority.Trusted + "\n"
+	}
 	return ignition.RoleConfig{
 		Stack: s.Stack, Role: role, Platform: boot.Platform, Mains: s.Mains(), EtcdImage: etcdImage, SSHKeys: s.SSHKeys,
-		Images: boot.Images, Downloads: boot.Downloads, Registry: boot.Registry, Machine: s.machine(role),
+		Images: boot.Images, Downloads: boot.Downloads, Registry: boot.Registry, Machine: machine,
 	}
 }

@@ -48,9 +48,19 @@ type Spec struct {
 	Published []int `json:"-"`
 	// Packages are the Debian packages in the images, if they were written down. They are in their own file.
 	Packages images.Packages `json:"-"`
+	// Authority is not in the stack file either.
+	Authority Authority `json:"-"`
 
 	places places // see Keep
 	source source
+}
+
+// Authority is what the program must know about a rotation of the stack's CA. Both fields are fingerprints of a pki.Bundle.
+type Authority struct {
+	// Trusted is in the configuration of cloud machines, so that each phase makes them outdated. It is empty before the first
+	// rotation.
+	Trusted string
+	Advance string // see components.NewAuthority
 }
 
 // State is where Pulumi stores the stack's state, and how it encrypts the secrets there.

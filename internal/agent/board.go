@@ -33,6 +33,7 @@ type board struct {
 	deployed []api.UnitStatus // assigned units
 	reports  []*kind.Report   // of the services
 	expires  time.Time        // when the first of the node's certificates does
+	trust    string           // as in a node's record
 }
 
 func newBoard(owned map[string]applied) *board {
@@ -76,9 +77,9 @@ func (b *board) reporter() func(kind.Report) {
 	}
 }
 
-func (b *board) setCertificates(expires time.Time) {
+func (b *board) setCertificates(expires time.Time, trust string) {
 	b.change(func() bool {
-		b.expires = expires
+		b.expires, b.trust = expires, trust
 		return false
 	})
 }
@@ -112,7 +113,7 @@ func (b *board) assigned() []api.Assignment {
 func (b *board) record(r *api.NodeRecord) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	r.Units, r.CertificateExpires = slices.Concat(b.base, b.deployed), b.expires
+	r.Units, r.CertificateExpires, r.Trust = slices.Concat(b.base, b.deployed), b.expires, b.trust
 	for _, report := range b.reports {
 		report.Fill(r)
 	}

@@ -58,17 +58,18 @@ func IssueCertificates(id api.Identity, authorityDir, dir string, lifetime time.
 // renewal keeps the certificates of a node valid. Nothing restarts when they change: every new connection reads the files.
 type renewal struct {
 	certificates []certificate
-	renew        func(context.Context) error // replaces those that are due
-	report       func(expires time.Time)     // is called with the end of the certificate that expires first
+	renew        func(context.Context) error           // replaces those that are due
+	ca           string                                // the authorities that the node trusts
+	report       func(expires time.Time, trust string) // as in a node's record
 	log          *slog.Logger
 }
 
 // renewalOf returns the renewal for this node. Main nodes issue their certificates, others request one from a controller.
-func renewalOf(c Config, ca string, report func(time.Time)) renewal {
+func renewalOf(c Config, ca string, report func(time.Time, string)) renewal {
 	if c.Identity.Role == api.RoleMain {
 		return renewal{ofMain(c.Identity, api.NodePKIDir), func(context.Context) error {
 			return IssueCertificates(c.Identity, api.PKIDir, api.NodePKIDir, c.Lifetime, time.Now(), c.Log)
-		}, report, c.Log}
+		}, ca, report, c.Log}
 	}
 	return renewal{[]certificate{{dir: api.NodePKIDir, name: "node"}}, func(ctx context.Context) error {
 		reason := pki.Due(api.NodePKIDir, "node", ca, nil, time.Now())
@@ -77,7 +78,7 @@ func renewalOf(c Config, ca string, report func(time.Time)) renewal {
 		}
 		c.Log.Info("requesting a certificate", "reason", reason)
 		return join(ctx, c, ca)
-	}, report, c.Log}
+	}, ca, report, c.Log}
 }
 
 // first returns when the first certificate is due for renewal, and when the first one expires. It fails if one of them does
@@ -106,6 +107,16 @@ func (r renewal) first() (due, expires time.Time, err error) {
 	return due, expires, nil
 }
 
+// trust returns the fingerprint of the node's authorities, or "" if a certificate is not from the one that signs.
+func (r renewal) trust() string {
+	for _, c := range r.certificates {
+		if pair, err := pki.Load(c.dir, c.name); err != nil || pair.IssuedBy(r.ca) != nil {
+			return ""
+		}
+	}
+	return pki.Bundle(r.ca).Fingerprint()
+}
+
 // These limit the time between two attempts to renew.
 const (
 	soon  = 3 * time.Second
@@ -119,10 +130,14 @@ func (r renewal) once(ctx context.Context) (wait time.Duration, err error) {
 	for {
 		err := r.renew(ctx)
 		due, expires, unusable := r.first()
+		trust := r.trust()
 		if unusable == nil {
-			r.report(expires)
+			r.report(expires, trust)
 		}
 		if err = cmp.Or(err, unusable); err == nil {
+			if trust == "" { // the controller is in another phase of a rotation; its certificate works for now
+				return soon, nil
+			}
 			// If this node's clock is wrong, a new certificate may be due at once. The clock may also be set later, and timers
 			// stop while a machine is suspended.
 			return min(max(time.Until(due), expires.Sub(due)/10, time.Second), later), nil

@@ -414,7 +414,7 @@ func (c *Client) stream(ctx context.Context, endpoint, method, path, kind string
 	resp, err := c.http.Do(req)
 	if err != nil {
 		if untrusted := (*tls.CertificateVerificationError)(nil); errors.As(err, &untrusted) {
-			return nil, fmt.Errorf("%s is not a controller of this stack: %w", endpoint, err)
+			return nil, fmt.Errorf("%s is not a controller of this stack, or the stack has a new CA: %w", endpoint, err)
 		}
 		// crypto/tls does not export the type for an alert from the other side.
 		if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -153,6 +154,9 @@ type NodeRecord struct {
 	Leaving       bool            `json:"leaving,omitempty"`       // the agent was stopped in order, as before a shutdown
 	// CertificateExpires is when the first of the node's certificates expires. Older agents do not report it.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
+	// Trust is the fingerprint of the authorities that the node trusts. It is empty until the node has its certificates from the
+	// one that signs.
+	Trust string `json:"trust,omitempty"`
 }
 
 // Placement is what the load balancers must know about other nodes. The leading controller writes it. A record only
@@ -206,6 +210,11 @@ func (d *Deployment) Service(name string) *Service {
 		}
 	}
 	return nil
+}
+
+// Certified reports whether something shows clients the certificate of the endpoint.
+func (d *Deployment) Certified() bool {
+	return d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, func(s Service) bool { return s.Certificate == EndpointCertificate }))
 }
 
 // ElasticWorkers are workers that a cloud's group creates and removes. A machine belongs to them if it has the role's

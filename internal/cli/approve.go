@@ -16,13 +16,13 @@ type approval struct {
 	idle   bool       // no resource changes
 }
 
-// approve checks that the changes of up were approved: by a saved plan, by --yes or by an answer. Changes that lose
+// approve checks that the changes of up were approved: by a saved plan, in advance or by an answer. Changes that lose
 // data must also be allowed by name.
-func approve(ctx context.Context, d *deps, env environment, spec *stacks.Spec, approved *planfile.File, allowed []string) (approval, error) {
+func approve(ctx context.Context, d *deps, env environment, spec *stacks.Spec, approved *planfile.File, allowed []string, confirmed bool) (approval, error) {
 	switch {
 	case approved != nil:
 		return approveSaved(ctx, d, env, spec, *approved, allowed)
-	case !d.global.yes:
+	case !confirmed:
 		return approveAsking(ctx, d, env, spec, allowed)
 	case !env.Exists(): // a new stack cannot lose anything
 		return approval{}, guard(spec, nil, allowed)

@@ -135,7 +135,7 @@ func commands(d *deps) []*cobra.Command {
 		}},
 		{groupLook, []*cobra.Command{newStatusCommand(d), newOutputsCommand(d), newStackCommand(d), newDoctorCommand(d), newAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{newLogsCommand(d), newSSHCommand(d), newExecCommand(d), newRunCommand(d), newServiceCommand(d), newVolumeCommand(d), newRedisCommand(d)}},
-		{groupConfig, []*cobra.Command{newConfigCommand(d), newSecretsCommand(d), newRenderCommand(d)}},
+		{groupConfig, []*cobra.Command{newConfigCommand(d), newSecretsCommand(d), newCACommand(d), newRenderCommand(d)}},
 		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), newImagesCommand(d)}},
 	}
 	var all []*cobra.Command

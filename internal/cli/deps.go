@@ -50,8 +50,8 @@ type deps struct {
 	// revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed
 	// archive of a node's etcd folder.
 	revive func(ctx context.Context, spec *stacks.Spec, data etcdData) (environment, error)
-	// rotate prepares a stack for other passwords, and nothing else.
-	rotate    func(ctx context.Context, spec *stacks.Spec) (environment, error)
+	// rotate prepares a stack for changes to the resources of one type, and nothing else.
+	rotate    func(ctx context.Context, spec *stacks.Spec, resourceType string) (environment, error)
 	snapshots snapshots
 	backups   ops.Backups
 	// bucketSnapshots lists the snapshots in the bucket of a stack on AWS.

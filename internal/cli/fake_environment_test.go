@@ -155,8 +155,8 @@ func (w *world) wire() {
 		w.env.calls = append(w.env.calls, "open")
 		return w.env, nil
 	}
-	w.deps.rotate = func(context.Context, *stacks.Spec) (environment, error) {
-		w.env.calls = append(w.env.calls, "open passwords")
+	w.deps.rotate = func(_ context.Context, _ *stacks.Spec, resourceType string) (environment, error) {
+		w.env.calls = append(w.env.calls, "open "+resourceType)
 		return w.env, nil
 	}
 	w.deps.read = func(context.Context, string) (map[string]engine.Output, error) {

@@ -100,7 +100,7 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 			return nil, err
 		}
 	}
-	if err := ops.KeepPlaces(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, allowed); err != nil {
+	if err := ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, allowed); err != nil {
 		return nil, err
 	}
 	s.deployment = d.services().RedeployOffline(ctx, spec, base, missing == "", set.Deployed(), baseSet.Deployed())

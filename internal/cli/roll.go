@@ -113,12 +113,23 @@ func runRoll(ctx context.Context, d *deps, opts rollOptions) error {
 	if err := confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
 		return err
 	}
+	return rollNodes(ctx, d, machines, out, nodes, opts.timeout)
+}
+
+// rollNodes replaces the machines of nodes, and shows the progress.
+func rollNodes(ctx context.Context, d *deps, machines ops.Machines, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
 	show := d.display()
 	defer show.Close()
-	show.Start(fmt.Sprintf("Rolling %s of stack %s", count(len(nodes), "node", "nodes"), spec.Stack))
+	stack, err := d.connected(out)
+	if err != nil {
+		return err
+	}
+	defer stack.API.Close()
+	what := count(len(nodes), "node", "nodes") + " of stack " + stack.Name
+	show.Start("Rolling " + what)
 	began := d.now()
 	roll := ops.Roll{
-		Stack: d.stack(c), Machines: machines, Configs: out.Configs, Timeout: opts.timeout, Hard: d.hard,
+		Stack: stack, Machines: machines, Configs: out.Configs, Timeout: timeout, Hard: d.hard,
 		Replaced: func(node api.Identity, id string) {
 			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.now().Sub(began))))
 			began = d.now()
@@ -131,7 +142,7 @@ func runRoll(ctx context.Context, d *deps, opts rollOptions) error {
 		show.Close()
 		return rollError(d, nodes, done, stopped, err)
 	}
-	show.Done(fmt.Sprintf("Rolled %s of stack %s", count(len(nodes), "node", "nodes"), spec.Stack))
+	show.Done("Rolled " + what)
 	return nil
 }
 

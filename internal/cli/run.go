@@ -45,6 +45,23 @@ func runOperation(ctx context.Context, d *deps, show *progress.Display, op opera
 	return summary, nil
 }
 
+// updateOnly updates the resources of one type, and nothing else. title and done are as for runOperation.
+func updateOnly(ctx context.Context, d *deps, spec *stacks.Spec, resourceType, title, done string) error {
+	env, err := d.rotate(ctx, spec, resourceType)
+	if err != nil {
+		return err
+	}
+	defer env.Close()
+	show := d.display()
+	defer show.Close()
+	_, err = runOperation(ctx, d, show, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		summary, err := env.Up(ctx, each)
+		_, summary.Op, _ = strings.Cut(d.running, " ")
+		return summary, err
+	}, title, done)
+	return err
+}
+
 // operationError says what a failed or interrupted run leaves behind, and what to do next. busy is what it was working
 // on when it stopped.
 func operationError(d *deps, summary engine.Summary, busy []string, err error) error {

@@ -50,7 +50,7 @@ func savePlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fo
 	return nil
 }
 
-// keyOutput is a secret that a stack keeps until it is destroyed, or until an update extends its authority. It is the key for
+// keyOutput is a secret that a stack keeps until it is destroyed, or until an update changes its authority. It is the key for
 // digests of secrets.
 const keyOutput = "adminKey"
 

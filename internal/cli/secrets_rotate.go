@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
-	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -95,8 +94,6 @@ func runSecretsRotate(cmd *cobra.Command, d *deps, opts rotateOptions) error {
 		return err
 	}
 	defer release()
-	show := d.display()
-	defer show.Close()
 	if err := storePasswords(ctx, d, spec, secrets); err != nil {
 		return err
 	}
@@ -104,6 +101,8 @@ func runSecretsRotate(cmd *cobra.Command, d *deps, opts rotateOptions) error {
 	if err != nil {
 		return err
 	}
+	show := d.display()
+	defer show.Close()
 	work, err := redeployment(d, show, spec, out, opts.timeout)
 	if err != nil {
 		return err
@@ -129,17 +128,7 @@ func storePasswords(ctx context.Context, d *deps, spec *stacks.Spec, secrets []s
 			return err
 		}
 	}
-	env, err := d.rotate(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer env.Close()
-	_, err = runOperation(ctx, d, d.shown, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := env.Up(ctx, each)
-		summary.Op = "secrets rotate"
-		return summary, err
-	}, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
-	if err != nil {
+	if err := updateOnly(ctx, d, spec, passwordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack); err != nil {
 		return err
 	}
 	for _, secret := range secrets { // otherwise this machine would set them again after a change by another one

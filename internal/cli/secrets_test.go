@@ -178,7 +178,7 @@ func TestSecretsRotate(t *testing.T) {
 	if len(fresh) < 16 || strings.Contains(got.out+got.err, fresh) {
 		t.Errorf("the new password is %q, and the command says:\n%s%s", fresh, got.out, got.err)
 	}
-	if len(w.state.secrets) > 0 || !slices.Equal(w.env.calls, []string{"open passwords", "up"}) {
+	if len(w.state.secrets) > 0 || !slices.Equal(w.env.calls, []string{"open devctl:pki:Password", "up"}) {
 		t.Errorf("still imported: %v; calls %q", w.state.secrets, w.env.calls)
 	}
 	if len(w.cluster.deploys) != 1 {

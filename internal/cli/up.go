@@ -20,6 +20,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
+	"devctl/internal/planfile"
 	"devctl/stacks"
 )
 
@@ -27,6 +28,7 @@ type upOptions struct {
 	timeout      time.Duration // 0: see limit
 	plan         string        // file of an approved plan
 	allowReplace []string      // names that may be deleted or replaced although they hold data
+	confirmed    bool          // do not ask
 }
 
 // limit returns the time limit for the deployment on a provider.
@@ -76,6 +78,7 @@ stops at once.`,
 					return err
 				}
 			}
+			opts.confirmed = d.global.yes
 			return runUp(cmd.Context(), d, opts)
 		},
 	}
@@ -99,31 +102,41 @@ func runUp(ctx context.Context, d *deps, opts upOptions) error {
 		return err
 	}
 	defer release()
+	now, err := bringUp(ctx, d, spec, approved, opts)
+	if err != nil {
+		return err
+	}
+	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
+	return writeUp(d.streams.Out, d, spec, now.Outputs, now.Status, now.Changed)
+}
+
+// bringUp updates a stack that the caller has locked. approved is a saved plan, or nil.
+func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile.File, opts upOptions) (now ops.Running, err error) {
 	allowed := opts.allowReplace
 	if approved != nil {
 		allowed = slices.Concat(allowed, approved.AllowReplace)
 	}
 	env, err := d.open(ctx, spec.Stack, spec, allowed)
 	if err != nil {
-		return err
+		return now, err
 	}
 	defer env.Close()
 	isNew := !env.Exists() // the preview creates an empty stack
 	if err := adopt(ctx, d, env, spec, false); err != nil {
-		return err
+		return now, err
 	}
-	may, err := approve(ctx, d, env, spec, approved, allowed)
+	may, err := approve(ctx, d, env, spec, approved, allowed, opts.confirmed)
 	if err != nil {
-		return err
+		return now, err
 	}
 	left, _, err := findStrays(ctx, d, env, spec)
 	if err != nil {
-		return err
+		return now, err
 	}
 	if len(left) > 0 {
 		check := func(left []stray) error { return checkEmpty(ctx, d, spec.Stack, left) }
 		if err := check(left); err != nil {
-			return err
+			return now, err
 		}
 		env, may.idle = sweeping{env, d, spec, left, check}, false
 	}
@@ -131,19 +144,19 @@ func runUp(ctx context.Context, d *deps, opts upOptions) error {
 		return s.Spare(ctx, spec, last.Configs, may.losses)
 	})
 	if err != nil {
-		return err
+		return now, err
 	}
 	show := d.display()
 	defer show.Close()
 	err = makeWay(ctx, d, spec.Stack, may.losses, func(s ops.Stack, _ *stacks.Outputs) error { return s.Drain(ctx, may.losses) })
 	if err != nil {
-		return err
+		return now, err
 	}
 	work, err := deployment(d, show, spec, opts.limit(spec.Provider))
 	if err != nil {
-		return err
+		return now, err
 	}
-	now, err := ops.Up{
+	now, err = ops.Up{
 		New: isNew, Idle: may.idle, Made: env.Made(), Deploy: work, Supervise: env.Supervise, Hard: d.hard,
 		Provision: func(ctx context.Context, begun func()) (bool, error) {
 			return provision(ctx, d, show, env, spec, again(may.losses), begun)
@@ -152,17 +165,16 @@ func runUp(ctx context.Context, d *deps, opts upOptions) error {
 		Connect: d.connected,
 	}.Run(ctx)
 	if err != nil {
-		return err
+		return now, err
 	}
 	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, localcloud.ErrNoSocket) {
-		return ops.WithNext(fmt.Errorf("start the supervisor that replaces lost machines of stack %q: %w", spec.Stack, now.Unsupervised), d.command("up")+" tries again")
+		return now, ops.WithNext(fmt.Errorf("start the supervisor that replaces lost machines of stack %q: %w", spec.Stack, now.Unsupervised), d.command("up")+" tries again")
 	}
 	show.Close()
 	if now.Unsupervised != nil {
 		d.say("%s%s.", d.errStyle().Warn("warning: "), now.Unsupervised)
 	}
-	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
-	return writeUp(d.streams.Out, d, spec, now.Outputs, now.Status, now.Changed)
+	return now, nil
 }
 
 // again returns the command that continues an update. It must allow the same replacements again. What the update was to

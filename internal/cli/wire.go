@@ -60,8 +60,8 @@ func realDeps(s Streams) *deps {
 	d.revive = func(ctx context.Context, spec *stacks.Spec, data etcdData) (environment, error) {
 		return d.openStack(ctx, spec.Stack, spec, nil, "**NodeGroup::"+string(api.RoleMain), data)
 	}
-	d.rotate = func(ctx context.Context, spec *stacks.Spec) (environment, error) {
-		return d.openStack(ctx, spec.Stack, spec, nil, "**"+passwordType+"::*", nil)
+	d.rotate = func(ctx context.Context, spec *stacks.Spec, resourceType string) (environment, error) {
+		return d.openStack(ctx, spec.Stack, spec, nil, "**"+resourceType+"::*", nil)
 	}
 	d.hold = func(stack, command string) (func(), error) {
 		o, err := d.engineOptions(engine.Options{Stack: stack})
@@ -281,7 +281,7 @@ func (d *deps) openStack(ctx context.Context, stack string, spec *stacks.Spec, a
 			}
 			return cloud.SaveService(ctx, work.Images, image, w, log)
 		}
-		if err = ops.KeepPlaces(ctx, func() (*engine.Stack, error) { return d.engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
+		if err = ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
 			return nil, err
 		}
 		o.Program = stacks.Program(spec, d.cloudOf(spec, work.Images, allowed), work.Images.Etcd(), func(out *stacks.Outputs) {

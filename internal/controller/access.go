@@ -18,7 +18,8 @@ import (
 // granted is the access of a user, as stored in etcd.
 type granted struct {
 	api.Access
-	Certificate string `json:"certificate"` // SHA-256 of the only valid one
+	Certificate string `json:"certificate"`      // SHA-256 of the only valid one
+	Issuer      string `json:"issuer,omitempty"` // fingerprint of the authority; older controllers do not store it
 }
 
 var userName = regexp.MustCompile(`^[a-z0-9][a-z0-9._@-]{0,39}$`)
@@ -57,8 +58,11 @@ func (c *controller) granted(ctx context.Context) (all []granted, err error) {
 	if err != nil {
 		return nil, c.unavailable(ctx, err)
 	}
-	return slices.DeleteFunc(all, func(p granted) bool { return !time.Now().Before(p.Expires) }), nil
+	return slices.DeleteFunc(all, func(p granted) bool { return !time.Now().Before(p.Expires) || p.Issuer != "" && p.Issuer != c.issuer() }), nil
 }
+
+// issuer returns the fingerprint of the authority that signs.
+func (c *controller) issuer() string { return pki.Bundle(c.authority.Cert).Signer().Fingerprint() }
 
 // whileAllowed returns the request with a context that ends when the user no longer has access.
 func (c *controller) whileAllowed(r *http.Request) (*http.Request, context.CancelFunc) {
@@ -111,7 +115,7 @@ func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 	block, _ := pem.Decode([]byte(certificate)) // Sign has just encoded it
 	p := granted{
 		Access:      api.Access{Name: req.Name, Role: req.Role, Created: now.UTC().Truncate(time.Second), Expires: now.Add(validity).UTC().Truncate(time.Second)},
-		Certificate: hashOf(string(block.Bytes)),
+		Certificate: hashOf(string(block.Bytes)), Issuer: c.issuer(),
 	}
 	err = update(r.Context(), c.etcd, discovery.AccessKey, func(all *[]granted) error {
 		*all = append(slices.DeleteFunc(*all, func(old granted) bool { return old.Name == p.Name || !now.Before(old.Expires) }), p)

@@ -20,7 +20,7 @@ import (
 // keepCertificate creates the certificate that the load balancers show to clients, and replaces it in time. The agents read it twice
 // a minute.
 func (l *leader) keepCertificate(ctx context.Context, s state) error {
-	if !s.certified() {
+	if !s.deployment.Certified() {
 		return nil
 	}
 	names := append([]string{s.deployment.Endpoint.Address}, s.deployment.Endpoint.Names...)
@@ -37,13 +37,6 @@ func (l *leader) keepCertificate(ctx context.Context, s state) error {
 	}
 	l.log.Info("the endpoint has a new certificate", "reason", reason)
 	return nil
-}
-
-// certified reports whether something shows clients the certificate of the endpoint.
-func (s state) certified() bool {
-	return s.deployment != nil && (s.deployment.Balancer.TLS != "" || slices.ContainsFunc(s.deployment.Services, func(one api.Service) bool {
-		return one.Certificate == api.EndpointCertificate
-	}))
 }
 
 // checkCertificates refuses certificates that HAProxy would refuse. All services share it. before is the current deployment, or nil:
@@ -70,7 +63,7 @@ const expiryNotice = 30 * 24 * time.Hour
 // expires, and client is the certificate of the request.
 func (s state) certificates(authority time.Time, client *x509.Certificate) []api.CertificateStatus {
 	all := []api.CertificateStatus{{Owner: api.OwnerAuthority, Expires: authority}, {Owner: api.OwnerAdmin, Expires: client.NotAfter}}
-	if expires, err := s.endpoint.Expires(); err == nil && s.certified() {
+	if expires, err := s.endpoint.Expires(); err == nil && s.deployment.Certified() {
 		all = append(all, api.CertificateStatus{Owner: api.OwnerEndpoint, Expires: expires})
 	}
 	for _, n := range s.nodes {

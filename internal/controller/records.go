@@ -26,7 +26,7 @@ func (s *state) correct() {
 	balancers := s.balancers()
 	for i := range s.nodes {
 		n := &s.nodes[i]
-		plain(&n.ID, &n.Version, &n.Config, (*string)(&n.Role), &n.Zone, &n.Address)
+		plain(&n.ID, &n.Version, &n.Config, &n.Trust, (*string)(&n.Role), &n.Zone, &n.Address)
 		n.Identity, n.ID = s.identity(*n)
 		n.HoldsEndpoint = n.HoldsEndpoint && slices.Contains(balancers, n.Name)
 		n.Redis = slices.DeleteFunc(n.Redis, func(r api.RedisInstance) bool {

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/components"
 	"devctl/internal/api"
 	"devctl/internal/engine"
+	"devctl/internal/pki"
 	"devctl/stacks"
 )
 
@@ -44,10 +46,10 @@ func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 	return names
 }
 
-// KeepPlaces makes the spec keep the zones and nodes of an existing stack where they are, except the allowed nodes. Only
-// AWS needs this, see stacks.Spec.Keep.
-func KeepPlaces(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
-	if spec.Provider != stacks.ProviderAWS {
+// CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, and where its zones and nodes are.
+// These stay there, except the allowed nodes. Only AWS has zones, see stacks.Spec.Keep.
+func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
+	if spec.Provider == stacks.ProviderLocal {
 		return nil
 	}
 	stack, err := open()
@@ -62,6 +64,10 @@ func KeepPlaces(ctx context.Context, open func() (*engine.Stack, error), spec *s
 	for _, r := range basis.Resources {
 		switch {
 		case r.Replaced:
+		case r.Type == components.AuthorityType:
+			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
+				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
+			}
 		case r.Type == "aws:ec2/subnet:Subnet":
 			ranges[r.Name], _ = r.Properties["cidrBlock"].Value.(string)
 		case r.Type == "aws:ec2/networkInterface:NetworkInterface":
@@ -70,11 +76,13 @@ func KeepPlaces(ctx context.Context, open func() (*engine.Stack, error), spec *s
 			}
 		}
 	}
-	spec.Keep(ranges, addresses, allowed)
+	if spec.Provider == stacks.ProviderAWS {
+		spec.Keep(ranges, addresses, allowed)
+	}
 	return nil
 }
 
-// Displaced returns the names of the nodes that KeepPlaces keeps in zones that the spec no longer lists.
+// Displaced returns the names of the nodes that CompleteSpec keeps in zones that the spec no longer lists.
 func Displaced(spec *stacks.Spec, nodes []api.NodeStatus) []string {
 	return namesOf(nodes, func(n api.NodeStatus) bool {
 		return spec.Provider == stacks.ProviderAWS && n.Role != api.RoleWorker && !slices.Contains(spec.Network.Zones, n.Zone)

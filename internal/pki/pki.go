@@ -1,5 +1,5 @@
-// Package pki issues the certificates of a stack. Every stack has one authority. It issues short-lived ECDSA P-256 leaf
-// certificates, whose subject names the holder. All certificates, keys and requests are PEM text.
+// Package pki issues the certificates of a stack. Every stack has one authority, and two during a rotation. It issues
+// short-lived ECDSA P-256 leaf certificates, whose subject names the holder. All certificates, keys and requests are PEM text.
 package pki
 
 import (
@@ -40,11 +40,14 @@ type Profile struct {
 
 // NewAuthority creates the certificate authority of a stack.
 func NewAuthority(stack string, now time.Time) (Pair, error) {
+	return newAuthority(pkix.Name{CommonName: "devctl " + stack, Organization: []string{"devctl:authority"}}, now)
+}
+
+func newAuthority(subject pkix.Name, now time.Time) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return Pair{}, fmt.Errorf("generate authority key: %w", err)
 	}
-	subject := pkix.Name{CommonName: "devctl " + stack, Organization: []string{"devctl:authority"}}
 	return selfSign(x509.Certificate{Subject: subject}, key, now)
 }
 
@@ -225,7 +228,7 @@ func (p Pair) Covers(addresses []string) error {
 	return nil
 }
 
-// IssuedBy returns nil if the certificate was signed by the authority ca (PEM).
+// IssuedBy returns nil if the certificate was signed by the first authority in ca (PEM).
 func (p Pair) IssuedBy(ca string) error {
 	issuer, err := Pair{Cert: ca}.certificate()
 	if err != nil {

@@ -19,12 +19,19 @@ type authority struct{}
 
 type authorityArgs struct {
 	Stack string `pulumi:"stack"`
+	// Advance is the fingerprint of the bundle that should go to its next phase. So a repeated update cannot skip a phase.
+	Advance *string `pulumi:"advance,optional"`
+}
+
+func (args authorityArgs) advances(have authorityState) bool {
+	return args.Advance != nil && *args.Advance == pki.Bundle(have.CACert).Fingerprint()
 }
 
 type authorityState struct {
 	authorityArgs
-	CACert         string            `pulumi:"caCert"`
+	CACert         string            `pulumi:"caCert"` // a pki.Bundle
 	CAKey          string            `pulumi:"caKey" provider:"secret"`
+	NextKey        string            `pulumi:"nextKey,optional" provider:"secret"`
 	AdminCert      string            `pulumi:"adminCert"`
 	AdminKey       string            `pulumi:"adminKey" provider:"secret"`
 	BootstrapCerts map[string]string `pulumi:"bootstrapCerts"` // by role
@@ -71,8 +78,8 @@ func issue(args authorityArgs, ca pki.Pair, now time.Time) (authorityState, erro
 	return out, nil
 }
 
-// Diff requests an update when the authority has reached half of its lifetime. Older versions of devctl created authorities
-// that last only ten years. They change together with the machines, which a new version replaces anyway.
+// Diff requests an update for a rotation, and when the authority has reached half of its lifetime. Older versions of devctl
+// created authorities that last only ten years. They change together with the machines, which a new version replaces anyway.
 func (authority) Diff(_ context.Context, req infer.DiffRequest[authorityArgs, authorityState]) (infer.DiffResponse, error) {
 	differences := map[string]p.PropertyDiff{}
 	if req.Inputs.Stack != req.State.Stack {
@@ -82,23 +89,31 @@ func (authority) Diff(_ context.Context, req infer.DiffRequest[authorityArgs, au
 	if err != nil {
 		return infer.DiffResponse{}, fmt.Errorf("read the stack's authority: %w", err)
 	}
-	if time.Until(expires) < pki.AuthorityValidity/2 {
+	aged := time.Until(expires) < pki.AuthorityValidity/2 && pki.Bundle(req.State.CACert).Phase() == pki.Single
+	if aged || req.Inputs.advances(req.State) {
 		differences["caCert"] = p.PropertyDiff{Kind: p.Update}
 	}
 	return infer.DiffResponse{HasChanges: len(differences) > 0, DetailedDiff: differences}, nil
 }
 
-// Update extends the authority. A preview keeps the old one: new keys would differ between a saved plan and its check.
+// Update advances or extends the authority. A preview keeps the old one: new keys would differ between a saved plan and its check.
 func (authority) Update(_ context.Context, req infer.UpdateRequest[authorityArgs, authorityState]) (infer.UpdateResponse[authorityState], error) {
 	if req.DryRun {
 		return infer.UpdateResponse[authorityState]{Output: req.State}, nil
 	}
 	now := time.Now()
-	ca, err := pki.Pair{Cert: req.State.CACert, Key: req.State.CAKey}.Extend(now)
+	ca := pki.Authorities{Pair: pki.Pair{Cert: req.State.CACert, Key: req.State.CAKey}, NextKey: req.State.NextKey}
+	var err error
+	if req.Inputs.advances(req.State) {
+		ca, err = ca.Advance(now)
+	} else {
+		ca.Pair, err = ca.Extend(now)
+	}
 	if err != nil {
 		return infer.UpdateResponse[authorityState]{}, err
 	}
-	out, err := issue(req.Inputs, ca, now)
+	out, err := issue(req.Inputs, ca.Pair, now)
+	out.NextKey = ca.NextKey
 	return infer.UpdateResponse[authorityState]{Output: out}, err
 }
 

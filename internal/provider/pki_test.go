@@ -29,7 +29,7 @@ func TestPasswords(t *testing.T) {
 			Project: "test", Stack: "passwords", Home: home, BinDir: bin, Providers: map[string]int{provider.Name: port}, Only: only,
 			Program: func(ctx *pulumi.Context) error {
 				if only != "" { // a change of the spec, which has to wait
-					if _, err := components.NewAuthority(ctx, "passwords"); err != nil {
+					if _, err := components.NewAuthority(ctx, "passwords", ""); err != nil {
 						return err
 					}
 				}

@@ -35,7 +35,7 @@ const (
 // program returns a small stack without main nodes.
 func program(set *images.Set, prefix, config string, nodes int) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {
-		authority, err := components.NewAuthority(ctx, stack)
+		authority, err := components.NewAuthority(ctx, stack, "")
 		if err != nil {
 			return err
 		}
