@@ -124,8 +124,12 @@ func TestEtcdOutlivesItsCertificates(t *testing.T) {
 	}
 	id := api.Identity{Name: "main-1", Role: api.RoleMain, Address: "127.0.0.1"}
 	var expires atomic.Pointer[time.Time]
+	ca, err := pki.Load(authority.Dir, "ca")
+	if err != nil {
+		t.Fatal(err)
+	}
 	certificates := renewal{
-		certificates: ofMain(id, dir), log: log, report: func(at time.Time) { expires.Store(&at) },
+		certificates: ofMain(id, dir), ca: ca.Cert, log: log, report: func(at time.Time, _ string) { expires.Store(&at) },
 		renew: func(context.Context) error {
 			return IssueCertificates(id, authority.Dir, dir, 4*time.Second, time.Now(), log)
 		},
@@ -153,11 +157,7 @@ func TestEtcdOutlivesItsCertificates(t *testing.T) {
 		m.Env = []string{"ETCD_INITIAL_CLUSTER=" + etcdtest.InitialCluster(members...), "ETCD_INITIAL_CLUSTER_STATE=new"}
 		m.Start()
 	}
-	ca, err := os.ReadFile(filepath.Join(authority.Dir, "ca.crt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	config, err := pki.StoredClientTLS(string(ca), dir, "controller")
+	config, err := pki.StoredClientTLS(ca.Cert, dir, "controller")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestRenewalRetries(t *testing.T) {
 	var reported []time.Time
 	certificates := renewal{
 		certificates: []certificate{{dir: dir, name: "node"}}, log: slog.New(slog.DiscardHandler),
-		report: func(expires time.Time) { reported = append(reported, expires) },
+		ca: ca.Cert, report: func(expires time.Time, _ string) { reported = append(reported, expires) },
 		renew: func(context.Context) error {
 			if attempts++; attempts < 4 {
 				return errors.New("no controller answers")
@@ -233,5 +233,35 @@ func TestRenewalRetries(t *testing.T) {
 	}
 	if len(reported) != 4 || !reported[2].Before(time.Now()) || !reported[3].After(time.Now()) {
 		t.Errorf("reported %v, want the old certificate three times, then the new one", reported)
+	}
+}
+
+// TestCertificateOfAnOlderController lets a new node join during a rotation. It must start with a certificate from the old
+// authority, but soon ask again, and only then report that it has reached its phase.
+func TestCertificateOfAnOlderController(t *testing.T) {
+	t.Parallel()
+	old, err1 := pki.NewAuthority("test", time.Now())
+	next, err2 := pki.NewAuthority("next", time.Now())
+	if err := errors.Join(err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	dir, both := t.TempDir(), next.Cert+old.Cert
+	for _, step := range []struct {
+		signer pki.Pair
+		wait   time.Duration
+		trust  string
+	}{{old, soon, ""}, {next, later, pki.Bundle(both).Fingerprint()}} {
+		reported := "nothing"
+		wait, err := renewal{
+			certificates: []certificate{{dir: dir, name: "node"}}, ca: both, log: slog.New(slog.DiscardHandler),
+			report: func(_ time.Time, trust string) { reported = trust },
+			renew: func(context.Context) error {
+				pair, err := step.signer.Issue(pki.Profile{CommonName: "data-1", Client: true}, time.Now())
+				return errors.Join(err, pair.Store(dir, "node"))
+			},
+		}.once(t.Context())
+		if err != nil || wait != step.wait || reported != step.trust {
+			t.Errorf("next check in %v, reported %q, error %v; want %v and %q", wait, reported, err, step.wait, step.trust)
+		}
 	}
 }

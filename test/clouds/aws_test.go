@@ -116,6 +116,7 @@ func TestAWS(t *testing.T) {
 		}
 	}
 	s.plans("the same network", moved)
+	s.rotates(moved, relaunched("userData", all...)...)
 
 	s.destroys(moved)
 }

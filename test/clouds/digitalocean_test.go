@@ -99,6 +99,8 @@ func TestDigitalOcean(t *testing.T) {
 	s.plans("another network", moved, want...)
 	s.does("another network", up, moved, want...)
 	s.plans("the same network", moved)
+	s.rotates(moved, slices.Concat(mainMoved, dataMoved, configs, each("replace Droplet %: userData", slices.Concat(mains, data)...),
+		[]string{"update DropletAutoscale worker: dropletTemplate.userData"})...)
 
 	// The first VPC of a region is its default, until another one is.
 	const refusal = "Can not delete default VPCs"

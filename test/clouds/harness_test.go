@@ -32,6 +32,7 @@ type setting struct {
 	spec      string            // text of the spec
 	images    map[string]string // tags of the services' images
 	published []int             // ports of the stack's own services
+	authority stacks.Authority
 }
 
 // withImage returns the setting with another image of a service.
@@ -119,14 +120,19 @@ var (
 	destroy method = (*engine.Stack).Destroy
 )
 
-func (s *stack) open(v setting) *engine.Stack {
+func (s *stack) spec(v setting) *stacks.Spec {
 	s.t.Helper()
 	spec, err := stacks.Parse("Pulumi."+s.options.Stack+".yaml", []byte(v.spec), s.options.Stack)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	spec.Published = v.published
-	o := s.options
+	spec.Published, spec.Authority = v.published, v.authority
+	return spec
+}
+
+func (s *stack) open(v setting) *engine.Stack {
+	s.t.Helper()
+	spec, o := s.spec(v), s.options
 	o.Program = stacks.Program(spec, s.cloud(s.t, spec, v.refs()), v.refs()[0], nil)
 	opened, err := engine.Open(s.t.Context(), o)
 	if err != nil {

@@ -52,7 +52,13 @@ func TestCertificatesOpenOnlyTheirOwn(t *testing.T) {
 		}
 	})
 	t.Run("the certificate to join with", func(t *testing.T) { tryJoin(t, st, ca) })
-	t.Run("strangers", func(t *testing.T) { tryStrangers(t, s, st, ca) })
+	t.Run("strangers", func(t *testing.T) {
+		other, err := pki.NewAuthority(st.Stack, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		tryStrangers(t, s, st, ca, other)
+	})
 	t.Run("a user with a file", func(t *testing.T) { tryUser(t, s) })
 	t.Run("a renewed certificate", func(t *testing.T) {
 		main := node(t, st, "main-1")
@@ -373,11 +379,7 @@ func tryJoin(t *testing.T, st api.Status, ca string) {
 
 // tryStrangers checks that the stack rejects self-signed certificates, certificates of another authority, and clients
 // without a certificate.
-func tryStrangers(t *testing.T, s *stack, st api.Status, ca string) {
-	other, err := pki.NewAuthority(st.Stack, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+func tryStrangers(t *testing.T, s *stack, st api.Status, ca string, other pki.Pair) {
 	issue := func(name, organization string) *pki.Pair {
 		p, err := other.Issue(pki.Profile{CommonName: name, Organization: organization, Server: true, Client: true}, time.Now())
 		if err != nil {

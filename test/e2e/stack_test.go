@@ -115,7 +115,7 @@ type result struct {
 
 // command returns a devctl command for this stack.
 func (s *stack) command(ctx context.Context, args ...string) *exec.Cmd {
-	if args[0] == "up" || args[0] == "destroy" {
+	if args[0] == "up" || args[0] == "destroy" || args[0] == "ca" {
 		s.redis, s.controllers = nil, nil
 	}
 	line := slices.Concat(s.within, []string{s.binary, "--stack", s.name}, args)
