@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,7 +28,7 @@ import (
 const (
 	// artifactsDir is where nodes mount the artifacts volume. It contains the daemon, and the image store in images/.
 	artifactsDir = "/usr/lib/devctl"
-	// completeFile is the last file written to the volume.
+	// completeFile is the last file written to the volume. It lists the images there.
 	completeFile = artifactsDir + "/complete"
 	// parallelBuilds is how many images are built at once. Builds wait for the network as often as for a processor.
 	parallelBuilds = 3
@@ -34,12 +36,12 @@ const (
 	storeTimeout = 10 * time.Minute
 )
 
-// fillScript loads the images from stdin. --storage-opt clears the list of additional stores, because the node image
-// lists this store there.
+// fillScript loads the images from stdin. Its arguments are their names. --storage-opt clears the list of additional stores,
+// because the node image lists this store there.
 const fillScript = `set -eu
 podman --root ` + artifactsDir + `/images --runroot /run/fill --storage-opt "" load --quiet
 sync
-: >` + completeFile
+echo "$@" >>` + completeFile
 
 // EnsureArtifacts makes sure that the node image and the artifacts volume of the set exist. It builds what is missing.
 // All stacks share them and find them by content, so nothing is built twice.
@@ -50,12 +52,16 @@ func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(s
 	}
 	defer unlock()
 
-	complete, err := c.HasArtifacts(ctx, set.Node.Ref, set.Store)
+	exists, err := c.HasArtifacts(ctx, set.Node.Ref, set.Store)
 	if err != nil {
 		return err
 	}
-	if complete {
-		if complete, err = c.storeComplete(ctx, set); err != nil || complete {
+	if exists {
+		stored, err := c.storedImages(ctx, set)
+		if err == nil {
+			return c.addImages(ctx, set, stored)
+		}
+		if !errors.Is(err, errNotInVolume) {
 			return err
 		}
 	}
@@ -106,66 +112,67 @@ func (c *Cloud) ensureImages(ctx context.Context, base images.Image, wanted []im
 	return building.Wait()
 }
 
-// storeComplete reports whether the volume was filled completely.
-func (c *Cloud) storeComplete(ctx context.Context, set *images.Set) (complete bool, err error) {
-	helper, err := c.createHelper(ctx, set)
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, c.removeContainer(ctx, helper)) }()
-	err = c.call(ctx, fmt.Sprintf("check volume %q", set.Store), func(ctx context.Context) error {
-		_, err := c.docker.ContainerStatPath(ctx, helper, completeFile)
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		complete = err == nil
-		return err
+// storedImages returns the images in the artifacts volume. It returns errNotInVolume if the volume was not filled completely.
+func (c *Cloud) storedImages(ctx context.Context, set *images.Set) (refs []string, err error) {
+	err = c.withHelper(ctx, set, nil, func(helper string) error {
+		return c.readMounted(ctx, helper, artifactsMount(set), path.Base(completeFile), func(_ string, r io.Reader) error {
+			text, err := io.ReadAll(r)
+			refs = strings.Fields(string(text))
+			return err
+		})
 	})
-	return complete, err
+	return refs, err
 }
 
 // fillStore creates the artifacts volume. It first removes an incomplete one.
-func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)) (err error) {
+func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)) error {
 	started := time.Now()
 	action := fmt.Sprintf("fill volume %q", set.Store)
-	err = c.call(ctx, action, func(ctx context.Context) error {
+	err := c.call(ctx, action, func(ctx context.Context) error {
 		if err := c.docker.VolumeRemove(ctx, set.Store, false); err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}
-		_, err := c.docker.VolumeCreate(ctx, volume.CreateOptions{Name: set.Store, Labels: map[string]string{labelCache: "true"}})
+		labels := map[string]string{labelCache: "true", labelImages: strings.Join(set.Refs(), " ")}
+		_, err := c.docker.VolumeCreate(ctx, volume.CreateOptions{Name: set.Store, Labels: labels})
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	helper, err := c.createHelper(ctx, set)
-	if err != nil {
-		return err
-	}
-	// Remove it even if ctx has ended, because nothing else removes this container.
-	defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), helper)) }()
-
 	daemon, err := archive([]images.File{set.Daemon})
 	if err != nil {
 		return fmt.Errorf("pack the node daemon: %w", err)
 	}
-	err = c.call(ctx, action, func(ctx context.Context) error {
-		return c.docker.CopyToContainer(ctx, helper, artifactsDir, daemon, container.CopyToContainerOptions{})
+	err = c.withHelper(ctx, set, nil, func(helper string) error {
+		return c.call(ctx, action, func(ctx context.Context) error {
+			return c.docker.CopyToContainer(ctx, helper, artifactsDir, daemon, container.CopyToContainerOptions{})
+		})
 	})
 	if err != nil {
 		return err
 	}
-	filling, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	refs, err := c.serviceImages(ctx, set)
-	if err != nil {
+	if err := c.addImages(ctx, set, nil); err != nil {
 		return err
-	}
-	if err := c.load(filling, helper, refs); err != nil {
-		return c.explain(ctx, action, err)
 	}
 	log(fmt.Sprintf("image store: filled in %s", seconds(started)))
 	return nil
+}
+
+// addImages loads the images of services into the artifacts volume, except those that are stored there.
+func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string) error {
+	refs, err := c.serviceImages(ctx, set)
+	refs = slices.DeleteFunc(refs, func(ref string) bool { return slices.Contains(stored, ref) })
+	if err != nil || len(refs) == 0 {
+		return err
+	}
+	return c.withHelper(ctx, set, refs, func(helper string) error {
+		filling, cancel := context.WithTimeout(ctx, storeTimeout)
+		defer cancel()
+		if err := c.load(filling, helper, refs); err != nil {
+			return c.explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
+		}
+		return nil
+	})
 }
 
 // load starts the container, whose script loads images from stdin, and sends it the images.
@@ -202,8 +209,8 @@ func (c *Cloud) load(ctx context.Context, helper string, refs []string) error {
 	}
 }
 
-// serviceImages returns the images of the set and of the previous set. A replaced node with the new store must run the
-// old deployment until the next one. Older images were removed when the previous set was built.
+// serviceImages returns all versions of the set's services on this machine. Any stack may change to this set, and its new nodes
+// must run its old deployment until the next one.
 func (c *Cloud) serviceImages(ctx context.Context, set *images.Set) ([]string, error) {
 	var refs []string
 	for _, s := range set.Services {
@@ -219,21 +226,26 @@ func (c *Cloud) serviceImages(ctx context.Context, set *images.Set) ([]string, e
 	return refs, nil
 }
 
-// createHelper creates the container that fills and reads the artifacts volume. It removes one that an interrupted run
-// left. That is safe, because this process holds the cache lock.
-func (c *Cloud) createHelper(ctx context.Context, set *images.Set) (id string, err error) {
+func artifactsMount(set *images.Set) mount.Mount {
+	return mount.Mount{Type: mount.TypeVolume, Source: set.Store, Target: artifactsDir}
+}
+
+// withHelper calls use with a container that has the artifacts volume. If it is started, it loads the images refs. withHelper
+// removes one that an interrupted run left. That is safe, because this process holds the cache lock.
+func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, use func(helper string) error) error {
+	var id string
 	name := "devctl-fill-" + strings.TrimPrefix(set.Store, "devctl-artifacts-")
-	err = c.call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
+	err := c.call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
 		err := c.docker.ContainerRemove(ctx, name, container.RemoveOptions{Force: true, RemoveVolumes: true})
 		if err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}
 		host := c.nodeHostConfig()
 		host.NetworkMode = "none"
-		host.Mounts = []mount.Mount{{Type: mount.TypeVolume, Source: set.Store, Target: artifactsDir}}
+		host.Mounts = []mount.Mount{artifactsMount(set)}
 		id, err = c.createMachine(ctx, &container.Config{
 			Image:       set.Node.Ref,
-			Entrypoint:  []string{"/bin/sh", "-c", fillScript},
+			Entrypoint:  append([]string{"/bin/sh", "-c", fillScript, "fill"}, refs...),
 			Labels:      map[string]string{labelCache: "true"},
 			AttachStdin: true,
 			OpenStdin:   true,
@@ -241,37 +253,51 @@ func (c *Cloud) createHelper(ctx context.Context, set *images.Set) (id string, e
 		}, host, nil, name)
 		return err
 	})
-	return id, err
+	if err != nil {
+		return err
+	}
+	// Remove it even if ctx has ended, because nothing else removes this container.
+	return errors.Join(use(id), c.removeContainer(context.WithoutCancel(ctx), id))
 }
 
-// pruneCache removes unused images and volumes of older versions.
+// pruneCache removes the volumes and images of versions that no stack uses.
 func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
+	kind, _, _ := strings.Cut(set.Store, "artifacts-")
+	used, err := c.removeStores(ctx, kind+"artifacts-", set.Store)
+	if err != nil {
+		return err
+	}
 	for _, img := range append([]images.Image{set.Base, set.Node}, set.Services...) {
-		if err := c.pruneImages(ctx, img.Ref); err != nil {
+		if err := c.pruneImages(ctx, img.Ref, used...); err != nil {
 			return err
 		}
 	}
-	kind, _, _ := strings.Cut(set.Store, "artifacts-")
-	return c.removeStores(ctx, kind+"artifacts-", set.Store)
+	return nil
 }
 
-// removeStores removes the unused artifacts volumes with the given prefix, except keep.
-func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) error {
-	return c.call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
+// removeStores removes the unused artifacts volumes with the given prefix, except keep. It returns the images of those that
+// are left.
+func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) (used []string, err error) {
+	err = c.call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
 		found, err := c.docker.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelCache+"=true"))})
 		if err != nil {
 			return err
 		}
 		for _, v := range found.Volumes {
-			if v.Name == keep || !strings.HasPrefix(v.Name, prefix) {
-				continue
+			if v.Name != keep && strings.HasPrefix(v.Name, prefix) {
+				err := c.docker.VolumeRemove(ctx, v.Name, false)
+				if err == nil || errdefs.IsNotFound(err) {
+					continue
+				}
+				if !errdefs.IsConflict(err) {
+					return err
+				}
 			}
-			if err := c.docker.VolumeRemove(ctx, v.Name, false); err != nil && !errdefs.IsConflict(err) && !errdefs.IsNotFound(err) {
-				return err
-			}
+			used = append(used, strings.Fields(v.Labels[labelImages])...)
 		}
 		return nil
 	})
+	return used, err
 }
 
 // PurgeCache removes the unused images and artifacts volumes of all stacks.
@@ -286,13 +312,14 @@ func PurgeCache(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	if err := c.removeStores(ctx, "devctl-artifacts-", ""); err != nil {
+	used, err := c.removeStores(ctx, "devctl-artifacts-", "")
+	if err != nil {
 		return err
 	}
 	if err := c.removeImages(ctx, images.ServicesRepository+"*"); err != nil {
 		return err
 	}
-	return c.removeImages(ctx, "localhost/devctl/*")
+	return c.removeImages(ctx, "localhost/devctl/*", used...)
 }
 
 // lockCache prevents two devctl processes of one user from building the same artifacts. The lock ends with the process.

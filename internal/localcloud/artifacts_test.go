@@ -2,6 +2,7 @@ package localcloud
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/volume"
 
+	"devctl/images"
 	"devctl/internal/localcloud/localcloudtest"
 )
 
@@ -67,4 +69,47 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 	if exists, err := c.HasArtifacts(t.Context(), set.Node.Ref, old); err != nil || exists {
 		t.Errorf("HasArtifacts of a volume that is gone: %v, %v, want false", exists, err)
 	}
+}
+
+// TestStacksWithOtherImages lets a stack stay with its images while another one gets newer ones twice. Each of them must then be
+// able to change to the other's store, where its new nodes first run its old images.
+func TestStacksWithOtherImages(t *testing.T) {
+	c := connect(t)
+	shared, err := localcloudtest.Set()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const repository, stores = "localhost/lctest3/service", "lctest3-artifacts-"
+	t.Cleanup(func() {
+		_, err := c.removeStores(context.Background(), stores, "")
+		if err := errors.Join(err, c.removeImages(context.Background(), repository)); err != nil {
+			t.Error(err)
+		}
+	})
+	ensure := func(version string, want ...string) *images.Set {
+		t.Helper()
+		set := *shared
+		set.Store = stores + version
+		set.Services = []images.Image{{Name: "service", Ref: repository + ":" + version, Files: []images.File{
+			{Name: "Containerfile", Mode: 0o644, Data: []byte("FROM scratch\nCOPY Containerfile /" + version + "\n")},
+		}}}
+		if err := c.EnsureArtifacts(t.Context(), &set, func(line string) { t.Log(line) }); err != nil {
+			t.Fatal(err)
+		}
+		stored, err := c.storedImages(t.Context(), &set)
+		slices.Sort(stored)
+		if got := strings.Fields(strings.ReplaceAll(strings.Join(stored, " "), repository+":", "")); err != nil || !slices.Equal(got, want) {
+			t.Errorf("store %s has the versions %v, want %v: %v", version, got, want, err)
+		}
+		return &set
+	}
+	err = c.withHelper(t.Context(), ensure("1", "1"), nil, func(string) error { // it uses the store, like a node
+		ensure("2", "1", "2")
+		ensure("3", "1", "2", "3")
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ensure("1", "1", "3") // no stack has version 2
 }

@@ -242,10 +242,10 @@ func drain(stream io.Reader) (string, error) {
 	}
 }
 
-// pruneImages removes unused older versions of the image ref.
-func (c *Cloud) pruneImages(ctx context.Context, ref string) error {
+// pruneImages removes unused older versions of the image ref, except those in keep.
+func (c *Cloud) pruneImages(ctx context.Context, ref string, keep ...string) error {
 	repository, _, _ := strings.Cut(ref, ":")
-	return c.removeImages(ctx, repository, ref)
+	return c.removeImages(ctx, repository, append([]string{ref}, keep...)...)
 }
 
 // removeImages removes the unused images of a repository (a pattern), except those in keep.

@@ -28,6 +28,7 @@ const (
 	labelZone   = "devctl.zone"
 	labelConfig = "devctl.config" // for nodes: hash of everything that defines the machine
 	labelCache  = "devctl.cache"  // "true": shared by all stacks, can be created again
+	labelImages = "devctl.images" // of an artifacts volume: the images that its stacks deploy
 	// labelBackups marks a volume with a stack's backups. It has no labelStack, because it is kept when the stack is
 	// destroyed.
 	labelBackups = "devctl.backups"
