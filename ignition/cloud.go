@@ -58,13 +58,18 @@ const (
 const (
 	podmanFile    = "/etc/containers/containers.conf.d/50-devctl.conf"
 	podmanNetwork = "[network]\ndefault_subnet = \"" + units.ContainerNetwork + "\"\n"
+	// All data nodes have it, so that adding disks replaces no machine.
+	podmanVolumes = "[engine]\nvolume_path = \"" + api.VolumesDir + "\"\n"
 )
 
 // addCloud adds the additional config of Fedora CoreOS machines to a role's config.
 func addCloud(out *config, c RoleConfig) error {
 	out.Storage.Files = append(out.Storage.Files, newFile(zincatiFile, 0o644, zincatiOff))
-	if c.Role == api.RoleWorker {
+	switch c.Role {
+	case api.RoleWorker:
 		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanNetwork))
+	case api.RoleData:
+		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanNetwork+podmanVolumes))
 	}
 	downloads := slices.SortedFunc(slices.Values(c.Downloads), func(a, b Download) int { return cmp.Compare(a.Path, b.Path) })
 	for _, d := range downloads {

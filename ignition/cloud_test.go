@@ -112,7 +112,7 @@ func TestCloudRoleIsTheLocalOne(t *testing.T) {
 			if role == api.RoleMain {
 				want = slices.Insert(want, 2, "devctl-image-etcd.service")
 			}
-			if role == api.RoleWorker {
+			if role != api.RoleMain {
 				want = slices.Insert(want, 0, "/etc/containers/containers.conf.d/50-devctl.conf")
 			}
 			local := paths(roleConfig(role))

@@ -44,6 +44,13 @@ table inet devctl {
 	}
 }
 `, refuse, network, ContainerNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
+	if s.Disk != "" { // on a data node, the cloud's firewall does not keep containers from the Redis Cluster bus
+		for _, hook := range []string{"input", "forward"} {
+			text += fmt.Sprintf(`add chain inet devctl bus_%[1]s { type filter hook %[1]s priority filter; }
+add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]d-%[4]d %[5]s
+`, hook, network, api.RedisBusPort(1), api.RedisBusPort(api.MaxShards), refuse)
+		}
+	}
 	if s.Egress == nil {
 		return text
 	}

@@ -210,4 +210,27 @@ ip -6 route add default via fd00:1::1`, mac, i, i+2, i+2), node)
 	if err := world.connect(t, "198.19.128.5:8080"); err != nil {
 		t.Errorf("a container without egress does not answer clients: %v", err)
 	}
+
+	// On a data node, containers reach Redis, but not its cluster bus: neither on their own node nor on another one.
+	ports := []int{api.RedisPort(1), api.RedisBusPort(1), api.RedisBusPort(api.MaxShards)}
+	world.listen(t, ports...)
+	node.listen(t, ports...)
+	free.Disk = "vol-1"
+	write(t, files[0], Firewall(free, "app-free-1.service", "198.18.0.0/24"))
+	for range 2 {
+		node.run(t, "nft", "-f", files[0])
+	}
+	for _, host := range []string{"198.18.0.11", "198.18.0.21"} {
+		for _, port := range ports {
+			for _, name := range []string{"node", "free"} {
+				err := containers[name].connect(t, fmt.Sprint(host, ":", port))
+				if want := name == "node" || port == ports[0]; want && err != nil || !want && !errors.Is(err, unix.EHOSTUNREACH) {
+					t.Errorf("%s connects to %s:%d: %v, want success: %v", name, host, port, err, want)
+				}
+			}
+		}
+	}
+	if err := containers["free"].connect(t, "169.254.169.254:80"); !errors.Is(err, unix.EHOSTUNREACH) {
+		t.Errorf("a container on a data node connects to the metadata service: %v", err)
+	}
 }

@@ -63,14 +63,14 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 	unit.documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	// podman prints the container's ID and name.
 	unit.hardening = append([]setting{{"StandardOutput", "null"}, {"StandardError", "journal"}}, limits(s)...)
-	unit.wants = append(unit.wants, servicesReachable)
+	unit.wants = append(unit.wants, prerequisites(s)...)
 	unit.startTimeout = "infinity" // until it is healthy
 	before := loadFirewall(s, name)
 	if len(ports) > 0 {
 		// If podman is killed while it cleans up, its rules still lead the ports to the address of the old container.
 		before = `iptables -w -t nat -S | grep -E -- "--dport (` + strings.Join(published, "|") + `) " | sed "s/^-A/iptables -w -t nat -D/" | sh; ` + before
 	}
-	unit.startPre = command{"/bin/sh", "-c", "'" + before + "'"}
+	unit.startPre = command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + before + "'"}
 	if s.Singleton {
 		unit = fenced(unit)
 	}
@@ -132,11 +132,11 @@ func Run(s api.Service, number int64) Unit {
 	unit.killMode, unit.stop = "control-group", nil // podman passes the signal on
 	unit.attempts = s.Trigger.Attempts
 	unit.startTimeout = strconv.Itoa(s.Trigger.Timeout)
-	unit.startPre = command{"/bin/sh", "-c", "'" + loadFirewall(s, name) + "'"}
+	unit.startPre = command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + loadFirewall(s, name) + "'"}
 	unit.start = append(command{"/bin/sh", "-c", `'[ -s "$$0" ] || { "$$@" && echo ended >"$$0"; }'`, config(name, EndedFile)},
 		podmanRun(options, s.Image, quotedAll(s.Command))...)
 	unit.hardening = limits(s)
-	unit.wants = append(unit.wants, servicesReachable)
+	unit.wants = append(unit.wants, prerequisites(s)...)
 	return unit.unit(name)
 }
 
@@ -242,6 +242,9 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 	out := []string{podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run"}
 	if terminal {
 		out = append(out, "--tty")
+	}
+	if s.Disk != "" {
+		out = append([]string{"/bin/sh", "-c", RequireDisk(s.Disk) + `exec "$@"`, "sh"}, out...)
 	}
 	return slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv)
 }

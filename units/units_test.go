@@ -65,6 +65,8 @@ func rendered() map[string]Unit {
 	add("services", Discard("cache_redis", "app-cache_redis-1.service"))
 	add(filepath.Join("cloud", "services"), Image("redis", "localhost/devctl/redis:0123456789ab", folder),
 		Image("web-0123456789ab", "localhost/devctl-services/web:0123456789ab", ""))
+	db := api.Service{Name: "db", Image: "localhost/devctl-services/db:0123456789ab", StopGrace: 10, Volumes: []api.Volume{{Name: "data", Target: "/data"}}, Disk: "vol-1"}
+	add(filepath.Join("cloud", "services"), Disk(api.Disk{ID: "vol-1", Device: "/dev/disk/by-id/one", GiB: 20}, true), Instance(db, 1, "198.18.0.101", nil))
 	return all
 }
 
@@ -230,5 +232,13 @@ func write(t *testing.T, file, content string) {
 	}
 	if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestOnceNeedsItsDisk(t *testing.T) {
+	t.Parallel()
+	argv := Once(api.Service{Name: "db", Disk: "vol-missing"}, "app-db-1.service", 1, false, nil)
+	if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err == nil || string(out) != "disk vol-missing with the volumes is not mounted\n" {
+		t.Errorf("it prints %q: %v", out, err)
 	}
 }

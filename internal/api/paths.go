@@ -78,7 +78,7 @@ const (
 	BucketSnapshots = "snapshots"
 	// BucketImages is the folder for the archives of devctl's images in a bucket, see ImageArchive.
 	BucketImages = "images"
-	// BucketServices is the folder for the image archives of a stack's own services. Only workers can read it.
+	// BucketServices is the folder for the image archives of a stack's own services. Only nodes that run them can read it.
 	BucketServices = "services"
 	// RegistryFounding is a folder for clouds that do not create main nodes one by one. There the main nodes write the
 	// content of RegistryFounders themselves. No file in it is written twice.

@@ -48,6 +48,8 @@ type Service struct {
 	Ulimits     []string          `json:"ulimits,omitempty"`  // NAME=SOFT:HARD
 	CapAdd      []string          `json:"capAdd,omitempty"`   // in addition to podman's default capabilities
 	CapDrop     []string          `json:"capDrop,omitempty"`
+	// Disk is the ID of the cloud's disk with its volumes. It is only set for an instance that has its node.
+	Disk string `json:"-"`
 	// Egress are the ranges outside the stack that its containers can connect to. nil: all addresses.
 	Egress     []string `json:"egress,omitzero"`
 	StopSignal string   `json:"stopSignal,omitempty"`
@@ -132,7 +134,7 @@ type ServicePort struct {
 	HTTP bool `json:"http,omitempty"`
 }
 
-// Volume is a folder of a service that outlives its containers and its machine. It belongs to one worker.
+// Volume is a folder of a service that outlives its containers and its machine. It belongs to one node.
 type Volume struct {
 	Name     string `json:"name"`
 	Target   string `json:"target"` // path in the container
@@ -142,7 +144,7 @@ type Volume struct {
 // VolumeRequest is the body of PUT /v1/volume.
 type VolumeRequest struct {
 	Name string `json:"name"`
-	Node string `json:"node,omitempty"` // the worker that has the volume; "" if none does
+	Node string `json:"node,omitempty"` // the node that has the volume; "" if none does
 }
 
 // Instance says how to reach an instance of a service, and what it keeps. It stays the same while the service exists.
@@ -157,6 +159,8 @@ type Instance struct {
 	Listens []ServicePort `json:"listens,omitempty"`
 	// Volumes are the names of its volumes.
 	Volumes []string `json:"volumes,omitempty"`
+	// Disk is that of the service.
+	Disk string `json:"disk,omitempty"`
 	// Singleton is that of the service.
 	Singleton bool `json:"singleton,omitempty"`
 	// Run is the number of the run, for a service that does not run all the time. Nobody connects to it.

@@ -67,6 +67,9 @@ const (
 // so the port is unique on a node. The port of the cluster bus is 10000 higher.
 func RedisPort(shard int) int { return 7100 + shard }
 
+// RedisBusPort returns the port at which the members of a shard talk to other members.
+func RedisBusPort(shard int) int { return RedisPort(shard) + 10000 }
+
 // Identity is what distinguishes the machines of a group. On a node it is in the environment file NodeEnvFile.
 type Identity struct {
 	Stack   string `json:"stack"`
@@ -185,7 +188,9 @@ type Deployment struct {
 	Page     *PageSpec     `json:"page,omitempty"`     // nil if there is no page
 	MrRedis  int           `json:"mrRedis,omitempty"`  // port of mr-redis' interface at the endpoint; 0 if it is off
 	Services []Service     `json:"services,omitempty"` // sorted by name
-	// Volumes are the workers that have the existing volumes, by the volume's name. The controllers add them.
+	// Disks are the disks for volumes by node, on clouds only.
+	Disks map[string]Disk `json:"disks,omitempty"`
+	// Volumes contains the Location of each existing volume by its name. The controllers add them.
 	Volumes map[string]string `json:"-"`
 	// Runs are due now. The controllers add them.
 	Runs []Run `json:"-"`
@@ -363,6 +368,7 @@ const (
 	ServiceBalancer = "devctl/balancer" // HAProxy in front of them, and what moves the endpoint's address
 	ServiceProxy    = "devctl/proxy"    // HAProxy in front of the services from Compose files
 	ServiceSentinel = "devctl/sentinel" // Redis Sentinels of the Redis servers with replicas
+	ServiceDisk     = "devctl/disk/"    // and a node's name: mounts its disk, and never waits for other nodes
 )
 
 // Assignment is a unit that a node must run, with the files that the unit needs.

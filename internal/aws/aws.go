@@ -1,7 +1,7 @@
 // Package aws makes the few AWS calls that devctl needs in addition to Pulumi. They are too few to link the SDK of any
 // service.
 //
-// A machine associates the stack's Elastic IP with itself, claims to found the stack's cluster, fetches images, and
+// A machine takes the stack's Elastic IP or its own disk, claims to found the stack's cluster, fetches images, and
 // stores snapshots and backups. components/aws defines its permissions. The CLI checks its credentials and finds
 // existing snapshots and backups. To replace main and data nodes one by one, it terminates machines of a group.
 package aws
@@ -177,6 +177,21 @@ func (c Client) Associate(ctx context.Context, allocation string) error {
 	}
 	if _, err := c.query(ctx, "ec2", form); err != nil {
 		return fmt.Errorf("associate the Elastic IP %s with %s: %w", allocation, nic, err)
+	}
+	return nil
+}
+
+// Attach requests that the machine gets an EBS volume. AWS refuses this while any machine has it.
+func (c Client) Attach(ctx context.Context, volume string) error {
+	machine, err := c.Metadata.Machine(ctx)
+	if err == nil {
+		c.Region = machine.Region
+		_, err = c.query(ctx, "ec2", url.Values{
+			"Action": {"AttachVolume"}, "Version": {"2016-11-15"}, "VolumeId": {volume}, "InstanceId": {machine.ID}, "Device": {"/dev/sdf"},
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("attach %s: %w", volume, err)
 	}
 	return nil
 }

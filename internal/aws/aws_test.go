@@ -36,7 +36,8 @@ type cloud struct {
 
 	mu      sync.Mutex
 	objects map[string]string
-	holder  string // network interface with the Elastic IP
+	holder  string            // network interface with the Elastic IP
+	disks   map[string]string // machines by volume
 	fail    func(w http.ResponseWriter, r *http.Request) bool
 }
 
@@ -55,8 +56,12 @@ func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	answers := map[string]string{
-		"/latest/api/token":     "token",
-		"/latest/meta-data/mac": "0e:49",
+		"/latest/api/token":                                            "token",
+		"/latest/meta-data/instance-id":                                "i-0123456789abcdef0",
+		"/latest/meta-data/local-ipv4":                                 "198.18.0.101",
+		"/latest/meta-data/placement/region":                           region,
+		"/latest/meta-data/placement/availability-zone":                region + "a",
+		"/latest/meta-data/mac":                                        "0e:49",
 		"/latest/meta-data/network/interfaces/macs/0e:49/interface-id": "eni-0123",
 		"/latest/meta-data/iam/security-credentials/":                  "role",
 		"/latest/meta-data/iam/security-credentials/role":              `{"Code":"Success","AccessKeyId":"ASIA1","SecretAccessKey":"` + secret + `","Token":"t0ken"}`,
@@ -79,6 +84,14 @@ func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch service {
 	case "ec2":
 		r.Body = io.NopCloser(bytes.NewReader(body))
+		if volume := r.FormValue("VolumeId"); r.FormValue("Action") == "AttachVolume" && r.FormValue("Device") != "" {
+			if c.disks[volume] != "" {
+				refuse(w, http.StatusBadRequest, "VolumeInUse", "already attached")
+				return
+			}
+			c.disks[volume] = r.FormValue("InstanceId")
+			return
+		}
 		if r.FormValue("Action") != "AssociateAddress" || r.FormValue("AllowReassociation") != "true" || r.FormValue("AllocationId") != "eipalloc-1" {
 			c.t.Errorf("EC2 is asked for %s", body)
 		}
@@ -178,6 +191,20 @@ func TestAssociate(t *testing.T) {
 	const want = "associate the Elastic IP eipalloc-1 with eni-0123: UnauthorizedOperation (403): You are not authorized"
 	if err == nil || err.Error() != want {
 		t.Errorf("error = %v\nwant    %s", err, want)
+	}
+}
+
+func TestAttach(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	c.disks = map[string]string{"vol-2": "i-of-another"}
+	client := c.client()
+	client.Region = "" // it is the machine's
+	if err := client.Attach(t.Context(), "vol-1"); err != nil || c.disks["vol-1"] != "i-0123456789abcdef0" {
+		t.Errorf("the disks are at %v: %v", c.disks, err)
+	}
+	if err := client.Attach(t.Context(), "vol-2"); err == nil || err.Error() != "attach vol-2: VolumeInUse (400): already attached" {
+		t.Errorf("error = %v", err)
 	}
 }
 

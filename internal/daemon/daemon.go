@@ -33,6 +33,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   setup         prepare the node, once per boot
   agent         join, beat, and run the assigned units
   image         load a container image from the stack's bucket (clouds)
+  disk          mount the disk for volumes (data nodes on clouds)
   etcd-prepare  decide how etcd starts (main nodes)
   etcd-gate     pass clients on to etcd, and limit what each node sends (main nodes)
   yield         let a replica take over from a Redis that stops (data nodes)
@@ -78,6 +79,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = runAgent
 	case "image":
 		run = loadImage
+	case "disk":
+		run = mountDisk
 	case "etcd-prepare":
 		run = prepareEtcd
 	case "etcd-gate":

@@ -42,7 +42,7 @@ func servicesMount(stack string, readOnly bool) mount.Mount {
 // volumesMount returns the mount of the disk with the volumes of services. It belongs to the worker's name, so the next
 // machine with this name has the same data. It is deleted with the stack. The node's containers.conf has its path.
 func volumesMount(node api.Identity) mount.Mount {
-	return stackVolume(node.Stack, api.ResourceName(node.Stack, "volumes", node.Name), "/var/lib/devctl-volumes", false)
+	return stackVolume(node.Stack, api.ResourceName(node.Stack, "volumes", node.Name), api.VolumesDir, false)
 }
 
 // ImageID returns the ID of an image on this machine. It is empty if there is none, or only one for other processors.

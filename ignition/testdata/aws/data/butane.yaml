@@ -51,6 +51,15 @@ storage:
         inline: |
           [updates]
           enabled = false
+    - path: /etc/containers/containers.conf.d/50-devctl.conf
+      mode: 0644
+      overwrite: true
+      contents:
+        inline: |
+          [network]
+          default_subnet = "198.19.128.0/17"
+          [engine]
+          volume_path = "/var/lib/devctl-volumes"
     - path: /usr/local/bin/devctld
       mode: 0755
       overwrite: true
