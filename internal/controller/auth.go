@@ -15,6 +15,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/discovery"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/containers"
+	"devctl/internal/plan"
 )
 
 // rootUser is the common name of the controllers' certificates. In etcd this user may do everything.
@@ -56,10 +58,11 @@ func (l *leader) bootstrapAuth(ctx context.Context) error {
 	return nil
 }
 
-// ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role needs.
-func (c *controller) ensureNodeUser(ctx context.Context, user string, role api.Role) error {
+// ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role and its
+// assignments need.
+func (c *controller) ensureNodeUser(ctx context.Context, user string, role api.Role, assignments ...api.Assignment) error {
 	node := nodeOf(user)
-	return c.ensureUser(ctx, user, roleOf(node), grants(node, role))
+	return c.ensureUser(ctx, user, roleOf(node), grants(node, role, assignments))
 }
 
 // roleOf returns the name of the etcd role of a node's user.
@@ -75,7 +78,7 @@ func prefix(p string) grant { return grant{key: p, end: clientv3.GetPrefixRangeE
 
 // grants returns what a node may do in etcd. In a prefix, the node's name ends in a slash, because data-1 must not
 // match data-10. A node may write only single keys. Below a prefix it could create any number of them.
-func grants(name string, role api.Role) []grant {
+func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 	out := []grant{
 		{key: discovery.NodeKey(name), write: true},
 		prefix(discovery.AssignmentsOf(name)),
@@ -98,7 +101,33 @@ func grants(name string, role api.Role) []grant {
 	if role == api.RoleWorker { // services from Compose files run on any worker
 		out = append(out, prefix(discovery.SecretKey(api.InstancePrefix)))
 	}
+	if role == api.RoleData { // on clouds, services with volumes run there
+		for _, secret := range containers.Secrets(name, assignments) {
+			out = append(out, grant{key: discovery.SecretKey(secret)})
+		}
+	}
 	return out
+}
+
+// grantSecrets lets data nodes read the secrets of the units that they are about to get. keepUsers revokes old ones.
+func (l *leader) grantSecrets(ctx context.Context, s *state, due []plan.Operation) error {
+	ctx, cancel := context.WithTimeout(ctx, authTimeout)
+	defer cancel()
+	var coming []api.Assignment
+	for _, op := range due {
+		if op.Kind == plan.Put {
+			coming = append(coming, op.Assignment)
+		}
+	}
+	for node := range s.deployment.Disks {
+		if len(containers.Secrets(node, coming)) == 0 {
+			continue
+		}
+		if err := l.ensureRole(ctx, roleOf(node), grants(node, api.RoleData, slices.Concat(s.assignments, coming))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ensureUser ensures that the user exists and has the role, and that the role has exactly these grants. It changes only

@@ -116,6 +116,9 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 			return bad("the deployment contains node %q twice", n.Name)
 		}
 		names[n.Name] = true
+		if disk, has := req.Deployment.Disks[n.Name]; has && disk.Device == "" {
+			return &api.Error{Status: http.StatusBadRequest, Message: "the disk of " + n.Name + " does not exist yet", Hint: "`devctl up` creates it."}
+		}
 		if req.Deployment.Workers != nil && n.Role == api.RoleWorker {
 			return bad("the deployment has elastic workers, so it must not list %q", n.Name)
 		}

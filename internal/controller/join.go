@@ -45,7 +45,7 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), authTimeout)
 	defer cancel()
-	if err := c.ensureNodeUser(ctx, user, req.Role); err != nil {
+	if err := c.ensureNodeUser(ctx, user, req.Role, s.assignments...); err != nil {
 		return c.unavailable(r.Context(), err)
 	}
 	c.log.Info("node has a certificate", "node", req.Name, "address", req.Address)

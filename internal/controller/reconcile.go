@@ -145,7 +145,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
 	due := plan.Next(plan.Assignments(s.target(), s.assignments), s.assignments, s.observed())
 	var news []api.Event
-	if err := l.keepVolumes(ctx, s, due); err != nil {
+	if err := errors.Join(l.keepVolumes(ctx, s, due), l.grantSecrets(ctx, s, due)); err != nil {
 		return nil, err
 	}
 	for some := range slices.Chunk(due, batch) {
@@ -177,21 +177,22 @@ func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
 	return news, nil
 }
 
-// keepVolumes stores which workers will have new volumes. It does so before the first container can write to one: from then
-// on, only this worker may run services that use it.
+// keepVolumes stores which nodes will have new volumes. It does so before the first container can write to one: from then
+// on, only this node may run services that use it.
 func (l *leader) keepVolumes(ctx context.Context, s *state, due []plan.Operation) error {
 	for _, op := range due {
 		if op.Kind != plan.Put || op.Assignment.Instance == nil {
 			continue
 		}
+		location := api.Location(op.Assignment.Node, op.Assignment.Instance.Disk)
 		for _, name := range op.Assignment.Instance.Volumes {
 			if s.volumes[name] != "" {
 				continue
 			}
-			if err := l.write(ctx, clientv3.OpPut(discovery.VolumeKey(name), op.Assignment.Node)); err != nil {
+			if err := l.write(ctx, clientv3.OpPut(discovery.VolumeKey(name), location)); err != nil {
 				return fmt.Errorf("store where volume %s is: %w", name, err)
 			}
-			s.volumes[name] = op.Assignment.Node
+			s.volumes[name] = location
 		}
 	}
 	return nil

@@ -100,7 +100,7 @@ func (l *leader) keepUsersOnce(ctx context.Context, absences map[string]int) err
 		if role == nil || slices.Contains(absent, name) {
 			continue
 		}
-		if err := l.ensureNodeUser(ctx, name, api.Role(role[1])); err != nil {
+		if err := l.ensureNodeUser(ctx, name, api.Role(role[1]), s.assignments...); err != nil {
 			return err
 		}
 	}

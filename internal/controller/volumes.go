@@ -14,7 +14,7 @@ import (
 	"devctl/internal/kinds/containers"
 )
 
-// putVolume stores that a worker has a volume, or that no worker has it any longer.
+// putVolume stores that a node has a volume, or that no node has it any longer.
 func (c *controller) putVolume(w http.ResponseWriter, r *http.Request) error {
 	var req api.VolumeRequest
 	if err := readJSON(r, &req); err != nil {
@@ -61,8 +61,8 @@ func (s state) checkVolume(req api.VolumeRequest) error {
 		}
 	case where != "":
 		return no(http.StatusConflict, "volume %s already exists on %s", req.Name, where)
-	case !slices.ContainsFunc(s.target().Nodes, func(n api.Identity) bool { return n.Name == req.Node && n.Role == api.RoleWorker }):
-		return no(http.StatusBadRequest, "%s is not a worker of the stack", req.Node)
+	case !slices.ContainsFunc(s.deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.Node }):
+		return no(http.StatusBadRequest, "%s has no disk for volumes", req.Node)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (c *controller) moveVolume(ctx context.Context, s state, req api.VolumeRequ
 	defer cancel()
 	key := discovery.VolumeKey(req.Name)
 	same := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(discovery.DeploymentKey), "=", s.stored)}
-	change := clientv3.OpPut(key, req.Node)
+	change := clientv3.OpPut(key, api.Location(req.Node, s.deployment.Disks[req.Node].ID))
 	if req.Node == "" {
 		change = clientv3.OpDelete(key)
 	} else {

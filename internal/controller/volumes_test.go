@@ -1,10 +1,17 @@
 package controller
 
 import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/discovery"
+	"devctl/test/poll"
 )
 
 func TestCheckVolume(t *testing.T) {
@@ -20,7 +27,7 @@ func TestCheckVolume(t *testing.T) {
 		{Name: "going"}:                  "volume going is in use by web",
 		{Name: "new"}:                    "there is no volume new",
 		{Name: "data", Node: "worker-2"}: "volume data already exists on worker-1",
-		{Name: "new", Node: "data-1"}:    "data-1 is not a worker of the stack",
+		{Name: "new", Node: "data-1"}:    "data-1 has no disk for volumes",
 		{Name: "../new", Node: "data-1"}: "invalid name",
 	} {
 		got := ""
@@ -29,6 +36,72 @@ func TestCheckVolume(t *testing.T) {
 		}
 		if want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("%+v: %q, want %q", request, got, want)
+		}
+	}
+}
+
+// TestVolumesOnDisks checks that the controllers remember the disk of a volume, and which secrets its data node can read.
+func TestVolumesOnDisks(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	stop := c.control(1, wholeRedis())
+	admin, d := c.admin(), testDeployment(1, 2)
+	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform = 1, 1, api.PlatformAWS
+	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "new"}}
+	d.Services = []api.Service{
+		{Name: "db", Instances: 1, Image: "db:1", Environment: map[string]string{"KEY": "${secret:app-db}"}, Volumes: []api.Volume{{Name: "data"}}},
+		{Name: "web", Instances: 1, Image: "web:1", Environment: map[string]string{"KEY": "${secret:app-web}"}},
+	}
+	startAgents(t, c, d.Nodes)
+	c.authOn()
+	deploy := func() error {
+		_, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
+		return err
+	}
+	if err := deploy(); !refused(err, http.StatusBadRequest, "the disk of data-2 does not exist yet") {
+		t.Errorf("before up: %v", err)
+	}
+	d.Disks["data-2"] = api.Disk{ID: "vol-2", Device: "/dev/two"}
+	if err := deploy(); err != nil {
+		t.Fatal(err)
+	}
+	if err := admin.Volume(t.Context(), api.VolumeRequest{Name: "restored", Node: "data-2"}); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "db has its volume", func() error {
+		now, err := admin.Assignments(t.Context())
+		runs := slices.ContainsFunc(now.Assignments, func(a api.Assignment) bool { return a.Service == "db" })
+		if err == nil && (!runs || !maps.Equal(now.Volumes, map[string]string{"data": "data-1/vol-1", "restored": "data-2/vol-2"})) {
+			err = fmt.Errorf("db runs: %v, the volumes are %v", runs, now.Volumes)
+		}
+		return err
+	})
+	one, two := c.etcd(c.issue("data-1", "devctl:data")), c.etcd(c.issue("data-2", "devctl:data"))
+	reads := func(when, want string) {
+		t.Helper()
+		db, web := discovery.SecretKey("app-db"), discovery.SecretKey("app-web")
+		if got := rights(t, one, db) + rights(t, one, web) + rights(t, two, db); got != want {
+			t.Errorf("%s, the rights are %q, want %q", when, got, want)
+		}
+	}
+	reads("at first", "r--")
+	c.join(testNode(api.RoleData, 1, 100))
+	reads("on the next machine", "r--")
+
+	d.Disks["data-1"] = api.Disk{ID: "vol-3", Device: "/dev/one"}
+	if err := deploy(); !refused(err, http.StatusConflict, "db needs volume data, which was on the lost disk vol-1 of data-1") {
+		t.Errorf("with another disk: %v", err)
+	}
+
+	stop()
+	l := &leader{controller: &controller{etcd: c.etcd(c.load("controller")), mains: c.mains, log: slog.New(slog.DiscardHandler)}}
+	for _, want := range []string{"r--", "---"} { // with and without the service
+		if err := l.keepUsersOnce(t.Context(), map[string]int{}); err != nil {
+			t.Fatal(err)
+		}
+		reads("after a check of the users", want)
+		if _, err := l.etcd.Delete(t.Context(), discovery.AssignmentKey("data-1", "app-db-1.service")); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -9,7 +9,7 @@ const root = "/devctl/v1/"
 const (
 	NodesPrefix       = root + "nodes/"       // <name>: api.NodeRecord, leased
 	AssignmentsPrefix = root + "assignments/" // <node>/<unit>: api.Assignment
-	VolumesPrefix     = root + "volumes/"     // <volume>: name of its worker, not JSON
+	VolumesPrefix     = root + "volumes/"     // <volume>: its api.Location, not JSON
 	SecretsPrefix     = root + "secrets/"     // <key>: the secret itself, not JSON
 	EventsPrefix      = root + "events/"      // <seq, 16 digits>: api.Event
 	ChangesPrefix     = root + "changes/"     // <time>: what a user has just changed, not JSON; only for controllers
@@ -39,7 +39,7 @@ func AssignmentsOf(node string) string { return AssignmentsPrefix + node + "/" }
 // AssignmentKey returns the key of the assignment of one unit to a node.
 func AssignmentKey(node, unit string) string { return AssignmentsOf(node) + unit }
 
-// VolumeKey returns the key with the worker that has a volume.
+// VolumeKey returns the key with the location of a volume.
 func VolumeKey(name string) string { return VolumesPrefix + name }
 
 // SecretKey returns the key of a secret of the deployment.

@@ -13,7 +13,7 @@ import (
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
 var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles}
 
-// obstacles returns the services whose volumes no worker of d has.
+// obstacles returns the services whose volumes no node of d has.
 func obstacles(d api.Deployment, _ []api.Assignment) []string {
 	var out []string
 	all := slices.Clone(d.Services)
@@ -25,15 +25,19 @@ func obstacles(d api.Deployment, _ []api.Assignment) []string {
 	for _, s := range all {
 		owner, first := "", ""
 		for _, v := range s.Volumes {
-			worker := d.Volumes[v.Name]
+			node, disk := api.SplitLocation(d.Volumes[v.Name])
 			switch {
-			case worker == "":
-			case !slices.ContainsFunc(d.Nodes, func(n api.Identity) bool { return n.Name == worker }):
-				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, worker))
-			case owner != "" && owner != worker:
-				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, worker))
+			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
+				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
+			case node == "":
+			case !slices.ContainsFunc(d.Nodes, func(n api.Identity) bool { return n.Name == node }):
+				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
+			case disk != d.Disks[node].ID:
+				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume rm %[2]s`)", s.Name, v.Name, disk, node))
+			case owner != "" && owner != node:
+				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, node))
 			default:
-				owner, first = worker, v.Name
+				owner, first = node, v.Name
 			}
 		}
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 // runs returns the units of the runs that are due. Each service runs once at a time, in the order of its runs. A run that has
-// begun continues as it is.
-func runs(d api.Deployment, current []api.Assignment) []kind.Unit {
+// begun continues as it is. all are the instances of the other services.
+func runs(d api.Deployment, all []instance, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	busy := map[string]bool{}
 	for _, run := range d.Runs {
@@ -25,10 +25,13 @@ func runs(d api.Deployment, current []api.Assignment) []kind.Unit {
 		}
 		busy[run.Service] = true
 		i := instance{service: *service, node: api.Identity{Name: run.Node}, reach: api.Instance{Run: run.Number}}
+		if len(service.Volumes) > 0 && d.Endpoint.Platform.Cloud() {
+			i.node = diskNode(d, all, *service)
+		}
 		for _, v := range i.service.Volumes {
 			i.reach.Volumes = append(i.reach.Volumes, v.Name)
 			if has := d.Volumes[v.Name]; has != "" {
-				i.node.Name = has
+				i.node.Name, _ = api.SplitLocation(has)
 			}
 		}
 		if i.node.Name == "" { // no worker is alive
@@ -44,6 +47,7 @@ func runs(d api.Deployment, current []api.Assignment) []kind.Unit {
 			out = append(out, kind.Unit{Assignment: begun, Reason: run.Reason})
 			continue
 		}
+		i.setDisk(d)
 		if len(run.Args) > 0 {
 			i.service.Command = slices.Concat(i.service.Command, run.Args)
 		}
@@ -62,4 +66,17 @@ func runs(d api.Deployment, current []api.Assignment) []kind.Unit {
 		out = append(out, kind.Unit{Assignment: i.assignment(d, unit, ended), Image: i.service.Image, Reason: run.Reason})
 	}
 	return out
+}
+
+// diskNode returns the node for a run's new volumes on a cloud: that of an instance with one of them, or else the first with a disk.
+func diskNode(d api.Deployment, all []instance, s api.Service) api.Identity {
+	for _, i := range all {
+		if slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return slices.Contains(i.reach.Volumes, v.Name) }) {
+			return i.node
+		}
+	}
+	if nodes := d.VolumeNodes(); len(nodes) > 0 {
+		return nodes[0]
+	}
+	return api.Identity{}
 }

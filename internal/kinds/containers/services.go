@@ -33,7 +33,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	d.Services = slices.Concat(d.Services, servers(d))
 	out := discards(d, current)
 	if len(d.Services) == 0 && d.Page == nil && d.MrRedis == 0 {
-		return out
+		return append(out, disks(d, "")...)
 	}
 	all := placeInstances(d, current)
 	reachable := slices.Concat(all, leaving(d, all, current))
@@ -42,7 +42,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	})
 	watchers, watching := sentinels(d, current)
 	out = append(out, watchers...)
-	proxy := slices.Concat(haproxy.ServicesFiles(slices.Concat(listeners(d, reachable), pages(d), toEndpoint(d, current)), watching), hosts(reachable))
+	routes := slices.Concat(listeners(d, reachable), pages(d), toEndpoint(d, current))
+	proxy := slices.Concat(haproxy.ServicesFiles(routes, watching), hosts(reachable))
 	if len(watching) > 0 {
 		proxy = append(proxy, redis.SentinelsFile(watching))
 	}
@@ -50,18 +51,22 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	if d.Endpoint.Platform.Cloud() {
 		public = d.Endpoint.Address
 	}
-	for _, w := range kind.Group(d.Nodes, api.RoleWorker) {
+	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
 		unit := units.ServicesProxy(d.Images.HAProxy, public)
 		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy, Service: api.ServiceProxy, Reloads: true}
+		if w.Role == api.RoleData {
+			a.Files = slices.Concat(haproxy.ServicesFiles(unpublished(routes), nil), hosts(reachable))
+		}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}
+	out = append(out, disks(d, units.ServicesProxyName)...)
 	for _, i := range all {
 		i, more := joining(d, i)
 		unit := units.Instance(i.service, i.number, i.node.Address, i.reach.Ports)
 		reason := fmt.Sprintf("instance %d of %d", i.number, i.service.Instances)
 		out = append(out, kind.Unit{Assignment: i.assignment(d, unit, more...), Image: i.service.Image, Reason: reason})
 	}
-	return append(out, runs(d, current)...)
+	return append(out, runs(d, all, current)...)
 }
 
 // assignment returns what the instance's node runs. more are files of the unit that the program does not see.
@@ -72,9 +77,13 @@ func (i instance) assignment(d api.Deployment, unit units.Unit, more ...api.File
 		onNode.Port = i.reach.Ports[check.Port]
 		check = &onNode
 	}
+	needs := units.ServicesProxyName
+	if i.service.Disk != "" {
+		needs = units.DiskName(i.service.Disk)
+	}
 	return api.Assignment{
 		Node: i.node.Name, Unit: unit.Name, Text: unit.Text, Files: append(files(d, i, unit.Name), more...), Dirs: folder(unit.Name),
-		Needs: units.ServicesProxyName, After: i.service.DependsOn, Service: i.service.Name, Instance: &i.reach, Check: check,
+		Needs: needs, After: i.service.DependsOn, Service: i.service.Name, Instance: &i.reach, Check: check,
 	}
 }
 
@@ -196,12 +205,9 @@ func network(d api.Deployment) string {
 
 // placeInstances chooses a worker, an address and ports for every instance. What an instance has stays while its worker
 // is part of the stack, and while a singleton's worker responds. A new one goes to the worker that has its volumes, or else to the zone, and then to the worker,
-// with the fewest instances of its service.
+// with the fewest instances of its service. For services with volumes on clouds, data nodes take the place of the workers.
 func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 	workers := kind.Group(d.Nodes, api.RoleWorker)
-	if len(workers) == 0 {
-		return nil
-	}
 	addresses := map[string]string{} // by service
 	taken := map[any]bool{}          // addresses and ports
 	for _, a := range current {
@@ -214,8 +220,10 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 			taken[port] = true
 		}
 	}
-	volumes := map[string]string{} // the workers that have them
-	maps.Copy(volumes, d.Volumes)
+	volumes := map[string]string{} // the nodes that have them
+	for name, location := range d.Volumes {
+		volumes[name], _ = api.SplitLocation(location)
+	}
 	// Only a singleton leaves a worker that does not respond: its node ends it before it can start elsewhere.
 	flees := func(s api.Service, w api.Identity) bool {
 		return s.Singleton && len(s.Volumes) == 0 && len(d.Silent) < len(workers) && slices.Contains(d.Silent, w.Name)
@@ -227,18 +235,22 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 	var all []instance
 	address, port := netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), api.FirstInstancePort
 	for _, service := range d.Services {
+		nodes := nodesFor(d, service)
+		if len(nodes) == 0 {
+			continue
+		}
 		if service.Trigger == nil && addresses[service.Name] == "" {
 			for taken[address.String()] {
 				address = address.Next()
 			}
 			addresses[service.Name], taken[address.String()] = address.String(), true
 		}
-		for _, number := range numbers(service, workers, current) {
+		for _, number := range numbers(service, nodes, current) {
 			i := instance{service: copyOf(service, number), number: number}
 			for _, a := range current {
-				at := slices.IndexFunc(workers, func(w api.Identity) bool { return w.Name == a.Node })
-				if a.Unit == i.unit() && a.Instance != nil && at >= 0 && i.node.Name == "" && !flees(service, workers[at]) {
-					i.node, i.reach = workers[at], *a.Instance
+				at := slices.IndexFunc(nodes, func(w api.Identity) bool { return w.Name == a.Node })
+				if a.Unit == i.unit() && a.Instance != nil && at >= 0 && i.node.Name == "" && !flees(service, nodes[at]) {
+					i.node, i.reach = nodes[at], *a.Instance
 				}
 			}
 			all = append(all, i)
@@ -247,16 +259,16 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 	for n := range all {
 		i := &all[n]
 		i.reach.Volumes = nil
-		at := -1
+		nodes, at := nodesFor(d, i.service), -1
 		for _, v := range i.service.Volumes {
 			i.reach.Volumes = append(i.reach.Volumes, v.Name)
-			at = max(at, slices.IndexFunc(workers, func(w api.Identity) bool { return w.Name == volumes[v.Name] }))
+			at = max(at, slices.IndexFunc(nodes, func(w api.Identity) bool { return w.Name == volumes[v.Name] }))
 		}
 		switch {
 		case at >= 0:
-			i.node = workers[at]
+			i.node = nodes[at]
 		case i.node.Name == "":
-			free := slices.DeleteFunc(slices.Clone(workers), func(w api.Identity) bool { return avoids(i.service, w) })
+			free := slices.DeleteFunc(slices.Clone(nodes), func(w api.Identity) bool { return avoids(i.service, w) })
 			i.node = slices.MinFunc(free, func(a, b api.Identity) int {
 				if api.IsRedisServer(i.service.Name) {
 					return compareRoom(d, all, i.service, a, b)
@@ -271,6 +283,7 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 		for _, name := range i.reach.Volumes {
 			volumes[name] = i.node.Name
 		}
+		i.setDisk(d)
 		i.reach.Address = addresses[i.service.Name]
 		ports := map[int]int{}
 		for _, p := range i.service.Ports {

@@ -1,0 +1,71 @@
+package containers
+
+import (
+	"maps"
+	"slices"
+
+	"devctl/internal/api"
+	"devctl/internal/haproxy"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
+)
+
+// nodesFor returns the nodes that can run a service.
+func nodesFor(d api.Deployment, s api.Service) []api.Identity {
+	if len(s.Volumes) > 0 {
+		return d.VolumeNodes()
+	}
+	return kind.Group(d.Nodes, api.RoleWorker)
+}
+
+// disks returns the units that mount the disks of data nodes. Instances wait for them, and they wait for the unit needs.
+func disks(d api.Deployment, needs string) []kind.Unit {
+	var out []kind.Unit
+	used := slices.Collect(maps.Values(d.Volumes))
+	for _, n := range kind.Group(d.VolumeNodes(), api.RoleData) {
+		disk := d.Disks[n.Name]
+		unit := units.Disk(disk, !slices.Contains(used, api.Location(n.Name, disk.ID)))
+		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceDisk + n.Name, Needs: needs}
+		out = append(out, kind.Unit{Assignment: a, Reason: "keeps the volumes of services"})
+	}
+	return out
+}
+
+// setDisk sets the disk without which an instance does not start. If one of its volumes is on a lost disk, it waits for that one.
+func (i *instance) setDisk(d api.Deployment) {
+	own := d.Disks[i.node.Name].ID
+	i.service.Disk = own
+	for _, v := range i.service.Volumes {
+		if _, disk := api.SplitLocation(d.Volumes[v.Name]); disk != "" && disk != own {
+			i.service.Disk = disk
+		}
+	}
+	i.reach.Disk = i.service.Disk
+}
+
+// unpublished returns the listeners of a data node. It has no clients, so it gets no certificates.
+func unpublished(all []haproxy.Listener) []haproxy.Listener {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Published, all[i].Certificate = nil, ""
+	}
+	return all
+}
+
+// Secrets returns the names of the services' secrets that are in a node's assignments, sorted.
+func Secrets(node string, assignments []api.Assignment) []string {
+	names := map[string]bool{}
+	for _, a := range assignments {
+		if a.Node != node {
+			continue
+		}
+		for _, f := range a.Files {
+			for _, found := range secretIn.FindAllStringSubmatch(f.Content, -1) {
+				if SecretName.MatchString(found[1]) {
+					names[found[1]] = true
+				}
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
