@@ -16,6 +16,7 @@ type Access struct {
 	Shards                  int // a data node may have a member of each; 0 if there is no Redis
 	// Instances means that workers run the stack's own services, and reach each other's instances.
 	Instances bool
+	Disks     bool  // data nodes run such services too: those with volumes
 	Published []int // ports of these services that clients may use, sorted
 }
 
@@ -39,9 +40,6 @@ type Rule struct {
 	// First and Last are the first and the last port, or zero if the protocol has no ports.
 	First, Last int
 }
-
-// redisBus is the distance between a Redis port and its cluster bus port.
-const redisBus = 10000
 
 // Rules returns all connections that a firewall must allow, always in the same order.
 func (a Access) Rules() []Rule {
@@ -68,7 +66,7 @@ func (a Access) Rules() []Rule {
 
 	if first, last := api.RedisPort(1), api.RedisPort(a.Shards); a.Shards > 0 {
 		among("redis", api.RoleData, TCP, first, last, api.RoleMain, api.RoleWorker, api.RoleData)
-		among("redis-bus", api.RoleData, TCP, first+redisBus, last+redisBus, api.RoleData)
+		among("redis-bus", api.RoleData, TCP, api.RedisBusPort(1), api.RedisBusPort(a.Shards), api.RoleData)
 	}
 
 	among("vrrp", api.RoleWorker, VRRP, 0, 0, api.RoleWorker)
@@ -78,10 +76,16 @@ func (a Access) Rules() []Rule {
 	}
 	outside("stats-from-admins", api.RoleWorker, a.StatsPort, a.StatsPort, a.AdminCIDRs)
 	if a.Instances {
-		among("instances", api.RoleWorker, TCP, api.FirstInstancePort, api.LastInstancePort, api.RoleWorker)
+		hosts := []api.Role{api.RoleWorker}
+		if a.Disks {
+			hosts = append(hosts, api.RoleData)
+		}
+		for _, role := range hosts {
+			among("instances", role, TCP, api.FirstInstancePort, api.LastInstancePort, hosts...)
+		}
 		if a.Shards > 0 {
-			among("endpoint", api.RoleWorker, TCP, a.EndpointPort, a.EndpointPort, api.RoleWorker)
-			among("shards", api.RoleWorker, TCP, api.RedisPort(1), api.RedisPort(a.Shards), api.RoleWorker)
+			among("endpoint", api.RoleWorker, TCP, a.EndpointPort, a.EndpointPort, hosts...)
+			among("shards", api.RoleWorker, TCP, api.RedisPort(1), api.RedisPort(a.Shards), hosts...)
 		}
 	}
 	for _, port := range a.Published {

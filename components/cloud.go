@@ -84,6 +84,7 @@ type NodeGroupArgs struct {
 	// Elastic is set for a group whose size changes without the program. Its machines choose their own names.
 	Elastic     *Elastic
 	MachineType string // of the cloud; empty for local stacks
+	DiskGiB     int    // size of each slot's disk for volumes; 0 if there is none
 	Network     Network
 	Artifacts   Artifacts
 	Endpoint    Endpoint // the load balancers move it
@@ -106,6 +107,13 @@ type NodeGroup struct {
 	Addresses pulumi.StringArray
 	// Inside are the private addresses of the Nodes, in slot order. Nil if the spec alone determines them.
 	Inside pulumi.StringArray
+	// Disks are the disks for volumes by node, see Disk.
+	Disks pulumi.Map
+}
+
+// Disk returns an api.Disk as an output.
+func Disk(id pulumi.IDOutput, device pulumi.StringInput, gib int) pulumi.Map {
+	return pulumi.Map{"id": id, "device": device, "gib": pulumi.Int(gib)}
 }
 
 // EndpointArgs describes the stable address of the stack.

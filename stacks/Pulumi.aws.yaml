@@ -25,6 +25,7 @@ config:
     data:
       count: 3
       machineType: t3.medium
+      # disk: 20GiB                    # for each data node, if your own services have volumes
   devctl:redis:
     shards: 3
     replicas: 1                        # per shard, never in its primary's zone

@@ -19,6 +19,7 @@ config:
     data:
       count: 6                 # Redis
       machineType: s-2vcpu-4gb
+      # disk: 20GiB                    # for each data node, if your own services have volumes
   devctl:redis:
     shards: 3
     replicas: 1                # per shard, on another machine than its primary

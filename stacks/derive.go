@@ -242,11 +242,27 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		Endpoint: endpoint,
 		Nodes:    nodes,
 		Workers:  workers,
+		Disks:    s.disks(out),
 		Images:   images,
 		Backups:  s.backups(),
 		Page:     s.page(),
 		MrRedis:  s.MrRedis.Port,
 	}
+}
+
+// disks returns the disks for volumes by node. For previews, those that are not in out yet have a placeholder as their ID.
+func (s *Spec) disks(out *Outputs) map[string]api.Disk {
+	if s.Nodes.Data.Disk == 0 {
+		return nil
+	}
+	disks := map[string]api.Disk{}
+	for _, node := range s.Group(api.RoleData) {
+		disks[node.Name] = api.Disk{ID: "new"}
+		if out != nil {
+			disks[node.Name] = cmp.Or(out.Disks[node.Name], disks[node.Name])
+		}
+	}
+	return disks
 }
 
 // ShardPorts returns how many shards have their own port at the endpoint, from api.RedisPort(1). There are none if clients connect

@@ -117,14 +117,19 @@ func commonKeys() []key {
 			want:  "a number from min to 500, to 79 on the local provider",
 			field: func(s *Spec) any { return &s.Nodes.Worker.Max }},
 		machineType("worker", func(s *Spec) any { return &s.Nodes.Worker.MachineType }),
-		{path: "devctl:nodes.data", doc: "Data nodes: Redis.",
-			want: "a mapping with the keys count and machineType"},
+		{path: "devctl:nodes.data", doc: "Data nodes: Redis, and on clouds the services with volumes.",
+			want: "a mapping with the keys count, machineType and disk"},
 		{path: "devctl:nodes.data.count", example: 3, min: 0,
 			doc: "Number of data nodes, 0 without Redis. It must be at least the number of shards, so that losing one node leaves a majority of " +
 				"primaries. It must also be greater than replicas.",
 			want:  "a number from 3: losing one data node must leave a majority of primaries",
 			field: func(s *Spec) any { return &s.Nodes.Data.Count }},
 		machineType("data", func(s *Spec) any { return &s.Nodes.Data.MachineType }),
+		{path: "devctl:nodes.data.disk", example: "20GiB", min: int(GiB), wholeGiB: true,
+			doc: "Size of each data node's disk for the volumes of your own services, on clouds only. The disk outlives the node's machine. " +
+				"It can grow, but not shrink. Default: no disk.",
+			want:  "a size in GiB, for example 20GiB",
+			field: func(s *Spec) any { return &s.Nodes.Data.Disk }},
 
 		{path: "devctl:redis", doc: "The Redis Cluster.",
 			want: "a mapping with the keys shards, replicas, maxmemory and failover"},

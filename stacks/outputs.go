@@ -27,6 +27,8 @@ type Outputs struct {
 	// Nodes are the private addresses of main and data nodes by name. They are only set on clouds, where the spec alone
 	// does not determine them.
 	Nodes map[string]string `json:"nodes,omitempty"`
+	// Disks are the disks for volumes by node.
+	Disks map[string]api.Disk `json:"disks,omitempty"`
 	// Zones are the ranges of the network's zones by name. They are only set if each zone has its own.
 	Zones map[string]string `json:"zones,omitempty"`
 	// Configs are the hashes of the current Ignition configs by role. An up-to-date machine reports the same hash. They
@@ -106,6 +108,9 @@ func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
 	}
 	if len(nodes) > 0 {
 		outputs["nodes"] = nodes
+	}
+	if disks := from.groups[api.RoleData].Disks; len(disks) > 0 {
+		outputs["disks"] = disks
 	}
 	if s.plan().zoneBits > 0 {
 		zones := pulumi.StringMap{}

@@ -98,6 +98,9 @@ func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *
 	if role == api.RoleWorker && s.cloud() {
 		args.Elastic = &components.Elastic{Min: s.Nodes.Worker.Min, Max: s.Nodes.Worker.Max}
 	}
+	if role == api.RoleData {
+		args.DiskGiB = int(s.Nodes.Data.Disk / GiB)
+	}
 	args.Config = string(config.Ignition)
 	args.Secrets = pulumi.ToSecret(secrets).(pulumi.StringOutput)
 	return cloud.NodeGroup(ctx, args)
@@ -129,7 +132,7 @@ func (s *Spec) access() components.Access {
 	return components.Access{
 		AdminCIDRs: s.AdminCIDRs, ClientCIDRs: s.Endpoint.ClientCIDRs,
 		EndpointPort: s.Endpoint.Port, StatsPort: s.Endpoint.StatsPort, Shards: s.ShardPorts(),
-		Instances: s.cloud(), Published: s.Published,
+		Instances: s.cloud(), Disks: s.Nodes.Data.Disk > 0, Published: s.Published,
 	}
 }
 

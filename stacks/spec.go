@@ -129,10 +129,11 @@ type WorkerNodes struct {
 	MachineType string `json:"machineType,omitempty"`
 }
 
-// DataNodes run Redis.
+// DataNodes run Redis, and on clouds the services with volumes.
 type DataNodes struct {
 	Count       int    `json:"count"`
 	MachineType string `json:"machineType,omitempty"`
+	Disk        Size   `json:"disk,omitempty"` // for volumes, in whole GiB; 0 if there is none
 }
 
 // Redis is the size of the Redis Cluster.

@@ -59,6 +59,9 @@ func (l *loader) validateLocal() {
 	if worker := l.spec.Nodes.Worker; worker.Max > maxLocalWorkers && l.sound("devctl:nodes.worker.max", "devctl:nodes.worker.min") {
 		l.invalid("devctl:nodes.worker.max", worker.Max, "must be at most %d on the local provider, the limit of its address plan", maxLocalWorkers)
 	}
+	if disk := l.spec.Nodes.Data.Disk; disk > 0 {
+		l.invalid("devctl:nodes.data.disk", disk, "must be left out on the local provider, whose workers keep the volumes")
+	}
 	if cidrs := l.spec.Endpoint.ClientCIDRs; len(cidrs) > 0 {
 		l.invalid("devctl:endpoint.clientCidrs", strings.Join(cidrs, ", "),
 			"must be left out on the local provider, whose endpoint only this machine reaches")
@@ -77,6 +80,9 @@ func (l *loader) machineTypes() []machineTypeOf {
 }
 
 func (l *loader) validateCloud() {
+	if disk := l.spec.Nodes.Data.Disk; disk > 0 && l.spec.Redis.Shards == 0 {
+		l.invalid("devctl:nodes.data.disk", disk, "must be left out while devctl:redis.shards is 0: a stack without Redis has no data nodes")
+	}
 	if len(l.spec.AdminCIDRs) == 0 && l.sound("devctl:adminCidrs") {
 		l.missing("devctl:adminCidrs", "a list of at least one IPv4 range on a cloud: devctl must reach the controllers from there")
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
@@ -21,11 +22,12 @@ type group struct {
 	components.NodeGroupArgs
 	profile pulumi.StringOutput // ARN of the instance profile
 	ready   []pulumi.Resource   // must exist before the first machine boots
+	disks   pulumi.Map          // by node; each slot adds its own
 }
 
 // NodeGroup creates the machines of one role: slots, or an elastic group.
 func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
-	g := &group{NodeGroupArgs: args, ready: slices.Concat(c.ready, args.DependsOn)}
+	g := &group{NodeGroupArgs: args, ready: slices.Concat(c.ready, args.DependsOn), disks: pulumi.Map{}}
 	if err := c.identity(ctx, g); err != nil {
 		return components.NodeGroup{}, err
 	}
@@ -41,7 +43,7 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 	if args.Elastic != nil {
 		return components.NodeGroup{}, c.elastic(ctx, g)
 	}
-	var made components.NodeGroup
+	made := components.NodeGroup{Disks: g.disks}
 	for _, node := range args.Nodes {
 		own := *g
 		own.ready = slices.Clone(g.ready)
@@ -78,7 +80,11 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		return rolePolicy(c.options, g.Stack, g.Role, allocation)
 	}).(pulumi.StringOutput)
 	if g.Role != api.RoleWorker {
-		allowed = pulumi.String(rolePolicy(c.options, g.Stack, g.Role, "")).ToStringOutput()
+		var more []statement
+		if g.DiskGiB > 0 {
+			more = diskRights(c.options, g.Stack)
+		}
+		allowed = pulumi.String(rolePolicy(c.options, g.Stack, g.Role, "", more...)).ToStringOutput()
 	}
 	rights, err := c.register(ctx, "aws:iam/rolePolicy:RolePolicy", name, pulumi.Map{"name": physical, "role": role.Name, "policy": allowed})
 	if err != nil {
@@ -128,6 +134,11 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		address = ip.PublicIP
 		g.ready = append(g.ready, association)
 	}
+	if g.DiskGiB > 0 {
+		if err := c.volume(ctx, g, node, nic); err != nil {
+			return address, err
+		}
+	}
 	template, err := c.template(ctx, g, node, owned, pulumi.Map{
 		"deviceIndex":         pulumi.Int(0),
 		"networkInterfaceId":  nic.ID(),
@@ -155,6 +166,27 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		pulumi.ReplaceOnChanges([]string{"availabilityZones"}),
 	)
 	return address, err
+}
+
+// volume registers the disk for a slot's volumes. Each machine of the slot attaches it itself.
+func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pulumi.Resource) error {
+	name := api.DiskPrefix + node.Name
+	volume, err := c.register(ctx, "aws:ebs/volume:Volume", name, pulumi.Map{
+		"availabilityZone": pulumi.String(node.Zone),
+		"type":             pulumi.String("gp3"),
+		"size":             pulumi.Int(g.DiskGiB),
+		"encrypted":        pulumi.Bool(true),
+		"tags":             tags(components.NewTags(g.Stack, name).OfNode(node)),
+	}, pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
+	if err != nil {
+		return err
+	}
+	device := volume.ID().ApplyT(func(id pulumi.ID) string {
+		return "/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(string(id), "-", "")
+	}).(pulumi.StringOutput)
+	g.disks[node.Name] = components.Disk(volume.ID(), device, g.DiskGiB)
+	g.ready = append(g.ready, volume) // AWS only deletes it after its machine
+	return nil
 }
 
 // elastic registers a group. After it is created, the program no longer sets its size.
@@ -274,7 +306,7 @@ func (c *Cloud) userData(ctx *pulumi.Context, g *group, id api.Identity, name st
 // rootDevice is the name of the disk in the Fedora CoreOS image.
 const rootDevice = "/dev/xvda"
 
-// disk returns the only disk of a machine. It is deleted with the machine. Redis has no separate disk:
+// disk returns the root disk of a machine. It is deleted with the machine. Redis has no separate disk:
 //   - A disk that is kept would contain older data than the other members of the shard. A new machine copies their data
 //     anyway.
 //   - A disk that is deleted with the machine would be hard to find, because the names of disks are not known in

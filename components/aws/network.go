@@ -37,7 +37,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err := c.firewall(ctx, args); err != nil {
 		return components.Network{}, err
 	}
-	if err := c.privateEC2(ctx, args.Stack); err != nil {
+	if err := c.privateEC2(ctx, args.Stack, args.Access.Disks); err != nil {
 		return components.Network{}, err
 	}
 	return components.Network{ID: c.vpc.ToStringOutput()}, nil
@@ -168,8 +168,8 @@ func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error
 }
 
 // privateEC2 lets workers reach the API of EC2 without a public address. A worker that loses the endpoint's address has
-// none for some minutes, but it may have to take the endpoint back.
-func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string) error {
+// none for some minutes, but it may have to take the endpoint back. With disks, data nodes use it to attach theirs.
+func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error {
 	const name = "ec2"
 	group, err := c.register(ctx, "aws:ec2/securityGroup:SecurityGroup", name, pulumi.Map{
 		"name":        pulumi.String(api.ResourceName(stack, name)),
@@ -180,14 +180,20 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string) error {
 	if err != nil {
 		return err
 	}
-	rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", name, pulumi.Map{
-		"type": pulumi.String("ingress"), "protocol": pulumi.String("tcp"), "fromPort": pulumi.Int(443), "toPort": pulumi.Int(443),
-		"securityGroupId": group.ID(), "sourceSecurityGroupId": c.groups[api.RoleWorker], "description": pulumi.String("from-workers"),
-	})
+	allow := func(name, description string, from api.Role) error {
+		rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", name, pulumi.Map{
+			"type": pulumi.String("ingress"), "protocol": pulumi.String("tcp"), "fromPort": pulumi.Int(443), "toPort": pulumi.Int(443),
+			"securityGroupId": group.ID(), "sourceSecurityGroupId": c.groups[from], "description": pulumi.String(description),
+		})
+		c.ready = append(c.ready, rule)
+		return err
+	}
+	if err = allow(name, "from-workers", api.RoleWorker); err == nil && disks {
+		err = allow(name+"-from-data", "from-data", api.RoleData)
+	}
 	if err != nil {
 		return err
 	}
-	c.ready = append(c.ready, rule)
 	_, err = c.register(ctx, "aws:ec2/vpcEndpoint:VpcEndpoint", name, pulumi.Map{
 		"vpcId":             c.vpc,
 		"serviceName":       pulumi.String("com.amazonaws." + c.options.Region + ".ec2"),

@@ -80,7 +80,7 @@ var servicesOf = map[api.Role][]string{
 }
 
 // rolePolicy returns the permissions of a role's machines. allocation is the ID of the endpoint's Elastic IP.
-func rolePolicy(o Options, stack string, role api.Role, allocation string) string {
+func rolePolicy(o Options, stack string, role api.Role, allocation string, more ...statement) string {
 	statements := []statement{{
 		Sid: "Boot", Effect: "Allow", Action: []string{"s3:GetObject"},
 		Resource: []string{
@@ -133,18 +133,32 @@ func rolePolicy(o Options, stack string, role api.Role, allocation string) strin
 			)
 		}
 	case api.RoleWorker:
-		ec2 := func(kind string) string { return "arn:aws:ec2:" + o.Region + ":*:" + kind }
 		statements = append(statements,
-			statement{Sid: "TakeEndpoint", Effect: "Allow", Action: []string{"ec2:AssociateAddress"}, Resource: []string{ec2("elastic-ip/" + allocation)}},
+			statement{Sid: "TakeEndpoint", Effect: "Allow", Action: []string{"ec2:AssociateAddress"}, Resource: []string{ec2ARN(o, "elastic-ip/"+allocation)}},
 			statement{
 				Sid: "GiveItToWorkers", Effect: "Allow", Action: []string{"ec2:AssociateAddress"},
-				Resource: []string{ec2("instance/*"), ec2("network-interface/*")},
-				Condition: map[string]map[string][]string{"StringEquals": {
-					"aws:ResourceTag/devctl:role":  {string(role)},
-					"aws:ResourceTag/devctl:stack": {stack},
-				}},
+				Resource: []string{ec2ARN(o, "instance/*"), ec2ARN(o, "network-interface/*")}, Condition: ofRole(stack, role),
 			},
 		)
 	}
-	return policy(statements...)
+	return policy(append(statements, more...)...)
+}
+
+// diskRights returns the additional permissions of data nodes with disks. They cannot detach a disk, so none can take it from a
+// machine that runs.
+func diskRights(o Options, stack string) []statement {
+	return []statement{{
+		Sid: "RunServices", Effect: "Allow", Action: []string{"s3:GetObject"},
+		Resource: []string{objectsARN(o.Bucket, components.FolderImages+"/haproxy-"), objectsARN(o.Bucket, api.BucketServices+"/")},
+	}, {
+		Sid: "AttachDisk", Effect: "Allow", Action: []string{"ec2:AttachVolume"},
+		Resource: []string{ec2ARN(o, "instance/*"), ec2ARN(o, "volume/*")}, Condition: ofRole(stack, api.RoleData),
+	}}
+}
+
+func ec2ARN(o Options, resource string) string { return "arn:aws:ec2:" + o.Region + ":*:" + resource }
+
+// ofRole returns the condition that a resource belongs to a role of the stack.
+func ofRole(stack string, role api.Role) map[string]map[string][]string {
+	return map[string]map[string][]string{"StringEquals": {"aws:ResourceTag/devctl:role": {string(role)}, "aws:ResourceTag/devctl:stack": {stack}}}
 }

@@ -176,3 +176,25 @@ func TestBackupRights(t *testing.T) {
 		t.Errorf("the VPC's way to S3 is %s", got)
 	}
 }
+
+// TestDiskRights lists what disks add to the permissions. Only data nodes get more.
+func TestDiskRights(t *testing.T) {
+	t.Parallel()
+	spec := loadSpec(t, nil)
+	without, _ := register(t, spec)
+	spec.Nodes.Data.Disk = 1 << 30
+	with, _ := register(t, spec)
+	const bucket, ec2 = "arn:aws:s3:::devctl-aws-aws-example-com/", "arn:aws:ec2:eu-central-1:*:"
+	more := map[api.Role]string{
+		api.RoleData: `,{"Sid":"RunServices","Effect":"Allow","Action":["s3:GetObject"],"Resource":["` + bucket + `images/haproxy-*","` + bucket + `services/*"]}` +
+			`,{"Sid":"AttachDisk","Effect":"Allow","Action":["ec2:AttachVolume"],"Resource":["` + ec2 + `instance/*","` + ec2 + `volume/*"],` +
+			`"Condition":{"StringEquals":{"aws:ResourceTag/devctl:role":["data"],"aws:ResourceTag/devctl:stack":["aws"]}}}`,
+	}
+	for _, role := range api.Roles() {
+		key := "RolePolicy " + string(role)
+		want := strings.TrimSuffix(without.resources[key].Inputs["policy"].(string), "]}") + more[role] + "]}"
+		if got := with.resources[key].Inputs["policy"]; got != want {
+			t.Errorf("%s nodes may\n%s\nwant\n%s", role, got, want)
+		}
+	}
+}

@@ -38,9 +38,11 @@ type Options struct {
 // Cloud registers the resources of one stack during one run.
 type Cloud struct {
 	options Options
-	project *cloudResource
-	bucket  *cloudResource
-	reader  *cloudResource // access key that signs URLs for machines
+	// description ends with the stack's ID. It finds a resource if an interrupted run has not saved it in the state.
+	description pulumi.StringOutput
+	project     *cloudResource
+	bucket      *cloudResource
+	reader      *cloudResource // access key that signs URLs for machines
 	// ready must exist before the first machine boots.
 	ready []pulumi.Resource
 }
@@ -68,6 +70,7 @@ type cloudResource struct {
 	PrivateIP  pulumi.StringOutput `pulumi:"ipv4AddressPrivate"`
 	PublicIP   pulumi.StringOutput `pulumi:"ipv4Address"`
 	SecretKey  pulumi.StringOutput `pulumi:"secretKey"`
+	VolumeURN  pulumi.StringOutput `pulumi:"volumeUrn"`
 }
 
 // ProviderVersion is the version of the provider's plugin. Package internal/standin has a part of its schema.

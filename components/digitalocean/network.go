@@ -15,12 +15,11 @@ import (
 // Network creates the VPC, the project, and a firewall for each role. A firewall applies to all machines with the
 // role's tag. This includes machines that a pool creates later, and traffic inside the VPC.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
-	// The ID finds them if an interrupted run has not saved them in the state.
-	description := pulumi.Sprintf("Stack %s of devctl, %s", args.Stack, args.ID)
+	c.description = pulumi.Sprintf("Stack %s of devctl, %s", args.Stack, args.ID)
 	var err error
 	c.project, err = register(ctx, "digitalocean:index/project:Project", "project", pulumi.Map{
 		"name":        pulumi.String(c.options.Project),
-		"description": description,
+		"description": c.description,
 		"purpose":     pulumi.String("Service or API"),
 	})
 	if err != nil {
@@ -30,7 +29,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	// be deleted. By default, the provider first deletes resources with a fixed name.
 	vpc, err := register(ctx, "digitalocean:index/vpc:Vpc", "network", pulumi.Map{
 		"name":        pulumi.String(api.ResourceName(args.Stack, components.Hyphens(args.CIDR))),
-		"description": description,
+		"description": c.description,
 		"ipRange":     pulumi.String(args.CIDR),
 		"region":      pulumi.String(c.options.Region),
 	}, pulumi.DeleteBeforeReplace(false))

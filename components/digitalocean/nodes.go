@@ -15,7 +15,7 @@ import (
 
 // NodeGroup creates the machines of one role: a droplet for each slot, or a pool for an elastic group.
 //
-// There are no volumes. Redis stores its data on the droplet's own disk, and a new machine copies it from the other
+// Redis uses no volume. It stores its data on the droplet's own disk, and a new machine copies it from the other
 // members of its shards. A volume would be slower, and its data would be older than theirs.
 func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
 	keys, err := fingerprints(c.options.SSHKeys)
@@ -68,7 +68,7 @@ var madeFrom = []string{"image", "size", "userData", "sshKeys"}
 const shutdown = "5m"
 
 func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup, error) {
-	var group components.NodeGroup
+	group := components.NodeGroup{Disks: pulumi.Map{}}
 	var droplets []*cloudResource
 	var urns pulumi.Array
 	for _, node := range m.Nodes {
@@ -81,7 +81,7 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 		if c.options.Keep != nil && c.options.Keep(node.Name) {
 			opts = append(opts, pulumi.IgnoreChanges(madeFrom))
 		}
-		droplet, err := register(ctx, "digitalocean:index/droplet:Droplet", node.Name, pulumi.Map{
+		inputs := pulumi.Map{
 			"name":         pulumi.String(api.ResourceName(m.Stack, node.Name)),
 			"region":       pulumi.String(c.options.Region),
 			"size":         pulumi.String(m.MachineType),
@@ -93,7 +93,17 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 			"dropletAgent": pulumi.Bool(false), // it does not support custom images
 			// A member of a cluster must shut down cleanly.
 			"gracefulShutdown": pulumi.Bool(true),
-		}, opts...)
+		}
+		if m.DiskGiB > 0 {
+			volume, err := c.volume(ctx, m, node)
+			if err != nil {
+				return components.NodeGroup{}, err
+			}
+			// A separate attachment would be deleted before the droplet has shut down.
+			inputs["volumeIds"], urns = pulumi.Array{volume.ID()}, append(urns, volume.VolumeURN)
+			group.Disks[node.Name] = components.Disk(volume.ID(), pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name), m.DiskGiB)
+		}
+		droplet, err := register(ctx, "digitalocean:index/droplet:Droplet", node.Name, inputs, opts...)
 		if err != nil {
 			return components.NodeGroup{}, err
 		}
@@ -107,6 +117,19 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 		}
 	}
 	return group, c.show(ctx, string(m.Role), urns...)
+}
+
+// volume registers the disk for a node's volumes. Its name depends on the network, because the controllers of a new one would not
+// know which volumes it has.
+func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*cloudResource, error) {
+	name := api.DiskPrefix + node.Name
+	return register(ctx, "digitalocean:index/volume:Volume", name, pulumi.Map{
+		"name":        pulumi.String(api.ResourceName(m.Stack, name, components.Hyphens(c.options.CIDR))),
+		"description": pulumi.Sprintf("%s: %s", name, c.description),
+		"region":      pulumi.String(c.options.Region),
+		"size":        pulumi.Int(m.DiskGiB),
+	}, pulumi.DeleteBeforeReplace(false), // its droplet still uses it
+		pulumi.IgnoreChanges([]string{"description", "initialFilesystemType", "initialFilesystemLabel"})) // each would replace it
 }
 
 // pool registers an elastic group. Pools that scale by load need an agent that does not support custom images, and the

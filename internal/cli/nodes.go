@@ -115,6 +115,7 @@ until it has ended.`,
 			if err != nil {
 				return err
 			}
+			service.Disk = found.Instance.Disk
 			return runOnNode(cmd.Context(), d, found.Node, units.Once(service, found.Unit, 1+rand.N[uint16](math.MaxUint16), d.streams.terminal(), argv))
 		},
 	}
@@ -189,16 +190,27 @@ func ended(ctx context.Context, node string, argv []string, code int, err error,
 	return nil
 }
 
-// runOnMachine is runOnNode for clouds. Only main nodes have public addresses, and one of them leads to the other nodes.
+// runOnMachine is runOnNode for clouds.
 func runOnMachine(ctx context.Context, d *deps, spec *stacks.Spec, node string, argv []string) error {
-	c, out, err := d.reach(ctx, spec.Stack)
+	s, err := sessionOn(ctx, d, spec, node)
 	if err != nil {
 		return err
+	}
+	s.Terminal, s.Stdin, s.Stdout, s.Stderr = d.streams.terminal(), d.streams.In, d.streams.Out, d.streams.Err
+	code, err := d.ssh(ctx, s, argv)
+	return ended(ctx, node, argv, code, err, "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs")
+}
+
+// sessionOn returns how SSH reaches a node on a cloud. Only main nodes have public addresses, and one of them leads to the others.
+func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (remote.Session, error) {
+	c, out, err := d.reach(ctx, spec.Stack)
+	if err != nil {
+		return remote.Session{}, err
 	}
 	defer c.Close()
 	st, err := c.Status(ctx)
 	if err != nil {
-		return ops.WithNext(fmt.Errorf("find the machine of %s: %w", node, err), "ssh core@ADDRESS, to a main node's address in `devctl outputs`")
+		return remote.Session{}, ops.WithNext(fmt.Errorf("find the machine of %s: %w", node, err), "ssh core@ADDRESS, to a main node's address in `devctl outputs`")
 	}
 	public := map[string]string{} // addresses by node
 	for i, controller := range out.Controllers {
@@ -217,20 +229,16 @@ func runOnMachine(ctx context.Context, d *deps, spec *stacks.Spec, node string, 
 		}
 	}
 	if err := knownNode(spec, node, names); err != nil {
-		return ops.WithNext(&usageError{err: err}, d.command("status")+" shows the nodes")
+		return remote.Session{}, ops.WithNext(&usageError{err: err}, d.command("status")+" shows the nodes")
 	}
 	if public[node] != "" {
 		via = remote.Machine{}
 	}
 	home, err := dataDir(d.getenv)
 	if err != nil {
-		return err
+		return remote.Session{}, err
 	}
-	s := d.streams
-	code, err := d.ssh(ctx, remote.Session{
-		Machine: to, Via: via, KnownHosts: filepath.Join(home, "known_hosts"), Terminal: s.terminal(), Stdin: s.In, Stdout: s.Out, Stderr: s.Err,
-	}, argv)
-	return ended(ctx, node, argv, code, err, "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs")
+	return remote.Session{Machine: to, Via: via, KnownHosts: filepath.Join(home, "known_hosts")}, nil
 }
 
 // instanceOf returns the first instance of a service that is deployed, or the named instance. others are names that the

@@ -51,6 +51,7 @@ var changes = []change{
 	{name: "nothing"},
 	{name: "more-data-nodes", spec: [2]string{"data: {count: 4", "data: {count: 5"}},
 	{name: "fewer-data-nodes", spec: [2]string{"data: {count: 4", "data: {count: 3"}},
+	{name: "disks", spec: [2]string{"data: {count: 4", "data: {disk: 20GiB, count: 4"}, on: onClouds},
 	{name: "ssh-key", spec: [2]string{"example1 ada@example.com", "example2 grace@example.com"}},
 	{name: "etcd-image", images: newEtcd},
 	{name: "etcd-image-on-main-2", images: newEtcd, replaces: []string{"main-2"}, on: []string{stacks.ProviderDigitalOcean}},
@@ -338,6 +339,23 @@ func TestPreviewThatFails(t *testing.T) {
 	if i := strings.Index(dir, "/runs/"); i > 0 {
 		if err := os.RemoveAll(dir[:i]); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// TestPreviewWithDisks checks what a preview says about the disks and their services.
+func TestPreviewWithDisks(t *testing.T) {
+	t.Parallel()
+	text := strings.Replace(exampleSpecs[stacks.ProviderDigitalOcean], "data: {", "data: {disk: 20GiB, ", 1)
+	home := upOnPaper(t, stacks.ProviderDigitalOcean, text)
+	for edit, want := range map[[2]string]string{
+		{"count: 4", "count: 3"}:       "a disk is deleted with everything on it.*--allow-replace data-4,disk-data-4",
+		{"s-2vcpu-4gb", "s-4vcpu-8gb"}: "services with volumes stop until their node is back",
+	} {
+		w := paperWorld(t, stacks.ProviderDigitalOcean, strings.Replace(text, edit[0], edit[1], 1), home)
+		out := w.run("-s", stacks.ProviderDigitalOcean, "preview", "--offline").want(t, 0).out
+		if !regexp.MustCompile(want).MatchString(strings.Join(strings.Fields(out), " ")) {
+			t.Errorf("the preview does not say %q:\n%s", want, out)
 		}
 	}
 }

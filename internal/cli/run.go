@@ -103,7 +103,11 @@ var remedies = map[string]string{
 	"Can not delete default VPCs": "this VPC is the default of its region; in DigitalOcean's control panel, make another VPC of the region the default, or create one",
 	"overlaps with another VPC": "if that VPC has this stack's name and is empty, an interrupted update has left it behind: delete it in DigitalOcean's control panel; " +
 		"otherwise, choose another devctl:network.cidr",
+	"VolumeInUse":           detachDisk, // AWS
+	"Error deleting volume": detachDisk, // DigitalOcean
 }
+
+const detachDisk = "if the disk's node stays, detach the disk in the cloud's console"
 
 // remedy says what to do before running the command again, if running it again is not enough.
 func remedy(failed *engine.FailedError) string {

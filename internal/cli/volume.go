@@ -18,8 +18,8 @@ func newVolumeCommand(d *deps) *cobra.Command {
 	return newGroup(&cobra.Command{
 		Use:   "volume",
 		Short: "List, back up, restore and remove the volumes of your own services",
-		Long: `A volume keeps the data of a service on one worker. It outlives the service, its containers and the worker's machine.
-"destroy" deletes it.`,
+		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
+"destroy" deletes it. On clouds, these commands use your SSH client and your key in devctl:sshKeys.`,
 		Example: `  devctl volume list
   devctl volume backup data data.tar
   devctl volume restore data data.tar`,
@@ -31,8 +31,8 @@ func newVolumeListCommand(d *deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
-		Short:   "List the volumes, with their workers and services",
-		Long:    "Lists the volumes that the controllers know, the worker that has each of them, and the services that use it.",
+		Short:   "List the volumes, with their nodes and services",
+		Long:    "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
 		Example: `  devctl volume list
   devctl volume list -o json`,
 		Args: exactly(),
@@ -95,9 +95,6 @@ file first and deploy.`,
 // withVolumes calls use with the volumes of the stack.
 func withVolumes(ctx context.Context, d *deps, use func(spec *stacks.Spec, volumes ops.Volumes) error) error {
 	spec, err := d.spec()
-	if err == nil {
-		err = onThisMachine(spec)
-	}
 	if err != nil {
 		return err
 	}
@@ -107,6 +104,14 @@ func withVolumes(ctx context.Context, d *deps, use func(spec *stacks.Spec, volum
 	}
 	defer c.Close()
 	volumes, err := d.stack(c).Volumes(ctx, func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
+		if spec.Provider != stacks.ProviderLocal {
+			s, err := sessionOn(ctx, d, spec, node)
+			if err != nil {
+				return 0, err
+			}
+			s.Stdin, s.Stdout, s.Stderr = in, out, errs
+			return d.ssh(ctx, s, argv)
+		}
 		return d.exec(ctx, spec.Stack, node, localcloud.ExecOptions{Argv: argv, Stdin: in, Stdout: out, Stderr: errs})
 	})
 	if err != nil {
@@ -136,7 +141,7 @@ func runVolumeList(ctx context.Context, d *deps, format output.Format) error {
 				_, err := fmt.Fprintf(w, "Stack %s has no volumes.\n", spec.Stack)
 				return err
 			}
-			g := output.NewGrid("NAME", "WORKER", "SERVICES")
+			g := output.NewGrid("NAME", "NODE", "SERVICES")
 			for _, v := range volumes.All {
 				g.Row(v.Name, v.Node, strings.Join(v.Services, ", "))
 			}

@@ -1,6 +1,7 @@
 package clouds
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -73,6 +74,7 @@ var ec2Types = map[string]string{
 	"route-table":       "aws:ec2/routeTable:RouteTable",
 	"security-group":    "aws:ec2/securityGroup:SecurityGroup",
 	"subnet":            "aws:ec2/subnet:Subnet",
+	"volume":            "aws:ebs/volume:Volume",
 	"vpc":               "aws:ec2/vpc:Vpc",
 	"vpc-endpoint":      "aws:ec2/vpcEndpoint:VpcEndpoint",
 }
@@ -125,19 +127,27 @@ func (a Account) madeOnAWS(ctx context.Context, spec *stacks.Spec, id string, sa
 	return made, nil
 }
 
-// madeOnDigitalOcean finds the network and the project. Droplets are found by their network.
-func (a Account) madeOnDigitalOcean(ctx context.Context, _ *stacks.Spec, id string, _ []Resource) ([]Resource, error) {
-	var made []Resource
-	for _, r := range []struct{ kind, typ, name string }{
+// madeOnDigitalOcean finds resources by their descriptions. Droplets are found by their network.
+func (a Account) madeOnDigitalOcean(ctx context.Context, spec *stacks.Spec, id string, _ []Resource) ([]Resource, error) {
+	type kind struct{ list, typ, name string }
+	kinds := []kind{
 		{"vpcs", "digitalocean:index/vpc:Vpc", "network"},
 		{"projects", "digitalocean:index/project:Project", "project"},
-	} {
-		ids, err := a.DigitalOcean.Described(ctx, r.kind, id)
+	}
+	if spec.Nodes.Data.Disk > 0 { // other stacks' tokens need no scope for them
+		kinds = append(kinds, kind{"volumes", "digitalocean:index/volume:Volume", ""})
+	}
+	var made []Resource
+	for _, k := range kinds {
+		all, err := a.DigitalOcean.List(ctx, k.list)
 		if err != nil {
 			return nil, err
 		}
-		for _, one := range ids {
-			made = append(made, Resource{r.typ, r.name, one})
+		for _, r := range all {
+			if strings.HasSuffix(r.Description, id) {
+				name, _, _ := strings.Cut(r.Description, ":") // of a disk
+				made = append(made, Resource{k.typ, cmp.Or(k.name, name), string(r.ID)})
+			}
 		}
 	}
 	return made, nil

@@ -90,8 +90,8 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 		out = append(out, l.service(l.project.Services[name]))
 	}
 	l.conflicts(out, portsOf(spec))
-	if spec.Provider != stacks.ProviderLocal {
-		l.limits(out)
+	if spec.Provider != stacks.ProviderLocal && spec.Nodes.Data.Disk == 0 {
+		l.refuseVolumes(out)
 	}
 	if len(l.problems) > 0 {
 		return nil, l.err()
@@ -432,13 +432,13 @@ func seconds(d *types.Duration, otherwise time.Duration) int {
 	return int((duration(d, otherwise) + time.Second - 1) / time.Second)
 }
 
-// limits reports what services cannot do on clouds yet.
-func (l *reader) limits(all []Service) {
+// refuseVolumes reports the volumes of services, for a cloud stack without disks.
+func (l *reader) refuseVolumes(all []Service) {
 	for _, s := range all {
 		path := "services." + s.Name
 		for _, v := range s.Volumes {
-			l.report(path+".volumes", "has the volume %s, but workers on clouds have no disks that outlive them yet: keep the data in the stack's Redis, "+
-				"or in a database outside the stack", v.Name)
+			l.report(path+".volumes", "has the volume %s, but the stack has no disks for volumes: set devctl:nodes.data.disk in the spec, "+
+				"for example to 20GiB, and run `devctl up`", v.Name)
 		}
 	}
 }

@@ -293,8 +293,8 @@ volumes: {data: }
 	if _, err := Load(spec, nil, &Vault{}); err != nil {
 		t.Errorf("a local stack refuses it: %v", err)
 	}
-	want := `team.yaml:4:5: services.db.volumes: has the volume data, but workers on clouds have no disks that outlive them yet: ` +
-		`keep the data in the stack's Redis, or in a database outside the stack
+	want := `team.yaml:4:5: services.db.volumes: has the volume data, but the stack has no disks for volumes: ` +
+		"set devctl:nodes.data.disk in the spec, for example to 20GiB, and run `devctl up`" + `
 team.yaml:5:21: services.shell.ports: publishes port 22, as SSH does: choose another one
 docs/services.md lists the keys that devctl obeys`
 	for _, spec.Provider = range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
@@ -305,6 +305,10 @@ docs/services.md lists the keys that devctl obeys`
 		if diff := cmp.Diff(want, strings.ReplaceAll(err.Error(), filepath.Dir(paths[0])+"/", "")); diff != "" {
 			t.Errorf("error on %s (-want +got):\n%s", spec.Provider, diff)
 		}
+	}
+	spec.Nodes.Data.Disk = stacks.GiB
+	if _, err := Load(spec, nil, &Vault{}); err == nil || strings.Contains(err.Error(), "volume") {
+		t.Errorf("with disks, only the port is wrong: %v", err)
 	}
 }
 

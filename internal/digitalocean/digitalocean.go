@@ -14,7 +14,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -109,14 +108,27 @@ func (c Client) Remove(ctx context.Context, id int64) error {
 	return nil
 }
 
-// Described returns the IDs of the account's vpcs or projects whose description ends with text.
-func (c Client) Described(ctx context.Context, kind, text string) ([]string, error) {
+// Resource is a resource of any kind, with the fields that show whose it is. Each kind has some of them.
+type Resource struct {
+	ID          ID     `json:"id"`
+	Description string `json:"description"`
+}
+
+// ID identifies a resource.
+type ID string
+
+// UnmarshalJSON reads a text or a number.
+func (id *ID) UnmarshalJSON(data []byte) error {
+	*id = ID(bytes.Trim(data, `"`))
+	return nil
+}
+
+// List returns the account's own resources of a kind, such as vpcs.
+func (c Client) List(ctx context.Context, kind string) ([]Resource, error) {
 	var found map[string]json.RawMessage
-	var all []struct {
-		ID          string `json:"id"`
-		Description string `json:"description"`
-	}
-	body, err := c.call(ctx, http.MethodGet, "/v2/"+kind+"?per_page="+maxListed, nil, http.StatusOK)
+	var all []Resource
+	query := url.Values{"per_page": {maxListed}}
+	body, err := c.call(ctx, http.MethodGet, "/v2/"+kind+"?"+query.Encode(), nil, http.StatusOK)
 	if err == nil {
 		err = json.Unmarshal(body, &found)
 	}
@@ -126,13 +138,7 @@ func (c Client) Described(ctx context.Context, kind, text string) ([]string, err
 	if err != nil {
 		return nil, fmt.Errorf("list the %s: %w", kind, err)
 	}
-	var ids []string
-	for _, one := range all {
-		if strings.HasSuffix(one.Description, text) {
-			ids = append(ids, one.ID)
-		}
-	}
-	return ids, nil
+	return all, nil
 }
 
 // Pools returns the pools of the account.

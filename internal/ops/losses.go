@@ -18,14 +18,14 @@ const (
 	LossBucket  = "bucket"
 )
 
-// Loss is a resource with irreplaceable data that an update deletes or replaces. It is a main or data node, the network
-// that contains all nodes, or the bucket. You must allow each by name before the update may run.
+// Loss is a resource with irreplaceable data that an update deletes or replaces. It is a main or data node, a disk, the
+// network that contains all nodes, or the bucket. You must allow each by name before the update may run.
 //
 // A roll is not a loss. devctl replaces the nodes of a local group one by one, and only when the others have all of the
 // node's data. It stops if the stack does not become healthy again. A change that waits until a machine is replaced,
 // such as a new launch template, is not a loss either.
 type Loss struct {
-	Name   string    `json:"name"`          // main-2, data-1, network, bucket
+	Name   string    `json:"name"`          // main-2, data-1, disk-data-1, network, bucket
 	Action engine.Op `json:"action"`        // delete or replace
 	Why    []string  `json:"why,omitempty"` // the properties that force the replacement
 	// Together is set if the machine is replaced at the same time as the others with this field.
@@ -46,6 +46,9 @@ func Losable(spec *stacks.Spec, losses []Loss) []string {
 	names := []string{LossNetwork}
 	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Group(api.RoleData)) {
 		names = append(names, id.Name)
+		if id.Role == api.RoleData && spec.Nodes.Data.Disk > 0 {
+			names = append(names, api.DiskPrefix+id.Name)
+		}
 	}
 	for _, l := range losses {
 		if !slices.Contains(names, l.Name) {
@@ -102,8 +105,14 @@ func notAllowed(missing []Loss, allowed []string) error {
 // Spare waits until the other nodes can do without the machine that the engine is about to replace. The engine itself
 // does not wait. configs are the machine configurations of the last update.
 func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Role]string, losses []Loss) error {
+	if networkGoes(losses) {
+		return nil
+	}
+	if err := s.checkDisksUnused(ctx, losses); err != nil {
+		return err
+	}
 	i := slices.IndexFunc(losses, func(l Loss) bool { return l.Together })
-	if i < 0 || networkGoes(losses) {
+	if i < 0 {
 		return nil
 	}
 	role, _, _ := strings.Cut(losses[i].Name, "-")
@@ -115,6 +124,26 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 	}
 	if _, err := s.WaitReplaceable(ctx, node); err != nil {
 		return WithNext(fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err), "%s shows what is missing", "status")
+	}
+	return nil
+}
+
+// checkDisksUnused refuses to lose a disk that has volumes. No other node has their data.
+func (s Stack) checkDisksUnused(ctx context.Context, losses []Loss) error {
+	for _, l := range losses {
+		node, isDisk := strings.CutPrefix(l.Name, api.DiskPrefix)
+		if !isDisk {
+			continue
+		}
+		volumes, err := s.Volumes(ctx, nil)
+		if err != nil {
+			return fmt.Errorf("%s %s, nothing was changed: %w", l.Action, l.Name, err)
+		}
+		if i := slices.IndexFunc(volumes.All, func(v Volume) bool { return v.Node == node }); i >= 0 {
+			name := volumes.All[i].Name
+			return WithNext(fmt.Errorf("%s %s, nothing was changed: it contains volume %s", l.Action, l.Name, name),
+				"%s saves it, and %s deletes it", "volume backup "+name+" FILE", "volume rm "+name)
+		}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -73,5 +74,23 @@ func TestGuard(t *testing.T) {
 				t.Errorf("error is\n%s\nwant\n%s", got, test.want)
 			}
 		})
+	}
+}
+
+// TestDisksAreSpared checks that a disk needs its own name, and must have no volumes.
+func TestDisksAreSpared(t *testing.T) {
+	t.Parallel()
+	losses := []ops.Loss{{Name: "data-4", Action: engine.OpDelete}, {Name: "disk-data-4", Action: engine.OpDelete}}
+	if got := explained(ops.Guard(testSpec(t), losses, []string{"data-4"})); !strings.HasSuffix(got, "devctl up --allow-replace data-4,disk-data-4") {
+		t.Errorf("with the node's name: %s", got)
+	}
+	for location, want := range map[string]string{
+		"data-1/vol-1": "",
+		"data-4/vol-4": "delete disk-data-4, nothing was changed: it contains volume db\nnext: devctl volume backup db FILE saves it, and devctl volume rm db deletes it",
+	} {
+		stack, _ := stackOf(&controllers{assigned: api.Assigned{Volumes: map[string]string{"db": location}}})
+		if got := explained(stack.Spare(t.Context(), testSpec(t), nil, losses)); got != want {
+			t.Errorf("with a volume at %s: %s", location, got)
+		}
 	}
 }

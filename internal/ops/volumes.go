@@ -14,15 +14,17 @@ import (
 
 	"devctl/internal/api"
 	"devctl/stacks"
+	"devctl/units"
 )
 
-// Volume keeps the data of services on one worker.
+// Volume keeps the data of services on one node.
 type Volume struct {
 	Name     string   `json:"name"`
 	Node     string   `json:"node"`
 	Services []string `json:"services"` // that use it
 
 	units []string
+	disk  string // its ID, on clouds
 }
 
 // Volumes are the volumes of a stack.
@@ -30,6 +32,7 @@ type Volumes struct {
 	All   []Volume // by name
 	stack Stack
 	exec  Exec
+	disks map[string]api.Disk // by node
 }
 
 // Exec runs a command on a node and returns its exit code.
@@ -39,8 +42,12 @@ type Exec func(ctx context.Context, node string, argv []string, in io.Reader, ou
 func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 	now, err := s.API.Assignments(ctx)
 	all := Volumes{All: []Volume{}, stack: s, exec: exec}
+	if now.Deployment != nil {
+		all.disks = now.Deployment.Disks
+	}
 	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
-		v := Volume{Name: name, Node: now.Volumes[name], Services: []string{}}
+		v := Volume{Name: name, Services: []string{}}
+		v.Node, v.disk = api.SplitLocation(now.Volumes[name])
 		for _, a := range now.Assignments {
 			if a.Instance != nil && slices.Contains(a.Instance.Volumes, name) {
 				v.units, v.Services = append(v.units, a.Unit), append(v.Services, a.Service)
@@ -52,7 +59,7 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 	return all, WithNext(err, "%s shows more", "status")
 }
 
-// Scripts that run on the worker of a volume. $1 is its name.
+// Scripts that run on the node of a volume. $1 is its name.
 const (
 	// copyVolume pauses the units in the other arguments. It fails if one of them did not wait: a health check may have
 	// given up.
@@ -72,6 +79,8 @@ func (v Volumes) run(ctx context.Context, node, script string, in io.Reader, out
 	code, err := v.exec(ctx, node, append([]string{"/bin/sh", "-euc", script, "volume"}, args...), in, out, &said)
 	if err == nil && code != 0 {
 		err = errors.New(strings.TrimSpace(said.String()))
+	} else if err != nil && said.Len() > 0 { // SSH has written its reason there
+		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(said.String()))
 	}
 	return err
 }
@@ -83,7 +92,7 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 		return fmt.Errorf("back up volume %s: %w", volume.Name, err)
 	}
 	defer os.Remove(part.Name())
-	err = v.run(ctx, volume.Node, copyVolume, nil, part, append([]string{volume.Name}, volume.units...)...)
+	err = v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, part, append([]string{volume.Name}, volume.units...)...)
 	if err = errors.Join(err, part.Sync(), part.Close()); err == nil {
 		err = os.Rename(part.Name(), file)
 	}
@@ -93,7 +102,7 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 	return nil
 }
 
-// Restore creates a volume from a file, on the worker with the fewest volumes, and returns this worker.
+// Restore creates a volume from a file, on the node with the fewest volumes, and returns this node.
 func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, name, file string) (node string, err error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -111,8 +120,12 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, name, file stri
 		}
 		counts[other.Node]++
 	}
-	node = slices.MinFunc(spec.Group(api.RoleWorker), func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] }).Name
-	if err := v.run(ctx, node, fillVolume, f, io.Discard, name); err != nil {
+	nodes := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker && v.disks[n.Name].ID == "" })
+	if len(nodes) == 0 {
+		return "", WithNext(fmt.Errorf("restore volume %s: stack %q has no disks for volumes", name, spec.Stack), "set devctl:nodes.data.disk in the spec, and run %s", "up")
+	}
+	node = slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] }).Name
+	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+fillVolume, f, io.Discard, name); err != nil {
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}
 	// Only now can a service use it.
@@ -152,7 +165,7 @@ func (v Volumes) Remove(ctx context.Context, volume Volume) error {
 	if err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: volume.Name}); err != nil {
 		return err
 	}
-	if err := v.run(ctx, volume.Node, removeVolume, nil, io.Discard, volume.Name); err != nil {
+	if err := v.run(ctx, volume.Node, units.RequireDisk(v.disks[volume.Node].ID)+removeVolume, nil, io.Discard, volume.Name); err != nil {
 		return WithNext(fmt.Errorf("the stack no longer has volume %s, but its data is still on %s: %w", volume.Name, volume.Node, err),
 			"%s", "exec "+volume.Node+" -- podman volume rm "+volume.Name)
 	}

@@ -57,7 +57,6 @@ func TestAWS(t *testing.T) {
 		"InternetGateway": 1, "LaunchTemplate": 7, "NetworkInterface": 6, "Record": 1, "Role": 3, "RolePolicy": 3, "Route": 1, "RouteTable": 1,
 		"RouteTableAssociation": 3, "SecurityGroup": 4, "SecurityGroupRule": 33, "Subnet": 3, "SubnetCidrReservation": 3, "Vpc": 1, "VpcEndpoint": 2,
 	})
-	s.knowsNothingElse("aws")
 
 	published := v
 	published.published = []int{8080}

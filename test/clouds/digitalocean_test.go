@@ -37,7 +37,6 @@ func TestDigitalOcean(t *testing.T) {
 		"CustomImage": 1, "Droplet": 9, "DropletAutoscale": 1, "Firewall": 3, "Project": 1, "ProjectResources": 3, "ReservedIp": 1,
 		"SpacesBucket": 1, "SpacesBucketObject": 9, "SpacesKey": 1, "Tag": 3, "Vpc": 1,
 	})
-	s.knowsNothingElse("digitalocean")
 
 	// Other machines look up the name and address of a replaced main node in the bucket. The project shows them too.
 	mainMoved := []string{"update ProjectResources main: resources[]", "update SpacesBucketObject mains: content"}

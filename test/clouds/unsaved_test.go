@@ -45,7 +45,7 @@ func tags(t standin.Thing) []tag {
 }
 
 func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if kind, isDigitalOcean := map[string]string{"/v2/vpcs": "vpcs", "/v2/projects": "projects"}[r.URL.Path]; isDigitalOcean {
+	if kind, isDigitalOcean := strings.CutPrefix(r.URL.Path, "/v2/"); isDigitalOcean {
 		all := []map[string]string{}
 		for _, t := range a.world.Things() {
 			if strings.HasPrefix(kind, strings.ToLower(shortType(t.Type))) {
@@ -83,7 +83,7 @@ func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (a account) describeTags(key, prefix string) any {
 	kinds := map[string]string{
 		"Eip": "elastic-ip", "InternetGateway": "internet-gateway", "LaunchTemplate": "launch-template", "NetworkInterface": "network-interface",
-		"RouteTable": "route-table", "SecurityGroup": "security-group", "Subnet": "subnet", "Vpc": "vpc", "VpcEndpoint": "vpc-endpoint",
+		"RouteTable": "route-table", "SecurityGroup": "security-group", "Subnet": "subnet", "Volume": "volume", "Vpc": "vpc", "VpcEndpoint": "vpc-endpoint",
 	}
 	type item struct {
 		ID    string `xml:"resourceId"`
@@ -212,10 +212,10 @@ func (s *stack) createdOnce() {
 func TestAWSUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
-	v := shipped(t, "aws")
+	v := shipped(t, "aws").withDisks(t)
 	s.losesAnswers(v, "aws:ec2/vpc:Vpc", "aws:ec2/internetGateway:InternetGateway", "aws:ec2/routeTable:RouteTable", "aws:ec2/subnet:Subnet",
 		"aws:ec2/securityGroup:SecurityGroup", "aws:ec2/vpcEndpoint:VpcEndpoint", "aws:ec2/networkInterface:NetworkInterface", awsEIP,
-		"aws:ec2/launchTemplate:LaunchTemplate", "aws:iam/role:Role", "aws:iam/instanceProfile:InstanceProfile", "aws:s3/bucketV2:BucketV2", awsGroup)
+		"aws:ec2/launchTemplate:LaunchTemplate", "aws:iam/role:Role", "aws:iam/instanceProfile:InstanceProfile", "aws:s3/bucketV2:BucketV2", awsVolume, awsGroup)
 	s.createdOnce()
 	s.plans("what is adopted", v)
 
@@ -262,8 +262,8 @@ func TestAWSUnsaved(t *testing.T) {
 func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
-	v := shipped(t, "digitalocean")
-	s.losesAnswers(v, "digitalocean:index/project:Project", "digitalocean:index/vpc:Vpc")
+	v := shipped(t, "digitalocean").withDisks(t)
+	s.losesAnswers(v, "digitalocean:index/project:Project", "digitalocean:index/vpc:Vpc", typeVolume)
 	s.createdOnce()
 	s.plans("what is adopted", v)
 	s.destroys(v)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/autoscaling"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ebs"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/iam"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/route53"
@@ -23,6 +24,7 @@ import (
 var arguments = map[string]map[string]pulumi.Input{
 	"aws": {
 		"aws:autoscaling/group:Group":                                          autoscaling.GroupArgs{},
+		"aws:ebs/volume:Volume":                                                ebs.VolumeArgs{},
 		"aws:ec2/eip:Eip":                                                      ec2.EipArgs{},
 		"aws:ec2/eipAssociation:EipAssociation":                                ec2.EipAssociationArgs{},
 		"aws:ec2/internetGateway:InternetGateway":                              ec2.InternetGatewayArgs{},
@@ -62,6 +64,7 @@ var arguments = map[string]map[string]pulumi.Input{
 		"digitalocean:index/spacesBucketObject:SpacesBucketObject": do.SpacesBucketObjectArgs{},
 		"digitalocean:index/spacesKey:SpacesKey":                   do.SpacesKeyArgs{},
 		"digitalocean:index/tag:Tag":                               do.TagArgs{},
+		"digitalocean:index/volume:Volume":                         do.VolumeArgs{},
 		"digitalocean:index/vpc:Vpc":                               do.VpcArgs{},
 	},
 }

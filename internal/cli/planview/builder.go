@@ -35,6 +35,7 @@ type builder struct {
 	kept map[api.Role][]string
 	// mains are the existing main nodes.
 	mains map[string]bool
+	disks bool // data nodes have disks for volumes
 	// The changes of each group, by its name.
 	fates   map[string][]Machines
 	configs map[string][]Config
@@ -62,6 +63,7 @@ func newBuilder(in Input) *builder {
 		if role, node := owner(e); role == api.RoleMain && node != "" && e.Op != engine.OpCreate {
 			b.mains[node] = true
 		}
+		b.disks = b.disks || kind(e.Type) == "Volume" && e.Op != engine.OpCreate
 		if _, refreshes := e.New["instanceRefresh"]; refreshes {
 			role, _ := owner(e)
 			b.refreshed[role] = true
@@ -181,12 +183,21 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 		g.Notice, g.Why = NoticeOutage, "everything in the network is deleted and created again"
 	case name == groupNetwork && b.opens[name] && changed > g.Resources[engine.OpCreate]:
 		g.Notice, g.Why = NoticeAccess, "access rules change"
+	case name == string(api.RoleData) && g.Notice != NoticeDataLoss && slices.ContainsFunc(changes, lostDisk):
+		g.Notice, g.Why = NoticeDataLoss, "a disk is deleted with everything on it"
+	case name == string(api.RoleData) && b.disks && slices.ContainsFunc(g.Machines, func(m Machines) bool { return m.Action == ActionReplace }):
+		g.Why += "; services with volumes stop until their node is back"
 	case name == groupSecrets && changed > g.Resources[engine.OpCreate]:
 		g.Notice, g.Why = passwordNotice(changes)
 	case name == groupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:
 		g.Notice, g.Why = NoticeOutage, "clients need the endpoint's new address"
 	}
 	return g, found
+}
+
+// lostDisk reports whether the change deletes or replaces a disk for volumes.
+func lostDisk(c Change) bool {
+	return kind(c.Type) == "Volume" && (c.Op == engine.OpDelete || c.Op == engine.OpReplace)
 }
 
 // replacedNetwork reports whether the change replaces the network of the machines.

@@ -18,8 +18,8 @@ var precious = map[string]string{
 	"Group": "", "Instance": "", "Droplet": "", "NetworkInterface": "", "Volume": "",
 }
 
-// losses lists what the changes delete or replace: first the network, then main and data nodes by number, then the
-// bucket.
+// losses lists what the changes delete or replace: first the network, then main and data nodes by number, then
+// their disks and the bucket.
 func losses(changes []Change, events []engine.Event) []ops.Loss {
 	found := map[string]ops.Loss{}
 	note := func(l ops.Loss) {
@@ -55,6 +55,9 @@ func losses(changes []Change, events []engine.Event) []ops.Loss {
 			}
 			name = cmp.Or(c.Node, c.Name)
 		}
+		if kind(c.Type) == "Volume" { // allowing a node's machine must not allow its disk
+			name = c.Name
+		}
 		machine := kind(c.Type) == "Droplet" || kind(c.Type) == "Group" // on AWS, each node has its own group
 		note(ops.Loss{Name: name, Action: c.Op, Why: forcing(c), Together: c.Op == engine.OpReplace && machine})
 	}
@@ -63,7 +66,8 @@ func losses(changes []Change, events []engine.Event) []ops.Loss {
 		all = append(all, l)
 	}
 	rank := func(l ops.Loss) int {
-		return slices.Index([]string{ops.LossNetwork, string(api.RoleMain), string(api.RoleData), ops.LossBucket}, strings.TrimRight(l.Name, "-0123456789"))
+		order := []string{ops.LossNetwork, string(api.RoleMain), string(api.RoleData), api.DiskPrefix, ops.LossBucket}
+		return slices.IndexFunc(order, func(prefix string) bool { return strings.HasPrefix(l.Name, prefix) })
 	}
 	slices.SortFunc(all, func(a, b ops.Loss) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), byNumber(a.Name, b.Name)) })
 	return all

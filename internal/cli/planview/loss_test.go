@@ -62,15 +62,16 @@ func TestLosses(t *testing.T) {
 		}, nil, ""},
 		"what AWS would destroy": {[]engine.Event{
 			tagged(engine.OpReplace, "aws:autoscaling/group:Group", "data-10", "data", "data-10", forced("name")),
-			tagged(engine.OpDelete, "aws:ebs/volume:Volume", "data-10-redis", "data", "data-10"),
+			tagged(engine.OpDelete, "aws:ebs/volume:Volume", "disk-data-10", "data", "data-10"),
+			tagged(engine.OpDelete, "aws:ec2/networkInterface:NetworkInterface", "data-10", "data", "data-10"),
 			tagged(engine.OpReplace, "aws:ec2/networkInterface:NetworkInterface", "data-2", "data", "data-2", forced("subnetId"), forced("privateIps")),
 			tagged(engine.OpReplace, "aws:autoscaling/group:Group", "data-2", "data", "data-2", forced("name")),
 			planned(engine.OpReplace, "aws:ec2/subnet:Subnet", "network-a", forced("cidrBlock")),
 			planned(engine.OpReplace, "aws:ec2/vpc:Vpc", "network", forced("cidrBlock")),
 			planned(engine.OpDelete, "aws:s3/bucketV2:BucketV2", "bucket"),
-		}, []string{"network is replaced (cidrBlock)", "data-2 is replaced (name, privateIps, subnetId)", "data-10 is deleted", "bucket is deleted"},
-			"network is replaced (cidrBlock), data-2 is replaced (name, privateIps, subnetId), data-10 is deleted, bucket is deleted: " +
-				"up does this only with --allow-replace network,data-2,data-10,bucket"},
+		}, []string{"network is replaced (cidrBlock)", "data-2 is replaced (name, privateIps, subnetId)", "data-10 is deleted", "disk-data-10 is deleted", "bucket is deleted"},
+			"network is replaced (cidrBlock), data-2 is replaced (name, privateIps, subnetId), data-10 is deleted, disk-data-10 is deleted, bucket is deleted: " +
+				"up does this only with --allow-replace network,data-2,data-10,disk-data-10,bucket"},
 		"several droplets": {[]engine.Event{
 			tagged(engine.OpReplace, "digitalocean:index/droplet:Droplet", "main-1", "main", "main-1", forced("userData")),
 			tagged(engine.OpReplace, "digitalocean:index/droplet:Droplet", "main-2", "main", "main-2", forced("userData")),

@@ -2,6 +2,7 @@ package planview
 
 import (
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,7 +62,7 @@ var resources = map[string]resource{
 	"LaunchTemplate":   {one: "launch template", many: "launch templates", follows: []string{"latestVersion", "defaultVersion"}},
 	"Group":            {one: "autoscaling group", many: "autoscaling groups", follows: []string{"launchTemplate.version", "launchTemplate"}},
 	"NetworkInterface": {one: "network interface", many: "network interfaces"},
-	"Volume":           {one: "volume", many: "volumes"},
+	"Volume":           {one: "disk", many: "disks"},
 	"Instance":         {one: "instance", many: "instances"},
 	"Droplet":          {one: "droplet", many: "droplets"},
 	"DropletAutoscale": {one: "droplet pool", many: "droplet pools"},
@@ -113,6 +114,8 @@ func Noun(resourceType, name string) string {
 	switch kind(resourceType) {
 	case "NodeGroup":
 		return name + " nodes"
+	case "Volume":
+		return name
 	case "Network", "Image", "Authority":
 		return of(resourceType).one
 	}
@@ -187,12 +190,15 @@ func groupOf(resourceType, name string, role api.Role) string {
 	return groupOther
 }
 
-// extent returns the nodes of a group or the addresses of a network.
+// extent returns the nodes of a group, the addresses of a network or the size of a disk.
 func extent(inputs map[string]any) string {
 	for _, key := range []string{"cidr", "cidrBlock", "ipRange"} {
 		if cidr, ok := inputs[key].(string); ok {
 			return cidr
 		}
+	}
+	if gib, ok := inputs["size"].(float64); ok {
+		return fmt.Sprintf("%.0f GiB", gib)
 	}
 	return strings.Join(nodesOf(inputs["nodes"]), ", ")
 }

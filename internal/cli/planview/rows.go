@@ -71,6 +71,8 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 			for _, c := range same {
 				rows = append(rows, row{op, string(op) + " " + Noun(c.Type, c.Name) + ": " + c.brief(), nil})
 			}
+		case kind(first.Type) == "Volume" && first.extent != "":
+			parts = append(parts, number(len(same), "disk", "disks")+" of "+first.extent)
 		case len(same) <= maxNamed:
 			parts = append(parts, named(same))
 		default:
