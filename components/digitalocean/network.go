@@ -36,14 +36,14 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err != nil {
 		return components.Network{}, err
 	}
-	if err := c.firewalls(ctx, args); err != nil {
+	if err := c.firewalls(ctx, args, vpc); err != nil {
 		return components.Network{}, err
 	}
 	return components.Network{ID: vpc.ID().ToStringOutput()}, nil
 }
 
-func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs) error {
-	var made []pulumi.Resource
+func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc pulumi.Resource) error {
+	made := []pulumi.Resource{vpc} // its range shows whose firewalls they are, if they are in no state
 	for _, role := range api.Roles() {
 		tag, err := register(ctx, "digitalocean:index/tag:Tag", string(role), pulumi.Map{"name": pulumi.String(roleTag(args.Stack, role))})
 		if err != nil {

@@ -107,7 +107,7 @@ func (c *Cloud) image(ctx *pulumi.Context, stack string) (pulumi.StringOutput, e
 	}
 	image, err := register(ctx, "digitalocean:index/customImage:CustomImage", "coreos", pulumi.Map{
 		"name":         pulumi.String(api.ResourceName(stack, "coreos")),
-		"description":  pulumi.String("Fedora CoreOS of stack " + stack),
+		"description":  c.description,
 		"distribution": pulumi.String("Fedora"),
 		"url":          pulumi.String(c.options.ImageURL),
 		"regions":      pulumi.ToStringArray([]string{c.options.Region}),

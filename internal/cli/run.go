@@ -105,9 +105,16 @@ var remedies = map[string]string{
 		"otherwise, choose another devctl:network.cidr",
 	"VolumeInUse":           detachDisk, // AWS
 	"Error deleting volume": detachDisk, // DigitalOcean
+	// These resources of AWS have no tags, so devctl cannot adopt them.
+	"InvalidPermission.Duplicate": deleteUnsaved,
+	"RouteAlreadyExists":          deleteUnsaved,
+	"Resource.AlreadyAssociated":  deleteUnsaved,
 }
 
-const detachDisk = "if the disk's node stays, detach the disk in the cloud's console"
+const (
+	detachDisk    = "if the disk's node stays, detach the disk in the cloud's console"
+	deleteUnsaved = "if an interrupted update has left this rule, route or association behind, delete it in AWS's console"
+)
 
 // remedy says what to do before running the command again, if running it again is not enough.
 func remedy(failed *engine.FailedError) string {

@@ -133,11 +133,13 @@ func (a Account) madeOnDigitalOcean(ctx context.Context, spec *stacks.Spec, id s
 	kinds := []kind{
 		{"vpcs", "digitalocean:index/vpc:Vpc", "network"},
 		{"projects", "digitalocean:index/project:Project", "project"},
+		{"images", "digitalocean:index/customImage:CustomImage", "coreos"},
 	}
 	if spec.Nodes.Data.Disk > 0 { // other stacks' tokens need no scope for them
 		kinds = append(kinds, kind{"volumes", "digitalocean:index/volume:Volume", ""})
 	}
 	var made []Resource
+	var ranges []string
 	for _, k := range kinds {
 		all, err := a.DigitalOcean.List(ctx, k.list)
 		if err != nil {
@@ -147,8 +149,18 @@ func (a Account) madeOnDigitalOcean(ctx context.Context, spec *stacks.Spec, id s
 			if strings.HasSuffix(r.Description, id) {
 				name, _, _ := strings.Cut(r.Description, ":") // of a disk
 				made = append(made, Resource{k.typ, cmp.Or(k.name, name), string(r.ID)})
+				ranges = append(ranges, r.Range)
 			}
 		}
 	}
-	return made, nil
+	// Firewalls have no description. But they name the range of their VPC, which no other VPC of the account can have.
+	firewalls, err := a.DigitalOcean.List(ctx, "firewalls")
+	for _, f := range firewalls {
+		for _, role := range api.Roles() {
+			if f.Name == api.ResourceName(spec.Stack, string(role)) && slices.ContainsFunc(ranges, f.Reaches) {
+				made = append(made, Resource{"digitalocean:index/firewall:Firewall", string(role), string(f.ID)})
+			}
+		}
+	}
+	return made, err
 }

@@ -112,6 +112,21 @@ func (c Client) Remove(ctx context.Context, id int64) error {
 type Resource struct {
 	ID          ID     `json:"id"`
 	Description string `json:"description"`
+	Name        string `json:"name"`
+	Range       string `json:"ip_range"` // of a VPC
+	Outbound    []struct {
+		Destinations struct{ Addresses []string }
+	} `json:"outbound_rules"` // of a firewall
+}
+
+// Reaches reports whether a firewall has an outgoing rule for exactly this range.
+func (r Resource) Reaches(cidr string) bool {
+	for _, rule := range r.Outbound {
+		if slices.Contains(rule.Destinations.Addresses, cidr) {
+			return true
+		}
+	}
+	return false
 }
 
 // ID identifies a resource.
@@ -128,6 +143,9 @@ func (c Client) List(ctx context.Context, kind string) ([]Resource, error) {
 	var found map[string]json.RawMessage
 	var all []Resource
 	query := url.Values{"per_page": {maxListed}}
+	if kind == "images" {
+		query.Set("private", "true")
+	}
 	body, err := c.call(ctx, http.MethodGet, "/v2/"+kind+"?"+query.Encode(), nil, http.StatusOK)
 	if err == nil {
 		err = json.Unmarshal(body, &found)

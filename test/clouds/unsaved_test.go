@@ -46,13 +46,7 @@ func tags(t standin.Thing) []tag {
 
 func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if kind, isDigitalOcean := strings.CutPrefix(r.URL.Path, "/v2/"); isDigitalOcean {
-		all := []map[string]string{}
-		for _, t := range a.world.Things() {
-			if strings.HasPrefix(kind, strings.ToLower(shortType(t.Type))) {
-				all = append(all, map[string]string{"id": t.ID, "description": t.Inputs.Get("description").AsString()})
-			}
-		}
-		_ = json.NewEncoder(w).Encode(map[string]any{kind: all})
+		_ = json.NewEncoder(w).Encode(map[string]any{kind: a.list(kind)})
 		return
 	}
 	if err := r.ParseForm(); err != nil {
@@ -78,6 +72,41 @@ func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = xml.NewEncoder(w).Encode(answer)
 }
+
+// list answers for DigitalOcean. Each list starts with a resource of another stack that has the same name.
+func (a account) list(kind string) []map[string]any {
+	rule := func(to string) any { return map[string]any{"destinations": map[string]any{"addresses": []string{to}}} }
+	all := []map[string]any{{
+		"id": foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
+		"ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
+	}}
+	for _, t := range a.world.Things() {
+		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {
+			continue
+		}
+		one := map[string]any{"id": t.ID}
+		if kind == "images" {
+			one["id"] = json.Number(t.ID)
+		}
+		for field, input := range map[string]string{"name": "name", "description": "description", "ip_range": "ipRange"} {
+			if v := t.Inputs.Get(input); v.IsString() {
+				one[field] = v.AsString()
+			}
+		}
+		if kind == "firewalls" {
+			var rules []any
+			for _, r := range t.Inputs.Get("outboundRules").AsArray().All {
+				rules = append(rules, rule(r.AsMap().Get("destinationAddresses").AsArray().Get(0).AsString()))
+			}
+			one["outbound_rules"] = rules
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+// foreign is the ID of another stack's resources.
+const foreign = "7"
 
 // describeTags answers for EC2, whose IDs begin with the type's own prefix.
 func (a account) describeTags(key, prefix string) any {
@@ -169,6 +198,9 @@ func (s *stack) adopts(v setting) {
 	}
 	var existing []engine.Existing
 	for _, r := range found {
+		if r.ID == foreign {
+			s.t.Errorf("%v belongs to another stack", r)
+		}
 		existing = append(existing, engine.Existing(r))
 	}
 	s.t.Logf("in no state: %v", existing)
@@ -263,7 +295,8 @@ func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").withDisks(t)
-	s.losesAnswers(v, "digitalocean:index/project:Project", "digitalocean:index/vpc:Vpc", typeVolume)
+	s.losesAnswers(v, "digitalocean:index/project:Project", "digitalocean:index/vpc:Vpc", typeVolume,
+		"digitalocean:index/firewall:Firewall", "digitalocean:index/customImage:CustomImage")
 	s.createdOnce()
 	s.plans("what is adopted", v)
 	s.destroys(v)
