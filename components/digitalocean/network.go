@@ -45,7 +45,9 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc pulumi.Resource) error {
 	made := []pulumi.Resource{vpc} // its range shows whose firewalls they are, if they are in no state
 	for _, role := range api.Roles() {
-		tag, err := register(ctx, "digitalocean:index/tag:Tag", string(role), pulumi.Map{"name": pulumi.String(roleTag(args.Stack, role))})
+		// Deleting a tag would take the firewall from another stack's droplets with this tag. `devctl destroy` checks that first.
+		tag, err := register(ctx, "digitalocean:index/tag:Tag", string(role), pulumi.Map{"name": pulumi.String(roleTag(args.Stack, role))},
+			pulumi.RetainOnDelete(true))
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -69,6 +70,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		return err
 	}
 	defer env.Close()
+	var tags []string // that stay
 	if env.Exists() {
 		if err := adopt(ctx, d, env, spec, true); err != nil {
 			return err
@@ -85,6 +87,9 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 			show := d.display()
 			defer show.Close()
 			_, err := runOperation(ctx, d, show, env.Destroy, "Destroying stack "+stack, "Destroyed stack "+stack)
+			if err == nil {
+				tags, err = removeTags(ctx, d, env, stack, spec)
+			}
 			return err
 		}
 	}
@@ -95,6 +100,8 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	switch {
 	case len(kept) > 0:
 		d.say("Removed stack %s. %s", stack, backupsLeft(d, stack, kept))
+	case len(tags) > 0:
+		d.say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(tags, ", "))
 	case found:
 		d.say("Removed stack %s completely.", stack)
 	default:

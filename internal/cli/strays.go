@@ -17,12 +17,13 @@ import (
 	"devctl/stacks"
 )
 
-// droplets is the part of DigitalOcean's API that finds and deletes machines.
+// droplets is the part of DigitalOcean's API that finds and deletes machines and their tags.
 type droplets interface {
 	Droplets(ctx context.Context, tag string) ([]digitalocean.Droplet, error)
 	Remove(ctx context.Context, id int64) error
 	Pools(ctx context.Context) ([]digitalocean.Pool, error)
 	RemovePool(ctx context.Context, id string) error
+	RemoveTag(ctx context.Context, name string) (stays bool, err error)
 }
 
 // stray is a main or data node, or the pool of workers, that exists but is not in the stack's state. An update leaves it
@@ -88,6 +89,32 @@ func findStrays(ctx context.Context, d *deps, env environment, spec *stacks.Spec
 		}
 	}
 	return found, cloud, nil
+}
+
+// removeTags deletes the tags of a destroyed stack on DigitalOcean. It returns those that stay, because other resources have them.
+// Without a spec, the stack's token shows that it was there.
+func removeTags(ctx context.Context, d *deps, env environment, stack string, spec *stacks.Spec) (stay []string, err error) {
+	if spec != nil && spec.Provider != stacks.ProviderDigitalOcean {
+		return nil, nil
+	}
+	basis, err := env.Basis(ctx, keyOutput)
+	if spec == nil && basis.Secrets["digitalocean:token"] == "" {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, role := range api.Roles() {
+		tag := api.ResourceName(stack, string(role))
+		stays, err := d.droplets(tokenIn(d, basis)).RemoveTag(ctx, tag)
+		if err != nil {
+			return nil, ops.WithNext(err, d.command("destroy")+" tries again")
+		}
+		if stays {
+			stay = append(stay, tag)
+		}
+	}
+	return stay, nil
 }
 
 // tokenIn returns the token for DigitalOcean.

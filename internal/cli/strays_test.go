@@ -43,6 +43,11 @@ func (f *fakeDroplets) Remove(_ context.Context, id int64) error {
 	return nil
 }
 
+func (f *fakeDroplets) RemoveTag(ctx context.Context, name string) (bool, error) {
+	tagged, err := f.Droplets(ctx, name)
+	return len(tagged) > 0, err
+}
+
 func (f *fakeDroplets) ids() []int64 {
 	var ids []int64
 	for _, m := range f.all {
@@ -76,6 +81,7 @@ func TestStrays(t *testing.T) {
 		"a pool":       {"up", false, true, testStatus(), 1, "data-2 (droplet 2), the workers (pool 0d3d), nothing was changed: the workers may run your services", everything},
 		"data missing": {"up", false, false, status(9, "fail"), 1, "nothing was changed: the other nodes do not have all data", everything},
 		"no answer":    {"up", false, false, api.Status{}, 1, "nothing was changed: no controller answered", everything},
+		"tags":         {"destroy", false, false, testStatus(), 0, "Removed stack sea. These tags stay, because other resources have them: devctl-sea-data.", others},
 		"destroy":      {"destroy", false, true, status(stray, "ok"), 0, "Deleting data-2 (droplet 2)", others},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -180,5 +186,12 @@ func TestStraysWithTheEngine(t *testing.T) {
 	}
 	if d := cmp.Diff(inState, account.ids()); d != "" {
 		t.Errorf("droplets (-want +got):\n%s", d)
+	}
+
+	if _, err := env.Destroy(t.Context(), func(engine.Event) {}); err != nil {
+		t.Fatal(err)
+	}
+	if stay, err := removeTags(t.Context(), w.deps, env, "sea", spec); err != nil || !slices.Equal(stay, []string{"devctl-sea-main", "devctl-sea-data"}) {
+		t.Errorf("with an empty state, the tags %v stay: %v", stay, err)
 	}
 }

@@ -182,6 +182,24 @@ func (c Client) RemovePool(ctx context.Context, id string) error {
 	return nil
 }
 
+// RemoveTag deletes a tag, unless a resource has it. It reports whether the tag stays.
+func (c Client) RemoveTag(ctx context.Context, name string) (stays bool, err error) {
+	var found struct {
+		Tag struct{ Resources struct{ Count int } }
+	}
+	body, err := c.call(ctx, http.MethodGet, "/v2/tags/"+name, nil, http.StatusOK, http.StatusNotFound)
+	if err == nil {
+		err = json.Unmarshal(body, &found)
+	}
+	if stays = found.Tag.Resources.Count > 0; err == nil && !stays {
+		_, err = c.call(ctx, http.MethodDelete, "/v2/tags/"+name, nil, http.StatusNoContent, http.StatusNotFound)
+	}
+	if err != nil {
+		return true, fmt.Errorf("delete tag %s: %w", name, err)
+	}
+	return stays, nil
+}
+
 // Assign requests that a reserved IP moves to a droplet. DigitalOcean moves it a little later.
 func (c Client) Assign(ctx context.Context, address, droplet string) error {
 	fail := func(err error) error {

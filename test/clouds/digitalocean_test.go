@@ -9,6 +9,7 @@ import (
 
 	"devctl/components"
 	"devctl/components/digitalocean"
+	"devctl/internal/api"
 	"devctl/stacks"
 )
 
@@ -101,13 +102,17 @@ func TestDigitalOcean(t *testing.T) {
 	s.rotates(moved, slices.Concat(mainMoved, dataMoved, configs, each("replace Droplet %: userData", slices.Concat(mains, data)...),
 		[]string{"update DropletAutoscale worker: dropletTemplate.userData"})...)
 
+	if stay := s.removesTags(api.RoleMain, api.RoleData); stay != 2 || s.counts()["Tag"] != 3 {
+		t.Errorf("%d tags of droplets stay, and the account has %v", stay, s.ids("Tag"))
+	}
+
 	// The first VPC of a region is its default, until another one is.
 	const refusal = "Can not delete default VPCs"
 	s.world.Fail("delete", "digitalocean:index/vpc:Vpc", 1, refusal)
 	if _, _, err := s.run(destroy, moved); err == nil || strings.Count(err.Error(), refusal) != 1 || strings.Contains(err.Error(), ".go:") {
 		t.Errorf("destroy of a default VPC: %v", err)
 	}
-	if d := cmp.Diff(map[string]int{"Vpc": 1}, s.counts()); d != "" {
+	if d := cmp.Diff(map[string]int{"Vpc": 1, "Tag": 3}, s.counts()); d != "" { // the engine never deletes tags
 		t.Errorf("destroy left (-want +got):\n%s", d)
 	}
 	s.destroys(moved)

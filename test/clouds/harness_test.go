@@ -286,6 +286,9 @@ func (s *stack) destroys(v setting) {
 	if _, _, err := s.run(destroy, v); err != nil {
 		s.t.Fatal(err)
 	}
+	if s.options.Stack == stacks.ProviderDigitalOcean {
+		s.removesTags(api.Roles()...)
+	}
 	if left := s.counts(); len(left) > 0 {
 		s.t.Errorf("destroy left %v", left)
 	}

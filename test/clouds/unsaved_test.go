@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/components"
+	"devctl/internal/api"
 	amazonapi "devctl/internal/aws"
 	"devctl/internal/clouds"
 	"devctl/internal/digitalocean"
@@ -45,6 +47,10 @@ func tags(t standin.Thing) []tag {
 }
 
 func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if name, isTag := strings.CutPrefix(r.URL.Path, "/v2/tags/"); isTag {
+		a.serveTag(w, r, name)
+		return
+	}
 	if kind, isDigitalOcean := strings.CutPrefix(r.URL.Path, "/v2/"); isDigitalOcean {
 		_ = json.NewEncoder(w).Encode(map[string]any{kind: a.list(kind)})
 		return
@@ -71,6 +77,36 @@ func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_ = xml.NewEncoder(w).Encode(answer)
+}
+
+// serveTag counts the droplets with a tag. Like DigitalOcean, it deletes a tag even if droplets have it.
+func (a account) serveTag(w http.ResponseWriter, r *http.Request, name string) {
+	if r.Method == http.MethodDelete {
+		a.world.Lose("digitalocean:index/tag:Tag", name[strings.LastIndex(name, "-")+1:])
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	tagged := slices.DeleteFunc(a.world.Things(), func(t standin.Thing) bool {
+		return t.Type != typeDroplet || t.Inputs.Get("tags").AsArray().Get(0).AsString() != name
+	})
+	_, _ = fmt.Fprintf(w, `{"tag": {"resources": {"count": %d}}}`, len(tagged))
+}
+
+// removesTags removes the tags of roles as `devctl destroy` does, and returns how many stay.
+func (s *stack) removesTags(roles ...api.Role) (stay int) {
+	s.t.Helper()
+	server := httptest.NewServer(account{s.world})
+	defer server.Close()
+	for _, role := range roles {
+		stays, err := digitalocean.Client{API: server.URL}.RemoveTag(s.t.Context(), api.ResourceName(s.options.Stack, string(role)))
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		if stays {
+			stay++
+		}
+	}
+	return stay
 }
 
 // list answers for DigitalOcean. Each list starts with a resource of another stack that has the same name.
