@@ -249,11 +249,11 @@ func compareFormats(t *testing.T, name string, plan planview.Plan) {
 	if err := output.Write(&b, output.JSON, plan, func(io.Writer) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	golden(t, name+".json", stackID.ReplaceAllString(b.String(), "STACK-ID/"))
+	golden(t, name+".json", stackID.ReplaceAllString(b.String(), "${1}STACK-ID$2"))
 }
 
-// stackID matches the random ID of a stack in tags.
-var stackID = regexp.MustCompile(`[0-9a-f]{12}/`)
+// stackID matches the random ID of a stack in tags and descriptions.
+var stackID = regexp.MustCompile(`(of devctl, )[0-9a-f]{12}|[0-9a-f]{12}(/)`)
 
 func copyTree(t *testing.T, from, to string) {
 	t.Helper()
