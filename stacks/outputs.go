@@ -1,6 +1,8 @@
 package stacks
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -43,6 +45,16 @@ type Outputs struct {
 	Images map[string]string `json:"images,omitempty"`
 	// Packages are Spec.Packages of the last update, as in their file.
 	Packages string `json:"packages,omitempty"`
+}
+
+// ClientTLS returns how Redis clients check the endpoint, or nil if it has no TLS. mode is as in api.BalancerSpec.
+func (o *Outputs) ClientTLS(mode string) *tls.Config {
+	if mode == "" {
+		return nil
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
+	config.RootCAs.AppendCertsFromPEM([]byte(o.CACert))
+	return config
 }
 
 // AccessKey is an access key for a bucket.

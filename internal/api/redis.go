@@ -38,6 +38,15 @@ type RedisServer struct {
 // Copies returns how many copies the server has now. One that is the primary stays until another one is.
 func (s RedisServer) Copies() int { return 1 + max(s.Replicas, s.Primary-1) }
 
+// TLSWith returns whether the server's clients use TLS, as in a BalancerSpec. The clients of the page and of mr-redis know no TLS,
+// so their servers never require it.
+func (s RedisServer) TLSWith(b BalancerSpec) string {
+	if b.TLS == TLSRequired && (s.Open || !s.Expires.IsZero()) {
+		return TLSOptional
+	}
+	return b.TLS
+}
+
 // Service returns the name of the server's service and volume. Names of services from Compose files have no underscore.
 func (s RedisServer) Service() string { return s.Name + serverSuffix }
 
@@ -100,5 +109,5 @@ type RedisServerStatus struct {
 	Password string `json:"password,omitempty"` // only in the answer about one server
 	// ReplicaNodes are the nodes of its replicas.
 	ReplicaNodes []string `json:"replicaNodes,omitempty"`
-	TLS          bool     `json:"tls,omitempty"` // its port also accepts TLS
+	TLS          string   `json:"tls,omitempty"` // see RedisServer.TLSWith
 }

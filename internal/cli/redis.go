@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +15,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
+	"devctl/stacks"
 )
 
 const redisTimeout = 5 * time.Second
@@ -101,11 +101,12 @@ func runRedisSend(ctx context.Context, d *deps, to string, format output.Format,
 // redisAt returns how to log in to a Redis server, or to the Redis Cluster if the name is empty. encryption is nil if there is none.
 func redisAt(ctx context.Context, d *deps, name string) (address string, credentials redis.Credentials, encryption *tls.Config, err error) {
 	if name != "" {
-		err = withServer(ctx, d, name, func(endpoint string, s api.RedisServerStatus) error {
-			address, credentials = joinPort(endpoint, s.Port), redis.Credentials{User: ops.ServerUser, Password: s.Password}
+		err = withServer(ctx, d, name, func(out *stacks.Outputs, s api.RedisServerStatus) error {
+			address, credentials = joinPort(out.Redis.Address, s.Port), redis.Credentials{User: ops.ServerUser, Password: s.Password}
+			encryption = out.ClientTLS(s.TLS)
 			return nil
 		})
-		return address, credentials, nil, err
+		return address, credentials, encryption, err
 	}
 	spec, out, err := d.standing(ctx)
 	if err != nil {
@@ -115,11 +116,7 @@ func redisAt(ctx context.Context, d *deps, name string) (address string, credent
 	if o == nil {
 		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.command("up"))
 	}
-	if o.TLSURL != "" {
-		encryption = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
-		encryption.RootCAs.AppendCertsFromPEM([]byte(out.CACert))
-	}
-	return joinPort(o.Address, o.Port), redis.Credentials{User: o.Username, Password: o.Password}, encryption, nil
+	return joinPort(o.Address, o.Port), redis.Credentials{User: o.Username, Password: o.Password}, out.ClientTLS(out.Redis.TLS), nil
 }
 
 // answerText formats an answer as text, with nested values indented.

@@ -41,8 +41,11 @@ func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
 		URL: loginURL("redis", endpoint, s.Port, ops.ServerUser, s.Password, s.Password != ""), Created: s.Created,
 	}
-	if s.TLS {
+	if s.TLS != "" {
 		v.TLSURL = loginURL("rediss", endpoint, s.Port, ops.ServerUser, s.Password, s.Password != "")
+	}
+	if s.TLS == api.TLSRequired {
+		v.URL = v.TLSURL
 	}
 	return v
 }
@@ -110,11 +113,11 @@ use --show-secrets.`,
 		Args:              exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withServer(cmd.Context(), d, args[0], func(endpoint string, s api.RedisServerStatus) error {
+			return withServer(cmd.Context(), d, args[0], func(out *stacks.Outputs, s api.RedisServerStatus) error {
 				if !secrets {
 					s.Password = ""
 				}
-				return writeServer(d, format, newServerView(endpoint, s))
+				return writeServer(d, format, newServerView(out.Redis.Address, s))
 			})
 		},
 	}
@@ -173,7 +176,7 @@ runs on the server's worker.`,
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withServer(cmd.Context(), d, args[0], func(_ string, s api.RedisServerStatus) error {
+			return withServer(cmd.Context(), d, args[0], func(_ *stacks.Outputs, s api.RedisServerStatus) error {
 				if s.State != api.ServerRunning {
 					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.command("redis show "+s.Name)+" shows its state")
 				}
@@ -205,42 +208,42 @@ func newRedisDeleteCommand(d *deps) *cobra.Command {
 	}
 }
 
-// withServers connects to the controllers of the selected stack. endpoint is the address of all Redis servers.
-func withServers(ctx context.Context, d *deps, use func(c cluster, endpoint string) error) error {
+// withServers connects to the controllers of the selected stack.
+func withServers(ctx context.Context, d *deps, use func(c cluster, out *stacks.Outputs) error) error {
 	c, out, err := d.controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	return use(c, out.Redis.Address)
+	return use(c, out)
 }
 
 // withServer calls use with one Redis server and its password.
-func withServer(ctx context.Context, d *deps, name string, use func(endpoint string, s api.RedisServerStatus) error) error {
-	return withServers(ctx, d, func(c cluster, endpoint string) error {
+func withServer(ctx context.Context, d *deps, name string, use func(out *stacks.Outputs, s api.RedisServerStatus) error) error {
+	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
 			return err
 		}
-		return use(endpoint, found[0])
+		return use(out, found[0])
 	})
 }
 
 // applyServer creates or updates a server, waits until it answers, and prints how to use it.
 func applyServer(ctx context.Context, d *deps, action string, apply func(cluster, context.Context, api.RedisServerRequest) (api.RedisServerStatus, error),
 	req api.RedisServerRequest, timeout time.Duration, format output.Format) error {
-	return withServers(ctx, d, func(c cluster, endpoint string) error {
+	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
 		wanted, err := apply(c, ctx, req)
 		if err != nil {
 			return err
 		}
 		show := d.display()
 		defer show.Close()
-		ready, err := d.stack(c).WaitServer(ctx, action+" Redis server "+wanted.Name, endpoint, wanted, timeout)
+		ready, err := d.stack(c).WaitServer(ctx, action+" Redis server "+wanted.Name, out, wanted, timeout)
 		if err != nil {
 			return err
 		}
-		return writeServer(d, format, newServerView(endpoint, ready))
+		return writeServer(d, format, newServerView(out.Redis.Address, ready))
 	})
 }
 
@@ -248,7 +251,7 @@ func writeServer(d *deps, format output.Format, s serverView) error {
 	return output.Write(d.streams.Out, format, s, func(w io.Writer) error {
 		g := output.NewGrid()
 		g.Row("url", s.URL)
-		if s.TLSURL != "" {
+		if s.TLSURL != "" && s.TLSURL != s.URL {
 			g.Row("with TLS", s.TLSURL)
 		}
 		g.Row("memory", s.Memory.String())
@@ -267,14 +270,14 @@ func writeServer(d *deps, format output.Format, s serverView) error {
 }
 
 func runRedisList(ctx context.Context, d *deps, format output.Format) error {
-	return withServers(ctx, d, func(c cluster, endpoint string) error {
+	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, "")
 		if err != nil {
 			return err
 		}
 		all := []serverView{}
 		for _, s := range found {
-			all = append(all, newServerView(endpoint, s))
+			all = append(all, newServerView(out.Redis.Address, s))
 		}
 		return output.Write(d.streams.Out, format, all, func(w io.Writer) error {
 			if len(all) == 0 {
@@ -291,7 +294,7 @@ func runRedisList(ctx context.Context, d *deps, format output.Format) error {
 }
 
 func runRedisDelete(ctx context.Context, d *deps, name string) error {
-	return withServers(ctx, d, func(c cluster, _ string) error {
+	return withServers(ctx, d, func(c cluster, _ *stacks.Outputs) error {
 		if _, err := c.RedisServers(ctx, name); err != nil {
 			return err
 		}

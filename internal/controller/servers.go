@@ -298,7 +298,10 @@ func (c *controller) getServers(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
-	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting, TLS: s.deployment != nil && s.deployment.Balancer.TLS != ""}
+	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
+	if s.deployment != nil {
+		st.TLS = one.TLSWith(s.deployment.Balancer)
+	}
 	config := redis.Server(one, "").Files[0].Content
 	copies := 0
 	for _, a := range s.assignments {

@@ -30,7 +30,7 @@ func TestServicesFiles(t *testing.T) {
 	files := ServicesFiles([]Listener{
 		{Service: "db", Address: "198.19.0.1", Port: 5432, Instances: []Instance{{"db-1", "198.18.0.21", 20002}}},
 		{Service: "web", Address: "198.19.0.2", Port: 8080, Published: []int{443}, HTTP: true, Certificate: "${secret:own}", Instances: web},
-		{Service: "cache_redis", Address: "198.19.0.3", Port: 6379, Published: []int{30000}, TLS: true, Primary: "cache", Instances: []Instance{
+		{Service: "cache_redis", Address: "198.19.0.3", Port: 6379, Published: []int{30000}, TLS: api.TLSOptional, Primary: "cache", Instances: []Instance{
 			{"cache_redis-1", "198.18.0.21", 20003}, {"cache_redis-2", "198.18.0.22", 20004},
 		}},
 	}, []string{"198.18.0.21:26379", "198.18.0.22:26379", "198.18.0.31:26379"})

@@ -21,7 +21,7 @@ type Listener struct {
 	Port      int    // at this address
 	Published []int  // ports at all addresses of the node, and so at the endpoint
 	HTTP      bool   // balance requests, not connections
-	TLS       bool   // the published ports also accept TLS; only for clients that send something first
+	TLS       string // of the published ports, as in api.BalancerSpec; only for clients that send something first
 	// Certificate is set if the published ports only accept TLS. It contains placeholders.
 	Certificate string
 	Instances   []Instance
@@ -58,11 +58,18 @@ listen decrypted
     server decrypted 127.0.0.1
 `
 
-// The first bytes of a client show whether it uses TLS.
-const (
-	acceptTLS = "    tcp-request content accept if { req.ssl_hello_type 1 }\n"
-	useTLS    = "    use_backend encrypted if { req.ssl_hello_type 1 }\n"
-)
+const useTLS = "    use_backend encrypted if { req.ssl_hello_type 1 }\n"
+
+// acceptTLS returns the rules that wait for the first bytes of a client, which show whether it uses TLS.
+func (l Listener) acceptTLS() string {
+	rules := "    tcp-request content accept if { req.ssl_hello_type 1 }\n"
+	if l.TLS == api.TLSRequired {
+		for _, port := range l.Published { // decrypted connections come from this node
+			rules += fmt.Sprintf("    tcp-request content reject if { dst_port %d } !{ src 127.0.0.1 }\n", port)
+		}
+	}
+	return rules
+}
 
 // ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a process of
 // its own: a mistake in somebody's service cannot harm the way to Redis.
@@ -101,7 +108,7 @@ defaults
     default-server tcp-ut 5s inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
 `, UID, GID)
 	var certificates []api.File
-	if slices.ContainsFunc(listeners, func(l Listener) bool { return l.TLS }) {
+	if slices.ContainsFunc(listeners, func(l Listener) bool { return l.TLS != "" }) {
 		fmt.Fprintf(&b, decrypt, servicesCertificate)
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
 	}
@@ -132,8 +139,8 @@ defaults
 			followPrimary(&b, l, sentinels)
 			continue
 		}
-		if l.TLS {
-			b.WriteString("    tcp-request inspect-delay 500ms\n" + acceptTLS + useTLS)
+		if l.TLS != "" {
+			b.WriteString("    tcp-request inspect-delay 5s\n" + l.acceptTLS() + useTLS)
 		}
 		b.WriteString("    balance roundrobin\n")
 		if l.HTTP {
@@ -168,14 +175,14 @@ func followPrimary(b *strings.Builder, l Listener, sentinels []string) {
 		}
 	}
 	b.WriteString("    # Until the first checks have ended, all Sentinels count for each instance.\n    tcp-request inspect-delay 500ms\n")
-	if l.TLS {
-		b.WriteString(acceptTLS)
+	if l.TLS != "" {
+		b.WriteString(l.acceptTLS())
 	}
 	for _, condition := range only {
 		fmt.Fprintf(b, "    tcp-request content accept if %s\n", condition)
 	}
 	b.WriteString("    tcp-request content accept if WAIT_END\n")
-	if l.TLS {
+	if l.TLS != "" {
 		b.WriteString(useTLS)
 	}
 	for i, condition := range only {

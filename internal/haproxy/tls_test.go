@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -74,23 +75,31 @@ func TestServerTLS(t *testing.T) {
 	program.Start(t, "redis-server", "--port", "17035", "--save", "", "--dir", dir)
 	instances := []Instance{{"cache-1", "127.0.0.1", 17035}}
 	files := ServicesFiles([]Listener{
-		{Service: "cache", Port: 6379, Published: []int{17034}, TLS: true, Instances: instances},
+		{Service: "cache", Port: 6379, Published: []int{17034}, TLS: api.TLSOptional, Instances: instances},
+		{Service: "queue", Port: 6379, Published: []int{17037}, TLS: api.TLSRequired, Instances: instances},
 		{Service: "store", Port: 6379, Published: []int{17036}, Certificate: "PEM", Instances: instances},
 	}, nil)
 	write(t, conf, strings.NewReplacer(files[1].Path, own, files[2].Path, own).Replace(files[0].Content))
 	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
 	ping := func(port int, config *tls.Config) error {
-		client := goredis.NewClient(&goredis.Options{Addr: fmt.Sprint("127.0.0.1:", port), Protocol: 2, DisableIdentity: true, TLSConfig: config})
+		outside := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+		dial := outside.DialContext
+		if config != nil {
+			dial = (&tls.Dialer{NetDialer: outside, Config: config}).DialContext
+		}
+		client := goredis.NewClient(&goredis.Options{Addr: fmt.Sprint("127.0.0.1:", port), Protocol: 2, DisableIdentity: true, Dialer: dial})
 		defer client.Close()
 		return client.Ping(t.Context()).Err()
 	}
 	poll.Until(t, "a client without TLS is served", func() error { return ping(17034, nil) })
-	for _, port := range []int{17034, 17036} {
+	for _, port := range []int{17034, 17036, 17037} {
 		if err := ping(port, encryption); err != nil {
 			t.Errorf("port %d with TLS: %v", port, err)
 		}
 	}
-	if err := ping(17036, nil); err == nil {
-		t.Error("a port with a certificate accepts clients without TLS")
+	for _, port := range []int{17036, 17037} {
+		if err := ping(port, nil); err == nil {
+			t.Errorf("port %d accepts clients without TLS", port)
+		}
 	}
 }

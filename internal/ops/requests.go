@@ -107,17 +107,17 @@ const ServerUser = "default"
 
 // WaitServer waits until a Redis server and its replicas run as requested, and the server answers at its address. title
 // says what is done with it.
-func (s Stack) WaitServer(ctx context.Context, title, endpoint string, wanted api.RedisServerStatus, timeout time.Duration) (api.RedisServerStatus, error) {
+func (s Stack) WaitServer(ctx context.Context, title string, out *stacks.Outputs, wanted api.RedisServerStatus, timeout time.Duration) (api.RedisServerStatus, error) {
 	s.Show.Start(title)
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	address, login := net.JoinHostPort(endpoint, strconv.Itoa(wanted.Port)), redis.Credentials{User: ServerUser, Password: wanted.Password}
+	address, login := net.JoinHostPort(out.Redis.Address, strconv.Itoa(wanted.Port)), redis.Credentials{User: ServerUser, Password: wanted.Password}
 	for now := wanted; ; {
 		if found, err := s.API.RedisServers(limited, wanted.Name); err == nil {
 			now = found[0]
 		}
 		if now.State == api.ServerRunning && now.Problem == "" { // its replicas run too
-			_, err := redis.Ask(limited, address, login, nil, "PING")
+			_, err := redis.Ask(limited, address, login, out.ClientTLS(now.TLS), "PING")
 			if err == nil {
 				s.Show.Done("Redis server " + wanted.Name + " is ready")
 				return now, nil

@@ -123,4 +123,17 @@ func encryptClients(t *testing.T, s *stack) {
 		t.Errorf("redis send answers %q", r.stdout)
 	}
 	s.sameRedis(t, started)
+
+	url := strings.Fields(s.must(t, "redis", "create", "cache").stdout)[1]
+	options, err := redis.ParseURL(url)
+	if err != nil || options.TLSConfig == nil {
+		t.Fatalf("a Redis server on request has the URL %s: %v", url, err)
+	}
+	poll.Until(t, "the server answers with TLS", s.redisAnswers(t, "cache", "PONG", "PING"))
+	options.TLSConfig = nil
+	server := redis.NewClient(options)
+	defer server.Close()
+	if err := server.Ping(t.Context()).Err(); err == nil {
+		t.Error("a Redis server on request accepts clients without TLS")
+	}
 }

@@ -61,6 +61,16 @@ func replicated(d api.Deployment, service string) *api.RedisServer {
 	return &d.Servers[at]
 }
 
+// serverTLS returns whether the clients of a Redis server use TLS, or "" for other services.
+func serverTLS(d api.Deployment, service string) string {
+	for _, s := range d.Servers {
+		if s.Service() == service {
+			return s.TLSWith(d.Balancer)
+		}
+	}
+	return ""
+}
+
 // joining completes a copy of a Redis server with replicas. more are the files with which it joins the others.
 func joining(d api.Deployment, i instance) (out instance, more []api.File) {
 	server := replicated(d, i.service.Name)

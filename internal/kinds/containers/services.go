@@ -112,7 +112,7 @@ func listeners(d api.Deployment, all []instance) []haproxy.Listener {
 			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.service.Name && l.Port == port.Target })
 			if at < 0 {
 				at = len(out)
-				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target, TLS: d.Balancer.TLS != "" && api.IsRedisServer(i.service.Name), Certificate: i.service.Certificate})
+				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target, TLS: serverTLS(d, i.service.Name), Certificate: i.service.Certificate})
 				if server := replicated(d, i.service.Name); server != nil {
 					out[at].Primary = server.Group
 				}
