@@ -140,7 +140,7 @@ func readBack(t *testing.T, c *redis.ClusterClient, prefix string) {
 
 // get returns the value of a key, or "" if the key does not exist. It retries after errors, because the machine may be
 // busy.
-func get(t *testing.T, c *redis.ClusterClient, key string) (value string) {
+func get(t *testing.T, c redis.Cmdable, key string) (value string) {
 	t.Helper()
 	poll.Until(t, "get "+key, func() (err error) {
 		if value, err = c.Get(t.Context(), key).Result(); errors.Is(err, redis.Nil) {

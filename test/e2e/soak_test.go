@@ -52,8 +52,13 @@ func TestSoak(t *testing.T) {
 		writers = append(writers, r)
 	}
 	begun, rounds := time.Now(), 0
-	for seed := range seeds() {
-		if !s.soak(t, seed, writers) {
+	for seed := range seeds(soakSeeds, *soakFor) {
+		s.disturb(t, seed)
+		for _, w := range writers {
+			w.traffic.more(t, 20)
+			w.check(t)
+		}
+		if t.Failed() {
 			t.Fatalf("seed %d failed; again with: make soak SEED=%[1]d", seed)
 		}
 		rounds++
@@ -83,12 +88,12 @@ func (s *stack) upgrade(t *testing.T) {
 	s.roll(t)
 }
 
-// seeds returns the fixed seeds, or new ones for the requested time.
-func seeds() func(yield func(uint64) bool) {
+// seeds returns the fixed seeds, or new ones for some time if tests may take long.
+func seeds(fixed []uint64, length time.Duration) func(yield func(uint64) bool) {
 	if *soakFor == 0 && *soakSeed == 0 {
-		return slices.Values(soakSeeds)
+		return slices.Values(fixed)
 	}
-	first, until := *soakSeed, time.Now().Add(*soakFor)
+	first, until := *soakSeed, time.Now().Add(length)
 	if first == 0 {
 		first = rand.Uint64N(1 << 32)
 	}
@@ -98,8 +103,8 @@ func seeds() func(yield func(uint64) bool) {
 	}
 }
 
-// soak runs one round. It injects the faults of a seed and then checks the stack.
-func (s *stack) soak(t *testing.T, seed uint64, writers []*register) bool {
+// disturb injects the faults of a seed, and waits until the stack is healthy again.
+func (s *stack) disturb(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	before := s.status(t)
 	faults := chooseFaults(random, before)
@@ -114,11 +119,6 @@ func (s *stack) soak(t *testing.T, seed uint64, writers []*register) bool {
 	running.Wait()
 	healed := time.Now()
 	s.healthy(t, len(before.Nodes), healed)
-	for _, w := range writers {
-		w.traffic.more(t, 20)
-		w.check(t)
-	}
-	return !t.Failed()
 }
 
 // fault is a fault of one node.

@@ -1,0 +1,169 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"devctl/internal/api"
+	"devctl/test/poll"
+)
+
+// serverSeeds are the seeds of `make test` for TestSoakServers.
+var serverSeeds = []uint64{43}
+
+// TestSoakServers injects random faults while clients write to Redis servers on request, and other servers come and go. No write
+// that all copies confirmed may be lost, each address must work again, and nothing of a deleted server may be left.
+func TestSoakServers(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2esoakservers", "198.18.63.0/24")
+	s.withoutRedis(t)
+	s.must(t, "up", "--yes")
+	endpoint, count := s.status(t).Endpoint.Address, 4
+	if soaking() {
+		count = 50
+	}
+	var servers []*bitmap
+	for i := range count {
+		b := &bitmap{name: fmt.Sprint("kept-", i)}
+		if i%3 == 0 {
+			b.replicas = 1
+		}
+		var one api.RedisServerStatus
+		poll.Until(t, "create "+b.name, func() (err error) {
+			one, err = s.createServer(t.Context(), b.name, b.replicas)
+			return err
+		})
+		b.c = redis.NewClient(&redis.Options{
+			Addr: fmt.Sprint(endpoint, ":", one.Port), Password: one.Password, DialTimeout: time.Second, ReadTimeout: time.Second, DialerRetries: 1, MaxRetries: -1,
+		})
+		t.Cleanup(func() { b.c.Close() })
+		servers = append(servers, b)
+	}
+	s.onlyServers(t, servers)
+	for _, b := range servers {
+		b.traffic = startTraffic(t, "the writer of "+b.name, func(ctx context.Context, i int) error {
+			time.Sleep(time.Duration(count) * pace) // all writers together have the pace of one
+			return b.set(ctx, i)
+		})
+	}
+	begun, rounds := time.Now(), 0
+	for seed := range seeds(serverSeeds, min(*soakFor, 20*time.Minute)) {
+		visitors := startTraffic(t, "who creates and deletes servers", func(_ context.Context, i int) error {
+			return s.visit(t.Context(), fmt.Sprintf("brief-%d-%d", rounds, i), i%2)
+		})
+		s.disturb(t, seed)
+		visitors.faultless(t)
+		s.onlyServers(t, servers)
+		for _, b := range servers {
+			b.traffic.more(t, 1)
+			b.check(t)
+		}
+		if t.Failed() {
+			t.Fatalf("seed %d failed; again with: make soak SEED=%[1]d", seed)
+		}
+		rounds++
+		note(t, "%v, %d rounds: nothing confirmed is lost", time.Since(begun).Round(time.Second), rounds)
+	}
+}
+
+// createServer requests a durable Redis server. It may exist already, because a client repeats a request whose answer is lost.
+func (s *stack) createServer(ctx context.Context, name string, replicas int) (api.RedisServerStatus, error) {
+	_, err := s.controllers.CreateRedis(ctx, api.RedisServerRequest{Name: name, Memory: 16 << 20, Replicas: &replicas, Durable: true})
+	found, missing := s.controllers.RedisServers(ctx, name)
+	if missing != nil {
+		return api.RedisServerStatus{}, errors.Join(err, missing)
+	}
+	return found[0], nil
+}
+
+// visit creates a Redis server and deletes it, whether it has started or not.
+func (s *stack) visit(ctx context.Context, name string, replicas int) error {
+	ctx, cancel := context.WithTimeout(ctx, poll.Limit)
+	defer cancel()
+	if _, err := s.createServer(ctx, name, replicas); err != nil {
+		return err
+	}
+	time.Sleep(5 * time.Second) // its lifetime
+	err := s.controllers.DeleteRedis(ctx, name)
+	if refusal := (*api.Error)(nil); errors.As(err, &refusal) && refusal.Status == http.StatusNotFound { // a repeated request
+		return nil
+	}
+	return err
+}
+
+// onlyServers waits until all copies of these servers run, and neither the list nor a worker has anything of another server.
+func (s *stack) onlyServers(t *testing.T, servers []*bitmap) {
+	t.Helper()
+	poll.Until(t, "all servers run, and no other one is left", func() error {
+		listed, err := s.controllers.RedisServers(t.Context(), "")
+		if err != nil {
+			return err
+		}
+		for _, one := range listed {
+			if one.State != api.ServerRunning || one.Problem != "" {
+				return fmt.Errorf("%s is %s: %s", one.Name, one.State, one.Problem)
+			}
+		}
+		if !slices.EqualFunc(listed, servers, func(one api.RedisServerStatus, b *bitmap) bool { return one.Name == b.name }) {
+			return fmt.Errorf("the list has %d servers, want %d: %v", len(listed), len(servers), listed)
+		}
+		for _, n := range s.complete(t).Nodes {
+			if n.Role != api.RoleWorker {
+				continue
+			}
+			const list = "(podman volume ls --quiet; podman ps --all --format {{.Names}}; ls /etc/systemd/system) | grep brief || true"
+			if left := docker(t, "exec", n.ID, "sh", "-c", list); left != "" {
+				return fmt.Errorf("%s still has %v", n.Name, strings.Fields(left))
+			}
+		}
+		return nil
+	})
+}
+
+// bitmap sets one bit after the other on a Redis server, and remembers those that all copies have confirmed.
+type bitmap struct {
+	name     string
+	replicas int
+	c        *redis.Client
+	traffic  *traffic
+
+	mu        sync.Mutex
+	confirmed []int
+}
+
+func (b *bitmap) set(ctx context.Context, i int) error {
+	p := b.c.Pipeline() // WAIT needs the same connection
+	p.SetBit(ctx, "bits", int64(i), 1)
+	copies := p.Do(ctx, "WAIT", b.replicas, 500)
+	if _, err := p.Exec(ctx); err != nil {
+		return err
+	}
+	if n, _ := copies.Int(); n < b.replicas {
+		return errors.New("the replica has not confirmed a write")
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.confirmed = append(b.confirmed, i)
+	return nil
+}
+
+// check fails the test unless each confirmed bit is set.
+func (b *bitmap) check(t *testing.T) {
+	t.Helper()
+	b.mu.Lock()
+	confirmed := slices.Clone(b.confirmed)
+	b.mu.Unlock()
+	bits := get(t, b.c, "bits")
+	if lost := slices.DeleteFunc(confirmed, func(i int) bool { return i/8 < len(bits) && bits[i/8]&(0x80>>(i%8)) != 0 }); len(lost) > 0 {
+		t.Errorf("%s has lost %d confirmed writes, from number %d to %d", b.name, len(lost), lost[0], lost[len(lost)-1])
+	}
+}
