@@ -17,6 +17,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"devctl/internal/api"
@@ -50,6 +51,14 @@ func (l Loader) Load(ctx context.Context, image, url string) error {
 	file := filepath.Join(l.Dir, strings.TrimSuffix(archive, ".gz")) // another process may load another version
 	if err := os.MkdirAll(l.Dir, 0o700); err != nil {
 		return fmt.Errorf("create a folder for archives: %w", err)
+	}
+	lock, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return fmt.Errorf("fetch %s: %w", archive, err)
+	}
+	defer func() { _ = lock.Close() }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return fmt.Errorf("fetch %s: another unit is loading it: %w", archive, err)
 	}
 	err = l.fetch(ctx, url, file)
 	defer func() { _ = os.Remove(file) }() // if this fails, only space is lost

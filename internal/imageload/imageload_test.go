@@ -244,3 +244,20 @@ func TestPodmanFails(t *testing.T) {
 		t.Errorf("error = %v, want %s", err, want)
 	}
 }
+
+// TestTwoUnitsLoadOneImage starts a second load during the first. It is not parallel, because a process that another test starts
+// could keep the new podman script open.
+func TestTwoUnitsLoadOneImage(t *testing.T) {
+	b := newBench(t)
+	first := b.loader
+	first.Open = func(ctx context.Context, url string) (*http.Response, error) {
+		if err := b.loader.Load(ctx, image, url); err == nil || !strings.Contains(err.Error(), "another unit is loading it") {
+			t.Errorf("the second load: %v", err)
+		}
+		return b.loader.Open(ctx, url)
+	}
+	if err := first.Load(t.Context(), image, b.url); err != nil {
+		t.Error(err)
+	}
+	b.clean()
+}
