@@ -88,6 +88,12 @@ func (a Access) Rules() []Rule {
 			among("shards", api.RoleWorker, TCP, api.RedisPort(1), api.RedisPort(a.Shards), hosts...)
 		}
 	}
+	if a.Disks { // Redis servers on request
+		outside("servers-from-clients", api.RoleWorker, api.FirstServerPort, api.LastServerPort, a.ClientCIDRs)
+		among("servers", api.RoleWorker, TCP, api.FirstServerPort, api.LastServerPort, api.RoleData)
+		// The controllers manage their copies and the Sentinels, whose port is in this range too.
+		among("instances", api.RoleData, TCP, api.FirstInstancePort, api.LastInstancePort, api.RoleMain)
+	}
 	for _, port := range a.Published {
 		outside(fmt.Sprintf("port-%d-from-clients", port), api.RoleWorker, port, port, a.ClientCIDRs)
 	}

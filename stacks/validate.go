@@ -130,6 +130,9 @@ func (l *loader) validatePorts() {
 		if user, reserved := reservedPorts[wanted.number]; reserved && l.sound(wanted.path) {
 			l.invalid(wanted.path, wanted.number, "must be another port: devctl uses this one for %s", user)
 		}
+		if l.spec.Nodes.Data.Disk > 0 && wanted.number >= api.FirstServerPort && wanted.number <= api.LastServerPort && l.sound(wanted.path) {
+			l.invalid(wanted.path, wanted.number, "must be another port: %d to %d are for Redis servers on request", api.FirstServerPort, api.LastServerPort)
+		}
 		if wanted.number >= api.RedisPort(1) && wanted.number <= api.RedisPort(l.spec.ShardPorts()) && l.sound(wanted.path) {
 			l.invalid(wanted.path, wanted.number, "must be another port: each Redis shard has one from %d", api.RedisPort(1))
 		}

@@ -67,8 +67,8 @@ func TestAWSDisks(t *testing.T) {
 	s.ups(v)
 	v = v.withDisks(t)
 	s.does("up with disks", up, v, slices.Concat(each("create Volume disk-%", data...), []string{"update RolePolicy data: policy"},
-		each("create SecurityGroupRule %-from-data", "ec2", "data-instances", "worker-instances", "worker-endpoint", "worker-shards"),
-		[]string{"create SecurityGroupRule data-instances-from-worker"})...)
+		each("create SecurityGroupRule %-from-data", "ec2", "data-instances", "worker-instances", "worker-endpoint", "worker-shards", "worker-servers"),
+		each("create SecurityGroupRule %", "data-instances-from-worker", "data-instances-from-main", "worker-servers-from-clients"))...)
 	s.knowsNothingElse("aws")
 	id := s.ids("Volume")["disk-data-2"]
 
@@ -93,7 +93,7 @@ func TestDigitalOceanDisks(t *testing.T) {
 	s.ups(v)
 	v = v.withDisks(t)
 	s.does("up with disks", up, v, slices.Concat(each("create Volume disk-%", data...), each("update Droplet %: volumeIds[]", data...),
-		[]string{"update Firewall data: inboundRules[]", "update Firewall worker: inboundRules[].sourceTags[]", "update ProjectResources data: resources[]"})...)
+		[]string{"update Firewall data: inboundRules[]", "update Firewall worker: inboundRules[] inboundRules[].sourceTags[]", "update ProjectResources data: resources[]"})...)
 	s.knowsNothingElse("digitalocean")
 	disks, droplets := s.ids("Volume"), s.ids("Droplet")
 

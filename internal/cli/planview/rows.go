@@ -20,7 +20,7 @@ type row struct {
 const maxNamed = 3
 
 // maxRules is the largest number of added or removed rules that are listed one by one.
-const maxRules = 6
+const maxRules = 9
 
 // rows summarizes the resources of a group. Differences come first, then changes that only follow from others, then
 // added and removed resources.
