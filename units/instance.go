@@ -144,15 +144,15 @@ func Run(s api.Service, number int64) Unit {
 func DiscardName(volume string) string { return RunName(volume, "discard") }
 
 // Discard returns the unit that deletes a service's volume of the same name, after the unit that uses it has stopped. It is
-// active when the volume is gone.
-func Discard(volume, user string) Unit {
+// active when the volume is gone. disk is as for RequireDisk.
+func Discard(volume, user, disk string) Unit {
 	unit := service{
 		description: "Deletes the data of " + volume, documentation: "https://docs.podman.io/en/latest/markdown/podman-volume-rm.1.html",
 		after: []string{user},
 		kind:  "oneshot", remainAfterExit: true, restart: "on-failure", startTimeout: "1min",
 		// A new machine has the data, but podman only knows the volume after it was created there.
 		start: command{"/bin/sh", "-c",
-			fmt.Sprintf("'until %[1]s volume rm %[2]s; do %[1]s volume create %[2]s; sleep 0.2; done'", podman, volume)},
+			fmt.Sprintf("'%[3]suntil %[1]s volume rm %[2]s; do %[1]s volume create %[2]s; sleep 0.2; done'", podman, volume, RequireDisk(disk))},
 	}
 	return unit.unit(DiscardName(volume))
 }

@@ -62,7 +62,7 @@ func rendered() map[string]Unit {
 			},
 		}, 1, "198.18.0.21", map[int]int{8080: 20000, 8443: 20001}),
 	)
-	add("services", Discard("cache_redis", "app-cache_redis-1.service"))
+	add("services", Discard("cache_redis", "app-cache_redis-1.service", ""))
 	add(filepath.Join("cloud", "services"), Image("redis", "localhost/devctl/redis:0123456789ab", folder),
 		Image("web-0123456789ab", "localhost/devctl-services/web:0123456789ab", ""))
 	db := api.Service{Name: "db", Image: "localhost/devctl-services/db:0123456789ab", StopGrace: 10, Volumes: []api.Volume{{Name: "data", Target: "/data"}}, Disk: "vol-1"}

@@ -39,3 +39,11 @@ func (d *Deployment) VolumeNodes() []Identity {
 		return n.Role != RoleWorker
 	})
 }
+
+// VolumeHost returns what messages call one of the VolumeNodes.
+func (d *Deployment) VolumeHost() string {
+	if d != nil && d.Endpoint.Platform.Cloud() {
+		return "data node"
+	}
+	return "worker"
+}

@@ -196,9 +196,9 @@ type Deployment struct {
 	Runs []Run `json:"-"`
 	// Servers are the Redis servers on request. The controllers add them.
 	Servers []RedisServer `json:"-"`
-	// Sizes are the memory sizes of the workers that respond, in bytes. The controllers add them.
+	// Sizes are the bytes of memory for services, on the workers and data nodes with disks that respond. The controllers add them.
 	Sizes map[string]int64 `json:"-"`
-	// Silent are the workers that do not respond. The controllers add them.
+	// Silent are those of these nodes that do not respond. The controllers add them.
 	Silent []string `json:"-"`
 	// Workers is set if the number of workers varies. In this case Nodes contains no workers.
 	Workers *ElasticWorkers `json:"workers,omitempty"`

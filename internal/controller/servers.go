@@ -216,8 +216,8 @@ func (s state) checkServer(req api.RedisServer) error {
 		return no(http.StatusBadRequest, "", "a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
 	case s.deployment == nil:
 		return no(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
-	case s.deployment.Images.Source != "":
-		return no(http.StatusConflict, "", "Redis servers on request only work on local stacks yet")
+	case s.deployment.Endpoint.Platform.Cloud() && len(s.deployment.Disks) == 0:
+		return no(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
 	case strings.HasPrefix(s.deployment.Endpoint.Address, "198.19."):
 		return no(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
 	case slices.ContainsFunc(s.deployment.Services, func(o api.Service) bool {
@@ -334,7 +334,7 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	case one.Deleted:
 		st.State = api.ServerDeleting
 	case st.Node == "":
-		st.Problem = "no worker runs it yet"
+		st.Problem = "no " + s.deployment.VolumeHost() + " runs it yet"
 	case copies != 1+one.Replicas:
 		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas)
 	}
@@ -342,16 +342,21 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 }
 
 // keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
-// servers.
+// servers. It also forgets a copy's data on a lost disk, so that the copy starts on the new one.
 func (l *leader) keepServers(ctx context.Context, s *state) error {
 	now, clock := s.observed(), l.now()
 	discarded := map[string]bool{} // units that have deleted their volume
 	for _, a := range s.assignments {
 		discarded[a.Unit] = discarded[a.Unit] || a.Once() && now.Done(a)
 	}
+	var target api.Deployment
+	if s.deployment != nil {
+		target = s.target()
+	}
 	for _, volume := range slices.Sorted(maps.Keys(s.volumes)) {
 		ours := func(one server) bool { return one.CopyOf(volume) > 0 }
-		if !discarded[units.DiscardName(volume)] || !slices.ContainsFunc(s.servers.All, ours) {
+		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, ours)
+		if !deleted && !containers.Refillable(target, volume) {
 			continue
 		}
 		if err := l.write(ctx, clientv3.OpDelete(discovery.VolumeKey(volume))); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -213,9 +214,20 @@ func TestCheckServer(t *testing.T) {
 			t.Errorf("%q with %d bytes: %q, want %q", tc.name, tc.memory, got, tc.want)
 		}
 	}
-	s.deployment.Images.Source = "s3://bucket/images"
-	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 64 << 20}); err == nil || !strings.Contains(err.Error(), "only work on local stacks yet") {
-		t.Errorf("on a cloud: %v", err)
+	s.deployment.Endpoint.Platform = api.PlatformAWS
+	var refusal *api.Error
+	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
+		t.Errorf("on a cloud without disks: %v", err)
+	}
+	s.deployment.Disks = map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}, "data-3": {ID: "vol-3"}}
+	s.deployment.Redis.MaxMemory = 300 << 20
+	s.assignments = []api.Assignment{{Node: "data-1", Shard: 1}, {Node: "data-1", Shard: 2}, {Node: "data-2", Shard: 1}}
+	s.nodes = slices.DeleteFunc(s.nodes, func(n api.NodeRecord) bool { return n.Name == "data-3" })
+	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 212 << 20}); err != nil {
+		t.Errorf("next to the Redis Cluster: %v", err)
+	}
+	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
+		t.Errorf("too large next to the Redis Cluster: %v", err)
 	}
 }
 

@@ -251,14 +251,29 @@ func (s state) target() api.Deployment {
 	for _, n := range d.Nodes {
 		record, responds := s.node(n.Name)
 		switch {
-		case n.Role != api.RoleWorker:
+		case n.Role != api.RoleWorker && d.Disks[n.Name].ID == "":
 		case !responds:
 			d.Silent = append(d.Silent, n.Name)
 		case record.Memory > 0:
-			d.Sizes[n.Name] = int64(record.Memory)
+			d.Sizes[n.Name] = s.memoryForServices(record)
 		}
 	}
 	return d
+}
+
+// memoryForServices returns how many bytes services may reserve on a node. A data node keeps half of its memory free, because
+// Redis may hold its data twice while it saves it. The Redis Cluster's members come first.
+func (s state) memoryForServices(n api.NodeRecord) int64 {
+	if n.Role != api.RoleData {
+		return int64(n.Memory)
+	}
+	size := int64(n.Memory) / 2
+	for _, a := range s.assignments {
+		if a.Node == n.Name && a.Shard > 0 {
+			size -= s.deployment.Redis.MaxMemory
+		}
+	}
+	return max(1, size) // 0 would mean that it is unknown
 }
 
 // around returns the live nodes, and the elastic workers that are silent but still expected.

@@ -105,3 +105,64 @@ func TestVolumesOnDisks(t *testing.T) {
 		}
 	}
 }
+
+// TestRedisServersOnDisks creates two servers on a cloud, loses a disk that both use, and deletes them.
+func TestRedisServersOnDisks(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.control(1, wholeRedis())
+	admin, d := c.admin(), testDeployment(1, 2)
+	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform, d.Images.Source = 1, 1, api.PlatformAWS, "s3://bucket/images"
+	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "vol-2", Device: "/dev/two"}}
+	startAgents(t, c, d.Nodes)
+	c.authOn()
+	deploy := func() error {
+		_, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
+		return err
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	runs := func(servers int, volumes map[string]string) {
+		t.Helper()
+		poll.Until(t, fmt.Sprintf("%d servers run with the volumes %v", servers, volumes), func() error {
+			now, err := admin.Assignments(t.Context())
+			if err != nil {
+				return err
+			}
+			all, err := admin.RedisServers(t.Context(), "")
+			starts := slices.ContainsFunc(all, func(s api.RedisServerStatus) bool { return s.State != api.ServerRunning || s.Problem != "" })
+			if err == nil && (starts || len(all) != servers || !maps.Equal(now.Volumes, volumes)) {
+				err = fmt.Errorf("the servers are %+v, the volumes %v", all, now.Volumes)
+			}
+			return err
+		})
+	}
+	must(deploy())
+	for volume, node := range map[string]string{"cache_redis": "data-2", "queue_redis": "data-1", "queue_redis-2": "data-2"} {
+		must(admin.Volume(t.Context(), api.VolumeRequest{Name: volume, Node: node}))
+	}
+	for replicas, name := range []string{"cache", "queue"} {
+		_, err := admin.CreateRedis(t.Context(), api.RedisServerRequest{Name: name, Memory: 64 << 20, Replicas: &replicas})
+		must(err)
+	}
+	runs(2, map[string]string{"cache_redis": "data-2/vol-2", "queue_redis": "data-1/vol-1", "queue_redis-2": "data-2/vol-2"})
+	node := c.etcd(c.issue("data-2", "devctl:data"))
+	poll.Until(t, "a copy's node can read the manager's password", func() error {
+		_, err := node.Get(t.Context(), discovery.SecretKey(api.SecretServers))
+		return err
+	})
+
+	d.Disks["data-2"] = api.Disk{ID: "vol-3", Device: "/dev/two"}
+	if err := deploy(); !refused(err, http.StatusConflict, "lost disk vol-2 of data-2 (run `devctl redis delete cache`)") {
+		t.Errorf("with another disk: %v", err)
+	}
+	must(admin.DeleteRedis(t.Context(), "cache"))
+	must(deploy())
+	runs(1, map[string]string{"queue_redis": "data-1/vol-1", "queue_redis-2": "data-2/vol-3"})
+	must(admin.DeleteRedis(t.Context(), "queue"))
+	runs(0, nil)
+}

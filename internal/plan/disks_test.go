@@ -1,6 +1,9 @@
 package plan
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -130,5 +133,82 @@ func TestProxyOfADataNode(t *testing.T) {
 		if !strings.Contains(files["worker-1"], part) || strings.Contains(files["data-2"], part) != want {
 			t.Errorf("want %q on the worker, and on the data node: %v\n%v", part, want, files)
 		}
+	}
+}
+
+// withServers returns a deployment on a cloud with TLS and two Redis servers. queue has a replica.
+func withServers() api.Deployment {
+	d := withDisks()
+	d.Services, d.Runs, d.Balancer.TLS = nil, nil, api.TLSRequired
+	d.Servers = []api.RedisServer{{Name: "cache", Port: 30000}, {Name: "queue", Port: 30001, Replicas: 1, Group: "queue-a"}}
+	return d
+}
+
+// checkHAProxy checks that HAProxy accepts a configuration without other files.
+func checkHAProxy(t *testing.T, config string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "haproxy.cfg")
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.CommandContext(t.Context(), "haproxy", "-c", "-f", file).CombinedOutput(); err != nil {
+		t.Errorf("HAProxy refuses the configuration: %v\n%s", err, out)
+	}
+}
+
+func TestRedisServersOnDisks(t *testing.T) {
+	t.Parallel()
+	d := withServers()
+	d.Silent = []string{"data-1"}
+	all := apply(nil, Assignments(d, nil))
+	nodes, proxies := map[string][]string{}, map[string]string{}
+	for _, a := range all {
+		nodes[a.Service] = append(nodes[a.Service], a.Node)
+		switch {
+		case a.Service == api.ServiceProxy:
+			for _, f := range a.Files {
+				proxies[a.Node] += f.Path + f.Content
+				if a.Node == "data-2" && filepath.Base(f.Path) == "haproxy.cfg" {
+					checkHAProxy(t, f.Content)
+				}
+			}
+		case api.IsRedisServer(a.Service):
+			image := all[slices.IndexFunc(all, func(o api.Assignment) bool { return refOf(o) == ref{a.Node, a.Needs} })]
+			if !strings.Contains(image.Text, d.Images.Source) || !strings.Contains(image.Text, d.Images.Redis) || image.Needs != units.DiskName(a.Instance.Disk) {
+				t.Errorf("%s does not wait for devctl's image and its disk, but for %+v", a.Unit, image)
+			}
+		}
+	}
+	for service, want := range map[string]string{"cache_redis": "data-2", "queue_redis": "data-2 data-3", api.ServiceSentinel: "data-1 data-2 data-3"} {
+		if got := strings.Join(slices.Sorted(slices.Values(nodes[service])), " "); got != want {
+			t.Errorf("%s runs on %s, want %s", service, got, want)
+		}
+	}
+	for part, want := range map[string][2]bool{
+		"bind :30001": {true, false}, "${secret": {true, false}, "sentinels.json": {true, true}, "server sentinel-3": {true, true},
+		"bind " + d.Endpoint.Address + ":30001": {false, true},
+	} {
+		if got := [2]bool{strings.Contains(proxies["worker-1"], part), strings.Contains(proxies["data-2"], part)}; got != want {
+			t.Errorf("%q is on the worker and on the data node: %v, want %v", part, got, want)
+		}
+	}
+	if ops := Assignments(d, all); len(ops) > 0 {
+		t.Errorf("a second plan has %v", ops)
+	}
+}
+
+// TestRedisServersOnLostDisks checks that a server without any data does not start empty, and that it can be deleted.
+func TestRedisServersOnLostDisks(t *testing.T) {
+	t.Parallel()
+	d := withServers()
+	d.Volumes = map[string]string{"queue_redis": "data-1/vol-8", "queue_redis-2": "data-2/vol-9", "cache_redis": "data-3/vol-3"}
+	if got := Obstacles(d, nil); len(got) != 2 {
+		t.Errorf("the obstacles are %q", got)
+	}
+	d.Servers[1].Deleted = true
+	if !slices.ContainsFunc(apply(nil, Assignments(d, nil)), func(a api.Assignment) bool {
+		return refOf(a) == ref{"data-1", units.DiscardName("queue_redis")} && strings.Contains(a.Text, units.RequireDisk("vol-1"))
+	}) {
+		t.Error("data-1 does not delete the volume from its present disk")
 	}
 }

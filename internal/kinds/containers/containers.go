@@ -5,6 +5,7 @@ package containers
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
@@ -29,9 +30,12 @@ func obstacles(d api.Deployment, _ []api.Assignment) []string {
 			switch {
 			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
-			case node == "":
+			case node == "", Refillable(d, v.Name):
 			case !slices.ContainsFunc(d.Nodes, func(n api.Identity) bool { return n.Name == node }):
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
+			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
+				name, _, _ := strings.Cut(s.Name, "_")
+				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", name, disk, node))
 			case disk != d.Disks[node].ID:
 				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume rm %[2]s`)", s.Name, v.Name, disk, node))
 			case owner != "" && owner != node:

@@ -47,9 +47,44 @@ func (i *instance) setDisk(d api.Deployment) {
 func unpublished(all []haproxy.Listener) []haproxy.Listener {
 	all = slices.Clone(all)
 	for i := range all {
-		all[i].Published, all[i].Certificate = nil, ""
+		all[i].Published, all[i].Certificate, all[i].TLS = nil, "", ""
 	}
 	return all
+}
+
+// toServers returns the listeners with which the URLs of Redis servers work on a data node. The load balancers have the certificate.
+func toServers(d api.Deployment, current []api.Assignment) []haproxy.Listener {
+	var ports []int
+	for _, s := range d.Servers {
+		if !s.Deleted {
+			ports = append(ports, s.Port)
+		}
+	}
+	return toBalancers(d, current, ports)
+}
+
+// serverImage returns the unit that downloads the image for all Redis servers of a data node. Unlike that of the Redis Cluster, it
+// waits for the disk.
+func serverImage(d api.Deployment, node string) kind.Unit {
+	unit := units.Image("redis_servers", d.Images.Redis, d.Images.Source)
+	a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Needs: units.DiskName(d.Disks[node].ID)}
+	return kind.Unit{Assignment: a, Reason: "a Redis server there needs it"}
+}
+
+// Refillable reports whether a volume was on a disk that is replaced, and belongs to a Redis server that still has another copy.
+func Refillable(d api.Deployment, volume string) bool {
+	node, disk := api.SplitLocation(d.Volumes[volume])
+	if now := d.Disks[node].ID; now == "" || now == disk {
+		return false
+	}
+	for _, s := range d.Servers {
+		for number := 1; s.CopyOf(volume) > 0 && number <= s.Copies(); number++ {
+			if node, disk := api.SplitLocation(d.Volumes[api.CopyVolume(s.Service(), number)]); disk != "" && disk == d.Disks[node].ID {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Secrets returns the names of the services' secrets that are in a node's assignments, sorted.
@@ -61,7 +96,7 @@ func Secrets(node string, assignments []api.Assignment) []string {
 		}
 		for _, f := range a.Files {
 			for _, found := range secretIn.FindAllStringSubmatch(f.Content, -1) {
-				if SecretName.MatchString(found[1]) {
+				if SecretName.MatchString(found[1]) || found[1] == api.SecretServers {
 					names[found[1]] = true
 				}
 			}

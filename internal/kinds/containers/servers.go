@@ -122,7 +122,7 @@ func compareRoom(d api.Deployment, all []instance, s api.Service, a, b api.Ident
 	return cmp.Or(cmp.Compare(lacksA, lacksB), slices.Compare(nearA, nearB), cmp.Compare(freeA, freeB))
 }
 
-// NoRoom returns why the workers have too little memory for a new or changed Redis server, or "" if they have enough. As for
+// NoRoom returns why the nodes have too little memory for a new or changed Redis server, or "" if they have enough. As for
 // Kind.Units, d.Nodes and current are sorted.
 func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) string {
 	d.Servers = slices.DeleteFunc(slices.Clone(d.Servers), func(o api.RedisServer) bool { return o.Name == s.Name })
@@ -141,14 +141,14 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	}
 	const mib = 1 << 20
 	var free []string
-	for _, w := range kind.Group(d.Nodes, api.RoleWorker) {
+	for _, w := range d.VolumeNodes() {
 		if d.Sizes[w.Name] > 0 {
 			free = append(free, fmt.Sprintf("%s has %d MiB", w.Name, max(0, room(d, others, w.Name))/mib))
 		}
 	}
-	what := fmt.Sprintf("no worker has %d MiB free", s.Memory/mib)
+	what := fmt.Sprintf("no %s has %d MiB free", d.VolumeHost(), s.Memory/mib)
 	if s.Copies() > 1 {
-		what = fmt.Sprintf("the workers have no room for %d copies of %d MiB", s.Copies(), s.Memory/mib)
+		what = fmt.Sprintf("the %ss have no room for %d copies of %d MiB", d.VolumeHost(), s.Copies(), s.Memory/mib)
 	}
 	return what + ": " + strings.Join(free, ", ")
 }
@@ -161,6 +161,9 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 	}
 	var out []api.Identity
 	nodes := slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.Nodes, api.RoleData), kind.Group(d.Nodes, api.RoleMain))
+	if d.Endpoint.Platform.Cloud() { // workers come and go, and the firewall only lets Sentinels run on data nodes
+		nodes = d.VolumeNodes()
+	}
 	rank := func(n api.Identity) []int {
 		runs := slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && a.Service == api.ServiceSentinel })
 		near := slices.ContainsFunc(out, func(o api.Identity) bool { return o.Zone == n.Zone })
@@ -206,8 +209,9 @@ func discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 			if number == 0 || !s.Deleted && number <= s.Copies() || slices.ContainsFunc(current, runs) {
 				continue
 			}
-			unit := units.Discard(volume, units.InstanceName(api.Service{Name: s.Service()}, number))
-			a := api.Assignment{Node: d.Volumes[volume], Unit: unit.Name, Text: unit.Text, Service: s.Service(), Instance: &api.Instance{Run: -1}}
+			node, _ := api.SplitLocation(d.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
+			unit := units.Discard(volume, units.InstanceName(api.Service{Name: s.Service()}, number), d.Disks[node].ID)
+			a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Service: s.Service(), Instance: &api.Instance{Run: -1}}
 			reason := "somebody has deleted " + s.Name
 			if !s.Deleted {
 				reason = s.Name + " has fewer replicas"

@@ -43,10 +43,11 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	watchers, watching := sentinels(d, current)
 	out = append(out, watchers...)
 	routes := slices.Concat(listeners(d, reachable), pages(d), toEndpoint(d, current))
-	proxy := slices.Concat(haproxy.ServicesFiles(routes, watching), hosts(reachable))
+	shared := hosts(reachable)
 	if len(watching) > 0 {
-		proxy = append(proxy, redis.SentinelsFile(watching))
+		shared = append(shared, redis.SentinelsFile(watching))
 	}
+	proxy := slices.Concat(haproxy.ServicesFiles(routes, watching), shared)
 	public := ""
 	if d.Endpoint.Platform.Cloud() {
 		public = d.Endpoint.Address
@@ -55,7 +56,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		unit := units.ServicesProxy(d.Images.HAProxy, public)
 		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy, Service: api.ServiceProxy, Reloads: true}
 		if w.Role == api.RoleData {
-			a.Files = slices.Concat(haproxy.ServicesFiles(unpublished(routes), nil), hosts(reachable))
+			a.Files = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current)...), watching), shared)
 		}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}
@@ -64,7 +65,15 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		i, more := joining(d, i)
 		unit := units.Instance(i.service, i.number, i.node.Address, i.reach.Ports)
 		reason := fmt.Sprintf("instance %d of %d", i.number, i.service.Instances)
-		out = append(out, kind.Unit{Assignment: i.assignment(d, unit, more...), Image: i.service.Image, Reason: reason})
+		u := kind.Unit{Assignment: i.assignment(d, unit, more...), Image: i.service.Image, Reason: reason}
+		if api.IsRedisServer(u.Service) && d.Images.Source != "" {
+			image := serverImage(d, u.Node)
+			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
+				out = append(out, image)
+			}
+			u.Image, u.Needs = "", image.Unit
+		}
+		out = append(out, u)
 	}
 	return append(out, runs(d, all, current)...)
 }
@@ -144,10 +153,16 @@ func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
 	for shard := range d.Balancer.Shards {
 		ports = append(ports, api.RedisPort(shard+1))
 	}
+	return toBalancers(d, current, ports)
+}
+
+// toBalancers returns listeners that lead these ports of the endpoint's address to the load balancers.
+func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []haproxy.Listener {
 	var out []haproxy.Listener
+	balancers := balancer.Nodes(d, current)
 	for _, port := range ports {
 		l := haproxy.Listener{Service: "_endpoint", Address: d.Endpoint.Address, Port: port}
-		for _, b := range balancer.Nodes(d, current) {
+		for _, b := range balancers {
 			l.Instances = append(l.Instances, haproxy.Instance{Name: b.Name, Addr: b.Address, Port: port})
 		}
 		out = append(out, l)
@@ -207,7 +222,6 @@ func network(d api.Deployment) string {
 // is part of the stack, and while a singleton's worker responds. A new one goes to the worker that has its volumes, or else to the zone, and then to the worker,
 // with the fewest instances of its service. For services with volumes on clouds, data nodes take the place of the workers.
 func placeInstances(d api.Deployment, current []api.Assignment) []instance {
-	workers := kind.Group(d.Nodes, api.RoleWorker)
 	addresses := map[string]string{} // by service
 	taken := map[any]bool{}          // addresses and ports
 	for _, a := range current {
@@ -224,13 +238,17 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 	for name, location := range d.Volumes {
 		volumes[name], _ = api.SplitLocation(location)
 	}
+	// silent reports whether a node does not respond, while another one for this service does.
+	silent := func(s api.Service, w api.Identity) bool {
+		return slices.Contains(d.Silent, w.Name) && slices.ContainsFunc(nodesFor(d, s), func(n api.Identity) bool { return !slices.Contains(d.Silent, n.Name) })
+	}
 	// Only a singleton leaves a worker that does not respond: its node ends it before it can start elsewhere.
 	flees := func(s api.Service, w api.Identity) bool {
-		return s.Singleton && len(s.Volumes) == 0 && len(d.Silent) < len(workers) && slices.Contains(d.Silent, w.Name)
+		return s.Singleton && len(s.Volumes) == 0 && silent(s, w)
 	}
 	// Nobody waits for a worker to get a new server.
 	avoids := func(s api.Service, w api.Identity) bool {
-		return flees(s, w) || api.IsRedisServer(s.Name) && len(d.Silent) < len(workers) && slices.Contains(d.Silent, w.Name)
+		return flees(s, w) || api.IsRedisServer(s.Name) && silent(s, w)
 	}
 	var all []instance
 	address, port := netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), api.FirstInstancePort
