@@ -70,7 +70,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		return err
 	}
 	defer env.Close()
-	var tags []string // that stay
+	var tags, unchecked []string // tags that stay
 	if env.Exists() {
 		if err := adopt(ctx, d, env, spec, true); err != nil {
 			return err
@@ -82,6 +82,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		if len(left) > 0 {
 			env = sweeping{env, d, spec, left, nil}
 		}
+		unchecked = uncheckedTags(ctx, env, stack, spec)
 		work.Forget = env.Remove
 		work.Resources = func(ctx context.Context) error {
 			show := d.display()
@@ -102,6 +103,9 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		d.say("Removed stack %s. %s", stack, backupsLeft(d, stack, kept))
 	case len(tags) > 0:
 		d.say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(tags, ", "))
+	case len(unchecked) > 0:
+		d.say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in DigitalOcean's control panel.",
+			stack, strings.Join(unchecked, ", "))
 	case found:
 		d.say("Removed stack %s completely.", stack)
 	default:

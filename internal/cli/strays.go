@@ -117,6 +117,23 @@ func removeTags(ctx context.Context, d *deps, env environment, stack string, spe
 	return stay, nil
 }
 
+// uncheckedTags returns the tags that removeTags leaves alone, because the stack has neither a spec nor an imported token. It needs
+// the state before the stack is destroyed.
+func uncheckedTags(ctx context.Context, env environment, stack string, spec *stacks.Spec) (tags []string) {
+	if spec != nil {
+		return nil
+	}
+	basis, _ := env.Basis(ctx, keyOutput) // the engine reports a state that it cannot read
+	there := slices.ContainsFunc(basis.Resources, func(r engine.BasisResource) bool { return strings.HasPrefix(r.Type, "digitalocean:") })
+	if !there || basis.Secrets["digitalocean:token"] != "" {
+		return nil
+	}
+	for _, role := range api.Roles() {
+		tags = append(tags, api.ResourceName(stack, string(role)))
+	}
+	return tags
+}
+
 // tokenIn returns the token for DigitalOcean.
 func tokenIn(d *deps, basis engine.Basis) string {
 	return cmp.Or(basis.Secrets["digitalocean:token"], d.getenv("DIGITALOCEAN_TOKEN"))

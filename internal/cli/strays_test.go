@@ -195,3 +195,19 @@ func TestStraysWithTheEngine(t *testing.T) {
 		t.Errorf("with an empty state, the tags %v stay: %v", stay, err)
 	}
 }
+
+func TestTagsWithoutASpec(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ resource, token, says string }{
+		{"digitalocean:index/tag:Tag", "", "no imported token: devctl-local-main, devctl-local-worker, devctl-local-data."},
+		{"digitalocean:index/tag:Tag", "t0ken", "Removed stack local completely."},
+		{"aws:ec2/vpc:Vpc", "", "Removed stack local completely."},
+	} {
+		w := newWorld(t)
+		w.write("stacks/Pulumi.local.yaml", "config: [")
+		w.deps.droplets = func(string) droplets { return &fakeDroplets{} }
+		w.env.basis = engine.Basis{Resources: []engine.BasisResource{{Type: tc.resource}}, Secrets: map[string]string{"digitalocean:token": tc.token}}
+		w.env.destroy, w.env.onRun = creation(), func(context.Context) { w.env.basis.Resources = nil }
+		w.run("destroy", "--yes").want(t, 0, tc.says)
+	}
+}
