@@ -154,11 +154,8 @@ func runOnNode(ctx context.Context, d *deps, node string, argv []string, env ...
 	if err != nil {
 		return err
 	}
-	if spec.Provider != stacks.ProviderLocal && len(env) == 0 {
-		return runOnMachine(ctx, d, spec, node, argv)
-	}
-	if err := onThisMachine(spec); err != nil {
-		return err
+	if spec.Provider != stacks.ProviderLocal {
+		return runOnMachine(ctx, d, spec, node, argv, env)
 	}
 	if err := knownNode(spec, node, nodeNames(spec)); err != nil {
 		return ops.WithNext(&usageError{err: err}, d.command("status")+" shows the nodes")
@@ -191,14 +188,25 @@ func ended(ctx context.Context, node string, argv []string, code int, err error,
 }
 
 // runOnMachine is runOnNode for clouds.
-func runOnMachine(ctx context.Context, d *deps, spec *stacks.Spec, node string, argv []string) error {
+func runOnMachine(ctx context.Context, d *deps, spec *stacks.Spec, node string, argv, env []string) error {
 	s, err := sessionOn(ctx, d, spec, node)
 	if err != nil {
 		return err
 	}
+	const next = "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs"
+	var prefix []string
+	if len(env) > 0 { // process lists and sudo's log show arguments, so the variables go through a file that only root can read
+		var file strings.Builder
+		s.Stdin, s.Stdout, s.Stderr = strings.NewReader(strings.Join(env, "\n")+"\n"), &file, d.streams.Err
+		code, err := d.ssh(ctx, s, []string{"/bin/sh", "-ec", `file=$(mktemp); cat >"$file"; printf %s "$file"`})
+		if err := ended(ctx, node, argv, code, err, next); err != nil {
+			return err
+		}
+		prefix = []string{"/bin/sh", "-ec", `while IFS= read -r line; do export "$line"; done <"$0"; rm "$0"; exec "$@"`, file.String()}
+	}
 	s.Terminal, s.Stdin, s.Stdout, s.Stderr = d.streams.terminal(), d.streams.In, d.streams.Out, d.streams.Err
-	code, err := d.ssh(ctx, s, argv)
-	return ended(ctx, node, argv, code, err, "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs")
+	code, err := d.ssh(ctx, s, append(prefix, argv...))
+	return ended(ctx, node, argv, code, err, next)
 }
 
 // sessionOn returns how SSH reaches a node on a cloud. Only main nodes have public addresses, and one of them leads to the others.
@@ -272,15 +280,6 @@ func instanceOf(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, oth
 		return found, service, usagef(cmd, "stack %q has no %q%s (%s)", spec.Stack, name, didYouMean(name, others), strings.Join(others, ", "))
 	}
 	return found, service, nil
-}
-
-// onThisMachine refuses nodes that are not containers on this machine.
-func onThisMachine(spec *stacks.Spec) error {
-	if spec.Provider == stacks.ProviderLocal {
-		return nil
-	}
-	return ops.WithNext(fmt.Errorf("the nodes of stack %q are machines on %s: this command is for local stacks", spec.Stack, providerNames[spec.Provider]),
-		"ssh core@ADDRESS, to a main node's address in `devctl outputs`, and from there to the other nodes")
 }
 
 // knownNode refuses a name that is not a node of the stack.

@@ -62,11 +62,13 @@ func newRedisCreateCommand(d *deps) *cobra.Command {
 		Long: `Creates a Redis server and waits until it answers. Then it prints the URL for clients, with the password. The address
 stays the same as long as the server exists.
 
-The server refuses writes when its data reaches --memory. One worker keeps its data on disk. If that machine is lost,
+The server refuses writes when its data reaches --memory. One node keeps its data on disk. If that machine is lost,
 the server waits until the machine is back.
 
-With --replicas, other workers have copies of the data. If the machine is lost, one of them takes over within seconds.
-With --durable, each confirmed write is on the disk. With replicas, it refuses writes while none is connected.`,
+With --replicas, other nodes have copies of the data. If the machine is lost, one of them takes over within seconds.
+With --durable, each confirmed write is on the disk. With replicas, it refuses writes while none is connected.
+
+On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl:endpoint.clientCidrs.`,
 		Example: `  devctl redis create cache
   devctl redis create sessions --memory 256MiB --replicas 2
   export REDIS_URL=$(devctl redis create queue -o json | jq -r .url)`,
@@ -90,7 +92,7 @@ func newRedisListCommand(d *deps) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the Redis servers",
-		Long:    `Lists the Redis servers from "redis create", with their state, worker and address.`,
+		Long:    `Lists the Redis servers from "redis create", with their state, node and address.`,
 		Example: `  devctl redis list
   devctl redis list -o json`,
 		Args: exactly(),
@@ -117,7 +119,7 @@ use --show-secrets.`,
 				if !secrets {
 					s.Password = ""
 				}
-				return writeServer(d, format, newServerView(out.Redis.Address, s))
+				return writeServer(d, format, out, s)
 			})
 		},
 	}
@@ -164,7 +166,7 @@ func newRedisConnectCommand(d *deps) *cobra.Command {
 		Use:   "connect NAME [ARG...]",
 		Short: "Open redis-cli for a Redis server",
 		Long: `Opens redis-cli for a Redis server, or runs it with the given arguments. You do not need to install it, because it
-runs on the server's worker.`,
+runs on the server's node.`,
 		Example: `  devctl redis connect cache
   devctl redis connect cache < commands.txt
   devctl redis connect cache --bigkeys`,
@@ -243,11 +245,20 @@ func applyServer(ctx context.Context, d *deps, action string, apply func(cluster
 		if err != nil {
 			return err
 		}
-		return writeServer(d, format, newServerView(out.Redis.Address, ready))
+		return writeServer(d, format, out, ready)
 	})
 }
 
-func writeServer(d *deps, format output.Format, s serverView) error {
+// hostLabel returns the heading for the node of a Redis server.
+func hostLabel(out *stacks.Outputs) string {
+	if len(out.Disks) > 0 {
+		return "node"
+	}
+	return "worker"
+}
+
+func writeServer(d *deps, format output.Format, out *stacks.Outputs, status api.RedisServerStatus) error {
+	s := newServerView(out.Redis.Address, status)
 	return output.Write(d.streams.Out, format, s, func(w io.Writer) error {
 		g := output.NewGrid()
 		g.Row("url", s.URL)
@@ -257,7 +268,7 @@ func writeServer(d *deps, format output.Format, s serverView) error {
 		g.Row("memory", s.Memory.String())
 		g.Row("state", s.State)
 		if s.Node != "" {
-			g.Row("worker", s.Node)
+			g.Row(hostLabel(out), s.Node)
 		}
 		if len(s.Replicas) > 0 {
 			g.Row("replicas", strings.Join(s.Replicas, ", "))
@@ -284,7 +295,7 @@ func runRedisList(ctx context.Context, d *deps, format output.Format) error {
 				_, err := fmt.Fprintf(w, "There are no Redis servers yet. %s creates one.\n", d.command("redis create NAME"))
 				return err
 			}
-			g := output.NewGrid("NAME", "STATE", "MEMORY", "WORKER", "REPLICAS", "ADDRESS")
+			g := output.NewGrid("NAME", "STATE", "MEMORY", strings.ToUpper(hostLabel(out)), "REPLICAS", "ADDRESS")
 			for _, s := range all {
 				g.Row(s.Name, s.State, s.Memory.String(), s.Node, strings.Join(s.Replicas, ", "), joinPort(s.Address, s.Port))
 			}

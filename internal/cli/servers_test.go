@@ -5,6 +5,8 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +15,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/localcloud"
+	"devctl/internal/remote"
+	"devctl/stacks"
 )
 
 // fakeRedis answers every command that a new connection sends with a greeting and PONG. It returns its port on 127.0.0.1.
@@ -86,5 +90,36 @@ func TestRedisServers(t *testing.T) {
 	r := w.run("redis", "create", "lost", "--timeout", "1ms").want(t, 1, "wait for Redis server lost: it does not answer yet", "devctl redis show lost")
 	if strings.Contains(r.err, "geheim") {
 		t.Errorf("the error shows the password:\n%s", r.err)
+	}
+	w.env.outputs["disks"] = engine.Output{Value: map[string]any{"data-1": map[string]any{"id": "vol-1"}}}
+	w.run("redis", "create", "far", "--timeout", "1ms").want(t, 1, "only addresses in devctl:endpoint.clientCidrs reach it")
+	has(w.run("redis", "list").want(t, 0), "NODE")
+}
+
+// TestRedisConnectOnACloud runs the commands for the node in a real shell. The password must arrive, but not in arguments.
+func TestRedisConnectOnACloud(t *testing.T) {
+	t.Parallel()
+	w, tmp := newWorld(t), t.TempDir()
+	w.write("stacks/Pulumi.local.yaml", exampleSpecs[stacks.ProviderAWS])
+	w.cluster.statuses = []api.Status{testStatus()}
+	if _, err := w.cluster.CreateRedis(t.Context(), api.RedisServerRequest{Name: "cache", Replicas: new(0)}); err != nil {
+		t.Fatal(err)
+	}
+	w.deps.ssh = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
+		if strings.Contains(strings.Join(argv, " "), "geheim") {
+			t.Errorf("the password is in %q", argv)
+		}
+		if at := slices.Index(argv, "podman"); at >= 0 {
+			argv = append(argv[:at:at], "printenv", "REDISCLI_AUTH")
+		}
+		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(os.Environ(), "TMPDIR="+tmp), s.Stdin, s.Stdout, s.Stderr
+		return 0, cmd.Run()
+	}
+	if r := w.run("redis", "connect", "cache").want(t, 0); r.out != "geheim\n" {
+		t.Errorf("podman gets the password %q", r.out)
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+		t.Errorf("%v stays on the node: %v", left, err)
 	}
 }

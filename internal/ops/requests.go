@@ -135,6 +135,9 @@ func (s Stack) WaitServer(ctx context.Context, title string, out *stacks.Outputs
 			if ctx.Err() != nil {
 				err = errors.Join(ctx.Err(), err)
 			}
+			if now.State == api.ServerRunning && len(out.Disks) > 0 {
+				return now, WithNext(err, "it runs, but only addresses in devctl:endpoint.clientCidrs reach it: %s prints its URL", "redis show "+wanted.Name+" --show-secrets")
+			}
 			return now, WithNext(err, "it starts as soon as it can: %s", "redis show "+wanted.Name)
 		case <-s.After(pollEvery):
 		}
