@@ -113,3 +113,24 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	ensure("1", "1", "3") // no stack has version 2
 }
+
+// TestWaitForOwnBuild checks that the message does not blame another devctl, because the same one may hold the lock.
+func TestWaitForOwnBuild(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	var c Cloud
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var said []string
+	log := func(line string) {
+		said = append(said, line)
+		cancel()
+	}
+	unlock, err := c.lockCache(ctx, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
+	if _, err := c.lockCache(ctx, log); !errors.Is(err, context.Canceled) || !slices.Equal(said, []string{"waiting until other images are built"}) {
+		t.Errorf("the second build says %q: %v", said, err)
+	}
+}
