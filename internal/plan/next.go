@@ -249,9 +249,11 @@ func leaves(op Operation, ops []Operation, current []api.Assignment) bool {
 	})
 }
 
-// ends reports whether the operation ends an instance that clients may still use.
+// ends reports whether the operation ends an instance that clients may still use. A deleted server on request has no clients to
+// spare. It must not wait for the proxies: while servers come and go, these may never be up to date.
 func ends(op Operation, now Observed) bool {
-	return op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && now.Live[op.Assignment.Node]
+	a := op.Assignment
+	return op.Kind == Delete && a.Instance != nil && !a.Once() && !api.IsRedisServer(a.Service) && now.Live[a.Node]
 }
 
 // routed reports whether the proxies of all services know where the instances are now. A proxy that has failed does not count.

@@ -24,7 +24,8 @@ type ServerCopy struct {
 }
 
 const (
-	joinLook = 50 * time.Millisecond
+	// A copy checks less often the longer it waits, because many may wait for the same Sentinels.
+	joinLook, slowestLook = 50 * time.Millisecond, time.Second
 	// joinPatience is how long a copy may be silent before Join gives up. It answers also while it reads its data.
 	joinPatience = 10 * time.Second
 	// doubtTime is how long a primary that is back waits while the Sentinels do not trust it. If a copy can take over, it does so in this
@@ -81,7 +82,7 @@ func readJSON(file string, into any) error {
 func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error), log *slog.Logger) error {
 	self := newClient(c.Address, Credentials{managerUser, c.Password})
 	defer self.Close()
-	heard, told := time.Now(), ""
+	begun, heard, told := time.Now(), time.Now(), ""
 	var ready time.Time // it has read its data
 	for {
 		info, err := self.do(ctx, command{"INFO", "replication", "persistence", "keyspace"})
@@ -109,7 +110,7 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(joinLook):
+		case <-time.After(min(joinLook+time.Since(begun)/20, slowestLook)):
 		}
 	}
 }
@@ -124,7 +125,7 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 	if err != nil {
 		return "", err
 	}
-	known, errs := askAll(ctx, sentinels, c.Password, command{"SENTINEL", "MASTERS"})
+	known, errs := askAll(ctx, sentinels, c.Password, command{"SENTINEL", "MASTER", c.Server})
 	views := viewsOf(known, c.Server)
 	primary := agreed(views, len(sentinels))
 	switch {

@@ -47,8 +47,8 @@ func TestSoakServers(t *testing.T) {
 		})
 		t.Cleanup(func() { b.c.Close() })
 		servers = append(servers, b)
+		s.onlyServers(t, servers)
 	}
-	s.onlyServers(t, servers)
 	for _, b := range servers {
 		b.traffic = startTraffic(t, "the writer of "+b.name, func(ctx context.Context, i int) error {
 			time.Sleep(time.Duration(count) * pace) // all writers together have the pace of one
@@ -61,7 +61,9 @@ func TestSoakServers(t *testing.T) {
 			return s.visit(t.Context(), fmt.Sprintf("brief-%d-%d", rounds, i), i%2)
 		})
 		s.disturb(t, seed)
+		healed := time.Now()
 		visitors.faultless(t)
+		s.healthy(t, 5, healed)
 		s.onlyServers(t, servers)
 		for _, b := range servers {
 			b.traffic.more(t, 1)

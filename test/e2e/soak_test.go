@@ -54,6 +54,7 @@ func TestSoak(t *testing.T) {
 	begun, rounds := time.Now(), 0
 	for seed := range seeds(soakSeeds, *soakFor) {
 		s.disturb(t, seed)
+		s.healthy(t, len(st.Nodes), time.Now())
 		for _, w := range writers {
 			w.traffic.more(t, 20)
 			w.check(t)
@@ -103,11 +104,10 @@ func seeds(fixed []uint64, length time.Duration) func(yield func(uint64) bool) {
 	}
 }
 
-// disturb injects the faults of a seed, and waits until the stack is healthy again.
+// disturb injects the faults of a seed. It returns when the last one is over.
 func (s *stack) disturb(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	before := s.status(t)
-	faults := chooseFaults(random, before)
+	faults := chooseFaults(random, s.status(t))
 	var running sync.WaitGroup
 	for _, f := range faults {
 		note(t, "seed %d: after %v %s", seed, f.after, f)
@@ -117,8 +117,6 @@ func (s *stack) disturb(t *testing.T, seed uint64) {
 		})
 	}
 	running.Wait()
-	healed := time.Now()
-	s.healthy(t, len(before.Nodes), healed)
 }
 
 // fault is a fault of one node.

@@ -3,6 +3,7 @@ package containers
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"net/netip"
 	"path"
@@ -308,14 +309,32 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 			if ports[p.Target] = i.reach.Ports[p.Target]; ports[p.Target] > 0 {
 				continue
 			}
-			for taken[port] {
-				port++
+			if server := replicated(d, i.service.Name); server != nil {
+				ports[p.Target] = takePort(taken, scattered(*server, i.number))
+				continue
 			}
-			taken[port], ports[p.Target] = true, port
+			port = takePort(taken, port)
+			ports[p.Target] = port
 		}
 		i.reach.Number, i.reach.Ports, i.reach.Listens, i.reach.Singleton = i.number, ports, i.service.Ports, i.service.Singleton
 	}
 	return all
+}
+
+// takePort takes the next free port for an instance, beginning with the given one.
+func takePort(taken map[any]bool, port int) int {
+	for taken[port] || port == api.SentinelPort {
+		port++
+	}
+	taken[port] = true
+	return port
+}
+
+// scattered returns a port for a copy of a Redis server that no other copy is likely to have had. A Sentinel may still know a deleted
+// copy, and would make the next Redis at its address a replica of the wrong server.
+func scattered(s api.RedisServer, number int) int {
+	const half = (api.LastInstancePort - api.FirstInstancePort) / 2 // the middle one, which leaves room on both sides
+	return api.FirstInstancePort + half/2 + int(crc32.ChecksumIEEE(fmt.Append(nil, s.Group, number))%half)
 }
 
 // numbers returns the numbers of a service's instances. A global service keeps those on the workers that stay, so that nothing
