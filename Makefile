@@ -25,6 +25,7 @@ export GOFLAGS := $(filter-out $(SHARED_FLAGS),$(GOFLAGS)) $(SHARED_FLAGS)
 
 GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
 STEP     := @scripts/step
+SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
 .PHONY: help build devctl client plugin tools test-tools dist up test soak lint bench schemas docs clean
@@ -85,7 +86,9 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	@scripts/prerequisites test
 	@$(MAKE) --no-print-directory build
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
-	go test -count 1 -timeout 0 -v -run '$(if $(SEED),TestSoak,TestSoak|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire)' ./test/e2e -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
+	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire)'
+	@# Its 50 servers need the whole machine.
+	$(SOAK) -run TestSoakServers
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \

@@ -18,7 +18,7 @@ const (
 	LastInstancePort  = 29999
 )
 
-// Service is a container that people define in a Compose file. It runs in one or more instances on the workers.
+// Service is a container that users define in a Compose file. It runs in one or more instances on the workers.
 type Service struct {
 	Name      string   `json:"name"`
 	Aliases   []string `json:"aliases,omitempty"` // other names, for other services

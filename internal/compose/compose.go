@@ -71,7 +71,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 	}
 	project, err := loader.LoadWithContext(context.Background(), details, func(o *loader.Options) {
 		o.SetProjectName(stack, true)
-		o.SkipNormalization = true      // it adds keys that nobody wrote
+		o.SkipNormalization = true      // it adds keys that are not in the file
 		o.SkipResolveEnvironment = true // only values that are written in the files
 		o.Profiles = strings.Split(l.env["COMPOSE_PROFILES"], ",")
 		o.Interpolate.Substitute = l.substitute

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/api"
 )
 
-// Vault collects the values of services that nobody may see in a preview or a log. The deployment contains placeholders
+// Vault collects the values of services that must not appear in a preview or a log. The deployment contains placeholders
 // instead, which nodes replace.
 type Vault struct {
 	// Key belongs to the stack. Without it, the name of a secret tells nothing about its value.

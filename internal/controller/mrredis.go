@@ -167,7 +167,7 @@ func (i instances) Delete(ctx context.Context, name string) error {
 	return i.changeServers(ctx, func(all *servers) error {
 		one, found := all.instance(name)
 		if !found {
-			return nil // somebody else was faster
+			return nil // another request was faster
 		}
 		old := newInstance(one.RedisServer, name)
 		old.Status = mrredis.Deleted

@@ -424,7 +424,7 @@ func (c *Cloud) endMains(ctx context.Context, stack string) error {
 			}
 			return c.docker.ContainerKill(ctx, n.ID, "KILL")
 		})
-		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsConflict(err) { // removed or stopped by somebody else
+		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsConflict(err) { // removed or stopped by another process
 			return err
 		}
 	}

@@ -171,7 +171,7 @@ func (c *Cloud) startNode(ctx context.Context, name, id string) error {
 	if ctx.Err() != nil {
 		return c.explain(ctx, action, ctx.Err())
 	}
-	// Docker goes on with a start that nobody waits for, and the next command may already remove other machines.
+	// Docker continues a start that was abandoned, and the next command may already remove other machines.
 	return c.call(context.WithoutCancel(ctx), action, func(ctx context.Context) error {
 		details, err := c.docker.ContainerInspect(ctx, id)
 		if err != nil {

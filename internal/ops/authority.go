@@ -12,7 +12,7 @@ import (
 	"devctl/stacks"
 )
 
-// Rotation replaces the certificate authority of a stack. A phase only begins when all nodes have reached the one before. The
+// Rotation replaces the certificate authority of a stack. A phase only begins when all nodes have reached the previous one. The
 // stack's state has the phase, so an interrupted rotation can continue.
 type Rotation struct {
 	Spec *stacks.Spec

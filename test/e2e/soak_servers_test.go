@@ -55,10 +55,9 @@ func TestSoakServers(t *testing.T) {
 			return b.set(ctx, i)
 		})
 	}
-	begun, rounds := time.Now(), 0
-	for seed := range seeds(serverSeeds, min(*soakFor, 20*time.Minute)) {
+	eachSeed(t, seeds(serverSeeds, min(*soakFor, 20*time.Minute)), func(seed uint64) {
 		visitors := startTraffic(t, "who creates and deletes servers", func(_ context.Context, i int) error {
-			return s.visit(t.Context(), fmt.Sprintf("brief-%d-%d", rounds, i), i%2)
+			return s.visit(t.Context(), fmt.Sprintf("brief-%d-%d", seed, i), i%2)
 		})
 		s.disturb(t, seed)
 		healed := time.Now()
@@ -69,12 +68,7 @@ func TestSoakServers(t *testing.T) {
 			b.traffic.more(t, 1)
 			b.check(t)
 		}
-		if t.Failed() {
-			t.Fatalf("seed %d failed; again with: make soak SEED=%[1]d", seed)
-		}
-		rounds++
-		note(t, "%v, %d rounds: nothing confirmed is lost", time.Since(begun).Round(time.Second), rounds)
-	}
+	})
 }
 
 // createServer requests a durable Redis server. It may exist already, because a client repeats a request whose answer is lost.

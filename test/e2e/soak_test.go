@@ -5,6 +5,7 @@ import (
 	_ "embed" // the commit to upgrade from
 	"flag"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -51,14 +52,22 @@ func TestSoak(t *testing.T) {
 		r.traffic = startTraffic(t, fmt.Sprint("the writer of shard ", i+1), r.set)
 		writers = append(writers, r)
 	}
-	begun, rounds := time.Now(), 0
-	for seed := range seeds(soakSeeds, *soakFor) {
+	eachSeed(t, seeds(soakSeeds, *soakFor), func(seed uint64) {
 		s.disturb(t, seed)
 		s.healthy(t, len(st.Nodes), time.Now())
 		for _, w := range writers {
 			w.traffic.more(t, 20)
 			w.check(t)
 		}
+	})
+}
+
+// eachSeed runs one round for each seed, until one fails.
+func eachSeed(t *testing.T, seeds iter.Seq[uint64], round func(seed uint64)) {
+	t.Helper()
+	begun, rounds := time.Now(), 0
+	for seed := range seeds {
+		round(seed)
 		if t.Failed() {
 			t.Fatalf("seed %d failed; again with: make soak SEED=%[1]d", seed)
 		}
@@ -90,7 +99,7 @@ func (s *stack) upgrade(t *testing.T) {
 }
 
 // seeds returns the fixed seeds, or new ones for some time if tests may take long.
-func seeds(fixed []uint64, length time.Duration) func(yield func(uint64) bool) {
+func seeds(fixed []uint64, length time.Duration) iter.Seq[uint64] {
 	if *soakFor == 0 && *soakSeed == 0 {
 		return slices.Values(fixed)
 	}
