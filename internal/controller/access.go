@@ -92,7 +92,7 @@ func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	bad := func(format string, args ...any) error {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
+		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...), Hint: "`devctl access grant --help` has examples."}
 	}
 	validity := time.Duration(req.Seconds) * time.Second
 	switch {

@@ -63,7 +63,7 @@ func (all revocations) lockedOut(id api.Identity) string {
 func (c *controller) revokeNode(w http.ResponseWriter, r *http.Request, name string) error {
 	if strings.HasPrefix(name, string(api.RoleMain)) {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot revoke the certificates of %s: main nodes have the CA's key, and can issue others", name),
-			Hint: "If somebody has this key, create a new stack and restore a backup."}
+			Hint: "If somebody has this key, replace the CA with `devctl ca rotate`."}
 	}
 	s, err := c.read(r.Context())
 	if err != nil {
