@@ -9,6 +9,7 @@ services:
 
   db:
     image: ${REDIS_IMAGE:-redis:7}
+    user: root # so that any image with Redis can write to the new volume
     command: [--appendonly, "yes", --dir, /data, --protected-mode, "no"]
     expose: [6379] # only for the other services
     healthcheck: {test: [CMD, redis-cli, ping], interval: 5s}

@@ -108,9 +108,10 @@ func imageRef(ctx context.Context, s compose.Service, store ImageStore, pull boo
 	}
 	id, err := store.ImageID(ctx, s.Source.From)
 	if err == nil && id == "" && pull {
-		if err = store.Pull(ctx, s.Source.From); err == nil {
-			id, err = store.ImageID(ctx, s.Source.From)
+		if err := store.Pull(ctx, s.Source.From); err != nil {
+			return "", WithNext(err, "check the image's name and `docker login`, or give service "+s.Name+" an image that `docker images` lists; then %s", "deploy")
 		}
+		id, err = store.ImageID(ctx, s.Source.From)
 	}
 	if err != nil || id == "" {
 		return s.Source.From, err

@@ -256,19 +256,11 @@ func TestServices(t *testing.T) {
 	}
 	t.Run("the README's example works", func(t *testing.T) {
 		compile(t, filepath.Dir(example)+"/", "../../examples/guestbook")
-		images, err := exec.Command("docker", "images", "--format", "{{.Repository}}:{{.Tag}}", "localhost/devctl/redis").Output()
+		images, err := exec.Command("docker", "images", "-q", "localhost/devctl/redis").Output()
 		if err != nil || len(images) == 0 {
 			t.Fatalf("find an image with Redis: %v", err)
 		}
-		// Like the public image, it starts as root and can write to a new volume.
-		const image = "localhost/e2e-redis:1"
-		build := exec.Command("docker", "build", "--tag", image, "-")
-		build.Stdin = strings.NewReader("FROM " + strings.Fields(string(images))[0] + "\nUSER root\n")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build an image with Redis: %v\n%s", err, out)
-		}
-		t.Cleanup(func() { _ = exec.Command("docker", "rmi", image).Run() })
-		s.env = []string{"REDIS_IMAGE=" + image}
+		s.env = []string{"REDIS_IMAGE=" + strings.Fields(string(images))[0]}
 		s.editSpec(t, "[team.yaml]", "["+example+"]")
 		s.must(t, "deploy")
 		poll.Until(t, "the page takes an entry and shows it", func() error {
