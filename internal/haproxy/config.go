@@ -74,14 +74,7 @@ func config(spec api.BalancerSpec) string {
 	}
 	if spec.Port > 0 {
 		frontend, health = clients(spec), fmt.Sprintf("    monitor fail if { nbsrv(%s) lt 1 }\n", backend)
-		if spec.Shards > 0 {
-			shards = "    # A port of one shard leads to its primary.\n"
-		}
-		for shard := range spec.Shards {
-			for slot := shard + 1; slot <= slots; slot += api.MaxShards {
-				shards += fmt.Sprintf("    use-server %[1]s%[2]d if { dst_port %[3]d } { srv_is_up(%[1]s/%[1]s%[2]d) }\n", backend, slot, api.RedisPort(shard+1))
-			}
-		}
+		shards = toShards(spec.Shards)
 	}
 	return fmt.Sprintf(`# HAProxy in front of the Redis primaries. Rendered by devctl.
 global
@@ -158,6 +151,26 @@ userlist former
 `,
 		UID, GID, api.HAProxySocket, frontend, backend, api.RedisUserCheck, api.SecretRedisCheck, slots, nowhere.Addr(), nowhere.Port(),
 		stats, api.SecretStats, health, shards, api.SecretFormerStats)
+}
+
+// toShards returns the rules that lead the port of each shard to its primary.
+func toShards(shards int) string {
+	if shards == 0 {
+		return ""
+	}
+	wait := "    # A client waits if its shard has no primary. Another one would redirect it to the same port.\n    tcp-request inspect-delay 1s\n"
+	use := "    # A port of one shard leads to its primary.\n"
+	for shard := 1; shard <= shards; shard++ {
+		port := fmt.Sprintf("{ dst_port %d }", api.RedisPort(shard))
+		wait += "    tcp-request content reject if " + port
+		for slot := shard; slot <= slots; slot += api.MaxShards {
+			up := fmt.Sprintf("{ srv_is_up(%[1]s/%[1]s%[2]d) }", backend, slot)
+			wait += " !" + up
+			use += fmt.Sprintf("    use-server %s%d if %s %s\n", backend, slot, port, up)
+		}
+		wait += " WAIT_END\n"
+	}
+	return wait + use
 }
 
 // encrypted completes the address of a port that only accepts TLS.

@@ -286,6 +286,10 @@ func TestLive(t *testing.T) {
 	if err := conns[oldID].Ping(t.Context()).Err(); err == nil {
 		t.Error("the connection to the primary that stepped down was not cut")
 	}
+	orphan := fmt.Sprint("127.0.0.1:", want[0].Port())
+	if _, err := redis.Info(t.Context(), orphan, admin); err == nil {
+		t.Error("the port of a shard without a primary leads to another shard")
+	}
 	want[0] = server(t, shard.Replicas[0])
 	reconcile(want)
 	useAllKeys(t, encryption)

@@ -84,7 +84,7 @@ func plan(have []slot, want []netip.AddrPort) ([]change, error) {
 		changes = append(changes, change{slot: name, words: fmt.Sprintf("addr %s port %d", to.Addr(), to.Port()), expects: "changed"})
 	}
 	for _, s := range have {
-		if i := slices.Index(missing, s.server); i >= 0 {
+		if i := slices.Index(missing, s.server); i >= 0 && !misplaced(s, have) {
 			missing = slices.Delete(missing, i, i+1) // a second slot with this address is emptied
 			if !s.ready {
 				state(s.name, "ready")
@@ -107,6 +107,12 @@ func plan(have []slot, want []netip.AddrPort) ([]change, error) {
 		state(name, "ready")
 	}
 	return changes, nil
+}
+
+// misplaced reports whether a server has the slot of another shard, although one of its own is free. Its port does not lead there.
+func misplaced(s slot, all []slot) bool {
+	port := int(s.server.Port())
+	return shardOf(s.name) != port && slices.ContainsFunc(all, func(own slot) bool { return own.server == nowhere && shardOf(own.name) == port })
 }
 
 // shardOf returns the Redis port of the shard that a slot is for.

@@ -32,8 +32,10 @@ func TestPlan(t *testing.T) {
 			[]string{"redis1 state maint", "redis1 addr 127.0.0.1 port 1", "redis1 addr 10.0.0.2 port 7101", "redis1 state ready"}},
 		{"twice", []slot{taken("redis1", "10.0.0.1"), taken("redis2", "10.0.0.1")}, []netip.AddrPort{one},
 			[]string{"redis2 state maint", "redis2 addr 127.0.0.1 port 1"}},
-		{"an empty slot made ready by hand", []slot{{server: nowhere, name: "redis1", ready: true}, taken("redis2", "10.0.0.1")}, []netip.AddrPort{one},
+		{"an empty slot made ready by hand", []slot{{server: nowhere, name: "redis1", ready: true}, taken("redis65", "10.0.0.1")}, []netip.AddrPort{one},
 			[]string{"redis1 state maint"}},
+		{"in the slot of another shard", []slot{empty("redis1"), taken("redis2", "10.0.0.1")}, []netip.AddrPort{one},
+			[]string{"redis2 state maint", "redis2 addr 127.0.0.1 port 1", "redis1 addr 10.0.0.1 port 7101", "redis1 state ready"}},
 		{"no primary is known", []slot{taken("redis1", "10.0.0.1")}, nil, nil},
 	}
 	for _, tt := range tests {

@@ -113,6 +113,7 @@ type Local struct {
 	hosts   setting // it sends clients to the hosts that members announce
 	admits  setting // replicas can log in
 	served  time.Time
+	checked time.Time // when load balancers could last check it
 	flushed time.Time
 	flushes atomic.Bool
 }
@@ -180,7 +181,8 @@ func (l *Local) Attend(ctx context.Context, creds Credentials) (api.RedisInstanc
 			return instance, fmt.Errorf("find out how old the copy of Redis at %s is: %w", l.Address, err)
 		}
 	}
-	if err := errors.Join(l.show(ctx, c, o), l.admit(ctx, c, o, instance.Copy != api.CopyNone, time.Now())); err != nil {
+	now := time.Now()
+	if err := errors.Join(l.show(ctx, c, o), l.admit(ctx, c, o, instance.Copy != api.CopyNone, now), l.endDiversion(ctx, c, now)); err != nil {
 		return instance, fmt.Errorf("change the settings of Redis at %s: %w", l.Address, err)
 	}
 	return instance, nil

@@ -66,10 +66,12 @@ func (k *Keeper) Reconcile(
 			return p.status(), done, fmt.Errorf("confirm that this controller leads: %w", err)
 		}
 		last = steps
+		restore := divert(ctx, creds, handingOver(steps, seen)...)
 		more, err := execute(ctx, clients, steps, looked.Add(fresh))
 		if time.Since(looked) > fresh {
 			last = nil // some may not have been sent
 		}
+		restore()
 		for _, what := range more {
 			if !slices.Contains(done, what) {
 				done = append(done, what)

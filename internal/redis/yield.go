@@ -32,10 +32,10 @@ func Yield(ctx context.Context, address string, creds Credentials) (heir string,
 		case !o.self.primary || len(o.self.slots) == 0:
 			return heir, nil
 		case time.Since(asked) > yieldAgain:
+			asked = time.Now()
 			if heir, err = takeOver(ctx, o, creds); err != nil {
 				return "", fmt.Errorf("hand over the slots of %s: %w", address, err)
 			}
-			asked = time.Now()
 		}
 		select {
 		case <-ctx.Done():
@@ -66,6 +66,9 @@ func takeOver(ctx context.Context, primary observation, creds Credentials) (stri
 		return "", errors.New("it has no replica in sync")
 	}
 	best := slices.MaxFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.offset, b.offset) })
+	if primary.self.host != "" {
+		defer divert(ctx, creds, primary.self.address)()
+	}
 	_, err := best.do(ctx, command{"CLUSTER", "FAILOVER"})
 	return best.address, err
 }

@@ -95,6 +95,7 @@ func encryptClients(t *testing.T, s *stack) {
 	s.must(t, "up", "--yes")
 	endpoint := strings.TrimSuffix(s.cidr, "0/24") + "10:"
 	err := plain.ForEachMaster(t.Context(), func(ctx context.Context, primary *redis.Client) error {
+		//lint:ignore SA1019 clients use this command
 		shards, err := primary.ClusterSlots(ctx).Result()
 		for _, shard := range shards {
 			if !strings.HasPrefix(shard.Nodes[0].Addr, endpoint) {
