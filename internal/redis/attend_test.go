@@ -14,10 +14,10 @@ import (
 )
 
 // formed returns a complete cluster with some keys. It has three shards with one replica each.
-func formed(t *testing.T, network int, spec api.RedisSpec) (*testCluster, api.RedisStatus) {
+func formed(t *testing.T, spec api.RedisSpec) (*testCluster, api.RedisStatus) {
 	t.Helper()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}, spec: spec}
-	for _, p := range ring(loopback(network)) {
+	for _, p := range ring(loopback()) {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
 	t.Cleanup(func() {
@@ -47,7 +47,7 @@ func (s *server) copyOf(want string) api.RedisInstance {
 // and only then.
 func TestWithoutControllers(t *testing.T) {
 	t.Parallel()
-	c, status := formed(t, 7, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
+	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
 	follows := func(replica, primary *server) func() error {
 		return func() error {
 			if _, err := primary.attend(); err != nil {
@@ -123,7 +123,7 @@ func TestWithoutControllers(t *testing.T) {
 // must be there when the primary continues.
 func TestHalfACopy(t *testing.T) {
 	t.Parallel()
-	c, status := formed(t, 8, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 500, MaxWait: 1})
+	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 500, MaxWait: 1})
 	shard := status.Shards[0]
 	primary, replica := c.servers[shard.Primary.Address], c.servers[shard.Replicas[0].Address]
 	// It restarts with a pause after each key that it copies: 20 ms each, for some hundred keys.
@@ -173,7 +173,7 @@ func TestHalfACopy(t *testing.T) {
 // primary since. Redis itself does not elect it.
 func TestRestartedReplicaTakesOver(t *testing.T) {
 	t.Parallel()
-	c, status := formed(t, 6, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000, MaxWait: 600})
+	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000, MaxWait: 600})
 	shard := status.Shards[2]
 	primary, replica := c.servers[shard.Primary.Address], c.servers[shard.Replicas[0].Address]
 	replica.copyOf(api.CopyDisk)
@@ -199,7 +199,7 @@ func TestRestartedReplicaTakesOver(t *testing.T) {
 func TestOldCopyWaits(t *testing.T) {
 	t.Parallel()
 	const wait = 15 * time.Second
-	c, status := formed(t, 10, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000, MaxLag: 2, MaxWait: int(wait.Seconds())})
+	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000, MaxLag: 2, MaxWait: int(wait.Seconds())})
 	shard := status.Shards[0]
 	primary, replica := c.servers[shard.Primary.Address], c.servers[shard.Replicas[0].Address]
 	c.settle() // the keeper has seen both in sync

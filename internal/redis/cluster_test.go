@@ -151,7 +151,8 @@ func TestCluster(t *testing.T) {
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	place := ring(loopback(0))
+	network := loopback()
+	place := ring(network)
 	for _, p := range place[:5] {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
@@ -194,7 +195,7 @@ func TestCluster(t *testing.T) {
 	}
 
 	t.Log("a seventh member joins")
-	grown := c.add("data-4", "c", loopback(0)+".4", 1)
+	grown := c.add("data-4", "c", network+".4", 1)
 	status = c.settle()
 	if got := status.Shards[0].Replicas; len(got) != 2 || got[1].Node != grown.Node || !got[1].InSync {
 		t.Errorf("replicas of shard 1 are %+v, want data-4 in sync among them", got)
@@ -279,7 +280,7 @@ func TestRandomFaults(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 500}
-	for _, p := range ring(loopback(5)) {
+	for _, p := range ring(loopback()) {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
 	t.Cleanup(func() {
@@ -367,7 +368,7 @@ func TestPausedInAFailover(t *testing.T) {
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	for _, p := range ring(loopback(9)) {
+	for _, p := range ring(loopback()) {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
 	lost := c.servers[c.settle().Shards[0].Primary.Address]
@@ -408,7 +409,7 @@ func TestNotConfirmed(t *testing.T) {
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	m := c.add("data-1", "a", loopback(9)+".9", 1)
+	m := c.add("data-1", "a", loopback()+".9", 1)
 	deposed := errors.New("another one leads")
 	_, done, err := c.keeper.Reconcile(t.Context(), c.spec, c.members, adminCreds, func(context.Context) error { return deposed })
 	if !errors.Is(err, deposed) || len(done) > 0 {

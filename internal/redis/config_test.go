@@ -52,7 +52,7 @@ func TestFiles(t *testing.T) {
 // TestUsers tries what each user may do, on a real server with all slots.
 func TestUsers(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback(1)+".1")
+	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".1")
 	s.start()
 	if _, err := newClient(s.address, adminCreds).do(t.Context(), command{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestUsers(t *testing.T) {
 // of a cluster. All it needs is a connection to the port of the cluster bus.
 func TestBusAsksForNoPassword(t *testing.T) {
 	t.Parallel()
-	network := loopback(11)
+	network := loopback()
 	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", network+".1")
 	s.start()
 	if _, err := newClient(s.address, adminCreds).do(t.Context(), command{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}); err != nil {
@@ -166,7 +166,7 @@ func TestBusAsksForNoPassword(t *testing.T) {
 
 func TestAttend(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback(2)+".1")
+	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".1")
 	s.start()
 	got, err := s.attend()
 	if err != nil {

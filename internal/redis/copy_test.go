@@ -54,7 +54,7 @@ func newPairs(t *testing.T, network string, shards int) *testCluster {
 // TestRestore copies a cluster of three shards and restores it into one of four, which loses a primary in the meantime.
 func TestRestore(t *testing.T) {
 	t.Parallel()
-	from, to := newPairs(t, loopback(1), 3), newPairs(t, loopback(2), 4)
+	from, to := newPairs(t, loopback(), 3), newPairs(t, loopback(), 4)
 	status := from.settle()
 	app := from.app()
 	const keys = 30000
@@ -195,7 +195,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("a second restore has made key-1 %q again", value)
 	}
 
-	small := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 4 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback(1)+".30")
+	small := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 4 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".30")
 	small.start()
 	if err := small.as(adminCreds).ClusterAddSlotsRange(t.Context(), 0, slotCount-1).Err(); err != nil {
 		t.Fatal(err)

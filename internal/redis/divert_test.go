@@ -12,7 +12,7 @@ import (
 // TestDivert lets a primary fail the check of load balancers. It must pass again afterwards, also if the caller was killed.
 func TestDivert(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback(2)+".200")
+	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".1")
 	s.start()
 	check := func() error {
 		_, err := Info(t.Context(), s.address, Credentials{api.RedisUserCheck, password(api.SecretRedisCheck)})

@@ -69,7 +69,7 @@ func FuzzFindHoles(f *testing.F) {
 // TestMendLog checks that a real server can read its log again without the hole, and has all its data.
 func TestMendLog(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback(1)+".7")
+	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".7")
 	s.start()
 	s.kill()
 	_, log, err := storedIn(s.data)

@@ -16,7 +16,7 @@ import (
 // ends.
 func TestPasswordsChangeWhileClientsWork(t *testing.T) {
 	t.Parallel()
-	network := loopback(9)
+	network := loopback()
 	c := &testCluster{t: t, spec: api.RedisSpec{Shards: 1, Replicas: 1, MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, servers: map[string]*server{}, root: t.TempDir()}
 	c.add("data-1", "a", network+".1", 1)
 	c.add("data-2", "b", network+".2", 1)
@@ -130,7 +130,7 @@ func TestRenews(t *testing.T) {
 func TestClientsLearnTheEndpoint(t *testing.T) {
 	t.Parallel()
 	c := &testCluster{t: t, spec: api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, servers: map[string]*server{}, root: t.TempDir()}
-	for _, p := range ring(loopback(6)) {
+	for _, p := range ring(loopback()) {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
 	c.settle()

@@ -17,7 +17,7 @@ func TestReplacedFasterThanDetected(t *testing.T) {
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	for _, p := range ring(loopback(3)) {
+	for _, p := range ring(loopback()) {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
 	status := c.settle()
@@ -68,7 +68,7 @@ func TestReplacedFasterThanDetected(t *testing.T) {
 // it rejects the replica that has the keys, at every election.
 func TestVoterRestartsBesideReplacement(t *testing.T) {
 	t.Parallel()
-	c, status := formed(t, 14, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
+	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
 	app := c.app()
 	lost := status.Shards[0]
 	each := func(do func(m Member, s *server)) {

@@ -173,7 +173,7 @@ func (r *replicated) client() *goredis.Client {
 // same address. Then another copy has to take over while a client writes.
 func TestReplicas(t *testing.T) {
 	t.Parallel()
-	r := newReplicated(t, loopback(11), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 2, Durable: true})
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 2, Durable: true})
 	r.join()
 	client := r.client()
 	primary := r.whole()
@@ -258,7 +258,7 @@ var refusals = regexp.MustCompile("^NOPERM |^ERR DEBUG command not allowed|^ERR 
 // anything.
 func TestReplicatedRights(t *testing.T) {
 	t.Parallel()
-	r := newReplicated(t, loopback(12), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
 	poll.Until(t, "the Sentinels doubt a primary that calls itself a replica", func() error {
 		_, err := r.watch()
 		known, _ := askAll(t.Context(), r.sentinels, managerPassword, command{"SENTINEL", "MASTERS"})

@@ -21,7 +21,7 @@ func TestServer(t *testing.T) {
 	t.Parallel()
 	hash := sha256.Sum256([]byte("geheim"))
 	service := Server(api.RedisServer{Name: "cache", Port: 30000, Memory: 4 << 20, Hash: hex.EncodeToString(hash[:])}, "redis:1")
-	dir, address := t.TempDir(), loopback(10)+".1"
+	dir, address := t.TempDir(), loopback()+".1"
 	conf := filepath.Join(dir, "server.conf")
 	text := strings.NewReplacer("bind *", "bind "+address, serverData, dir).Replace(service.Files[0].Content)
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {

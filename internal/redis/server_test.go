@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -60,11 +61,14 @@ type server struct {
 	local   *Local
 }
 
-// loopback returns the test's own network of the loopback: its first three numbers. Ports are fixed, so two runs of the
-// tests at the same time need two networks. They differ by process.
-func loopback(test int) string {
+// networks counts the calls of loopback.
+var networks atomic.Int32
+
+// loopback returns a new network of the loopback: its first three numbers. Ports are fixed, so tests that run at the same time need
+// different networks, also in different processes.
+func loopback() string {
 	pid := os.Getpid()
-	return fmt.Sprintf("127.%d.%d", 100+pid%100, 1+pid/100%20*12+test)
+	return fmt.Sprintf("127.%d.%d", 100+pid%100, (pid/100*32+int(networks.Add(1)))%256)
 }
 
 // newServer writes the files of a member. Nodes are addresses of the loopback network. Several of them share 127.0.0.1,

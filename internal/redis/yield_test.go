@@ -15,7 +15,7 @@ func TestYield(t *testing.T) {
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	for _, p := range ring(loopback(4)) {
+	for _, p := range ring(loopback()) {
 		c.add(p.node, p.zone, p.address, p.shard)
 	}
 	status := c.settle()
