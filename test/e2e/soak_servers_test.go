@@ -17,8 +17,8 @@ import (
 	"devctl/test/poll"
 )
 
-// serverSeeds are the seeds of `make test` for TestSoakServers.
-var serverSeeds = []uint64{43}
+// serverSeeds are the seeds of `make test` for TestSoakServers: a worker is killed, hangs, and loses its network.
+var serverSeeds = []uint64{46, 47, 55}
 
 // TestSoakServers injects random faults while clients write to Redis servers on request, and other servers come and go. No write
 // that all copies confirmed may be lost, each address must work again, and nothing of a deleted server may be left.
