@@ -31,7 +31,7 @@ type authorityState struct {
 	authorityArgs
 	CACert         string            `pulumi:"caCert"` // a pki.Bundle
 	CAKey          string            `pulumi:"caKey" provider:"secret"`
-	NextKey        string            `pulumi:"nextKey,optional" provider:"secret"`
+	NextKey        *string           `pulumi:"nextKey,optional" provider:"secret"` // only in the phase pki.Added
 	AdminCert      string            `pulumi:"adminCert"`
 	AdminKey       string            `pulumi:"adminKey" provider:"secret"`
 	BootstrapCerts map[string]string `pulumi:"bootstrapCerts"` // by role
@@ -102,7 +102,10 @@ func (authority) Update(_ context.Context, req infer.UpdateRequest[authorityArgs
 		return infer.UpdateResponse[authorityState]{Output: req.State}, nil
 	}
 	now := time.Now()
-	ca := pki.Authorities{Pair: pki.Pair{Cert: req.State.CACert, Key: req.State.CAKey}, NextKey: req.State.NextKey}
+	ca := pki.Authorities{Pair: pki.Pair{Cert: req.State.CACert, Key: req.State.CAKey}}
+	if req.State.NextKey != nil {
+		ca.NextKey = *req.State.NextKey
+	}
 	var err error
 	if req.Inputs.advances(req.State) {
 		ca, err = ca.Advance(now)
@@ -113,7 +116,9 @@ func (authority) Update(_ context.Context, req infer.UpdateRequest[authorityArgs
 		return infer.UpdateResponse[authorityState]{}, err
 	}
 	out, err := issue(req.Inputs, ca.Pair, now)
-	out.NextKey = ca.NextKey
+	if ca.NextKey != "" {
+		out.NextKey = &ca.NextKey
+	}
 	return infer.UpdateResponse[authorityState]{Output: out}, err
 }
 
