@@ -58,7 +58,8 @@ func (c *controller) granted(ctx context.Context) (all []granted, err error) {
 	if err != nil {
 		return nil, c.unavailable(ctx, err)
 	}
-	return slices.DeleteFunc(all, func(p granted) bool { return !time.Now().Before(p.Expires) || p.Issuer != "" && p.Issuer != c.issuer() }), nil
+	issuer := c.issuer()
+	return slices.DeleteFunc(all, func(p granted) bool { return !time.Now().Before(p.Expires) || p.Issuer != "" && p.Issuer != issuer }), nil
 }
 
 // issuer returns the fingerprint of the authority that signs.

@@ -52,23 +52,21 @@ func copyOf(s api.Service, number int) api.Service {
 	return s
 }
 
-// replicated returns the Redis server of a service if it has replicas, or nil.
-func replicated(d api.Deployment, service string) *api.RedisServer {
-	at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Service() == service && s.Copies() > 1 && !s.Deleted })
+// serverOf returns the Redis server of a service, or nil for other services.
+func serverOf(d api.Deployment, service string) *api.RedisServer {
+	at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Service() == service })
 	if at < 0 {
 		return nil
 	}
 	return &d.Servers[at]
 }
 
-// serverTLS returns whether the clients of a Redis server use TLS, or "" for other services.
-func serverTLS(d api.Deployment, service string) string {
-	for _, s := range d.Servers {
-		if s.Service() == service {
-			return s.TLSWith(d.Balancer)
-		}
+// replicated returns the Redis server of a service if it has replicas, or nil.
+func replicated(d api.Deployment, service string) *api.RedisServer {
+	if s := serverOf(d, service); s != nil && s.Copies() > 1 && !s.Deleted {
+		return s
 	}
-	return ""
+	return nil
 }
 
 // joining completes a copy of a Redis server with replicas. more are the files with which it joins the others.
@@ -84,10 +82,8 @@ func joining(d api.Deployment, i instance) (out instance, more []api.File) {
 
 // reserved returns how much memory an instance of a service may need for its data, in bytes.
 func reserved(d api.Deployment, service string) int64 {
-	for _, s := range d.Servers {
-		if s.Service() == service {
-			return s.Memory
-		}
+	if s := serverOf(d, service); s != nil {
+		return s.Memory
 	}
 	if s := d.Service(service); s != nil {
 		return s.Memory

@@ -48,17 +48,17 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	if len(watching) > 0 {
 		shared = append(shared, redis.SentinelsFile(watching))
 	}
-	proxy := slices.Concat(haproxy.ServicesFiles(routes, watching), shared)
+	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(haproxy.ServicesFiles(routes, watching), shared)}
+	if len(d.Disks) > 0 {
+		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current)...), watching), shared)
+	}
 	public := ""
 	if d.Endpoint.Platform.Cloud() {
 		public = d.Endpoint.Address
 	}
 	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
 		unit := units.ServicesProxy(d.Images.HAProxy, public)
-		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy, Service: api.ServiceProxy, Reloads: true}
-		if w.Role == api.RoleData {
-			a.Files = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current)...), watching), shared)
-		}
+		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Service: api.ServiceProxy, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}
 	out = append(out, disks(d, units.ServicesProxyName)...)
@@ -122,7 +122,10 @@ func listeners(d api.Deployment, all []instance) []haproxy.Listener {
 			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.service.Name && l.Port == port.Target })
 			if at < 0 {
 				at = len(out)
-				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target, TLS: serverTLS(d, i.service.Name), Certificate: i.service.Certificate})
+				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target, Certificate: i.service.Certificate})
+				if server := serverOf(d, i.service.Name); server != nil {
+					out[at].TLS = server.TLSWith(d.Balancer)
+				}
 				if server := replicated(d, i.service.Name); server != nil {
 					out[at].Primary = server.Group
 				}
