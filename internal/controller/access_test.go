@@ -39,6 +39,9 @@ func TestUsersHaveRoles(t *testing.T) {
 	admin := c.admin()
 	viewer, operator, boss := c.grant("alice", api.Viewer), c.grant("bob", api.Operator), c.grant("carol", api.Admin)
 
+	if st, err := viewer.Status(t.Context()); err != nil || strings.Contains(strings.Join(st.Problems, "\n"), "certificate") {
+		t.Errorf("a user's short access counts as a problem of the stack: %q, %v", st.Problems, err)
+	}
 	status := func(cli *api.Client) error { _, err := cli.Status(t.Context()); return err }
 	servers := func(cli *api.Client) error { _, err := cli.RedisServers(t.Context(), ""); return err }
 	access := func(cli *api.Client) error { _, err := cli.Access(t.Context()); return err }

@@ -62,7 +62,10 @@ const expiryNotice = 30 * 24 * time.Hour
 // certificates returns the certificates that the stack needs, sorted by their end. authority is when the stack's authority
 // expires, and client is the certificate of the request.
 func (s state) certificates(authority time.Time, client *x509.Certificate) []api.CertificateStatus {
-	all := []api.CertificateStatus{{Owner: api.OwnerAuthority, Expires: authority}, {Owner: api.OwnerAdmin, Expires: client.NotAfter}}
+	all := []api.CertificateStatus{{Owner: api.OwnerAuthority, Expires: authority}}
+	if !slices.Contains(client.Subject.Organization, orgUser) { // a user's access is meant to end soon
+		all = append(all, api.CertificateStatus{Owner: api.OwnerAdmin, Expires: client.NotAfter})
+	}
 	if expires, err := s.endpoint.Expires(); err == nil && s.deployment.Certified() {
 		all = append(all, api.CertificateStatus{Owner: api.OwnerEndpoint, Expires: expires})
 	}
