@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
+
+	"devctl/internal/backoff"
 )
 
 const (
@@ -19,7 +22,8 @@ const (
 
 // Yield lets a replica take over from the member at address (host:port) before that member stops. The other members do
 // not have to detect a failure first, and no write is lost. Yield returns the address of the new primary once the old
-// one knows it. It returns "" if the member has no slots to hand over. It retries until ctx ends.
+// one knows it. It returns "" if the member has no slots to hand over. While a replica runs, Yield retries until
+// ctx ends: that replica may have just started.
 func Yield(ctx context.Context, address string, creds Credentials) (heir string, err error) {
 	own := newClient(address, creds)
 	defer own.Close()
@@ -27,22 +31,29 @@ func Yield(ctx context.Context, address string, creds Credentials) (heir string,
 	for {
 		o, err := observe(ctx, own)
 		switch {
+		case slow(err):
 		case err != nil:
 			return "", fmt.Errorf("read the status of %s: %w", address, err)
 		case !o.self.primary || len(o.self.slots) == 0:
 			return heir, nil
 		case time.Since(asked) > yieldAgain:
-			asked = time.Now()
-			if heir, err = takeOver(ctx, o, creds); err != nil {
-				return "", fmt.Errorf("hand over the slots of %s: %w", address, err)
+			var replica string
+			if replica, err = takeOver(ctx, o, creds); replica != "" {
+				heir, asked = replica, time.Now()
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return "", fmt.Errorf("hand over the slots of %s to %s: %w", address, heir, ctx.Err())
-		case <-time.After(yieldLook):
+		if errors.Is(err, errNoReplica) || backoff.Sleep(ctx, yieldLook) != nil {
+			return "", fmt.Errorf("hand over the slots of %s: %w", address, cmp.Or(err, fmt.Errorf("%s has not taken over in time", heir)))
 		}
 	}
+}
+
+// errNoReplica means that there is nothing to wait for.
+var errNoReplica = errors.New("none of its replicas runs")
+
+// slow reports whether a member did not answer in time.
+func slow(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // takeOver asks the replica that is the least behind to take over, and returns its address.
@@ -52,18 +63,22 @@ func takeOver(ctx context.Context, primary observation, creds Credentials) (stri
 		offset int64
 	}
 	var candidates []candidate
+	whyNot := errNoReplica
 	for _, n := range primary.nodes {
-		if n.primaryID != primary.self.id || n.failing || n.address == "" {
+		if n.primaryID != primary.self.id || n.address == "" { // one that counts as failing may just be back
 			continue
 		}
 		c := newClient(n.address, creds)
 		defer c.Close()
-		if o, err := observe(ctx, c); err == nil && o.linkUp && o.open {
+		switch o, err := observe(ctx, c); {
+		case err == nil && o.linkUp && o.open:
 			candidates = append(candidates, candidate{c, o.offset})
+		case err == nil, errors.As(err, new(ReplyError)), slow(err) && !n.failing:
+			whyNot = errors.New("it has no replica in sync")
 		}
 	}
 	if len(candidates) == 0 {
-		return "", errors.New("it has no replica in sync")
+		return "", whyNot
 	}
 	best := slices.MaxFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.offset, b.offset) })
 	if primary.self.host != "" {

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -42,10 +43,47 @@ func TestYield(t *testing.T) {
 	if heir, err := Yield(ctx, status.Shards[1].Replicas[0].Address, adminCreds); heir != "" || err != nil {
 		t.Errorf("a replica hands over to %q: %v", heir, err)
 	}
-	if _, err := Yield(ctx, replica, adminCreds); err == nil || !strings.Contains(err.Error(), "hand over the slots of "+replica+": it has no replica in sync") {
+	if _, err := Yield(ctx, replica, adminCreds); err == nil || !strings.Contains(err.Error(), "hand over the slots of "+replica+": none of its replicas runs") {
 		t.Errorf("without a replica: %v", err)
 	}
 	if _, err := Yield(ctx, primary, adminCreds); err == nil || !strings.Contains(err.Error(), "read the status of "+primary+": ") {
 		t.Errorf("of who is gone: %v", err)
+	}
+}
+
+// A replica that has just restarted needs a moment before it can take over. Its primary waits for that.
+func TestYieldWaitsForReplica(t *testing.T) {
+	t.Parallel()
+	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
+	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
+	for _, p := range ring(loopback()) {
+		c.add(p.node, p.zone, p.address, p.shard)
+	}
+	shard := c.settle().Shards[0]
+	primary, replica := shard.Primary.Address, c.servers[shard.Replicas[0].Address]
+	admin := replica.as(adminCreds)
+	if err := admin.Do(t.Context(), "ACL", "SETUSER", api.RedisUserReplication, "-psync").Err(); err != nil { // as after a restart
+		t.Fatal(err)
+	}
+	short, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := Yield(short, primary, adminCreds)
+	if deadline, _ := short.Deadline(); err == nil || time.Now().Before(deadline) {
+		t.Fatalf("Yield did not wait for the replica: %v", err)
+	}
+
+	done := make(chan error, 1)
+	go func() {
+		_, err := Yield(t.Context(), primary, adminCreds)
+		done <- err
+	}()
+	poll.Until(t, "the replica takes over", func() error {
+		if instance, err := replica.attend(); err != nil || instance.Role != "primary" {
+			return fmt.Errorf("it is a %s: %v", instance.Role, err)
+		}
+		return nil
+	})
+	if err := <-done; err != nil {
+		t.Error(err)
 	}
 }

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/internal/api"
+	"devctl/test/poll"
 )
 
 // loseControlPlane stops every etcd and every controller. Connected clients and new clients must not notice it.
@@ -61,17 +63,31 @@ func restartPrimary(t *testing.T, s *stack, before api.Status) (replaced string)
 	return ""
 }
 
-// handOver restarts the first shard's primary on its node. Before it stops, a replica must take over.
+// handOver restarts the first shard's primary on its node. Before it stops, a replica must take over. Afterwards, it must be a
+// replica that could take over again.
 func handOver(t *testing.T, n api.NodeStatus) {
 	t.Helper()
-	handovers := func() int {
-		return strings.Count(docker(t, "exec", n.ID, "journalctl", "--unit=redis-1", "--output=cat"), "handed over")
+	journal := func() string {
+		docker(t, "exec", n.ID, "journalctl", "--sync")
+		return docker(t, "exec", n.ID, "journalctl", "--unit=redis-1", "--output=cat")
 	}
-	before := handovers()
+	before := journal()
 	docker(t, "exec", n.ID, "systemctl", "restart", "redis-1")
-	if now := handovers(); now != before+1 {
-		t.Errorf("the primary on %s has handed over %d times, want once", n.Name, now-before)
+	if log := strings.TrimPrefix(journal(), before); strings.Count(log, "handed over") != 1 {
+		t.Fatalf("the primary on %s has not handed over once:\n%s", n.Name, log)
 	}
+	c := redis.NewClient(&redis.Options{
+		Addr: fmt.Sprintf("%s:%d", n.Address, api.RedisPort(1)), Username: api.RedisUserAdmin, Password: docker(t, "exec", n.ID, "cat", api.RedisAdminFile),
+	})
+	defer c.Close()
+	poll.Until(t, n.Name+" has a complete copy again", func() error {
+		link := c.InfoMap(t.Context(), "replication").Item("Replication", "master_link_status")
+		serves, err := c.ACLDryRun(t.Context(), api.RedisUserReplication, "PSYNC", "?", "-1").Result()
+		if link != "up" || serves != "OK" {
+			return fmt.Errorf("its link is %q; may it serve copies? %s %v", link, serves, err)
+		}
+		return nil
+	})
 }
 
 // arriving returns an operation of new clients. Each one connects through the virtual IP, writes a key, reads it back,
