@@ -244,7 +244,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		Workers:  workers,
 		Disks:    s.disks(out),
 		Images:   images,
-		Backups:  s.backups(),
+		Backups:  s.BackupSchedule(),
 		Page:     s.page(),
 		MrRedis:  s.MrRedis.Port,
 	}
@@ -285,8 +285,8 @@ func (s *Spec) page() *api.PageSpec {
 	}
 }
 
-// backups returns the backup schedule for the controllers.
-func (s *Spec) backups() api.BackupSpec {
+// BackupSchedule returns when backups are taken, and how many stay.
+func (s *Spec) BackupSchedule() api.BackupSpec {
 	if s.Redis.Shards == 0 {
 		return api.BackupSpec{}
 	}

@@ -195,7 +195,7 @@ func commonKeys() []key {
 			pattern: `^(never|[1-9][0-9]{0,3}[mh])$`,
 			field:   func(s *Spec) any { return &s.Backups.Every }},
 		{path: "devctl:backups.keep", example: 28, provider: ProviderLocal, min: 1, max: maxBackups,
-			doc:   "Number of backups to keep. A new one replaces the oldest. Default: 28. On AWS the bucket's lifecycle rules delete old ones.",
+			doc:   "Number of backups to keep. Default: 28. Additional backups do not make one go earlier than the schedule would. On AWS the bucket's lifecycle rules delete old ones.",
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.Backups.Keep }},
 		{path: "devctl:backups.bucket", example: "example-backups", provider: ProviderAWS,

@@ -90,7 +90,7 @@ func (a NodeArgs) controller() Unit {
 	// Do not add After=etcd.service. Without a quorum, the controller still serves and reports that there is none.
 	var writable []string
 	if !a.Platform.Cloud() {
-		writable = []string{api.SnapshotsDir, api.BackupsDir} // separate volumes that exist before systemd starts
+		writable = []string{api.SnapshotsDir} // a separate volume that exists before systemd starts
 	}
 	s.hardening = hardening(writable, nil)
 	return s.unit("devctl-controller.service")

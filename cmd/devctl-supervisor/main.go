@@ -1,5 +1,5 @@
-// Command devctl-supervisor keeps the size of a local stack's node groups, like a cloud's autoscaling. It runs in the
-// stack's own container, which `devctl up` starts.
+// Command devctl-supervisor does for a local stack what a cloud would do: it keeps the size of the node groups, and stores backups.
+// Each job has its own container, which `devctl up` starts.
 package main
 
 import (
@@ -8,13 +8,18 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
+	"time"
 
+	"devctl/internal/api"
+	"devctl/internal/backup"
 	"devctl/internal/localcloud"
 )
 
 const usage = `usage: devctl-supervisor keep STACK [CAPABILITY…]   replace missing nodes of the stack; nodes do not get the capabilities
        devctl-supervisor hold                       stop the supervisor from changing machines until stdin closes
+       devctl-supervisor backups COUNT AGE          store backups; remove those beyond COUNT that are older than AGE
 `
 
 func main() {
@@ -26,6 +31,8 @@ func main() {
 		err = keep(ctx, args[1], args[2:])
 	case len(args) == 1 && args[0] == "hold":
 		err = localcloud.Hold(localcloud.SupervisorDir, os.Stdin, os.Stdout)
+	case len(args) == 3 && args[0] == "backups":
+		err = storeBackups(ctx, args[1], args[2])
 	default:
 		fmt.Fprint(os.Stderr, usage)
 		os.Exit(2)
@@ -44,4 +51,16 @@ func keep(ctx context.Context, stack string, dropped []string) error {
 	defer func() { _ = cloud.Close() }()
 	cloud.Dropped = dropped
 	return cloud.Keep(ctx, stack, localcloud.SupervisorDir, slog.New(slog.NewTextHandler(os.Stderr, nil)))
+}
+
+func storeBackups(ctx context.Context, count, age string) (err error) {
+	var rule backup.Rule
+	if rule.Keep, err = strconv.Atoi(count); err != nil {
+		return err
+	}
+	if rule.Age, err = time.ParseDuration(age); err != nil {
+		return err
+	}
+	syscall.Umask(0o077) // only root on the main nodes may use the socket
+	return backup.Serve(ctx, api.BackupsSocket, localcloud.BackupsDir, rule)
 }

@@ -32,8 +32,8 @@ const (
 	EtcdDataDir = "/var/lib/devctl/etcd"
 	// SnapshotsDir is where main nodes store etcd snapshots. Its disk survives the loss of all main nodes. Local only.
 	SnapshotsDir = "/var/lib/devctl/snapshots"
-	// BackupsDir is where main nodes store Redis backups. Its disk is kept when the stack is destroyed. Local only.
-	BackupsDir = "/var/lib/devctl/backups"
+	// BackupsSocket is where main nodes reach the backup store. Local only.
+	BackupsSocket = "/var/lib/devctl/backups/store.sock"
 	// ServicesDir contains the files of assigned units, in one folder per unit name.
 	ServicesDir = "/etc/devctl/services"
 	// DataDir contains the data of services, in one folder per unit name without ".service".

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 )
 
@@ -22,9 +21,5 @@ func ReadInfo(ctx context.Context, from bucket, folder, name string) (Info, erro
 		return Info{}, fmt.Errorf("read the description of backup %s: %w", name, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err != nil {
-		return Info{}, fmt.Errorf("read the description of backup %s: %w", name, err)
-	}
-	return ParseInfo(text)
+	return readInfo(resp.Body)
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"devctl/internal/atomicfile"
 )
@@ -25,12 +27,27 @@ type Dir string
 
 func (d Dir) info(name string) string { return filepath.Join(string(d), InfoDir, name+infoSuffix) }
 
+func (d Dir) file(name string, shard int) string {
+	return filepath.Join(string(d), name, FileName(shard))
+}
+
+// unused returns an error unless a new backup can have this name.
+func (d Dir) unused(name string) error {
+	if _, err := Begun(name); err != nil {
+		return err
+	}
+	if _, err := os.Stat(d.info(name)); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, fmt.Errorf("backup %s exists already", name))
+	}
+	return nil
+}
+
 // Write stores the file of one shard, counted from 0. The backup exists only after Finish.
 func (d Dir) Write(ctx context.Context, name string, shard int, file io.Reader) (kept File, err error) {
 	if err := d.prepare(name); err != nil {
 		return File{}, err
 	}
-	path := filepath.Join(string(d), name, FileName(shard))
+	path := d.file(name, shard)
 	// Do not write to path itself: a leader that was replaced may still write the same shard.
 	f, err := os.CreateTemp(filepath.Dir(path), unfinished+"*") // 0600
 	if err != nil {
@@ -38,7 +55,7 @@ func (d Dir) Write(ctx context.Context, name string, shard int, file io.Reader) 
 	}
 	kept, err = Copy(f, file)
 	if err == nil {
-		err = errors.Join(ctx.Err(), f.Sync())
+		err = errors.Join(ctx.Err(), f.Sync(), d.unused(name))
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(f.Name(), path)
@@ -54,6 +71,9 @@ const unfinished = ".shard-"
 
 // prepare creates the folder of a backup. It removes what unfinished backups have left.
 func (d Dir) prepare(name string) error {
+	if err := d.unused(name); err != nil {
+		return err
+	}
 	if _, err := os.Stat(filepath.Join(string(d), name)); err == nil {
 		return nil
 	}
@@ -91,10 +111,13 @@ func (d Dir) clean() error {
 	return nil
 }
 
-// Finish turns the written files into a backup. Then it removes the oldest backups, so that keep of them are left.
-func (d Dir) Finish(_ context.Context, i Info, keep int) error {
+// Finish turns the written files into a backup.
+func (d Dir) Finish(_ context.Context, i Info) error {
+	if err := d.unused(i.Name); err != nil {
+		return err
+	}
 	for shard, f := range i.Shards {
-		stat, err := os.Stat(filepath.Join(string(d), i.Name, FileName(shard)))
+		stat, err := os.Stat(d.file(i.Name, shard))
 		if err != nil {
 			return fmt.Errorf("finish backup %s: %w", i.Name, err)
 		}
@@ -118,13 +141,28 @@ func (d Dir) Finish(_ context.Context, i Info, keep int) error {
 	if err := atomicfile.Write(d.info(i.Name), text, 0o600); err != nil {
 		return fmt.Errorf("describe backup %s: %w", i.Name, err)
 	}
+	return nil
+}
+
+// Rule says which backups stay.
+type Rule struct {
+	Keep int           // the latest ones stay
+	Age  time.Duration // those that were stored more recently stay too, so new backups cannot push them out
+}
+
+// Prune removes the backups that the rule does not keep. The one that was just added stays, even if its clock was wrong.
+func (d Dir) Prune(rule Rule, added string) error {
 	all, err := d.List()
 	if err != nil {
 		return err
 	}
-	for _, old := range all[min(max(keep, 1), len(all)):] {
-		if old.Name == i.Name {
-			continue // a clock was wrong
+	for _, old := range all[min(max(rule.Keep, 1), len(all)):] {
+		stored, err := os.Stat(d.info(old.Name))
+		if err != nil {
+			return fmt.Errorf("remove an old backup: %w", err)
+		}
+		if old.Name == added || time.Since(stored.ModTime()) < rule.Age {
+			continue
 		}
 		// Remove the description first, because a backup with a description is complete.
 		if err := os.Remove(d.info(old.Name)); err != nil {
@@ -174,5 +212,5 @@ func (d Dir) Find(_ context.Context, name string) (Info, error) {
 
 // Open opens the file of one shard, counted from 0.
 func (d Dir) Open(_ context.Context, i Info, shard int) (io.ReadCloser, error) {
-	return os.Open(filepath.Join(string(d), i.Name, FileName(shard)))
+	return os.Open(d.file(i.Name, shard))
 }

@@ -20,8 +20,18 @@ const noKeys = "REDIS0010\xff\xa9\xfd7\xfe\x89\xa7~\xeb"
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-// take writes one backup of two shards.
+// take writes a backup and removes old ones.
 func take(t *testing.T, d backup.Dir, at time.Time, keep int) backup.Info {
+	t.Helper()
+	i := write(t, d, at)
+	if err := d.Prune(backup.Rule{Keep: keep}, i.Name); err != nil {
+		t.Fatal(err)
+	}
+	return i
+}
+
+// write writes one backup of two shards.
+func write(t *testing.T, d backup.Store, at time.Time) backup.Info {
 	t.Helper()
 	i := backup.Info{Name: backup.Name(at), Time: at}
 	for shard := range 2 {
@@ -31,7 +41,7 @@ func take(t *testing.T, d backup.Dir, at time.Time, keep int) backup.Info {
 		}
 		i.Shards = append(i.Shards, f)
 	}
-	if err := d.Finish(t.Context(), i, keep); err != nil {
+	if err := d.Finish(t.Context(), i); err != nil {
 		t.Fatal(err)
 	}
 	return i
@@ -72,7 +82,7 @@ func TestDir(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(string(d), unfinished, backup.FileName(1))); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("half a file stays: %v", err)
 	}
-	if err := d.Finish(t.Context(), backup.Info{Name: unfinished, Time: noon.Add(2 * time.Hour), Shards: second.Shards}, 2); !errors.Is(err, fs.ErrNotExist) {
+	if err := d.Finish(t.Context(), backup.Info{Name: unfinished, Time: noon.Add(2 * time.Hour), Shards: second.Shards}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a backup without its second file gives %v", err)
 	}
 	if diff := cmp.Diff([]backup.Info{second, first}, list(t, d)); diff != "" {

@@ -12,8 +12,8 @@ import (
 type Store interface {
 	// Write stores the file of one shard, counted from 0. The backup does not exist before Finish.
 	Write(ctx context.Context, name string, shard int, file io.Reader) (File, error)
-	// Finish turns the written files into a backup. keep is the maximum number of backups.
-	Finish(ctx context.Context, info Info, keep int) error
+	// Finish turns the written files into a backup.
+	Finish(ctx context.Context, info Info) error
 }
 
 // Source is a Redis Cluster.
@@ -26,7 +26,7 @@ type Source interface {
 
 // Take copies all shards of a cluster into a store. It fails if there are no keys, because an empty backup must not
 // replace others. After every shard it calls progress with the number of keys.
-func Take(ctx context.Context, from Source, to Store, name string, keep int, progress func(keys int64) error) (Info, error) {
+func Take(ctx context.Context, from Source, to Store, name string, progress func(keys int64) error) (Info, error) {
 	begun, err := Begun(name)
 	if err != nil {
 		return Info{}, err
@@ -56,7 +56,7 @@ func Take(ctx context.Context, from Source, to Store, name string, keep int, pro
 	if info.Keys() == 0 {
 		return Info{}, errors.New("there are no keys to back up")
 	}
-	return info, to.Finish(ctx, info, keep)
+	return info, to.Finish(ctx, info)
 }
 
 func copyShard(ctx context.Context, from Source, to Store, name string, shard int) (file File, err error) {

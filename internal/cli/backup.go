@@ -62,8 +62,8 @@ func newBackupCreateCommand(d *deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Create a backup now",
-		Long: `Takes a backup and waits until it is complete. If there are more than devctl:backups.keep, the oldest one is
-deleted. If you interrupt devctl, the controllers continue. It does not work on DigitalOcean.`,
+		Long: `Takes a backup and waits until it is complete. Old backups go by the rule in devctl:backups.
+If you interrupt devctl, the controllers continue. It does not work on DigitalOcean.`,
 		Example: `  devctl backup create
   devctl backup create --timeout 1h`,
 		Args: exactly(),
@@ -276,10 +276,13 @@ func runBackupSave(ctx context.Context, d *deps, timeout time.Duration) error {
 	show.Start(title)
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	info, err := backup.Take(limited, ops.Shards{API: c}, dir, backup.Name(d.now()), savedKeep, func(done int64) error {
+	info, err := backup.Take(limited, ops.Shards{API: c}, dir, backup.Name(d.now()), func(done int64) error {
 		show.Wait(keyCount(done) + " so far")
 		return nil
 	})
+	if err == nil {
+		err = dir.Prune(backup.Rule{Keep: savedKeep}, info.Name)
+	}
 	if err != nil {
 		return ops.WithNext(fmt.Errorf("save a backup: %w", err), d.command("status")+" shows the state of Redis")
 	}

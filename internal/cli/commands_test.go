@@ -313,7 +313,7 @@ func TestSupervision(t *testing.T) {
 		{off, true, warn("self-healing of machines is off: Docker is elsewhere", "to replace lost machines automatically, set DOCKER_HOST to the unix socket of a Docker engine on this machine"),
 			0, "warning: self-healing of machines is off: Docker is elsewhere.\n"},
 		{unknown, true, warn("create the supervisor: no space left: lost nodes are not replaced", w.deps.command("up")+" starts it"),
-			1, "error: start the supervisor that replaces lost machines of stack \"local\": create the supervisor: no space left\nnext: devctl up tries again\n"},
+			1, "error: start the supervisor and the backup store of stack \"local\": create the supervisor: no space left\nnext: devctl up tries again\n"},
 		{unknown, false, ok("stack local is not up"), 1, ""},
 	} {
 		w.env.exists, w.env.unsupervised = tc.exists, tc.err

@@ -168,7 +168,7 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile
 		return now, err
 	}
 	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, localcloud.ErrNoSocket) {
-		return now, ops.WithNext(fmt.Errorf("start the supervisor that replaces lost machines of stack %q: %w", spec.Stack, now.Unsupervised), d.command("up")+" tries again")
+		return now, ops.WithNext(fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, now.Unsupervised), d.command("up")+" tries again")
 	}
 	show.Close()
 	if now.Unsupervised != nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -307,7 +308,10 @@ func (d *deps) openStack(ctx context.Context, stack string, spec *stacks.Spec, a
 		cloud.Spare = gate(d, before, ops.Stack.WaitReplaceable)
 		cloud.Healthy = gate(d, before, ops.Stack.WaitHealthy)
 	}
-	supervise := func(ctx context.Context) error { return cloud.Supervise(ctx, stack) }
+	supervise := func(ctx context.Context) error {
+		supervised := cloud.Supervise(ctx, stack)
+		return cmp.Or(cloud.StoreBackups(ctx, stack, spec.BackupSchedule()), supervised)
+	}
 	return &openedStack{Stack: opened, made: made, supervise: supervise, close: stop}, nil
 }
 

@@ -316,7 +316,7 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 	if err != nil || keys == 0 {
 		return backup.Info{}, err
 	}
-	return backup.Take(ctx, shardSource{l.controller}, store, task.Backup, s.deployment.Backups.Keep, func(done int64) error {
+	return backup.Take(ctx, shardSource{l.controller}, store, task.Backup, func(done int64) error {
 		return l.note(ctx, func(b *api.BackupStatus) { b.Backup.Keys, b.Backup.Of = done, keys })
 	})
 }

@@ -220,7 +220,7 @@ func TestBackups(t *testing.T) {
 	}
 	other, err := store.Write(t.Context(), backup.Name(noon), 0, bytes.NewReader(whole))
 	if err == nil {
-		err = store.Finish(t.Context(), backup.Info{Name: backup.Name(noon), Time: noon, Shards: []backup.File{other}}, 2)
+		err = store.Finish(t.Context(), backup.Info{Name: backup.Name(noon), Time: noon, Shards: []backup.File{other}})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -317,7 +317,7 @@ func TestBackupIsNotRepeated(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(string(store), backup.InfoDir), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := store.Finish(t.Context(), want, 1); err != nil {
+	if err := store.Finish(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}
 	l := &leader{controller: &controller{backups: func(api.BackupSpec) Backups { return store }}}

@@ -28,7 +28,7 @@ func backupsOf(get getter) func(api.BackupSpec) controller.Backups {
 	return func(spec api.BackupSpec) controller.Backups {
 		switch {
 		case platform == "" || platform == api.PlatformLocal:
-			return backup.Dir(api.BackupsDir)
+			return backup.Socket(api.BackupsSocket)
 		case platform == api.PlatformAWS && spec.Folder != "":
 			return bucketBackups{aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}, spec.Folder, pieceSize}
 		default:
@@ -118,7 +118,7 @@ func (w *pieceWriter) flush() error {
 }
 
 // Finish writes the description. The bucket's rules define how long backups stay.
-func (b bucketBackups) Finish(ctx context.Context, info backup.Info, _ int) error {
+func (b bucketBackups) Finish(ctx context.Context, info backup.Info) error {
 	client, err := b.Here(ctx)
 	if err != nil {
 		return err

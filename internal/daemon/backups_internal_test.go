@@ -26,13 +26,13 @@ func TestWhereBackupsAreKept(t *testing.T) {
 		spec     api.BackupSpec
 		want     string
 	}{
-		{"", api.BackupSpec{}, "dir"}, {"local", api.BackupSpec{}, "dir"}, {"aws", bucket, "bucket"}, {"aws", api.BackupSpec{}, "nowhere"},
+		{"", api.BackupSpec{}, "store"}, {"local", api.BackupSpec{}, "store"}, {"aws", bucket, "bucket"}, {"aws", api.BackupSpec{}, "nowhere"},
 		{"digitalocean", api.BackupSpec{}, "nowhere"},
 	} {
 		is := "nowhere"
 		switch kept := backupsOf(from(map[string]string{keyPlatform: tc.platform}))(tc.spec).(type) {
-		case backup.Dir:
-			is = "dir"
+		case backup.Socket:
+			is = "store"
 		case bucketBackups:
 			if is = "bucket"; kept.folder != bucket.Folder {
 				t.Errorf("they are in %s", kept.folder)
@@ -92,7 +92,7 @@ func TestBackupsInABucket(t *testing.T) {
 	if _, err := kept.Find(t.Context(), info.Name); err == nil {
 		t.Error("a backup is there before it is finished")
 	}
-	if err := kept.Finish(t.Context(), info, 1); err != nil {
+	if err := kept.Finish(t.Context(), info); err != nil {
 		t.Fatal(err)
 	}
 	found, err := kept.Find(t.Context(), info.Name)

@@ -163,7 +163,7 @@ func (c *Cloud) Converge(ctx context.Context, g Group, formed bool, log func(str
 // tell sends the group to the supervisor before the group changes. If this process then dies, the supervisor brings
 // back missing nodes.
 func (c *Cloud) tell(ctx context.Context, g Group) error {
-	s, err := c.findSupervisor(ctx, g.Stack)
+	s, err := c.findHelper(ctx, g.Stack, roleSupervisor)
 	if err != nil || s == nil {
 		return err
 	}
@@ -387,8 +387,13 @@ func (c *Cloud) retire(ctx context.Context, name, id string) error {
 // machines of the stack. It does nothing if there are none.
 func (c *Cloud) RemoveGroup(ctx context.Context, stack string, role api.Role, log func(string)) error {
 	// Remove the supervisor first, because it would create them again. The next complete `up` creates a new supervisor.
-	if err := c.dismiss(ctx, stack); err != nil {
+	if err := c.dismiss(ctx, stack, roleSupervisor); err != nil {
 		return err
+	}
+	if role == "" {
+		if err := c.dismiss(ctx, stack, roleBackups); err != nil {
+			return err
+		}
 	}
 	if role != api.RoleMain {
 		c.leaving.RLock()

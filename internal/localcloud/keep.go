@@ -46,6 +46,14 @@ func (c *Cloud) Keep(ctx context.Context, stack, dir string, log *slog.Logger) e
 		keepers[string(role)] = k
 		keeping.Go(func() error { return k.run(keepCtx) })
 	}
+	keeping.Go(func() error {
+		for backoff.Sleep(keepCtx, resync) == nil { // a backup retries for longer
+			if err := c.restartStore(keepCtx, stack); err != nil {
+				log.Warn("cannot start the backup store, retrying", "error", err)
+			}
+		}
+		return nil
+	})
 	keeping.Go(func() error { return c.watch(keepCtx, stack, keepers) })
 	err := keeping.Wait()
 	if ctx.Err() != nil {

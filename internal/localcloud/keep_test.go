@@ -99,7 +99,7 @@ var supervisorProgramFile = sync.OnceValues(func() ([]byte, error) {
 })
 
 // supervise starts the supervisor of the groups.
-func supervise(t *testing.T, c *Cloud, groups ...Group) *supervisor {
+func supervise(t *testing.T, c *Cloud, groups ...Group) *helper {
 	t.Helper()
 	var err error
 	if c.Supervisor, err = supervisorProgramFile(); err != nil {
@@ -111,8 +111,8 @@ func supervise(t *testing.T, c *Cloud, groups ...Group) *supervisor {
 	if err := c.Supervise(t.Context(), groups[0].Stack); err != nil {
 		t.Fatal(err)
 	}
-	s, err := c.findSupervisor(t.Context(), groups[0].Stack)
-	if err != nil || s == nil || !s.running {
+	s, err := c.findHelper(t.Context(), groups[0].Stack, roleSupervisor)
+	if err != nil || !s.running() {
 		t.Fatalf("the supervisor is %+v, %v, want it running", s, err)
 	}
 	t.Cleanup(func() {
@@ -357,7 +357,7 @@ func TestSupervisorThatDoesNotRun(t *testing.T) {
 	if _, err := c.docker.ContainerCreate(t.Context(), details.Config, details.HostConfig, nil, nil, strings.TrimPrefix(details.Name, "/")); err != nil {
 		t.Fatal(err)
 	}
-	if half, err := c.findSupervisor(t.Context(), alpha.name); err != nil || half == nil || half.running || half.made != whole.made {
+	if half, err := c.findHelper(t.Context(), alpha.name, roleSupervisor); err != nil || half == nil || half.running() || half.made != whole.made {
 		t.Fatalf("the supervisor without a program is %+v, %v", half, err)
 	}
 	supervise(t, c, g)

@@ -4,8 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,26 +39,6 @@ const (
 // supervisor cannot use Docker.
 var ErrNoSocket = errors.New("self-healing of machines is off")
 
-// supervisor is the container that keeps the size of a stack's groups.
-type supervisor struct {
-	id      string
-	made    string // hash of everything that defines it
-	running bool
-}
-
-// findSupervisor returns the stack's supervisor, or nil if there is none.
-func (c *Cloud) findSupervisor(ctx context.Context, stack string) (*supervisor, error) {
-	var found []container.Summary
-	err := c.call(ctx, "look for the supervisor of stack "+stack, func(ctx context.Context) (err error) {
-		found, err = c.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: ofRole(stack, roleSupervisor)})
-		return err
-	})
-	if err != nil || len(found) == 0 {
-		return nil, err
-	}
-	return &supervisor{id: found[0].ID, made: found[0].Labels[labelConfig], running: found[0].State == container.StateRunning}, nil
-}
-
 // Supervised returns nil if the stack's groups keep their size automatically. Its errors include ErrNoSocket.
 func Supervised(ctx context.Context, stack string) error {
 	c, err := Connect()
@@ -71,13 +49,13 @@ func Supervised(ctx context.Context, stack string) error {
 	if _, err := c.socket(); err != nil {
 		return err
 	}
-	s, err := c.findSupervisor(ctx, stack)
+	s, err := c.findHelper(ctx, stack, roleSupervisor)
 	switch {
 	case err != nil:
 		return err
 	case s == nil:
 		return fmt.Errorf("stack %q has no supervisor", stack)
-	case !s.running:
+	case !s.running():
 		return fmt.Errorf("the supervisor of stack %q does not run", stack)
 	}
 	return nil
@@ -121,24 +99,13 @@ func (c *Cloud) Supervise(ctx context.Context, stack string) error {
 	}
 	// Pass the missing capabilities of this process, because Docker lacks the same ones. The supervisor's container has
 	// no capabilities at all.
-	args := append([]string{"keep", stack}, c.Dropped...)
-	sum := sha256.Sum256(append(fmt.Appendf(nil, "%s %s %q ", node, socket, args), c.Supervisor...))
-	made := hex.EncodeToString(sum[:])[:12]
-	s, err := c.findSupervisor(ctx, stack)
+	s, err := c.ensureHelper(ctx, helperSpec{
+		Stack: stack, Role: roleSupervisor, Image: node,
+		Args:   append([]string{"keep", stack}, c.Dropped...),
+		Mounts: []mount.Mount{{Type: mount.TypeBind, Source: socket, Target: dockerSocket}},
+	})
 	if err != nil {
 		return err
-	}
-	// If it does not run, it may be incomplete, because its creator may have been killed.
-	if s != nil && (s.made != made || !s.running) {
-		if err := c.dismiss(ctx, stack); err != nil {
-			return err
-		}
-		s = nil
-	}
-	if s == nil {
-		if s, err = c.createSupervisor(ctx, stack, node, socket, args, made); err != nil {
-			return err
-		}
 	}
 	for _, g := range c.wanted {
 		if err := c.handOver(ctx, s, g); err != nil {
@@ -148,39 +115,7 @@ func (c *Cloud) Supervise(ctx context.Context, stack string) error {
 	return c.startNode(ctx, roleSupervisor, s.id)
 }
 
-// createSupervisor creates the container and adds its program. It does not start it. After an error it leaves nothing
-// behind.
-func (c *Cloud) createSupervisor(ctx context.Context, stack, image, socket string, args []string, made string) (*supervisor, error) {
-	s := &supervisor{made: made}
-	err := c.call(ctx, "create the supervisor of stack "+stack, func(ctx context.Context) error {
-		created, err := c.docker.ContainerCreate(ctx, &container.Config{
-			Image:      image,
-			Entrypoint: []string{supervisorProgram},
-			Cmd:        args,
-			Env:        []string{"DOCKER_HOST=unix://" + dockerSocket},
-			StopSignal: "SIGTERM",
-			Labels:     map[string]string{labelStack: stack, labelRole: roleSupervisor, labelConfig: made},
-		}, &container.HostConfig{
-			NetworkMode:   "none",
-			CapDrop:       []string{"ALL"},
-			SecurityOpt:   []string{"no-new-privileges"},
-			RestartPolicy: container.RestartPolicy{Name: restartPolicy},
-			Mounts:        []mount.Mount{{Type: mount.TypeBind, Source: socket, Target: dockerSocket}},
-			LogConfig:     container.LogConfig{Type: "json-file", Config: map[string]string{"max-size": "1m", "max-file": "2"}},
-		}, nil, nil, containerName(api.Identity{Stack: stack, Name: roleSupervisor}))
-		s.id = created.ID
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := c.put(ctx, s.id, supervisorProgram, 0o755, c.Supervisor); err != nil {
-		return nil, errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), s.id))
-	}
-	return s, nil
-}
-
-func (c *Cloud) handOver(ctx context.Context, s *supervisor, g Group) error {
+func (c *Cloud) handOver(ctx context.Context, s *helper, g Group) error {
 	data, err := json.Marshal(g)
 	if err != nil {
 		return fmt.Errorf("send the %s group to the supervisor: %w", g.Role, err)
@@ -207,28 +142,15 @@ func (c *Cloud) put(ctx context.Context, id, file string, mode int64, data []byt
 	})
 }
 
-// dismiss removes the stack's supervisor after its current work is done. It does nothing if there is no supervisor.
-func (c *Cloud) dismiss(ctx context.Context, stack string) error {
-	// Remove it even without the lock. It may be broken, or another process may be removing it.
-	if release, err := c.hold(ctx, stack); err == nil {
-		defer release()
-	}
-	s, err := c.findSupervisor(ctx, stack)
-	if err != nil || s == nil {
-		return err
-	}
-	return c.removeContainer(ctx, s.id)
-}
-
 // hold prevents the stack's supervisor from changing machines until release is called. A process in the supervisor's
 // container holds the lock, and its stdin is connected to this process. The lock therefore ends with this process.
 // Several processes can hold it at the same time.
 func (c *Cloud) hold(ctx context.Context, stack string) (release func(), err error) {
-	s, err := c.findSupervisor(ctx, stack)
+	s, err := c.findHelper(ctx, stack, roleSupervisor)
 	if err != nil {
 		return nil, err
 	}
-	if s == nil || !s.running {
+	if !s.running() {
 		return func() {}, nil
 	}
 	limited, cancel := context.WithTimeout(ctx, callTimeout)
@@ -254,7 +176,7 @@ func (c *Cloud) hold(ctx context.Context, stack string) (release func(), err err
 	}
 	if err != nil {
 		streams.Close()
-		if now, findErr := c.findSupervisor(ctx, stack); findErr == nil && (now == nil || !now.running) {
+		if now, findErr := c.findHelper(ctx, stack, roleSupervisor); findErr == nil && !now.running() {
 			return func() {}, nil // the supervisor was removed or stopped, which ended the process
 		}
 		return nil, c.explain(ctx, action, errors.Join(limited.Err(), err))

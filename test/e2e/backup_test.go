@@ -4,12 +4,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"devctl/internal/api"
 )
 
 // portion is the number of keys that one pipeline writes or reads.
@@ -26,6 +29,7 @@ func TestBackup(t *testing.T) {
 	s := newStack(t, "e2ebackup", "198.18.79.0/24")
 	s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 256MiB")
 	s.must(t, "up", "--yes")
+	docker(t, "kill", "devctl-"+s.name+"-backup-store") // the supervisor starts it again
 	c := s.client(t, patient)
 	started := time.Now()
 	inPortions(t, c, total, writeKey)
@@ -39,6 +43,8 @@ func TestBackup(t *testing.T) {
 	if b := s.status(t).Backups; b.Last == nil || b.Last.Keys != int64(total) || b.Last.Time.Before(started) {
 		t.Errorf("the status has the backups %+v", b)
 	}
+	// Root on a main node deletes all that it can find of the backups.
+	docker(t, "exec", node(t, s.status(t), "main-1").ID, "sh", "-c", `mount -o remount,bind,rw "$0" && rm -r "$0"/*`, path.Dir(api.BackupsSocket))
 	r = s.must(t, "destroy", "--yes")
 	if left := s.labelled(t); len(left) > 0 {
 		t.Errorf("destroy left %v", left)

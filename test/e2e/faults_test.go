@@ -250,8 +250,8 @@ func killZone(t *testing.T, s *stack, before api.Status) string {
 
 func restartEverything(t *testing.T, s *stack, _ api.Status) string {
 	all := strings.Fields(docker(t, "ps", "--quiet", "--filter", "label=devctl.stack="+s.name))
-	if len(all) != 9 {
-		t.Errorf("%d containers, want 8 nodes and a supervisor", len(all))
+	if len(all) != 10 {
+		t.Errorf("%d containers, want 8 nodes, a supervisor and a backup store", len(all))
 	}
 	docker(t, append([]string{"stop"}, all...)...)
 	docker(t, append([]string{"start"}, all...)...) // one after the other

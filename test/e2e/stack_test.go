@@ -471,7 +471,7 @@ func (s *stack) evidence(t *testing.T) {
 	note(t, "containers:\n%s", containers)
 	for line := range strings.Lines(containers) {
 		name, _, _ := strings.Cut(line, " ")
-		if strings.HasSuffix(name, "-supervisor") {
+		if strings.HasSuffix(name, "-supervisor") || strings.HasSuffix(name, "-backup-store") {
 			note(t, "log of %s:\n%s", name, ask("logs", "--tail", "100", name))
 			continue
 		}

@@ -223,7 +223,7 @@ systemd:
         TimeoutStopSec=15
         SyslogIdentifier=%N
         ProtectSystem=strict
-        ReadWritePaths=/var/lib/devctl/snapshots /var/lib/devctl/backups
+        ReadWritePaths=/var/lib/devctl/snapshots
         ProtectHome=yes
         PrivateTmp=yes
         ProtectKernelModules=yes

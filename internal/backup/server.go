@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"strconv"
+	"time"
+)
+
+// maxInfo is the maximum size of a description, in bytes.
+const maxInfo = 1 << 20
+
+// Serve lets the clients of a Unix socket add and read the backups in a folder, until ctx ends. They can neither change nor delete
+// a complete backup. Only the rule removes one.
+func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
+	if err := os.Remove(socket); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a killed process
+		return err
+	}
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		return err
+	}
+	s, routes := server{dir, rule}, http.NewServeMux()
+	routes.Handle("PUT /{name}/{shard}", handler(s.write))
+	routes.Handle("PUT /{name}", handler(s.finish))
+	routes.Handle("GET /{name}", handler(s.find))
+	routes.Handle("GET /{name}/{shard}", handler(s.open))
+	web := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
+	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
+	if err := web.Serve(listener); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+type handler func(http.ResponseWriter, *http.Request) error
+
+func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch err := h(w, r); {
+	case errors.Is(err, fs.ErrNotExist):
+		http.Error(w, err.Error(), http.StatusNotFound)
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	}
+}
+
+type server struct {
+	dir  Dir
+	rule Rule
+}
+
+func (s server) write(w http.ResponseWriter, r *http.Request) error {
+	shard, err := strconv.Atoi(r.PathValue("shard"))
+	if err != nil {
+		return err
+	}
+	file, err := s.dir.Write(r.Context(), r.PathValue("name"), shard, r.Body)
+	if err != nil {
+		_, _ = io.Copy(io.Discard, r.Body) // otherwise the client sees a broken connection, and not the cause
+		return err
+	}
+	return json.NewEncoder(w).Encode(file)
+}
+
+func (s server) finish(_ http.ResponseWriter, r *http.Request) error {
+	info, err := readInfo(r.Body)
+	if err != nil {
+		return err
+	}
+	if err := s.dir.Finish(r.Context(), info); err != nil {
+		return err
+	}
+	return s.dir.Prune(s.rule, info.Name)
+}
+
+func (s server) find(w http.ResponseWriter, r *http.Request) error {
+	info, err := s.dir.Find(r.Context(), r.PathValue("name"))
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(info)
+}
+
+func (s server) open(w http.ResponseWriter, r *http.Request) error {
+	shard, err := strconv.Atoi(r.PathValue("shard"))
+	if err != nil {
+		return err
+	}
+	info, err := s.dir.Find(r.Context(), r.PathValue("name"))
+	if err != nil {
+		return err
+	}
+	http.ServeFile(w, r, s.dir.file(info.Name, shard))
+	return nil
+}
+
+func readInfo(r io.Reader) (Info, error) {
+	text, err := io.ReadAll(io.LimitReader(r, maxInfo))
+	if err != nil {
+		return Info{}, fmt.Errorf("read the description of a backup: %w", err)
+	}
+	return ParseInfo(text)
+}

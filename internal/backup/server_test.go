@@ -1,0 +1,77 @@
+package backup_test
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/internal/backup"
+	"devctl/test/poll"
+)
+
+func TestServe(t *testing.T) {
+	t.Parallel()
+	dir, socket := backup.Dir(t.TempDir()), backup.Socket(filepath.Join(t.TempDir(), "socket"))
+	if _, err := socket.Find(t.Context(), backup.Name(noon)); err == nil || errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("without a server, the backup counts as missing: %v", err)
+	}
+	served := make(chan error)
+	go func() { served <- backup.Serve(t.Context(), string(socket), dir, backup.Rule{Keep: 1, Age: time.Hour}) }()
+	t.Cleanup(func() {
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	})
+	poll.Until(t, "the server answers", func() error {
+		if _, err := socket.Find(t.Context(), backup.Name(noon)); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+
+	first := write(t, socket, noon)
+	writing := func(name string, file io.Reader) error {
+		_, err := socket.Write(t.Context(), name, 0, file)
+		return err
+	}
+	next := backup.Name(noon.Add(time.Minute))
+	for want, err := range map[string]error{
+		"exists already":              writing(first.Name, strings.NewReader(noKeys+strings.Repeat(" ", 4<<20))),
+		"is not the name of a backup": writing("../"+next, strings.NewReader(noKeys)),
+		"unexpected EOF":              writing(next, strings.NewReader(noKeys[:12])),
+		"the replica is gone":         writing(next, iotest.ErrReader(errors.New("the replica is gone"))),
+		first.Name + " exists":        socket.Finish(t.Context(), backup.Info{Name: first.Name, Time: noon}),
+		"does not match":              socket.Finish(t.Context(), backup.Info{Name: "../" + next}),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+
+	// New backups push out no recent one, whatever time they claim.
+	second := write(t, socket, noon.AddDate(9, 0, 0))
+	found, err := socket.Find(t.Context(), first.Name)
+	if err != nil || !cmp.Equal(found, first) {
+		t.Fatalf("the first backup is %+v, %v", found, err)
+	}
+	if err := backup.Check(found, func(shard int) (io.ReadCloser, error) { return socket.Open(t.Context(), found, shard) }); err != nil {
+		t.Error(err)
+	}
+
+	long := time.Now().Add(-2 * time.Hour)
+	if err := os.Chtimes(filepath.Join(string(dir), backup.InfoDir, first.Name+".json"), long, long); err != nil {
+		t.Fatal(err)
+	}
+	third := write(t, socket, noon.Add(time.Hour))
+	if diff := cmp.Diff([]backup.Info{second, third}, list(t, dir)); diff != "" {
+		t.Errorf("two hours after the first backup, there are (-want +got):\n%s", diff)
+	}
+}

@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// answerTimeout is how long the server may take to answer a complete request.
+const answerTimeout = 2 * time.Minute
+
+// Socket is a client of Serve. Its methods are those of Dir.
+type Socket string
+
+// Write stores the file of one shard.
+func (s Socket) Write(ctx context.Context, name string, shard int, file io.Reader) (kept File, err error) {
+	answer, err := s.ask(ctx, http.MethodPut, fmt.Sprint(url.PathEscape(name), "/", shard), io.NopCloser(file))
+	if err != nil {
+		return File{}, err
+	}
+	defer answer.Close()
+	err = json.NewDecoder(answer).Decode(&kept)
+	return kept, err
+}
+
+// Finish turns the written files into a backup.
+func (s Socket) Finish(ctx context.Context, info Info) error {
+	text, err := json.Marshal(info)
+	if err != nil {
+		return fmt.Errorf("describe backup %s: %w", info.Name, err)
+	}
+	answer, err := s.ask(ctx, http.MethodPut, url.PathEscape(info.Name), bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	return answer.Close()
+}
+
+// Find describes one backup.
+func (s Socket) Find(ctx context.Context, name string) (Info, error) {
+	answer, err := s.ask(ctx, http.MethodGet, url.PathEscape(name), nil)
+	if err != nil {
+		return Info{}, err
+	}
+	defer answer.Close()
+	return readInfo(answer)
+}
+
+// Open opens the file of one shard.
+func (s Socket) Open(ctx context.Context, info Info, shard int) (io.ReadCloser, error) {
+	return s.ask(ctx, http.MethodGet, fmt.Sprint(url.PathEscape(info.Name), "/", shard), nil)
+}
+
+func (s Socket) ask(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://backups/"+path, body)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := (&http.Transport{DialContext: s.dial, DisableKeepAlives: true, ResponseHeaderTimeout: answerTimeout}).RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNotFound {
+		return nil, fmt.Errorf("backup %s: %w", path, fs.ErrNotExist)
+	}
+	reason, err := io.ReadAll(io.LimitReader(resp.Body, maxInfo))
+	return nil, errors.Join(errors.New(string(bytes.TrimSpace(reason))), err)
+}
+
+func (s Socket) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", string(s))
+	if err != nil { // not wrapped: a missing socket is not a missing backup
+		return nil, fmt.Errorf("the backup store does not run (%v), `devctl up` starts it", err)
+	}
+	return conn, nil
+}
