@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -159,14 +160,20 @@ func (m *Member) Start() {
 	m.cmd.Env = append(os.Environ(), m.Env...)
 	m.cmd.Stdout, m.cmd.Stderr = m.log, m.log
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := m.cmd.Start(); err != nil {
-		m.t.Fatalf("start etcd %s: %v", m.Name, err)
-	}
 	m.done = make(chan struct{})
+	started := make(chan error)
 	go func(cmd *exec.Cmd, done chan struct{}) {
+		// The signal comes when the thread ends that has started the process. So no other test may take this thread and end it.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		started <- cmd.Start()
 		_ = cmd.Wait()
 		close(done)
 	}(m.cmd, m.done)
+	if err := <-started; err != nil {
+		m.cmd = nil
+		m.t.Fatalf("start etcd %s: %v", m.Name, err)
+	}
 }
 
 // Stop kills the process, as if its machine died, and waits until it has exited.
