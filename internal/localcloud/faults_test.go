@@ -351,7 +351,9 @@ func TestMainsAreRemovedLast(t *testing.T) {
 // Backups are kept after that too.
 func TestSnapshotsOutliveTheMains(t *testing.T) {
 	c := connect(t, alpha)
-	nodes, _ := converge(t, c, group(t, c, alpha, api.RoleMain, 1), false)
+	mains := group(t, c, alpha, api.RoleMain, 1)
+	nodes, _ := converge(t, c, mains, false)
+	store := backupStore(t, c, mains)
 	converge(t, c, group(t, c, alpha, api.RoleData, 1), false)
 	if all, err := Snapshots(t.Context(), alpha.name); err != nil || len(all) != 0 {
 		t.Errorf("before the first there are %v, %v", all, err)
@@ -361,7 +363,7 @@ func TestSnapshotsOutliveTheMains(t *testing.T) {
 	if all, err := Backups(t.Context(), alpha.name); err != nil || len(all) != 0 {
 		t.Errorf("before the first there are the backups %v, %v", all, err)
 	}
-	on(t, c, nodes["main-1"], `mkdir /var/lib/devctl/backups/info && cd /var/lib/devctl/backups/info && touch .half &&
+	on(t, c, store, `mkdir /backups/info && cd /backups/info && touch .half &&
 		printf '{"name":"20261121T120001.000Z","time":"2026-11-21T12:00:01Z","shards":[{"keys":7}]}' >20261121T120001.000Z.json`)
 	if err := RemoveMainNodes(t.Context(), alpha.name); err != nil {
 		t.Fatal(err)
@@ -562,4 +564,22 @@ func TestDockerDiesHalfWay(t *testing.T) {
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
+}
+
+// backupStore starts the backup store of these main nodes, and returns its container.
+func backupStore(t *testing.T, c *Cloud, mains Group) Node {
+	t.Helper()
+	var err error
+	if c.Supervisor, err = supervisorProgramFile(); err != nil {
+		t.Fatal(err)
+	}
+	c.Want(mains)
+	if err := c.StoreBackups(t.Context(), mains.Stack, api.BackupSpec{Keep: 2}); err != nil {
+		t.Fatal(err)
+	}
+	store, err := c.findHelper(t.Context(), mains.Stack, roleBackups)
+	if err != nil || !store.running() {
+		t.Fatalf("the backup store is %+v, %v", store, err)
+	}
+	return Node{ID: store.id}
 }
