@@ -230,6 +230,18 @@ func TestCloudDeployment(t *testing.T) {
 	}
 }
 
+func TestDisksWithoutRedis(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{awsSpec, digitaloceanSpec} {
+		for data, want := range map[string]int{"{}": 0, "{disk: 20GiB}": 3, "{disk: 20GiB, count: 4}": 4} {
+			s := parse(t, file+"  devctl:redis: {shards: 0}\n  devctl:nodes: {data: "+data+"}\n")
+			if d := s.Deployment(api.ServiceImages{}, nil); len(d.Disks) != want || len(s.Group(api.RoleData)) != want {
+				t.Errorf("%s on %s: the nodes %v have the disks %v", data, s.Provider, d.Nodes, d.Disks)
+			}
+		}
+	}
+}
+
 // TestSpecAsJSON checks that the `config` commands print the same keys as in the file.
 func TestSpecAsJSON(t *testing.T) {
 	t.Parallel()

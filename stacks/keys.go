@@ -120,7 +120,7 @@ func commonKeys() []key {
 		{path: "devctl:nodes.data", doc: "Data nodes: Redis, and on clouds the services with volumes.",
 			want: "a mapping with the keys count, machineType and disk"},
 		{path: "devctl:nodes.data.count", example: 3, min: 0,
-			doc: "Number of data nodes, 0 without Redis. It must be at least the number of shards, so that losing one node leaves a majority of " +
+			doc: "Number of data nodes, 0 without Redis and disks. It must be at least the number of shards, so that losing one node leaves a majority of " +
 				"primaries. It must also be greater than replicas.",
 			want:  "a number from 3: losing one data node must leave a majority of primaries",
 			field: func(s *Spec) any { return &s.Nodes.Data.Count }},

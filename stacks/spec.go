@@ -278,7 +278,7 @@ func (s *Spec) fillIn() {
 	if s.Nodes.Worker.Max == 0 {
 		s.Nodes.Worker.Max = s.Nodes.Worker.Min
 	}
-	if s.Redis.Shards == 0 && !s.source.has("devctl:nodes.data.count") {
+	if s.Redis.Shards == 0 && s.Nodes.Data.Disk == 0 && !s.source.has("devctl:nodes.data.count") {
 		s.Nodes.Data.Count = 0
 	}
 	switch s.Provider {

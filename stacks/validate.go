@@ -48,8 +48,8 @@ func (l *loader) validateRedis() {
 		l.invalid("devctl:redis.shards", redis.Shards, "must be %s", wantShards)
 	}
 	if redis.Shards == 0 {
-		if l.sound("devctl:redis.shards", "devctl:nodes.data.count") && data > 0 {
-			l.invalid("devctl:nodes.data.count", data, "must be 0: only Redis uses data nodes, and devctl:redis.shards is 0")
+		if l.sound("devctl:redis.shards", "devctl:nodes.data.count", "devctl:nodes.data.disk") && data > 0 && l.spec.Nodes.Data.Disk == 0 {
+			l.invalid("devctl:nodes.data.count", data, "must be 0: only Redis uses data nodes without a disk, and devctl:redis.shards is 0")
 		}
 		return
 	}

@@ -80,8 +80,9 @@ func (l *loader) machineTypes() []machineTypeOf {
 }
 
 func (l *loader) validateCloud() {
-	if disk := l.spec.Nodes.Data.Disk; disk > 0 && l.spec.Redis.Shards == 0 {
-		l.invalid("devctl:nodes.data.disk", disk, "must be left out while devctl:redis.shards is 0: a stack without Redis has no data nodes")
+	const sentinels = 3
+	if data := l.spec.Nodes.Data; data.Disk > 0 && l.spec.Redis.Shards == 0 && data.Count < sentinels && l.sound("devctl:nodes.data.count") {
+		l.invalid("devctl:nodes.data.disk", data.Disk, "must be left out with fewer than %d data nodes: Redis servers on request need them for failovers", sentinels)
 	}
 	if len(l.spec.AdminCIDRs) == 0 && l.sound("devctl:adminCidrs") {
 		l.missing("devctl:adminCidrs", "a list of at least one IPv4 range on a cloud: devctl must reach the controllers from there")

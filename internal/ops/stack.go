@@ -182,10 +182,12 @@ func replaceable(st api.Status, node api.Identity) bool {
 		return others > st.Etcd.Members/2
 	case api.RoleData:
 		elsewhere := func(m api.ShardMember) bool { return m.InSync && m.Node != "" && m.Node != node.Name }
-		return st.Deployed == "" || len(st.Redis.Shards) > 0 &&
-			!slices.ContainsFunc(st.Redis.Shards, func(s api.ShardStatus) bool {
-				return !elsewhere(s.Primary) && !slices.ContainsFunc(s.Replicas, elsewhere)
-			})
+		if len(st.Redis.Shards) == 0 {
+			return st.Endpoint.Port == 0 // there is no Redis Cluster; otherwise its shards are not known
+		}
+		return !slices.ContainsFunc(st.Redis.Shards, func(s api.ShardStatus) bool {
+			return !elsewhere(s.Primary) && !slices.ContainsFunc(s.Replicas, elsewhere)
+		})
 	default:
 		other := func(n api.NodeStatus) bool { return n.Role == node.Role && n.Name != node.Name }
 		return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||

@@ -10,7 +10,7 @@ import (
 // healthy returns the status of a stack with three main nodes, two workers, and two data nodes with one shard.
 func healthy() api.Status {
 	st := api.Status{
-		Healthy: true, Deployed: "rev1", Settled: true, Etcd: api.EtcdStatus{Members: 3, Healthy: 3},
+		Healthy: true, Deployed: "rev1", Settled: true, Etcd: api.EtcdStatus{Members: 3, Healthy: 3}, Endpoint: api.EndpointStatus{Port: 7010},
 		Redis: api.RedisStatus{State: "ok", Shards: []api.ShardStatus{{
 			Primary: api.ShardMember{Node: "data-1", InSync: true}, Replicas: []api.ShardMember{{Node: "data-2", InSync: true}},
 		}}},
@@ -59,6 +59,7 @@ func TestReplaceable(t *testing.T) {
 		"a replica whose primary is gone":   {change(func(st *api.Status) { st.Redis.Shards[0].Primary = api.ShardMember{} }), replica, false},
 		"a data node with Redis unknown":    {change(func(st *api.Status) { st.Redis = api.RedisStatus{State: "fail"} }), primary, false},
 		"a data node before any deployment": {api.Status{}, primary, true},
+		"a data node without Redis":         {api.Status{Deployed: "rev1"}, primary, true},
 		"a worker":                          {healthy(), worker1, true},
 		"the last worker":                   {change(missing("worker-2")), worker1, false},
 		"the only worker":                   {change(without("worker-2")), worker1, true},

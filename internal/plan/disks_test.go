@@ -212,3 +212,19 @@ func TestRedisServersOnLostDisks(t *testing.T) {
 		t.Error("data-1 does not delete the volume from its present disk")
 	}
 }
+
+// TestDisksWithoutRedis checks that services run in the same places with and without a Redis Cluster.
+func TestDisksWithoutRedis(t *testing.T) {
+	t.Parallel()
+	places := func(d api.Deployment) (all []string) {
+		for _, op := range apps(Assignments(d, nil)) {
+			all = append(all, op.Assignment.Node+" "+op.Assignment.Unit)
+		}
+		return all
+	}
+	d := withDisks()
+	d.Redis.Shards, d.Balancer.Port = 0, 0
+	if diff := cmp.Diff(places(withDisks()), places(d)); diff != "" {
+		t.Errorf("(-with +without):\n%s", diff)
+	}
+}

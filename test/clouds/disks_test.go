@@ -116,3 +116,14 @@ func TestDigitalOceanDisks(t *testing.T) {
 	s.deletedAfter(typeVolume, typeDroplet)
 	s.destroys(v)
 }
+
+func TestDisksWithoutRedis(t *testing.T) {
+	t.Parallel()
+	for _, s := range []*stack{newStack(t, "aws", map[string]string{awsImage: ami}, amazon), newStack(t, "digitalocean", nil, digitalOcean)} {
+		v := shipped(t, s.options.Stack).withDisks(t).edit(t, "shards: 3", "shards: 0")
+		s.ups(v)
+		if got := s.counts()["Volume"]; got < 3 || got != s.spec(v).Nodes.Data.Count {
+			t.Errorf("%s has %d disks", s.options.Stack, got)
+		}
+	}
+}
