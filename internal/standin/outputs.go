@@ -129,3 +129,30 @@ func expand(pattern, seed, id string, inputs property.Map) string {
 		return "auto-" + text[:7] // like a name that the provider generates
 	})
 }
+
+// importID returns the ID that imports a resource. In the pattern, a list stands for its elements, and true for the input's name.
+func (r *resourceType) importID(t *Thing) string {
+	if r.Import == "" {
+		return t.ID
+	}
+	return placeholder.ReplaceAllStringFunc(r.Import, func(name string) string {
+		name = strings.Trim(name, "{}")
+		switch v := t.Inputs.Get(name); {
+		case name == "id":
+			return t.ID
+		case v.IsString():
+			return v.AsString()
+		case v.IsNumber():
+			return fmt.Sprint(v.AsNumber())
+		case v.IsBool() && v.AsBool():
+			return name
+		case v.IsArray():
+			var all []string
+			for _, e := range v.AsArray().All {
+				all = append(all, e.AsString())
+			}
+			return strings.Join(all, "_")
+		}
+		return ""
+	})
+}

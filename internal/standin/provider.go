@@ -89,6 +89,9 @@ func (s *provider) read(_ context.Context, req p.ReadRequest) (p.ReadResponse, e
 	if s.world == nil {
 		return p.ReadResponse{ID: req.ID, Properties: req.Properties, Inputs: req.Inputs}, nil
 	}
+	if req.Properties.Len() == 0 { // real providers take this as an import
+		req.ID = s.world.resolve(r, string(req.Urn.Type()), req.ID)
+	}
 	t, found := s.world.read(string(req.Urn.Type()), req.ID)
 	if !found {
 		return p.ReadResponse{}, nil

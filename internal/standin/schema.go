@@ -26,6 +26,10 @@ type schema struct {
 type resourceType struct {
 	// ID is the pattern of IDs, see expand.
 	ID string `json:"id"`
+	// Import is the pattern of the IDs that the provider imports, if they differ from ID. They are unique too. See importID.
+	Import string `json:"import"`
+	// Idempotent is set if a repeated request to create a resource succeeds, and creates no second one.
+	Idempotent bool `json:"idempotent"`
 	// DeleteFirst is an input with a name that the provider would otherwise generate. If it is set, a replacement can
 	// only be created after the old resource is deleted. It is "always" if there is no such input and this is always
 	// the case.

@@ -78,6 +78,13 @@ func (w *World) Lose(token, name string) bool {
 	return len(w.things) < before
 }
 
+// Delete is Lose for the resource with this ID. Others may have the same name.
+func (w *World) Delete(token, id string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.things = slices.DeleteFunc(w.things, func(t *Thing) bool { return t.Type == token && t.ID == id })
+}
+
 // Change changes a property of a resource without the engine's knowledge. It reports whether the resource exists.
 func (w *World) Change(token, name, changed string, value property.Value) bool {
 	w.mu.Lock()
@@ -137,17 +144,37 @@ func (w *World) find(token, id string) int {
 	return slices.IndexFunc(w.things, func(t *Thing) bool { return t.Type == token && t.ID == id })
 }
 
+// findImport is find for the ID that imports a resource.
+func (w *World) findImport(r *resourceType, token, id string) int {
+	return slices.IndexFunc(w.things, func(t *Thing) bool { return t.Type == token && r.importID(t) == id })
+}
+
+// resolve returns the ID of the resource that id imports, or "".
+func (w *World) resolve(r *resourceType, token, id string) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := w.findImport(r, token, id); i >= 0 {
+		return w.things[i].ID
+	}
+	return ""
+}
+
 func (w *World) create(r *resourceType, urn resource.URN, inputs property.Map) (Thing, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	token, name := string(urn.Type()), urn.Name()
+	for _, t := range w.things {
+		if r.Idempotent && t.Type == token && t.Name == name && len(r.diff(t.Outputs, t.Inputs, inputs)) == 0 {
+			return *t, nil
+		}
+	}
 	if taken := slices.ContainsFunc(w.things, func(t *Thing) bool { return t.Type == token && r.clash(t.Inputs, inputs) }); taken {
 		return Thing{}, fmt.Errorf("there is another %s with the same %s", token, strings.Join(r.Unique, " and "))
 	}
 	seed := fmt.Sprintf("%s %d", urn, w.made[string(urn)])
 	t := &Thing{Type: token, Name: name, Inputs: inputs, version: 1}
 	t.ID = expand(r.ID, seed, "", inputs)
-	if w.find(token, t.ID) >= 0 {
+	if w.findImport(r, token, r.importID(t)) >= 0 {
 		return Thing{}, fmt.Errorf("a %s with the id %s exists already", token, t.ID)
 	}
 	if err := w.begin("create", token, name); err != nil {
