@@ -98,13 +98,18 @@ func (c *Cloud) register(ctx *pulumi.Context, token, name string, inputs pulumi.
 // made adds the tag that finds a resource if an interrupted run has not saved it in the state. Machines do not have it:
 // their groups replace them.
 func (c *Cloud) made(tags pulumi.Input, name string) pulumi.Input {
-	value := c.id.ToStringOutput().ApplyT(func(id string) string { return components.Made(id, name) }).(pulumi.StringOutput)
+	value := c.mark(name)
 	if list, ofGroup := tags.(pulumi.Array); ofGroup {
 		return append(list, pulumi.Map{"key": pulumi.String(components.TagMade), "value": value, "propagateAtLaunch": pulumi.Bool(false)})
 	}
 	more := maps.Clone(tags.(pulumi.StringMap)) // resources may share the others
 	more[components.TagMade] = value
 	return more
+}
+
+// mark returns the text that shows whose resource this is, and its name in the program.
+func (c *Cloud) mark(name string) pulumi.StringOutput {
+	return c.id.ToStringOutput().ApplyT(func(id string) string { return components.Made(id, name) }).(pulumi.StringOutput)
 }
 
 // ProviderVersion is the version of the provider's plugin. Package internal/standin has a part of its schema.

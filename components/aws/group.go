@@ -72,6 +72,8 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		"description":      pulumi.String("The " + name + " nodes of stack " + g.Stack),
 		"assumeRolePolicy": pulumi.String(assumePolicy()),
 		"tags":             owned,
+		// AWS does not delete a role with a policy, and an interrupted run may not have saved the policy.
+		"forceDetachPolicies": pulumi.Bool(true),
 	})
 	if err != nil {
 		return err

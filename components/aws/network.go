@@ -9,6 +9,9 @@ import (
 
 const anywhere = "0.0.0.0/0"
 
+// SlotRange is the description of the range that each subnet reserves for slots.
+const SlotRange = "Main and data nodes"
+
 // Network creates the VPC, a public subnet in each zone, and the security groups of the roles.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
 	c.id, c.current, c.ready = args.ID, nil, nil // the program runs twice with one Cloud: for the preview, and for the update
@@ -115,7 +118,7 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 		"subnetId":        subnet.ID(),
 		"cidrBlock":       pulumi.String(zone.Slots),
 		"reservationType": pulumi.String("explicit"),
-		"description":     pulumi.String("Main and data nodes"),
+		"description":     pulumi.String(SlotRange),
 	})
 	c.ready = append(c.ready, route, reservation)
 	return err
@@ -180,16 +183,16 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error 
 	if err != nil {
 		return err
 	}
-	allow := func(name, description string, from api.Role) error {
+	allow := func(name string, from api.Role) error {
 		rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", name, pulumi.Map{
 			"type": pulumi.String("ingress"), "protocol": pulumi.String("tcp"), "fromPort": pulumi.Int(443), "toPort": pulumi.Int(443),
-			"securityGroupId": group.ID(), "sourceSecurityGroupId": c.groups[from], "description": pulumi.String(description),
+			"securityGroupId": group.ID(), "sourceSecurityGroupId": c.groups[from], "description": c.mark(name),
 		})
 		c.ready = append(c.ready, rule)
 		return err
 	}
-	if err = allow(name, "from-workers", api.RoleWorker); err == nil && disks {
-		err = allow(name+"-from-data", "from-data", api.RoleData)
+	if err = allow(name, api.RoleWorker); err == nil && disks {
+		err = allow(name+"-from-data", api.RoleData)
 	}
 	if err != nil {
 		return err
@@ -239,8 +242,9 @@ var protocols = map[components.Protocol]string{components.TCP: "tcp", components
 
 func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, name string, inputs pulumi.Map) error {
 	inputs["securityGroupId"] = c.groups[role]
-	inputs["description"] = pulumi.String(name)
-	rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", string(role)+"-"+name, inputs)
+	name = string(role) + "-" + name
+	inputs["description"] = c.mark(name) // this type has no tags
+	rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", name, inputs)
 	c.ready = append(c.ready, rule)
 	return err
 }

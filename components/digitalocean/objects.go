@@ -67,9 +67,10 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		return components.Artifacts{}, err
 	}
 	c.reader, err = register(ctx, "digitalocean:index/spacesKey:SpacesKey", "reader", pulumi.Map{
-		"name":   pulumi.String(api.ResourceName(args.Stack, "reader")),
+		"name":   pulumi.Sprintf("%s-%s", api.ResourceName(args.Stack, "reader"), c.id),
 		"grants": pulumi.Array{pulumi.Map{"bucket": c.bucket.Name, "permission": pulumi.String("read")}},
-	}, pulumi.AdditionalSecretOutputs([]string{"secretKey"}))
+	}, pulumi.AdditionalSecretOutputs([]string{"secretKey"}),
+		pulumi.IgnoreChanges([]string{"name"})) // the key of an older devctl has no ID in its name, and machines depend on it
 	if err != nil {
 		return components.Artifacts{}, err
 	}

@@ -1050,6 +1050,7 @@ Role data:
           Sid: Machines
       Version: "2012-10-17"
     description: The data nodes of stack aws
+    forceDetachPolicies: true
     name: devctl-aws-data
     tags:
       Name: devctl-aws-data
@@ -1070,6 +1071,7 @@ Role main:
           Sid: Machines
       Version: "2012-10-17"
     description: The main nodes of stack aws
+    forceDetachPolicies: true
     name: devctl-aws-main
     tags:
       Name: devctl-aws-main
@@ -1090,6 +1092,7 @@ Role worker:
           Sid: Machines
       Version: "2012-10-17"
     description: The worker nodes of stack aws
+    forceDetachPolicies: true
     name: devctl-aws-worker
     tags:
       Name: devctl-aws-worker
@@ -1308,7 +1311,7 @@ SecurityGroup worker:
     - Vpc network
 SecurityGroupRule data-agent-from-main:
   inputs:
-    description: agent-from-main
+    description: e9b6d048158a/data-agent-from-main
     fromPort: 9445
     protocol: tcp
     securityGroupId: id of data
@@ -1316,11 +1319,12 @@ SecurityGroupRule data-agent-from-main:
     toPort: 9445
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
     - SecurityGroup main
 SecurityGroupRule data-redis-bus-from-data:
   inputs:
-    description: redis-bus-from-data
+    description: e9b6d048158a/data-redis-bus-from-data
     fromPort: 17101
     protocol: tcp
     securityGroupId: id of data
@@ -1328,10 +1332,11 @@ SecurityGroupRule data-redis-bus-from-data:
     toPort: 17103
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
 SecurityGroupRule data-redis-from-data:
   inputs:
-    description: redis-from-data
+    description: e9b6d048158a/data-redis-from-data
     fromPort: 7101
     protocol: tcp
     securityGroupId: id of data
@@ -1339,10 +1344,11 @@ SecurityGroupRule data-redis-from-data:
     toPort: 7103
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
 SecurityGroupRule data-redis-from-main:
   inputs:
-    description: redis-from-main
+    description: e9b6d048158a/data-redis-from-main
     fromPort: 7101
     protocol: tcp
     securityGroupId: id of data
@@ -1350,11 +1356,12 @@ SecurityGroupRule data-redis-from-main:
     toPort: 7103
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
     - SecurityGroup main
 SecurityGroupRule data-redis-from-worker:
   inputs:
-    description: redis-from-worker
+    description: e9b6d048158a/data-redis-from-worker
     fromPort: 7101
     protocol: tcp
     securityGroupId: id of data
@@ -1362,23 +1369,25 @@ SecurityGroupRule data-redis-from-worker:
     toPort: 7103
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
     - SecurityGroup worker
 SecurityGroupRule data-ssh-from-admins:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
-    description: ssh-from-admins
+    description: e9b6d048158a/data-ssh-from-admins
     fromPort: 22
     protocol: tcp
     securityGroupId: id of data
     toPort: 22
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
 SecurityGroupRule data-ssh-from-main:
   inputs:
-    description: ssh-from-main
+    description: e9b6d048158a/data-ssh-from-main
     fromPort: 22
     protocol: tcp
     securityGroupId: id of data
@@ -1386,23 +1395,25 @@ SecurityGroupRule data-ssh-from-main:
     toPort: 22
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
     - SecurityGroup main
 SecurityGroupRule data-to-nodes:
   inputs:
     cidrBlocks:
       - 10.10.0.0/16
-    description: to-nodes
+    description: e9b6d048158a/data-to-nodes
     fromPort: 0
     protocol: "-1"
     securityGroupId: id of data
     toPort: 0
     type: egress
   after:
+    - Authority authority
     - SecurityGroup data
 SecurityGroupRule data-to-s3:
   inputs:
-    description: to-s3
+    description: e9b6d048158a/data-to-s3
     fromPort: 443
     prefixListIds:
       - pl-s3
@@ -1411,11 +1422,12 @@ SecurityGroupRule data-to-s3:
     toPort: 443
     type: egress
   after:
+    - Authority authority
     - SecurityGroup data
     - VpcEndpoint s3
 SecurityGroupRule ec2:
   inputs:
-    description: from-workers
+    description: e9b6d048158a/ec2
     fromPort: 443
     protocol: tcp
     securityGroupId: id of ec2
@@ -1423,11 +1435,12 @@ SecurityGroupRule ec2:
     toPort: 443
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup ec2
     - SecurityGroup worker
 SecurityGroupRule main-agent-from-main:
   inputs:
-    description: agent-from-main
+    description: e9b6d048158a/main-agent-from-main
     fromPort: 9445
     protocol: tcp
     securityGroupId: id of main
@@ -1435,22 +1448,24 @@ SecurityGroupRule main-agent-from-main:
     toPort: 9445
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule main-controller-from-admins:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
-    description: controller-from-admins
+    description: e9b6d048158a/main-controller-from-admins
     fromPort: 9443
     protocol: tcp
     securityGroupId: id of main
     toPort: 9443
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule main-controller-from-data:
   inputs:
-    description: controller-from-data
+    description: e9b6d048158a/main-controller-from-data
     fromPort: 9443
     protocol: tcp
     securityGroupId: id of main
@@ -1458,11 +1473,12 @@ SecurityGroupRule main-controller-from-data:
     toPort: 9443
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
     - SecurityGroup main
 SecurityGroupRule main-controller-from-worker:
   inputs:
-    description: controller-from-worker
+    description: e9b6d048158a/main-controller-from-worker
     fromPort: 9443
     protocol: tcp
     securityGroupId: id of main
@@ -1470,11 +1486,12 @@ SecurityGroupRule main-controller-from-worker:
     toPort: 9443
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
 SecurityGroupRule main-etcd-from-data:
   inputs:
-    description: etcd-from-data
+    description: e9b6d048158a/main-etcd-from-data
     fromPort: 2379
     protocol: tcp
     securityGroupId: id of main
@@ -1482,11 +1499,12 @@ SecurityGroupRule main-etcd-from-data:
     toPort: 2379
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup data
     - SecurityGroup main
 SecurityGroupRule main-etcd-from-main:
   inputs:
-    description: etcd-from-main
+    description: e9b6d048158a/main-etcd-from-main
     fromPort: 2379
     protocol: tcp
     securityGroupId: id of main
@@ -1494,10 +1512,11 @@ SecurityGroupRule main-etcd-from-main:
     toPort: 2379
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule main-etcd-from-worker:
   inputs:
-    description: etcd-from-worker
+    description: e9b6d048158a/main-etcd-from-worker
     fromPort: 2379
     protocol: tcp
     securityGroupId: id of main
@@ -1505,11 +1524,12 @@ SecurityGroupRule main-etcd-from-worker:
     toPort: 2379
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
 SecurityGroupRule main-etcd-peers-from-main:
   inputs:
-    description: etcd-peers-from-main
+    description: e9b6d048158a/main-etcd-peers-from-main
     fromPort: 2380
     protocol: tcp
     securityGroupId: id of main
@@ -1517,46 +1537,50 @@ SecurityGroupRule main-etcd-peers-from-main:
     toPort: 2380
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule main-ssh-from-admins:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
-    description: ssh-from-admins
+    description: e9b6d048158a/main-ssh-from-admins
     fromPort: 22
     protocol: tcp
     securityGroupId: id of main
     toPort: 22
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule main-to-https:
   inputs:
     cidrBlocks:
       - 0.0.0.0/0
-    description: to-https
+    description: e9b6d048158a/main-to-https
     fromPort: 443
     protocol: tcp
     securityGroupId: id of main
     toPort: 443
     type: egress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule main-to-nodes:
   inputs:
     cidrBlocks:
       - 10.10.0.0/16
-    description: to-nodes
+    description: e9b6d048158a/main-to-nodes
     fromPort: 0
     protocol: "-1"
     securityGroupId: id of main
     toPort: 0
     type: egress
   after:
+    - Authority authority
     - SecurityGroup main
 SecurityGroupRule worker-agent-from-main:
   inputs:
-    description: agent-from-main
+    description: e9b6d048158a/worker-agent-from-main
     fromPort: 9445
     protocol: tcp
     securityGroupId: id of worker
@@ -1564,11 +1588,12 @@ SecurityGroupRule worker-agent-from-main:
     toPort: 9445
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
 SecurityGroupRule worker-endpoint-from-worker:
   inputs:
-    description: endpoint-from-worker
+    description: e9b6d048158a/worker-endpoint-from-worker
     fromPort: 7010
     protocol: tcp
     securityGroupId: id of worker
@@ -1576,10 +1601,11 @@ SecurityGroupRule worker-endpoint-from-worker:
     toPort: 7010
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-instances-from-worker:
   inputs:
-    description: instances-from-worker
+    description: e9b6d048158a/worker-instances-from-worker
     fromPort: 20000
     protocol: tcp
     securityGroupId: id of worker
@@ -1587,46 +1613,50 @@ SecurityGroupRule worker-instances-from-worker:
     toPort: 29999
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-port-8080-from-clients:
   inputs:
     cidrBlocks:
       - 203.0.113.0/24
-    description: port-8080-from-clients
+    description: e9b6d048158a/worker-port-8080-from-clients
     fromPort: 8080
     protocol: tcp
     securityGroupId: id of worker
     toPort: 8080
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-redis-from-clients:
   inputs:
     cidrBlocks:
       - 203.0.113.0/24
-    description: redis-from-clients
+    description: e9b6d048158a/worker-redis-from-clients
     fromPort: 7010
     protocol: tcp
     securityGroupId: id of worker
     toPort: 7010
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-shards-from-clients:
   inputs:
     cidrBlocks:
       - 203.0.113.0/24
-    description: shards-from-clients
+    description: e9b6d048158a/worker-shards-from-clients
     fromPort: 7101
     protocol: tcp
     securityGroupId: id of worker
     toPort: 7103
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-shards-from-worker:
   inputs:
-    description: shards-from-worker
+    description: e9b6d048158a/worker-shards-from-worker
     fromPort: 7101
     protocol: tcp
     securityGroupId: id of worker
@@ -1634,22 +1664,24 @@ SecurityGroupRule worker-shards-from-worker:
     toPort: 7103
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-ssh-from-admins:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
-    description: ssh-from-admins
+    description: e9b6d048158a/worker-ssh-from-admins
     fromPort: 22
     protocol: tcp
     securityGroupId: id of worker
     toPort: 22
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-ssh-from-main:
   inputs:
-    description: ssh-from-main
+    description: e9b6d048158a/worker-ssh-from-main
     fromPort: 22
     protocol: tcp
     securityGroupId: id of worker
@@ -1657,47 +1689,51 @@ SecurityGroupRule worker-ssh-from-main:
     toPort: 22
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
 SecurityGroupRule worker-stats-from-admins:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
-    description: stats-from-admins
+    description: e9b6d048158a/worker-stats-from-admins
     fromPort: 7020
     protocol: tcp
     securityGroupId: id of worker
     toPort: 7020
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-to-https:
   inputs:
     cidrBlocks:
       - 0.0.0.0/0
-    description: to-https
+    description: e9b6d048158a/worker-to-https
     fromPort: 443
     protocol: tcp
     securityGroupId: id of worker
     toPort: 443
     type: egress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-to-nodes:
   inputs:
     cidrBlocks:
       - 10.10.0.0/16
-    description: to-nodes
+    description: e9b6d048158a/worker-to-nodes
     fromPort: 0
     protocol: "-1"
     securityGroupId: id of worker
     toPort: 0
     type: egress
   after:
+    - Authority authority
     - SecurityGroup worker
 SecurityGroupRule worker-vrrp-from-worker:
   inputs:
-    description: vrrp-from-worker
+    description: e9b6d048158a/worker-vrrp-from-worker
     fromPort: 0
     protocol: "112"
     securityGroupId: id of worker
@@ -1705,6 +1741,7 @@ SecurityGroupRule worker-vrrp-from-worker:
     toPort: 0
     type: ingress
   after:
+    - Authority authority
     - SecurityGroup worker
 Subnet eu-central-1a:
   inputs:
