@@ -55,8 +55,8 @@ func (c Client) endpoint(service string) string {
 	if c.Endpoint != nil {
 		return c.Endpoint(service)
 	}
-	if service == iam { // it has no regions
-		return "https://iam.amazonaws.com"
+	if service == iam || service == route53 {
+		return "https://" + service + ".amazonaws.com"
 	}
 	return "https://" + service + "." + c.Region + ".amazonaws.com"
 }
@@ -71,6 +71,12 @@ type refusal struct {
 // final reports whether AWS would refuse the request again.
 func (r refusal) final() bool {
 	return r.status < 500 && r.status != http.StatusTooManyRequests && !strings.HasPrefix(r.code, "Throttl")
+}
+
+// refusedForGood reports whether err is a final refusal.
+func refusedForGood(err error) bool {
+	var no refusal
+	return errors.As(err, &no) && no.final()
 }
 
 func (r refusal) Error() string { return fmt.Sprintf("%s (%d): %s", r.code, r.status, r.text) }
@@ -286,6 +292,15 @@ func (c Client) List(ctx context.Context, folder string) ([]Object, error) {
 		}
 		query.Set("continuation-token", page.Next)
 	}
+}
+
+// EmptyBucket reports whether a bucket exists, can be read, and has no objects.
+func (c Client) EmptyBucket(ctx context.Context, bucket string) (bool, error) {
+	objects, err := c.List(ctx, "s3://"+bucket)
+	if refusedForGood(err) {
+		return false, nil
+	}
+	return err == nil && len(objects) == 0, err
 }
 
 // object returns the address of s3://bucket/key.

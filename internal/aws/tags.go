@@ -4,14 +4,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/xml"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 )
 
-// iam is the service with roles and instance profiles.
-const iam = "iam"
+// These services have no regions. All requests to them are signed for globalRegion.
+const (
+	iam          = "iam"
+	route53      = "route53"
+	globalRegion = "us-east-1"
+)
 
 // Resource is a resource of EC2 with a tag.
 type Resource struct {
@@ -22,24 +25,36 @@ type Resource struct {
 
 // Resources returns the resources of EC2 with a tag whose value begins with prefix.
 func (c Client) Resources(ctx context.Context, key, prefix string) ([]Resource, error) {
-	var all []Resource
-	form := url.Values{
-		"Action": {"DescribeTags"}, "Version": {"2016-11-15"},
+	return describe[Resource](ctx, c, "DescribeTags", "tagSet", url.Values{
 		"Filter.1.Name": {"key"}, "Filter.1.Value.1": {key}, "Filter.2.Name": {"value"}, "Filter.2.Value.1": {prefix + "*"},
-	}
+	})
+}
+
+// describe calls an action of EC2, and returns the items of a list from all pages of the answer.
+func describe[T any](ctx context.Context, c Client, action, list string, form url.Values) ([]T, error) {
+	form.Set("Action", action)
+	form.Set("Version", "2016-11-15")
+	var all []T
 	for {
 		answer, err := c.query(ctx, "ec2", form)
 		var page struct {
-			Resources []Resource `xml:"tagSet>item"`
-			Next      string     `xml:"nextToken"`
+			Lists []struct {
+				XMLName xml.Name
+				Items   []T `xml:"item"`
+			} `xml:",any"`
+			Next string `xml:"nextToken"`
 		}
 		if err == nil {
 			err = xml.Unmarshal(answer, &page)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look up resources of EC2 with the tag %s=%s: %w", key, prefix, err)
+			return nil, fmt.Errorf("call ec2:%s: %w", action, err)
 		}
-		all = append(all, page.Resources...)
+		for _, l := range page.Lists {
+			if l.XMLName.Local == list {
+				all = append(all, l.Items...)
+			}
+		}
 		if page.Next == "" {
 			return all, nil
 		}
@@ -59,7 +74,7 @@ func (c Client) ProfileTag(ctx context.Context, profile, key string) (string, er
 
 func (c Client) identityTag(ctx context.Context, form url.Values, key string) (string, error) {
 	form.Set("Version", "2010-05-08")
-	c.Region = "us-east-1" // all requests to IAM are signed for this region
+	c.Region = globalRegion
 	answer, err := c.query(ctx, iam, form)
 	return tagIn(answer, err, key)
 }
@@ -73,8 +88,7 @@ func (c Client) BucketTag(ctx context.Context, bucket, key string) (string, erro
 
 // tagIn reads the value of a tag in an answer of IAM or S3. Both use the same elements, at different depths.
 func tagIn(answer []byte, err error, key string) (string, error) {
-	var no refusal
-	if errors.As(err, &no) && no.final() {
+	if refusedForGood(err) {
 		return "", nil
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"time"
@@ -81,23 +82,12 @@ type Pool struct {
 	} `json:"droplet_template"`
 }
 
-// maxListed is the maximum number of resources in one answer. A role has fewer nodes.
-const maxListed = "200"
+// maxListed is the maximum number of resources in one answer.
+const maxListed = 200
 
 // Droplets returns all droplets with a tag.
 func (c Client) Droplets(ctx context.Context, tag string) ([]Droplet, error) {
-	var found struct {
-		Droplets []Droplet `json:"droplets"`
-	}
-	query := url.Values{"tag_name": {tag}, "per_page": {maxListed}}
-	body, err := c.call(ctx, http.MethodGet, "/v2/droplets?"+query.Encode(), nil, http.StatusOK)
-	if err == nil {
-		err = json.Unmarshal(body, &found)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list the droplets with the tag %s: %w", tag, err)
-	}
-	return found.Droplets, nil
+	return list[Droplet](ctx, c, "droplets", "droplets", url.Values{"tag_name": {tag}})
 }
 
 // Remove deletes a droplet with its disk. It succeeds if the droplet no longer exists.
@@ -113,7 +103,8 @@ type Resource struct {
 	ID          ID     `json:"id"`
 	Description string `json:"description"`
 	Name        string `json:"name"`
-	Range       string `json:"ip_range"` // of a VPC
+	Range       string `json:"ip_range"`   // of a VPC
+	AccessKey   string `json:"access_key"` // the ID of a key for Spaces
 	Outbound    []struct {
 		Destinations struct{ Addresses []string }
 	} `json:"outbound_rules"` // of a firewall
@@ -140,38 +131,52 @@ func (id *ID) UnmarshalJSON(data []byte) error {
 
 // List returns the account's own resources of a kind, such as vpcs.
 func (c Client) List(ctx context.Context, kind string) ([]Resource, error) {
-	var found map[string]json.RawMessage
-	var all []Resource
-	query := url.Values{"per_page": {maxListed}}
+	query := url.Values{}
 	if kind == "images" {
 		query.Set("private", "true")
 	}
-	body, err := c.call(ctx, http.MethodGet, "/v2/"+kind+"?"+query.Encode(), nil, http.StatusOK)
-	if err == nil {
-		err = json.Unmarshal(body, &found)
+	return list[Resource](ctx, c, kind, path.Base(kind), query)
+}
+
+// list returns the resources of a kind, from all pages. field is their name in the answer.
+func list[T any](ctx context.Context, c Client, kind, field string, query url.Values) ([]T, error) {
+	var all []T
+	query.Set("per_page", strconv.Itoa(maxListed))
+	for next := 2; ; next++ {
+		var answer map[string]json.RawMessage
+		var page []T
+		body, err := c.call(ctx, http.MethodGet, "/v2/"+kind+"?"+query.Encode(), nil, http.StatusOK)
+		if err == nil {
+			err = json.Unmarshal(body, &answer)
+		}
+		if err == nil && answer[field] != nil {
+			err = json.Unmarshal(answer[field], &page)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("list the %s: %w", field, err)
+		}
+		if all = append(all, page...); len(page) < maxListed {
+			return all, nil
+		}
+		query.Set("page", strconv.Itoa(next))
 	}
-	if err == nil {
-		err = json.Unmarshal(found[kind], &all)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list the %s: %w", kind, err)
-	}
-	return all, nil
 }
 
 // Pools returns the pools of the account.
 func (c Client) Pools(ctx context.Context) ([]Pool, error) {
-	var found struct {
-		Pools []Pool `json:"autoscale_pools"`
-	}
-	body, err := c.call(ctx, http.MethodGet, "/v2/droplets/autoscale?per_page="+maxListed, nil, http.StatusOK)
-	if err == nil {
-		err = json.Unmarshal(body, &found)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list the droplet pools: %w", err)
-	}
-	return found.Pools, nil
+	return list[Pool](ctx, c, "droplets/autoscale", "autoscale_pools", url.Values{})
+}
+
+// ReservedIP is a reserved address.
+type ReservedIP struct {
+	IP      string
+	Region  struct{ Slug string }
+	Droplet *Droplet // nil if it is not assigned
+}
+
+// ReservedIPs returns the reserved addresses of the account.
+func (c Client) ReservedIPs(ctx context.Context) ([]ReservedIP, error) {
+	return list[ReservedIP](ctx, c, "reserved_ips", "reserved_ips", url.Values{})
 }
 
 // RemovePool deletes a pool with its droplets. They disappear a little later.

@@ -150,7 +150,7 @@ func TestDroplets(t *testing.T) {
 		t.Error(err)
 	}
 	client.Token = "old"
-	const want = "list the droplets with the tag x: 401 Unauthorized: Unable to authenticate you"
+	const want = "list the droplets: 401 Unauthorized: Unable to authenticate you"
 	if _, err := client.Droplets(t.Context(), "x"); err == nil || err.Error() != want {
 		t.Errorf("error = %v\nwant    %s", err, want)
 	}
