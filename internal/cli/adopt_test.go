@@ -11,6 +11,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -28,11 +29,16 @@ func (f fakeAccount) Unsaved(_ context.Context, _ *stacks.Spec, id string, saved
 	return f.found, f.err
 }
 
+func (fakeAccount) Unmarked(context.Context, *stacks.Spec, []clouds.Resource, bool) ([]string, error) {
+	return []string{"the empty bucket b"}, nil
+}
+
 // TestAdopt checks what up and destroy do with resources that an interrupted update has created but not saved.
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	group := clouds.Resource{Type: "aws:autoscaling/group:Group", Name: "data-1", ID: "devctl-aws-data-1"}
 	second := clouds.Resource{Type: "aws:ec2/vpc:Vpc", Name: "network-vpc-1", ID: "vpc-1"}
+	existing := func(r clouds.Resource) engine.Existing { return engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID} }
 	for name, tc := range map[string]struct {
 		command string
 		found   []clouds.Resource
@@ -41,10 +47,11 @@ func TestAdopt(t *testing.T) {
 		says    []string
 		adopted []engine.Existing
 	}{
-		"nothing": {"up", nil, nil, 0, nil, nil},
+		"nothing":    {"up", nil, nil, 0, []string{"may have left behind the empty bucket b. ", "delete it in the cloud's console"}, nil},
+		"what stays": {"destroy", nil, nil, 0, []string{"stay, because their owner is not known: the empty bucket b."}, nil},
 		"up": {"up", []clouds.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "},
-			[]engine.Existing{engine.Existing(group)}},
-		"destroy":   {"destroy", []clouds.Resource{group, second}, nil, 0, nil, []engine.Existing{engine.Existing(group), engine.Existing(second)}},
+			[]engine.Existing{existing(group)}},
+		"destroy":   {"destroy", []clouds.Resource{group, second}, nil, 0, nil, []engine.Existing{existing(group), existing(second)}},
 		"no answer": {"up", nil, errors.New("timeout"), 1, []string{"nothing was changed: timeout"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +62,7 @@ func TestAdopt(t *testing.T) {
 			for _, secret := range w.spec("aws").Secrets() {
 				w.state.secrets[secret.Config] = testTime
 			}
-			w.deps.account = func(context.Context, *stacks.Spec, string) (account, error) {
+			w.deps.account = func(context.Context, *stacks.Spec, string) (ops.Account, error) {
 				return fakeAccount{t, tc.found, tc.err}, nil
 			}
 			w.env.basis = engine.Basis{Resources: []engine.BasisResource{{

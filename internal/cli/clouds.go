@@ -8,6 +8,7 @@ import (
 
 	"devctl/components"
 	"devctl/images"
+	"devctl/internal/cli/planview"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
@@ -18,6 +19,14 @@ import (
 // machines one by one, up replaces only these.
 func (d *deps) cloudOf(spec *stacks.Spec, set *images.Set, allowed []string) components.Cloud {
 	return clouds.Of(spec, set, nodeDir(binDir(d.getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
+}
+
+// leftoversOf returns what handles the resources of a cloud stack that are not in its state.
+func (d *deps) leftoversOf(stack string, spec *stacks.Spec, state ops.State) ops.Leftovers {
+	return ops.Leftovers{
+		Stack: stack, Spec: spec, State: state, Token: d.getenv("DIGITALOCEAN_TOKEN"),
+		Account: d.account, Droplets: d.droplets, Say: d.say, Noun: planview.Noun,
+	}
 }
 
 // openSlots implements deps.slots.

@@ -74,9 +74,9 @@ type deps struct {
 	// buckets returns the client for the buckets in a region of a cloud.
 	buckets func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error)
 	// droplets returns DigitalOcean's API for a token.
-	droplets func(token string) droplets
+	droplets func(token string) ops.Droplets
 	// account opens the account of the stack's cloud. token is for DigitalOcean.
-	account func(ctx context.Context, spec *stacks.Spec, token string) (account, error)
+	account func(ctx context.Context, spec *stacks.Spec, token string) (ops.Account, error)
 	// credentials checks this machine's credentials for the stack's cloud.
 	credentials func(ctx context.Context, spec *stacks.Spec) error
 	leftovers   func(ctx context.Context, stack string) ([]string, error) // on this machine
@@ -159,9 +159,6 @@ func (d *deps) outputs(ctx context.Context, stack string) (*stacks.Outputs, erro
 	out, err := decodeOutputs(values)
 	return out, ops.WithNext(err, d.command("up")+" continues where it stopped")
 }
-
-// assignedTimeout is how long the controllers have to answer before a change.
-const assignedTimeout = 5 * time.Second
 
 // readOutputs returns nil for a stack that is not up.
 func readOutputs(ctx context.Context, d *deps, stack string) (*stacks.Outputs, error) {

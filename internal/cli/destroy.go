@@ -70,26 +70,24 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		return err
 	}
 	defer env.Close()
-	var tags, unchecked []string // tags that stay
+	var tags, unchecked, unmarked []string // what stays
 	if env.Exists() {
-		if err := adopt(ctx, d, env, spec, true); err != nil {
+		left := d.leftoversOf(stack, spec, env)
+		if unmarked, err = left.Adopt(ctx, true); err != nil {
 			return err
 		}
-		left, _, err := findStrays(ctx, d, env, spec)
+		destroy, _, err := left.Sweeping(ctx, env.Destroy, nil)
 		if err != nil {
 			return err
 		}
-		if len(left) > 0 {
-			env = sweeping{env, d, spec, left, nil}
-		}
-		unchecked = uncheckedTags(ctx, env, stack, spec)
+		own := left.Tags(ctx)
 		work.Forget = env.Remove
 		work.Resources = func(ctx context.Context) error {
 			show := d.display()
 			defer show.Close()
-			_, err := runOperation(ctx, d, show, env.Destroy, "Destroying stack "+stack, "Destroyed stack "+stack)
+			_, err := runOperation(ctx, d, show, destroy, "Destroying stack "+stack, "Destroyed stack "+stack)
 			if err == nil {
-				tags, err = removeTags(ctx, d, env, stack, spec)
+				tags, unchecked, err = own.Remove(ctx)
 			}
 			return err
 		}
@@ -106,6 +104,8 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	case len(unchecked) > 0:
 		d.say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in DigitalOcean's control panel.",
 			stack, strings.Join(unchecked, ", "))
+	case len(unmarked) > 0:
+		d.say("Removed stack %s. These resources stay, because their owner is not known: %s.", stack, strings.Join(unmarked, ", "))
 	case found:
 		d.say("Removed stack %s completely.", stack)
 	default:

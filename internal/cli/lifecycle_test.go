@@ -278,7 +278,9 @@ func TestRemedies(t *testing.T) {
 	for message, want := range map[string]string{
 		"DELETE https://api.digitalocean.com/v2/vpcs/5f0c: 403 Can not delete default VPCs":                                               "this VPC is the default of its region; ",
 		"POST https://api.digitalocean.com/v2/vpcs: 422 This range/size overlaps with another VPC network in your account: x 10.0.0.0/20": "if that VPC has this stack's name and is empty, ",
-		"InvalidPermission.Duplicate: the specified rule already exists":                                                                  "if an interrupted update has left this rule, ",
+		"InvalidPermission.Duplicate: the specified rule already exists":                                                                  "if an interrupted update has left this resource ",
+		"Error creating Spaces bucket: BucketAlreadyExists":                                                                               "if this bucket is yours and empty, ",
+		"Tried to create resource record set [name='a.example.com.', type='A'] but it already exists":                                     "if nothing uses this DNS name, ",
 		"VolumeInUse: Volume vol-1 is currently attached to i-1":                                                                          "if the disk's node stays, detach ",
 	} {
 		w := newWorld(t)

@@ -15,12 +15,9 @@ import (
 	"devctl/stacks"
 )
 
-// operation is a method of environment that changes something.
-type operation func(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-
 // runOperation runs the engine and shows its progress. title and done name the step while it runs and afterwards. The
 // first Ctrl-C (ctx) lets current steps finish, the second (d.hard) stops the engine at once.
-func runOperation(ctx context.Context, d *deps, show *progress.Display, op operation, title, done string) (engine.Summary, error) {
+func runOperation(ctx context.Context, d *deps, show *progress.Display, op ops.Operation, title, done string) (engine.Summary, error) {
 	show.Start(title)
 	told := context.AfterFunc(ctx, func() {
 		show.Print(progress.Warn, "Interrupted: finishing the running steps. Ctrl-C again stops at once.")
@@ -105,15 +102,20 @@ var remedies = map[string]string{
 		"otherwise, choose another devctl:network.cidr",
 	"VolumeInUse":           detachDisk, // AWS
 	"Error deleting volume": detachDisk, // DigitalOcean
-	// These resources of AWS have no tags, so devctl cannot adopt them.
+	// devctl does not continue with these if you created them, or if the state still has the resource that they replace.
 	"InvalidPermission.Duplicate": deleteUnsaved,
 	"RouteAlreadyExists":          deleteUnsaved,
 	"Resource.AlreadyAssociated":  deleteUnsaved,
+	"InvalidSubnet.Conflict":      deleteUnsaved,
+	"InvalidGroup.Duplicate":      deleteUnsaved,
+	"InvalidIPAddress.InUse":      deleteUnsaved,
+	"but it already exists":       "if nothing uses this DNS name, delete its record in Route 53; otherwise, choose another devctl:domain",
+	"BucketAlready":               "if this bucket is yours and empty, delete it in the cloud's console; otherwise, choose another bucket in the spec",
 }
 
 const (
 	detachDisk    = "if the disk's node stays, detach the disk in the cloud's console"
-	deleteUnsaved = "if an interrupted update has left this rule, route or association behind, delete it in AWS's console"
+	deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console"
 )
 
 // remedy says what to do before running the command again, if running it again is not enough.

@@ -50,17 +50,13 @@ func savePlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fo
 	return nil
 }
 
-// keyOutput is a secret that a stack keeps until it is destroyed, or until an update changes its authority. It is the key for
-// digests of secrets.
-const keyOutput = "adminKey"
-
 // newPlan returns the plan file of a preview, with everything that the preview depends on.
 func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, found previewed) (planfile.File, error) {
 	project, err := stacks.FindProject(d.global.dir)
 	if err != nil {
 		return planfile.File{}, err
 	}
-	basis, err := env.Basis(ctx, keyOutput)
+	basis, err := env.Basis(ctx, ops.KeyOutput)
 	if err != nil {
 		return planfile.File{}, err
 	}

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/digitalocean"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -109,7 +110,7 @@ func TestStrays(t *testing.T) {
 			if tc.pool {
 				pool("0d3d", "devctl-sea-worker", "ours")
 			}
-			w.deps.droplets = func(token string) droplets {
+			w.deps.droplets = func(token string) ops.Droplets {
 				if token != "t0ken" {
 					t.Errorf("the token is %q", token)
 				}
@@ -153,7 +154,7 @@ func TestStraysWithTheEngine(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	basis, err := s.Basis(t.Context(), keyOutput)
+	basis, err := s.Basis(t.Context(), ops.KeyOutput)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,13 +176,15 @@ func TestStraysWithTheEngine(t *testing.T) {
 		t.Fatalf("the state has the droplets %v", inState)
 	}
 	add("devctl-sea-main-2", "7", account.all[0].Network)
-	w.deps.droplets = func(string) droplets { return account }
+	w.deps.droplets = func(string) ops.Droplets { return account }
 	env := &openedStack{Stack: s.Stack}
-	found, _, err := findStrays(t.Context(), w.deps, env, spec)
+	left := w.deps.leftoversOf("sea", spec, env)
+	var found []ops.Stray
+	update, _, err := left.Sweeping(t.Context(), env.Up, func(strays []ops.Stray) error { found = strays; return nil })
 	if err != nil || len(found) != 1 || found[0].String() != "main-2 (droplet 7)" {
 		t.Fatalf("found %v, %v", found, err)
 	}
-	if _, err := (sweeping{env, w.deps, spec, found, nil}).Up(t.Context(), func(engine.Event) {}); err != nil {
+	if _, err := update(t.Context(), func(engine.Event) {}); err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(inState, account.ids()); d != "" {
@@ -191,7 +194,7 @@ func TestStraysWithTheEngine(t *testing.T) {
 	if _, err := env.Destroy(t.Context(), func(engine.Event) {}); err != nil {
 		t.Fatal(err)
 	}
-	if stay, err := removeTags(t.Context(), w.deps, env, "sea", spec); err != nil || !slices.Equal(stay, []string{"devctl-sea-main", "devctl-sea-data"}) {
+	if stay, _, err := left.Tags(t.Context()).Remove(t.Context()); err != nil || !slices.Equal(stay, []string{"devctl-sea-main", "devctl-sea-data"}) {
 		t.Errorf("with an empty state, the tags %v stay: %v", stay, err)
 	}
 }
@@ -205,7 +208,7 @@ func TestTagsWithoutASpec(t *testing.T) {
 	} {
 		w := newWorld(t)
 		w.write("stacks/Pulumi.local.yaml", "config: [")
-		w.deps.droplets = func(string) droplets { return &fakeDroplets{} }
+		w.deps.droplets = func(string) ops.Droplets { return &fakeDroplets{} }
 		w.env.basis = engine.Basis{Resources: []engine.BasisResource{{Type: tc.resource}}, Secrets: map[string]string{"digitalocean:token": tc.token}}
 		w.env.destroy, w.env.onRun = creation(), func(context.Context) { w.env.basis.Resources = nil }
 		w.run("destroy", "--yes").want(t, 0, tc.says)

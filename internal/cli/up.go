@@ -122,23 +122,21 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile
 	}
 	defer env.Close()
 	isNew := !env.Exists() // the preview creates an empty stack
-	if err := adopt(ctx, d, env, spec, false); err != nil {
+	left := d.leftoversOf(spec.Stack, spec, env)
+	if _, err := left.Adopt(ctx, false); err != nil {
 		return now, err
 	}
 	may, err := approve(ctx, d, env, spec, approved, allowed, opts.confirmed)
 	if err != nil {
 		return now, err
 	}
-	left, _, err := findStrays(ctx, d, env, spec)
+	update, strays, err := left.Sweeping(ctx, env.Up, func(found []ops.Stray) error {
+		// Without outputs, the stack was never up, so no client knows its passwords.
+		return onStack(d, func() (*stacks.Outputs, error) { return readOutputs(ctx, d, spec.Stack) },
+			func(s ops.Stack, _ *stacks.Outputs) error { return s.CheckUnused(ctx, found) })
+	})
 	if err != nil {
 		return now, err
-	}
-	if len(left) > 0 {
-		check := func(left []stray) error { return checkEmpty(ctx, d, spec.Stack, left) }
-		if err := check(left); err != nil {
-			return now, err
-		}
-		env, may.idle = sweeping{env, d, spec, left, check}, false
 	}
 	err = makeWay(ctx, d, spec.Stack, may.losses, func(s ops.Stack, last *stacks.Outputs) error {
 		return s.Spare(ctx, spec, last.Configs, may.losses)
@@ -157,9 +155,9 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile
 		return now, err
 	}
 	now, err = ops.Up{
-		New: isNew, Idle: may.idle, Made: env.Made(), Deploy: work, Supervise: env.Supervise, Hard: d.hard,
+		New: isNew, Idle: may.idle && !strays, Made: env.Made(), Deploy: work, Supervise: env.Supervise, Hard: d.hard,
 		Provision: func(ctx context.Context, begun func()) (bool, error) {
-			return provision(ctx, d, show, env, spec, again(may.losses), begun)
+			return provision(ctx, d, show, update, spec, again(may.losses), begun)
 		},
 		Outputs: func(ctx context.Context) (*stacks.Outputs, error) { return d.outputs(ctx, spec.Stack) },
 		Connect: d.connected,
@@ -193,9 +191,9 @@ func again(losses []ops.Loss) string {
 }
 
 // provision creates or updates the network and the machines. command continues it after a failure. See ops.Up for begun.
-func provision(ctx context.Context, d *deps, show *progress.Display, env environment, spec *stacks.Spec, command string, begun func()) (changed bool, err error) {
+func provision(ctx context.Context, d *deps, show *progress.Display, update ops.Operation, spec *stacks.Spec, command string, begun func()) (changed bool, err error) {
 	up := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := env.Up(ctx, func(e engine.Event) {
+		summary, err := update(ctx, func(e engine.Event) {
 			if planview.BeginsMachine(e, api.RoleMain) {
 				begun()
 			}

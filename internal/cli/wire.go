@@ -71,10 +71,12 @@ func realDeps(s Streams) *deps {
 		}
 		return engine.Hold(o, "devctl "+command)
 	}
-	d.account = func(ctx context.Context, spec *stacks.Spec, token string) (account, error) {
-		return clouds.OpenAccount(ctx, spec, token)
+	d.account = func(ctx context.Context, spec *stacks.Spec, token string) (ops.Account, error) {
+		return clouds.OpenAccount(ctx, spec, token, d.spacesKeys)
 	}
-	d.droplets = func(token string) droplets { return digitalocean.Client{API: digitalocean.DefaultAPI, Token: token} }
+	d.droplets = func(token string) ops.Droplets {
+		return digitalocean.Client{API: digitalocean.DefaultAPI, Token: token}
+	}
 	d.snapshots, d.backups = localSnapshots{}, localBackups{}
 	d.bucketSnapshots, d.bucketBackups = clouds.Snapshots, clouds.Backups
 	d.read = func(ctx context.Context, stack string) (map[string]engine.Output, error) {

@@ -14,22 +14,50 @@ import (
 )
 
 // Resource is a resource of a cloud, with its type and name in the program.
-type Resource struct{ Type, Name, ID string }
+type Resource struct {
+	Type, Name, ID string
+	Address        string // of an Elastic IP in the state
+}
 
-// Account finds resources in the account of a stack. It has the client of the stack's cloud.
+// Account finds resources in the account of a stack.
 type Account struct {
-	AWS          aws.Client
+	AWS          aws.Client // on DigitalOcean, for Spaces
 	DigitalOcean digitalocean.Client
 }
 
-// OpenAccount returns the account of a stack. It uses the same credentials as the AWS CLI, or the token.
-func OpenAccount(ctx context.Context, spec *stacks.Spec, token string) (a Account, err error) {
-	if spec.Provider == stacks.ProviderAWS {
-		a.AWS, err = awsClient(ctx, spec.AWS.Region)
-		return a, err
+// OpenAccount returns the account of a stack. It uses the same credentials as the AWS CLI, or the token and the key for Spaces.
+func OpenAccount(ctx context.Context, spec *stacks.Spec, token string, spacesKey func(context.Context) (id, secret string, err error)) (Account, error) {
+	region, _ := spec.Bucket()
+	client, err := Buckets(ctx, api.Platform(spec.Provider), region, spacesKey)
+	return Account{AWS: client, DigitalOcean: digitalocean.Client{API: digitalocean.DefaultAPI, Token: token}}, err
+}
+
+// Unmarked names unused resources that an interrupted update may have created, but that cannot show their owner. A reserved IP has
+// no tags. A bucket has none on DigitalOcean, and gets them with a second request on AWS.
+//
+// known are the stack's own resources. With all, it also looks for a second address, which a repeated request creates.
+func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []Resource, all bool) (names []string, err error) {
+	unknown := func(id string) bool { return !slices.ContainsFunc(known, func(r Resource) bool { return r.ID == id }) }
+	region, bucket := spec.Bucket()
+	if unknown(bucket) {
+		empty, err := a.AWS.EmptyBucket(ctx, bucket)
+		if err != nil {
+			return nil, err
+		}
+		if empty {
+			names = append(names, "the empty bucket "+bucket)
+		}
 	}
-	a.DigitalOcean = digitalocean.Client{API: digitalocean.DefaultAPI, Token: token}
-	return a, nil
+	if spec.Provider != stacks.ProviderDigitalOcean || !all && has(known, "digitalocean:index/reservedIp:ReservedIp", "endpoint") {
+		return names, nil
+	}
+	addresses, err := a.DigitalOcean.ReservedIPs(ctx)
+	for _, r := range addresses {
+		if r.Droplet == nil && r.Region.Slug == region && unknown(r.IP) {
+			names = append(names, "the unassigned reserved IP "+r.IP)
+		}
+	}
+	return names, err
 }
 
 // Unsaved returns the resources of a stack that are not in its state. An update leaves them behind if it is killed before
@@ -89,7 +117,7 @@ func (a Account) madeOnAWS(ctx context.Context, spec *stacks.Spec, id string, sa
 	}
 	for _, r := range found {
 		if typ, known := ec2Types[r.Type]; known {
-			made = append(made, Resource{typ, strings.TrimPrefix(r.Value, prefix), r.ID})
+			made = append(made, Resource{Type: typ, Name: strings.TrimPrefix(r.Value, prefix), ID: r.ID})
 		}
 	}
 	groups, err := client.Tagged(ctx, components.TagStack, spec.Stack)
@@ -98,7 +126,7 @@ func (a Account) madeOnAWS(ctx context.Context, spec *stacks.Spec, id string, sa
 	}
 	for _, g := range groups {
 		if name, ours := strings.CutPrefix(g.Tags[components.TagMade], prefix); ours {
-			made = append(made, Resource{"aws:autoscaling/group:Group", name, g.Name})
+			made = append(made, Resource{Type: "aws:autoscaling/group:Group", Name: name, ID: g.Name})
 		}
 	}
 	// The IDs of these are their names. Nobody can list them by their tags.
@@ -106,11 +134,11 @@ func (a Account) madeOnAWS(ctx context.Context, spec *stacks.Spec, id string, sa
 		Resource
 		tag func(ctx context.Context, name, key string) (string, error)
 	}
-	all := []named{{Resource{"aws:s3/bucketV2:BucketV2", "artifacts", spec.AWS.Bucket}, client.BucketTag}}
+	all := []named{{Resource{Type: "aws:s3/bucketV2:BucketV2", Name: "artifacts", ID: spec.AWS.Bucket}, client.BucketTag}}
 	for _, role := range api.Roles() {
 		name := api.ResourceName(spec.Stack, string(role))
-		all = append(all, named{Resource{"aws:iam/role:Role", string(role), name}, client.RoleTag},
-			named{Resource{"aws:iam/instanceProfile:InstanceProfile", string(role), name}, client.ProfileTag})
+		all = append(all, named{Resource{Type: "aws:iam/role:Role", Name: string(role), ID: name}, client.RoleTag},
+			named{Resource{Type: "aws:iam/instanceProfile:InstanceProfile", Name: string(role), ID: name}, client.ProfileTag})
 	}
 	for _, r := range all {
 		if has(saved, r.Type, r.Name) {
@@ -124,7 +152,8 @@ func (a Account) madeOnAWS(ctx context.Context, spec *stacks.Spec, id string, sa
 			made = append(made, r.Resource)
 		}
 	}
-	return made, nil
+	parts, err := a.partsOnAWS(ctx, spec, prefix, made, saved)
+	return append(made, parts...), err
 }
 
 // madeOnDigitalOcean finds resources by their descriptions. Droplets are found by their network.
@@ -148,9 +177,19 @@ func (a Account) madeOnDigitalOcean(ctx context.Context, spec *stacks.Spec, id s
 		for _, r := range all {
 			if strings.HasSuffix(r.Description, id) {
 				name, _, _ := strings.Cut(r.Description, ":") // of a disk
-				made = append(made, Resource{k.typ, cmp.Or(k.name, name), string(r.ID)})
+				made = append(made, Resource{Type: k.typ, Name: cmp.Or(k.name, name), ID: string(r.ID)})
 				ranges = append(ranges, r.Range)
 			}
+		}
+	}
+	keys, err := a.DigitalOcean.List(ctx, "spaces/keys")
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range keys {
+		if k.Name == api.ResourceName(spec.Stack, "reader", id) {
+			// Only the lost answer had the key's secret. The program does not contain this name, so the next run deletes the key.
+			made = append(made, Resource{Type: "digitalocean:index/spacesKey:SpacesKey", Name: "reader-" + k.AccessKey, ID: k.AccessKey})
 		}
 	}
 	// Firewalls have no description. But they name the range of their VPC, which no other VPC of the account can have.
@@ -158,7 +197,7 @@ func (a Account) madeOnDigitalOcean(ctx context.Context, spec *stacks.Spec, id s
 	for _, f := range firewalls {
 		for _, role := range api.Roles() {
 			if f.Name == api.ResourceName(spec.Stack, string(role)) && slices.ContainsFunc(ranges, f.Reaches) {
-				made = append(made, Resource{"digitalocean:index/firewall:Firewall", string(role), string(f.ID)})
+				made = append(made, Resource{Type: "digitalocean:index/firewall:Firewall", Name: string(role), ID: string(f.ID)})
 			}
 		}
 	}

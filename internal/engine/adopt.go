@@ -15,11 +15,11 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
 )
 
-// Existing is a resource that exists but is not in the stack's state.
+// Existing is a resource that exists but is not in the stack's state. ID has the form that its provider imports.
 type Existing struct{ Type, Name, ID string }
 
 // Adopt adds resources to the state as they are. The next Up changes them to match the program, or deletes them if the
-// program does not contain them. A resource that no longer exists is left out.
+// program does not contain them. A resource that no longer exists is left out. Parts must follow the resource that they belong to.
 //
 // `pulumi import` would do the same, but it needs a plugin for the program's language.
 func (s *Stack) Adopt(ctx context.Context, found []Existing) error {
@@ -84,6 +84,7 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 			return nil, nil, err
 		}
 		resources, urns = append(resources, data), append(urns, string(urn))
+		all = append(all, urn)
 	}
 	if deployment["resources"], err = json.Marshal(resources); err != nil {
 		return nil, nil, err

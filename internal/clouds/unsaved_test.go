@@ -1,0 +1,110 @@
+package clouds_test
+
+import (
+	"context"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/internal/aws"
+	"devctl/internal/clouds"
+	"devctl/internal/digitalocean"
+	"devctl/stacks"
+)
+
+// answering returns an account with fixed answers, by the action and the path of a request.
+func answering(t *testing.T, answers map[string]string) clouds.Account {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		text, found := answers[r.FormValue("Action")+r.URL.Path+r.FormValue("page")]
+		if !found {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		_, _ = io.WriteString(w, text)
+	}))
+	t.Cleanup(server.Close)
+	return clouds.Account{DigitalOcean: digitalocean.Client{API: server.URL}, AWS: aws.Client{
+		Endpoint: func(string) string { return server.URL },
+		Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
+			return sdk.Credentials{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
+		}),
+	}}
+}
+
+// TestPartsOfOthers checks that devctl leaves alone what you added to the stack's resources, and the DNS names of others.
+func TestPartsOfOthers(t *testing.T) {
+	t.Parallel()
+	tagged := func(kind, id, name string) string {
+		return "<item><resourceType>" + kind + "</resourceType><resourceId>" + id + "</resourceId><value>0123/" + name + "</value></item>"
+	}
+	answers := map[string]string{
+		"DescribeTags/": "<R><tagSet>" + tagged("security-group", "sg-1", "data") + tagged("subnet", "subnet-1", "a") +
+			tagged("route-table", "rtb-1", "public") + tagged("elastic-ip", "eipalloc-1", "endpoint") + "</tagSet></R>",
+		"DescribeAutoScalingGroups/": "<R/>",
+		"DescribeSecurityGroupRules/": `<R><securityGroupRuleSet>
+<item><isEgress>true</isEgress><ipProtocol>-1</ipProtocol><fromPort>-1</fromPort><toPort>-1</toPort><cidrIpv4>0.0.0.0/0</cidrIpv4></item>
+<item><description>office</description><ipProtocol>tcp</ipProtocol><cidrIpv4>192.0.2.0/24</cidrIpv4></item></securityGroupRuleSet></R>`,
+		"DescribeRouteTables/": `<R><routeTableSet><item><routeSet><item><destinationCidrBlock>10.9.0.0/16</destinationCidrBlock></item></routeSet>
+<associationSet><item><subnetId>subnet-9</subnetId></item></associationSet></item></routeTableSet></R>`,
+		"GetSubnetCidrReservations/": `<R><subnetIpv4CidrReservationSet><item><subnetCidrReservationId>scr-9</subnetCidrReservationId></item>
+</subnetIpv4CidrReservationSet></R>`,
+	}
+	saved := []clouds.Resource{
+		{Type: "aws:ec2/securityGroup:SecurityGroup", Name: "data", ID: "sg-1"},
+		{Type: "aws:ec2/subnet:Subnet", Name: "a", ID: "subnet-1"},
+		{Type: "aws:ec2/routeTable:RouteTable", Name: "public", ID: "rtb-1"},
+		{Type: "aws:ec2/eip:Eip", Name: "endpoint", ID: "eipalloc-1", Address: "203.0.113.7"},
+	}
+	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, Domain: "a.example.com"}
+	spec.AWS.HostedZone = "Z1"
+	for name, tc := range map[string]struct {
+		saved           []clouds.Resource
+		record, address string
+		want            []string
+	}{
+		"our name":                    {saved, "a.example.com.", "203.0.113.7", []string{"Z1_a.example.com_A"}},
+		"another address":             {saved, "a.example.com.", "203.0.113.8", nil},
+		"the next name":               {saved, "b.example.com.", "203.0.113.7", nil},
+		"the default rule of a group": {saved[1:], "", "", []string{"sg-1", "sg-1_egress_-1_0_0_0.0.0.0/0"}},
+	} {
+		answers := maps.Clone(answers)
+		answers["/2013-04-01/hostedzone/Z1/rrset"] = "<R><ResourceRecordSets><ResourceRecordSet><Name>" + tc.record + "</Name><Type>A</Type>" +
+			"<ResourceRecords><ResourceRecord><Value>" + tc.address + "</Value></ResourceRecord></ResourceRecords></ResourceRecordSet></ResourceRecordSets></R>"
+		found, err := answering(t, answers).Unsaved(t.Context(), spec, "0123", tc.saved)
+		var got []string
+		for _, r := range found {
+			got = append(got, r.ID)
+		}
+		if d := cmp.Diff(tc.want, got); d != "" || err != nil {
+			t.Errorf("%s: %v (-want +got):\n%s", name, err, d)
+		}
+	}
+}
+
+func TestUnmarked(t *testing.T) {
+	t.Parallel()
+	account := answering(t, map[string]string{
+		"/empty": "<R/>",
+		"/full":  "<R><Contents><Key>data</Key></Contents></R>",
+		"/v2/reserved_ips": `{"reserved_ips": [` + strings.Repeat(`{"ip": "192.0.2.9", "region": {"slug": "fra1"}, "droplet": {"id": 9}},`, 199) +
+			`{"ip": "192.0.2.1", "region": {"slug": "fra1"}}]}`,
+		"/v2/reserved_ips2": `{"reserved_ips": [{"ip": "192.0.2.2", "region": {"slug": "fra1"}}]}`, // the second page
+	})
+	known := []clouds.Resource{{Type: "digitalocean:index/reservedIp:ReservedIp", Name: "endpoint", ID: "192.0.2.1"}}
+	for _, tc := range []struct {
+		bucket string
+		all    bool
+		want   string
+	}{{"empty", false, "the empty bucket empty"}, {"full", false, ""}, {"missing", true, "the unassigned reserved IP 192.0.2.2"}} {
+		spec := &stacks.Spec{Provider: stacks.ProviderDigitalOcean}
+		spec.DigitalOcean.Region, spec.DigitalOcean.Bucket = "fra1", tc.bucket
+		if got, err := account.Unmarked(t.Context(), spec, known, tc.all); strings.Join(got, ", ") != tc.want || err != nil {
+			t.Errorf("%+v: got %q, %v", tc, got, err)
+		}
+	}
+}

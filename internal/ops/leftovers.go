@@ -1,0 +1,146 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/components"
+	"devctl/internal/api"
+	"devctl/internal/clouds"
+	"devctl/internal/engine"
+	"devctl/stacks"
+)
+
+// State is the state of a stack, see engine.Stack.
+type State interface {
+	Exists() bool
+	Basis(ctx context.Context, keyOutput string) (engine.Basis, error)
+	Adopt(ctx context.Context, found []engine.Existing) error
+}
+
+// KeyOutput is a secret that a stack keeps until it is destroyed, or until an update changes its authority. It is the key for
+// digests of secrets in saved plans.
+const KeyOutput = "adminKey"
+
+// Account is the account of a cloud that contains the stack, see clouds.Account.
+type Account interface {
+	Unsaved(ctx context.Context, spec *stacks.Spec, id string, saved []clouds.Resource) ([]clouds.Resource, error)
+	Unmarked(ctx context.Context, spec *stacks.Spec, known []clouds.Resource, all bool) ([]string, error)
+}
+
+// Leftovers handles resources of a cloud stack that are not in its state.
+type Leftovers struct {
+	Stack    string
+	Spec     *stacks.Spec // nil if it is broken or missing
+	State    State
+	Token    string // for DigitalOcean, unless the stack has an imported one
+	Account  func(ctx context.Context, spec *stacks.Spec, token string) (Account, error)
+	Droplets func(token string) Droplets
+	Say      func(format string, args ...any)
+	Noun     func(resourceType, name string) string // names a resource in messages
+}
+
+// saved is what the state says about a stack's cloud.
+type saved struct {
+	id        string // of the stack; empty if the program has not used the cloud yet
+	token     string // imported, for DigitalOcean
+	resources []clouds.Resource
+}
+
+func (l Leftovers) read(ctx context.Context) (saved, error) {
+	basis, err := l.State.Basis(ctx, KeyOutput)
+	s := saved{token: basis.Secrets["digitalocean:token"]}
+	for _, r := range basis.Resources {
+		text := func(name string) string { value, _ := r.Properties[name].Value.(string); return value }
+		s.resources = append(s.resources, clouds.Resource{Type: r.Type, Name: r.Name, ID: text("id"), Address: text("publicIp")})
+		if cert := text("caCert"); cert != "" {
+			s.id = components.StackID(cert)
+		}
+	}
+	return s, err
+}
+
+// Adopt adds resources to the state that an interrupted update has created, but not saved. The next run then continues with them.
+// Otherwise it would create them again, or fail because their names are taken. It only names resources whose owner is not known.
+//
+// Set all before the stack is destroyed. It then also adopts a second network, which an update must not delete.
+func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err error) {
+	if l.Spec == nil || l.Spec.Provider == stacks.ProviderLocal || !l.State.Exists() {
+		return nil, nil
+	}
+	state, err := l.read(ctx)
+	if err != nil || state.id == "" {
+		return nil, err
+	}
+	cloud, err := l.Account(ctx, l.Spec, cmp.Or(state.token, l.Token))
+	var found []clouds.Resource
+	if err == nil {
+		found, err = cloud.Unsaved(ctx, l.Spec, state.id, state.resources)
+	}
+	if err == nil {
+		unmarked, err = cloud.Unmarked(ctx, l.Spec, slices.Concat(state.resources, found), all)
+	}
+	if err != nil {
+		return nil, WithNext(fmt.Errorf("look for resources of an interrupted update, nothing was changed: %w", err), "try again")
+	}
+	for _, name := range unmarked {
+		l.Say("An interrupted update may have left behind %s. Its owner is not known. If nothing else needs it, delete it in the cloud's console.", name)
+	}
+	var existing []engine.Existing
+	var names []string
+	for _, r := range found {
+		if second := strings.HasSuffix(r.Name, r.ID); second && strings.HasSuffix(r.Type, ":Vpc") && !all {
+			continue
+		}
+		existing = append(existing, engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID})
+		names = append(names, l.Noun(r.Type, r.Name))
+	}
+	if len(existing) == 0 {
+		return unmarked, nil
+	}
+	l.Say("Found what an interrupted update has left behind: %s.", strings.Join(names, ", "))
+	return unmarked, WithNext(l.State.Adopt(ctx, existing), "try again; if this fails again, delete these resources in the cloud's console")
+}
+
+// Tags are the tags of a stack on DigitalOcean. They belong to the account, so the engine does not delete them.
+type Tags struct {
+	names []string
+	cloud Droplets // nil if the stack's account is not known
+}
+
+// Tags returns the stack's tags. Call it before the stack is destroyed: without a spec, only the state shows its cloud.
+func (l Leftovers) Tags(ctx context.Context) (t Tags) {
+	if l.Spec != nil && l.Spec.Provider != stacks.ProviderDigitalOcean {
+		return t
+	}
+	state, _ := l.read(ctx) // the engine reports a state that it cannot read
+	if l.Spec != nil || state.token != "" {
+		t.cloud = l.Droplets(cmp.Or(state.token, l.Token))
+	} else if !slices.ContainsFunc(state.resources, func(r clouds.Resource) bool { return strings.HasPrefix(r.Type, "digitalocean:") }) {
+		return t
+	}
+	for _, role := range api.Roles() {
+		t.names = append(t.names, api.ResourceName(l.Stack, string(role)))
+	}
+	return t
+}
+
+// Remove deletes the tags. It keeps those that other resources use, and all if it cannot check this.
+func (t Tags) Remove(ctx context.Context) (used, unchecked []string, err error) {
+	if t.cloud == nil {
+		return nil, t.names, nil
+	}
+	for _, name := range t.names {
+		stays, err := t.cloud.RemoveTag(ctx, name)
+		if err != nil {
+			return nil, nil, WithNext(err, "%s tries again", "destroy")
+		}
+		if stays {
+			used = append(used, name)
+		}
+	}
+	return used, nil, nil
+}

@@ -1,0 +1,301 @@
+package clouds
+
+import (
+	"cmp"
+	"encoding/json"
+	"encoding/xml"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+
+	"devctl/internal/api"
+	"devctl/internal/digitalocean"
+	"devctl/internal/standin"
+)
+
+// account serves the parts of the clouds' APIs that find resources.
+type account struct{ world *standin.World }
+
+type tag struct{ Key, Value string }
+
+// tags returns the tags of a resource. A group has them as a list.
+func tags(t standin.Thing) []tag {
+	var all []tag
+	switch v := t.Inputs.Get("tags"); {
+	case v.IsMap():
+		for key, value := range v.AsMap().All {
+			all = append(all, tag{key, value.AsString()})
+		}
+	case v.IsArray():
+		for _, one := range v.AsArray().All {
+			all = append(all, tag{one.AsMap().Get("key").AsString(), one.AsMap().Get("value").AsString()})
+		}
+	}
+	return all
+}
+
+func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if name, isTag := strings.CutPrefix(r.URL.Path, "/v2/tags/"); isTag {
+		a.serveTag(w, r, name)
+		return
+	}
+	if kind, isDigitalOcean := strings.CutPrefix(r.URL.Path, "/v2/"); isDigitalOcean {
+		a.serveDigitalOcean(w, r, kind)
+		return
+	}
+	if err := r.ParseForm(); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	if text, found := a.parts(r); found {
+		_, _ = fmt.Fprintf(w, "<Response>%s</Response>", text)
+		return
+	}
+	var answer any
+	switch r.Form.Get("Action") {
+	case "DescribeTags":
+		answer = a.describeTags(r.Form.Get("Filter.1.Value.1"), strings.TrimSuffix(r.Form.Get("Filter.2.Value.1"), "*"))
+	case "DescribeAutoScalingGroups":
+		answer = a.describeGroups()
+	case "ListRoleTags":
+		answer = a.tagsOf("Role", r.Form.Get("RoleName"))
+	case "ListInstanceProfileTags":
+		answer = a.tagsOf("InstanceProfile", r.Form.Get("InstanceProfileName"))
+	default:
+		answer = a.tagsOf("BucketV2", strings.TrimPrefix(r.URL.Path, "/"))
+	}
+	if answer == nil {
+		http.Error(w, "<Error><Code>NoSuchEntity</Code></Error>", http.StatusNotFound)
+		return
+	}
+	_ = xml.NewEncoder(w).Encode(answer)
+}
+
+// serveTag counts the droplets with a tag. Like DigitalOcean, it deletes a tag even if droplets have it.
+func (a account) serveTag(w http.ResponseWriter, r *http.Request, name string) {
+	if r.Method == http.MethodDelete {
+		a.world.Lose("digitalocean:index/tag:Tag", name[strings.LastIndex(name, "-")+1:])
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	tagged := slices.DeleteFunc(a.world.Things(), func(t standin.Thing) bool {
+		return t.Type != typeDroplet || t.Inputs.Get("tags").AsArray().Get(0).AsString() != name
+	})
+	_, _ = fmt.Fprintf(w, `{"tag": {"resources": {"count": %d}}}`, len(tagged))
+}
+
+// removesTags removes the tags of roles as `devctl destroy` does, and returns how many stay.
+func (s *stack) removesTags(roles ...api.Role) (stay int) {
+	s.t.Helper()
+	server := httptest.NewServer(account{s.world})
+	defer server.Close()
+	for _, role := range roles {
+		stays, err := digitalocean.Client{API: server.URL}.RemoveTag(s.t.Context(), api.ResourceName(s.options.Stack, string(role)))
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		if stays {
+			stay++
+		}
+	}
+	return stay
+}
+
+// list answers for DigitalOcean. Each list starts with a resource of another stack that has the same name.
+func (a account) list(kind string) []map[string]any {
+	rule := func(to string) any { return map[string]any{"destinations": map[string]any{"addresses": []string{to}}} }
+	all := []map[string]any{{
+		"id": foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
+		"ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
+	}}
+	for _, t := range a.world.Things() {
+		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {
+			continue
+		}
+		one := map[string]any{"id": t.ID}
+		if kind == "images" {
+			one["id"] = json.Number(t.ID)
+		}
+		for field, input := range map[string]string{"name": "name", "description": "description", "ip_range": "ipRange"} {
+			if v := t.Inputs.Get(input); v.IsString() {
+				one[field] = v.AsString()
+			}
+		}
+		if kind == "firewalls" {
+			var rules []any
+			for _, r := range t.Inputs.Get("outboundRules").AsArray().All {
+				rules = append(rules, rule(r.AsMap().Get("destinationAddresses").AsArray().Get(0).AsString()))
+			}
+			one["outbound_rules"] = rules
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+// foreign is the ID of another stack's resources.
+const foreign = "7"
+
+// describeTags answers for EC2, whose IDs begin with the type's own prefix.
+func (a account) describeTags(key, prefix string) any {
+	kinds := map[string]string{
+		"Eip": "elastic-ip", "InternetGateway": "internet-gateway", "LaunchTemplate": "launch-template", "NetworkInterface": "network-interface",
+		"RouteTable": "route-table", "SecurityGroup": "security-group", "Subnet": "subnet", "Volume": "volume", "Vpc": "vpc", "VpcEndpoint": "vpc-endpoint",
+	}
+	type item struct {
+		ID    string `xml:"resourceId"`
+		Type  string `xml:"resourceType"`
+		Value string `xml:"value"`
+	}
+	var answer struct {
+		XMLName xml.Name `xml:"DescribeTagsResponse"`
+		Items   []item   `xml:"tagSet>item"`
+	}
+	for _, t := range a.world.Things() {
+		for _, one := range tags(t) {
+			if kind := kinds[shortType(t.Type)]; kind != "" && one.Key == key && strings.HasPrefix(one.Value, prefix) {
+				answer.Items = append(answer.Items, item{t.ID, kind, one.Value})
+			}
+		}
+	}
+	return answer
+}
+
+func (a account) describeGroups() any {
+	type group struct {
+		Name string `xml:"AutoScalingGroupName"`
+		Tags []tag  `xml:"Tags>member"`
+	}
+	var answer struct {
+		XMLName xml.Name `xml:"DescribeAutoScalingGroupsResponse"`
+		Groups  []group  `xml:"DescribeAutoScalingGroupsResult>AutoScalingGroups>member"`
+	}
+	for _, t := range a.world.Things() {
+		if t.Type == awsGroup {
+			answer.Groups = append(answer.Groups, group{t.ID, tags(t)})
+		}
+	}
+	return answer
+}
+
+// tagsOf returns the tags of a resource, or nil if it does not exist.
+func (a account) tagsOf(kind, id string) any {
+	for _, t := range a.world.Things() {
+		if shortType(t.Type) == kind && t.ID == id {
+			return struct {
+				XMLName xml.Name `xml:"Tags"`
+				Tags    []tag    `xml:"member"`
+			}{Tags: tags(t)}
+		}
+	}
+	return nil
+}
+
+// input returns an input of a resource, or "" if it is not a string.
+func input(t standin.Thing, name string) string {
+	if v := t.Inputs.Get(name); v.IsString() {
+		return v.AsString()
+	}
+	return ""
+}
+
+// serveDigitalOcean lists the resources of a kind, and deletes droplets and pools.
+func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind string) {
+	type object = map[string]any
+	lists := map[string][]object{
+		"keys": {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": foreign}},
+	}
+	for _, t := range a.world.Things() {
+		if r.Method == http.MethodDelete && slices.Contains(strings.Split(kind, "/"), t.ID) {
+			a.world.Delete(t.Type, t.ID)
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		switch name := input(t, "name"); shortType(t.Type) {
+		case "Droplet":
+			lists["droplets"] = append(lists["droplets"], object{"id": json.Number(t.ID), "name": name, "vpc_uuid": input(t, "vpcUuid")})
+		case "DropletAutoscale":
+			template := object{"vpc_uuid": t.Inputs.Get("dropletTemplate").AsMap().Get("vpcUuid").AsString()}
+			lists["autoscale_pools"] = append(lists["autoscale_pools"], object{"id": t.ID, "name": name, "droplet_template": template})
+		case "SpacesKey":
+			lists["keys"] = append(lists["keys"], object{"name": name, "access_key": t.ID})
+		case "ReservedIp":
+			region := object{"slug": input(t, "region")}
+			lists["reserved_ips"] = append(lists["reserved_ips"], object{"ip": t.ID, "region": region, "droplet": nil},
+				object{"ip": foreign, "region": region, "droplet": object{"id": 7}}, object{"ip": foreign, "region": object{"slug": "syd1"}})
+		}
+	}
+	if kind != "droplets" && kind != "reserved_ips" {
+		lists[kind] = a.list(kind)
+	}
+	_ = json.NewEncoder(w).Encode(lists)
+}
+
+// parts answers requests for what has no tags on AWS, and for the objects in Spaces.
+func (a account) parts(r *http.Request) (answer string, found bool) {
+	// items lists the resources of a type that have an input with this value.
+	items := func(list, kind, name, value string, item func(standin.Thing) string) string {
+		text := ""
+		for _, t := range a.world.Things() {
+			if shortType(t.Type) == kind && input(t, name) == value {
+				text += item(t)
+			}
+		}
+		return element(list, text)
+	}
+	only := func(name string) func(standin.Thing) string {
+		return func(t standin.Thing) string { return element("item>"+name, input(t, name)) }
+	}
+	switch id := r.Form.Get("Filter.1.Value.1"); r.Form.Get("Action") {
+	case "DescribeSecurityGroupRules":
+		return items("securityGroupRuleSet", "SecurityGroupRule", "securityGroupId", id, describeRule), true
+	case "DescribeRouteTables":
+		return element("routeTableSet>item", items("routeSet", "Route", "routeTableId", id, only("destinationCidrBlock"))+
+			items("associationSet", "RouteTableAssociation", "routeTableId", id, only("subnetId"))), true
+	case "GetSubnetCidrReservations":
+		return items("subnetIpv4CidrReservationSet", "SubnetCidrReservation", "subnetId", r.Form.Get("SubnetId"), func(t standin.Thing) string {
+			return element("item", element("subnetCidrReservationId", t.ID)+element("description", input(t, "description")))
+		}), true
+	}
+	if strings.HasSuffix(r.URL.Path, "/rrset") {
+		return items("ResourceRecordSets", "Record", "name", r.Form.Get("name"), func(t standin.Thing) string {
+			return element("ResourceRecordSet", element("Name", input(t, "name")+".")+element("Type", input(t, "type"))+
+				element("ResourceRecords>ResourceRecord>Value", t.Inputs.Get("records").AsArray().Get(0).AsString()))
+		}), true
+	}
+	return "", a.tagsOf("SpacesBucket", strings.TrimPrefix(r.URL.Path, "/")) != nil
+}
+
+// describeRule returns an item for each source of a rule, in another order than the program's.
+func describeRule(t standin.Thing) (text string) {
+	first, last := t.Inputs.Get("fromPort").AsNumber(), t.Inputs.Get("toPort").AsNumber()
+	if input(t, "protocol") != "tcp" {
+		first, last = -1, -1
+	}
+	add := func(field, source string) {
+		text = element("item", element("description", input(t, "description"))+element("isEgress", input(t, "type") == "egress")+
+			element("ipProtocol", input(t, "protocol"))+element("fromPort", first)+element("toPort", last)+element(field, source)) + text
+	}
+	for name, field := range map[string]string{"cidrBlocks": "cidrIpv4", "prefixListIds": "prefixListId"} {
+		if v := t.Inputs.Get(name); v.IsArray() {
+			for _, source := range v.AsArray().All {
+				add(field, source.AsString())
+			}
+		}
+	}
+	if text == "" {
+		add("referencedGroupInfo>groupId", cmp.Or(input(t, "sourceSecurityGroupId"), input(t, "securityGroupId")))
+	}
+	return text
+}
+
+// element returns XML with content in nested elements, such as a>b.
+func element(path string, content any) string {
+	name, rest, nested := strings.Cut(path, ">")
+	if nested {
+		content = element(rest, content)
+	}
+	return fmt.Sprintf("<%s>%v</%[1]s>", name, content)
+}
