@@ -102,7 +102,7 @@ func Run(outer context.Context, c Config) error {
 	}
 	g, ctx := errgroup.WithContext(outer)
 	g.Go(func() error { return certificates.run(ctx) })
-	desired := make(chan map[string]api.Assignment)
+	desired := make(chan assigned)
 	g.Go(func() error { return followAssignments(ctx, cli, c, desired) })
 	g.Go(func() error {
 		r := &reconciler{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"sync"
 	"syscall"
@@ -31,6 +32,7 @@ type board struct {
 	owned    map[string]applied
 	base     []api.UnitStatus // units that came with the machine
 	deployed []api.UnitStatus // assigned units
+	summary  *api.Summary     // of the instances that are not among them
 	reports  []*kind.Report   // of the services
 	expires  time.Time        // when the first of the node's certificates does
 	trust    string           // as in a node's record
@@ -54,10 +56,10 @@ func (b *board) change(f func() (urgent bool)) {
 	}
 }
 
-func (b *board) setUnits(owned map[string]applied, base, deployed []api.UnitStatus) {
+func (b *board) setUnits(owned map[string]applied, base, deployed []api.UnitStatus, summary *api.Summary) {
 	b.change(func() bool {
-		changed := !slices.Equal(b.base, base) || !slices.Equal(b.deployed, deployed)
-		b.owned, b.base, b.deployed = owned, base, deployed
+		changed := !slices.Equal(b.base, base) || !slices.Equal(b.deployed, deployed) || !reflect.DeepEqual(b.summary, summary)
+		b.owned, b.base, b.deployed, b.summary = owned, base, deployed, summary
 		return changed
 	})
 }
@@ -89,6 +91,7 @@ func (b *board) pace() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	moves := slices.ContainsFunc(b.deployed, func(u api.UnitStatus) bool { return !u.Ready() && u.Active != "failed" })
+	moves = moves || b.summary.Settles()
 	for _, r := range b.reports {
 		moves = moves || r.Moves
 	}
@@ -113,7 +116,7 @@ func (b *board) assigned() []api.Assignment {
 func (b *board) record(r *api.NodeRecord) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	r.Units, r.CertificateExpires, r.Trust = slices.Concat(b.base, b.deployed), b.expires, b.trust
+	r.Units, r.Instances, r.CertificateExpires, r.Trust = slices.Concat(b.base, b.deployed), b.summary, b.expires, b.trust
 	for _, report := range b.reports {
 		report.Fill(r)
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -26,6 +27,8 @@ const (
 	resyncInterval = 30 * time.Second
 	// evidenceAge is the maximum age of the log lines of a failing unit.
 	evidenceAge = 5 * time.Second
+	// crowd is how many units must start at once to slow each other down.
+	crowd = 8
 )
 
 // manager is the part of systemd that the reconciler needs. It queues jobs without waiting for them. units reports
@@ -53,7 +56,7 @@ type reconciler struct {
 	unitDir   string
 	stateFile string
 	base      []string // units that came with the machine: reported, never changed
-	report    func(owned map[string]applied, base, assigned []api.UnitStatus)
+	report    func(owned map[string]applied, base, assigned []api.UnitStatus, rest *api.Summary)
 	pace      func() time.Duration // time until the next check of the units
 	random    func() float64       // jitter of retries; nil means math/rand
 	idle      func()               // called after a full pass without problems; may be nil
@@ -63,20 +66,29 @@ type reconciler struct {
 
 	owned    map[string]applied
 	desired  map[string]api.Assignment // nil until etcd has answered
+	revision int64                     // etcd's, of desired
 	want     map[string]wanted
 	files    map[string][]api.File // of want, with the secrets filled in
 	problems map[string]string     // why a unit is not as assigned, from the last full pass
 	evidence map[string]evidence
+	starting int // units, in the last pass
 }
 
 // evidence is what a failing unit has logged.
 type evidence struct {
 	taken time.Time
+	read  bool // otherwise, taken is when the unit began to wait for its health
 	text  string
 }
 
+// assigned are the node's assignments by unit, as of a revision of etcd.
+type assigned struct {
+	units    map[string]api.Assignment
+	revision int64
+}
+
 // followAssignments sends the node's assignments whenever they change. It ignores assignments that it cannot parse.
-func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out chan<- map[string]api.Assignment) error {
+func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out chan<- assigned) error {
 	return discovery.Follow(ctx, cli, discovery.AssignmentsOf(c.Identity.Name), c.Log, func(s discovery.Snapshot) {
 		assignments, err := discovery.ParseAssignments(s.Values)
 		if err != nil {
@@ -84,7 +96,7 @@ func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out 
 			return
 		}
 		select {
-		case out <- assignments:
+		case out <- assigned{assignments, s.Revision}:
 		case <-ctx.Done():
 		}
 	})
@@ -93,7 +105,7 @@ func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out 
 // run reconciles until ctx ends. It makes a full pass when the assignments change and every 30 s. After a failure it
 // makes one sooner, at the latest when etcd responds again. In between it checks the units and continues what had to
 // wait for them.
-func (r *reconciler) run(ctx context.Context, desired <-chan map[string]api.Assignment) error {
+func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 	tick := time.NewTicker(lookInterval)
 	defer tick.Stop()
 	retry := backoff.Backoff{Min: time.Second, Max: resyncInterval, Random: r.random}
@@ -107,10 +119,10 @@ func (r *reconciler) run(ctx context.Context, desired <-chan map[string]api.Assi
 		case set := <-desired:
 			// Follow sends the same assignments again and again, and a full pass has to read secrets. But each message means
 			// that etcd responds. So a pass that failed without etcd can run again now.
-			full = !maps.EqualFunc(r.desired, set, func(a, b api.Assignment) bool { return a.Hash == b.Hash }) ||
+			full = !maps.EqualFunc(r.desired, set.units, func(a, b api.Assignment) bool { return a.Hash == b.Hash }) ||
 				r.desired == nil || len(r.problems) > 0
-			r.desired = set
-			r.checks.follow(ctx, set)
+			r.desired, r.revision = set.units, set.revision
+			r.checks.follow(ctx, set.units)
 		case now := <-tick.C:
 			full = now.After(next)
 		}
@@ -151,7 +163,7 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 			tasks = slices.DeleteFunc(tasks, func(t task) bool { return r.problems[t.Unit] != "" })
 		}
 		if len(tasks) > 0 {
-			r.apply(ctx, tasks)
+			r.apply(ctx, tasks, live)
 			if live, err = r.look(ctx); err != nil {
 				return err
 			}
@@ -203,7 +215,7 @@ func (r *reconciler) look(ctx context.Context) (map[string]unitState, error) {
 }
 
 // apply carries out tasks. A failed task leaves a problem and does not stop the others.
-func (r *reconciler) apply(ctx context.Context, tasks []task) {
+func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]unitState) {
 	owned := maps.Clone(r.owned) // the reported map must no longer change
 	step := func(unit, action string, err error) bool {
 		if err != nil {
@@ -227,19 +239,20 @@ func (r *reconciler) apply(ctx context.Context, tasks []task) {
 				delete(owned, t.Unit)
 			}
 		case install:
-			o := owned[t.Unit]
-			reload = reload || o.Hash == "" || !r.sameUnit(t.Unit)
+			o, had := owned[t.Unit]
+			// systemd finds a new unit by itself. A reload would read all others again.
+			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || !r.sameUnit(t.Unit))
 			// Own the unit before its first file exists. If it is unassigned during the installation, its files must be found
 			// again.
 			begin[t.Unit], o.Renews = r.way(t.Unit, o)
-			stale := o.Files
-			o.Hash, o.Files = "", union(stale, paths(r.files[t.Unit]))
-			owned[t.Unit] = o
-			if step(t.Unit, "save the agent's state", saveOwned(r.stateFile, owned)) && step(t.Unit, "write its files", r.write(t.Unit, stale)) {
-				installs = append(installs, t.Unit)
-			}
+			o.Hash, o.Files = "", union(o.Files, paths(r.files[t.Unit]))
+			owned[t.Unit], installs = o, append(installs, t.Unit)
 		}
 	}
+	save := sync.OnceValue(func() error { return saveOwned(r.stateFile, owned) })
+	installs = slices.DeleteFunc(installs, func(unit string) bool {
+		return !step(unit, "save the agent's state", save()) || !step(unit, "write its files", r.write(unit, owned[unit].Files))
+	})
 	if reload {
 		if err := r.systemd.reload(ctx); err != nil {
 			for _, unit := range installs {
@@ -364,7 +377,15 @@ func (r *reconciler) publish(ctx context.Context, live map[string]unitState) {
 		}
 	}
 	slices.Sort(names)
-	r.report(r.owned, r.statuses(ctx, r.base, live), r.statuses(ctx, names, live))
+	r.starting = 0
+	for _, state := range live {
+		if state.Active == "activating" {
+			r.starting++
+		}
+	}
+	base := r.statuses(ctx, r.base, live)
+	listed, rest := api.Summarize(r.statuses(ctx, names, live), r.desired, r.revision)
+	r.report(r.owned, base, listed, rest)
 }
 
 func (r *reconciler) statuses(ctx context.Context, names []string, live map[string]unitState) []api.UnitStatus {
@@ -399,13 +420,19 @@ func active(s unitState) string {
 // image that is being fetched it returns the progress, because images are large.
 func (r *reconciler) message(ctx context.Context, unit string, state unitState) string {
 	fetches := state.Active == "activating" && units.IsImage(unit)
-	fails := state.Active == "failed" || state.Sub == "auto-restart" || state.Sub == "start-post" // it is not healthy yet
+	fails := state.Active == "failed" || state.Sub == "auto-restart"
+	unhealthy := state.Sub == "start-post" && r.starting < crowd
+	if r.evidence == nil {
+		r.evidence = map[string]evidence{}
+	}
 	e, seen := r.evidence[unit]
 	switch {
 	case state.Active == "active" || state.Active == "inactive":
 		delete(r.evidence, unit)
 		e.text = ""
-	case (fails || fetches) && (!seen || time.Since(e.taken) > evidenceAge):
+	case unhealthy && !seen: // most are healthy before anybody needs their log
+		r.evidence[unit] = evidence{taken: time.Now()}
+	case fails && !e.read, (fails || unhealthy || fetches) && time.Since(e.taken) > evidenceAge:
 		text, err := r.journal(ctx, unit)
 		if err != nil {
 			text = "cannot read its log: " + err.Error()
@@ -413,10 +440,7 @@ func (r *reconciler) message(ctx context.Context, unit string, state unitState) 
 		if fetches {
 			text = text[strings.LastIndex(text, "\n")+1:]
 		}
-		e = evidence{taken: time.Now(), text: text}
-		if r.evidence == nil {
-			r.evidence = map[string]evidence{}
-		}
+		e = evidence{taken: time.Now(), text: text, read: true}
 		r.evidence[unit] = e
 	}
 	return strings.TrimSpace(r.problems[unit] + "\n" + e.text)

@@ -122,7 +122,9 @@ func (b *bench) restartAgent() {
 			Renew:  func(context.Context, kind.Node, api.Assignment, []api.File) error { return nil },
 		}},
 		journal: func(_ context.Context, unit string) (string, error) { return "last words of " + unit, nil },
-		report:  func(_ map[string]applied, base, units []api.UnitStatus) { b.base, b.units = base, units },
+		report: func(_ map[string]applied, base, units []api.UnitStatus, _ *api.Summary) {
+			b.base, b.units = base, units
+		},
 	}
 }
 
@@ -180,7 +182,7 @@ func TestReload(t *testing.T) {
 		return a
 	}
 	b.assign(with("h1", "[Unit]\n", "one"))
-	b.expect("new", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("new", "enable redis-1.service", "restart redis-1.service")
 	b.assign(with("h2", "[Unit]\n", "two"))
 	b.expect("another file", "enable redis-1.service", "refresh redis-1.service")
 	b.assign(with("h3", "[Service]\n", "three"))
@@ -223,7 +225,7 @@ func TestPasswordsOfRedis(t *testing.T) {
 		return a
 	}
 	b.assign(with("h1", "maxmemory 1\nmasterauth ${secret:redis-admin}\n"))
-	b.expect("new", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("new", "enable redis-1.service", "restart redis-1.service")
 	b.secrets["redis-admin"] = "pw2"
 	b.expect("another secret", "enable redis-1.service")
 	b.assign(with("h2", "maxmemory 1\nmasterauth other\n"))
@@ -251,7 +253,7 @@ func TestReconcileLife(t *testing.T) {
 
 	b.expect("before etcd has answered")
 	b.assign(b.redis("h1", "[Unit]\n"))
-	b.expect("assigned", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("assigned", "enable redis-1.service", "restart redis-1.service")
 	if got := b.read(conf...); got != "requirepass pw1\n" {
 		t.Errorf("redis.conf is %q", got)
 	}
@@ -310,7 +312,7 @@ func TestReconcileNewVersionDropsFiles(t *testing.T) {
 	acl.Path = filepath.Join(filepath.Dir(acl.Path), "users.acl")
 	a.Files = append(a.Files, acl)
 	b.assign(a)
-	b.expect("assigned", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("assigned", "enable redis-1.service", "restart redis-1.service")
 	b.assign(b.redis("h2", "[Unit]\n"))
 	b.expect("changed", "enable redis-1.service", "restart redis-1.service")
 	if got := b.read("services", "redis-1.service", "users.acl"); got != "-" {
@@ -322,7 +324,7 @@ func TestReconcileWithoutAnAnswerChangesNothing(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.assign(b.redis("h1", "[Unit]\n"))
-	b.expect("assigned", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("assigned", "enable redis-1.service", "restart redis-1.service")
 	b.down = errors.New("read /devctl/v1/secrets/redis-admin: context deadline exceeded")
 	b.assign(b.redis("h2", "[Unit]\n"))
 	calls, err := b.pass()
@@ -349,13 +351,13 @@ func TestReconcileTriesAgainWhenEtcdAnswers(t *testing.T) {
 	b := newBench(t)
 	messages := make(chan string)
 	b.r.pace = func() time.Duration { return time.Hour }
-	b.r.report = func(_ map[string]applied, _, units []api.UnitStatus) { messages <- units[0].Message }
+	b.r.report = func(_ map[string]applied, _, units []api.UnitStatus, _ *api.Summary) { messages <- units[0].Message }
 	ctx, cancel := context.WithCancel(t.Context())
-	desired, ended := make(chan map[string]api.Assignment), make(chan error)
+	desired, ended := make(chan assigned), make(chan error)
 	go func() { ended <- b.r.run(ctx, desired) }()
 	set := map[string]api.Assignment{"redis-1.service": b.redis("h1", "[Unit]\n")}
 	tell := func() string {
-		desired <- set
+		desired <- assigned{units: set}
 		return <-messages
 	}
 	if got := tell(); got != "" {
@@ -404,8 +406,10 @@ func TestReconcileFailuresOfOneUnitStayWithIt(t *testing.T) {
 func TestReconcileReloadFails(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	b.systemd.fail["reload"] = errors.New("no answer")
 	b.assign(b.redis("h1", "[Unit]\n"))
+	b.expect("new", "enable redis-1.service", "restart redis-1.service")
+	b.systemd.fail["reload"] = errors.New("no answer")
+	b.assign(b.redis("h2", "[Unit]\n# changed\n"))
 	calls, err := b.pass()
 	if want := "redis-1.service: reload systemd: no answer"; err == nil || err.Error() != want {
 		t.Errorf("got error %v, want %s", err, want)
@@ -443,7 +447,7 @@ func TestReconcileReportsEvidence(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.assign(b.redis("h1", "[Unit]\n"))
-	b.expect("assigned", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("assigned", "enable redis-1.service", "restart redis-1.service")
 	for _, step := range []struct {
 		state unitState
 		want  string
@@ -471,7 +475,7 @@ func TestReconcileReportsProgress(t *testing.T) {
 	b.r.journal = func(context.Context, string) (string, error) { return "fetching\nfetching done=\"2 MiB\"", nil }
 	const unit = "devctl-image-redis.service"
 	b.assign(api.Assignment{Node: "data-1", Unit: unit, Text: "[Unit]\n", Hash: "h1"})
-	b.expect("assigned", "reload", "enable "+unit, "restart "+unit)
+	b.expect("assigned", "enable "+unit, "restart "+unit)
 	for state, want := range map[unitState]string{
 		{Active: "activating", Sub: "start"}: `fetching done="2 MiB"`,
 		{Active: "active", Sub: "exited"}:    "",
@@ -490,7 +494,7 @@ func TestReconcileNoSecretInWhatIsReported(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.assign(b.redis("h1", "[Unit]\n"))
-	b.expect("assigned", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("assigned", "enable redis-1.service", "restart redis-1.service")
 	if all := fmt.Sprint(b.units, b.base) + b.read("agent", "units.json"); strings.Contains(all, "pw1") {
 		t.Errorf("the password is in %s", all)
 	}

@@ -31,9 +31,9 @@ func TestBoardWakesForWhatMatters(t *testing.T) {
 	}{
 		{"a report", func() { report(kind.Report{}) }, false},
 		{"a report with news", func() { report(kind.Report{News: true}) }, true},
-		{"unit", func() { b.setUnits(nil, nil, []api.UnitStatus{{Name: "a"}}) }, true},
-		{"same unit", func() { b.setUnits(nil, nil, []api.UnitStatus{{Name: "a"}}) }, false},
-		{"unit of the machine", func() { b.setUnits(nil, []api.UnitStatus{{Name: "b"}}, []api.UnitStatus{{Name: "a"}}) }, true},
+		{"unit", func() { b.setUnits(nil, nil, []api.UnitStatus{{Name: "a"}}, nil) }, true},
+		{"same unit", func() { b.setUnits(nil, nil, []api.UnitStatus{{Name: "a"}}, nil) }, false},
+		{"unit of the machine", func() { b.setUnits(nil, []api.UnitStatus{{Name: "b"}}, []api.UnitStatus{{Name: "a"}}, nil) }, true},
 	} {
 		step.change()
 		if got := woken(b); got != step.want {
@@ -50,8 +50,8 @@ func TestPace(t *testing.T) {
 		want   time.Duration
 	}{
 		{"nothing moves", func(*board) {}, lookInterval},
-		{"a unit starts", func(b *board) { b.setUnits(nil, nil, []api.UnitStatus{{Active: "activating"}}) }, hurryInterval},
-		{"a unit failed", func(b *board) { b.setUnits(nil, nil, []api.UnitStatus{{Active: "failed"}}) }, lookInterval},
+		{"a unit starts", func(b *board) { b.setUnits(nil, nil, []api.UnitStatus{{Active: "activating"}}, nil) }, hurryInterval},
+		{"a unit failed", func(b *board) { b.setUnits(nil, nil, []api.UnitStatus{{Active: "failed"}}, nil) }, lookInterval},
 		{"a service moves", func(b *board) { b.reporter()(kind.Report{Moves: true}); b.reporter()(kind.Report{}) }, hurryInterval},
 		{"it rests", func(b *board) { r := b.reporter(); r(kind.Report{Moves: true}); r(kind.Report{}) }, lookInterval},
 	} {
@@ -69,7 +69,7 @@ func TestPace(t *testing.T) {
 func TestRecord(t *testing.T) {
 	t.Parallel()
 	b := newBoard(nil)
-	b.setUnits(nil, []api.UnitStatus{{Name: "devctl-agent.service"}}, []api.UnitStatus{{Name: "redis-1.service", Hash: "h"}})
+	b.setUnits(nil, []api.UnitStatus{{Name: "devctl-agent.service"}}, []api.UnitStatus{{Name: "redis-1.service", Hash: "h"}}, nil)
 	b.reporter()(kind.Report{Fill: func(r *api.NodeRecord) { r.Redis = []api.RedisInstance{{Shard: 1}} }})
 	b.reporter()(kind.Report{Fill: func(r *api.NodeRecord) { r.HoldsEndpoint = true }})
 	want := api.NodeRecord{

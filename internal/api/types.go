@@ -151,6 +151,7 @@ type NodeRecord struct {
 	LastHeartbeat time.Time       `json:"lastHeartbeat"`
 	Memory        uint64          `json:"memory"` // total, in bytes
 	Units         []UnitStatus    `json:"units"`
+	Instances     *Summary        `json:"instances,omitempty"` // those that are not among the units
 	Redis         []RedisInstance `json:"redis,omitempty"`
 	LoadBalancer  *LoadBalancer   `json:"loadBalancer,omitempty"`
 	HoldsEndpoint bool            `json:"holdsEndpoint,omitempty"` // the virtual IP is on this node
@@ -397,6 +398,8 @@ type Assignment struct {
 	Check *URLCheck `json:"check,omitempty"`
 	// Reloads is set if the unit can reload its files while it runs.
 	Reloads bool `json:"reloads,omitempty"`
+	// Summaries is set if the controller that wrote the assignment can read a Summary.
+	Summaries bool `json:"summaries,omitempty"`
 	// Hash is the hash of what the agent applies. UnitStatus.Hash reports it when the unit runs.
 	Hash string `json:"hash"`
 }

@@ -79,7 +79,9 @@ type controller struct {
 	serving   sync.Mutex // held while a request changes the list of Redis servers
 	looking   sync.Mutex // held while seen is used
 	seen      state      // what requests have last read
-	log       *slog.Logger
+
+	assignments atomic.Pointer[map[string]storedAssignment] // by key, as last read
+	log         *slog.Logger
 }
 
 // Run serves the API and takes part in the election until ctx ends, then returns nil. It returns an error only if it

@@ -157,6 +157,7 @@ func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
 				writes = append(writes, clientv3.OpDelete(key))
 				continue
 			}
+			a.Summaries = true
 			text, err := json.Marshal(a)
 			if err != nil {
 				return news, fmt.Errorf("encode assignment of %s to %s: %w", a.Unit, a.Node, err)

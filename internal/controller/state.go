@@ -66,7 +66,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	resp, err := c.etcd.Txn(ctx).Then(
 		clientv3.OpGet(discovery.DeploymentKey),
 		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
-		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix()),
+		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
 		clientv3.OpGet(discovery.RedisKey),
 		clientv3.OpGet(discovery.ToldKey),
 		clientv3.OpGet(discovery.BackupsKey),
@@ -97,23 +97,13 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		records[string(kv.Key[len(discovery.NodesPrefix):])] = kv.Value
 	}
 	s.nodes = discovery.ParseNodes(records)
-	s.units = map[string]map[string]api.UnitStatus{}
-	for _, n := range s.nodes {
-		s.units[n.Name] = map[string]api.UnitStatus{}
-		for _, u := range n.Units {
-			plain(&u.Name, &u.Active, &u.Sub, &u.Message)
-			s.units[n.Name][u.Name] = u
-		}
+	assigned, err := c.readAssignments(ctx, kvs(2), s.revision)
+	if err != nil {
+		return state{}, err
 	}
-	for _, kv := range kvs(2) {
-		var a api.Assignment
-		if err := json.Unmarshal(kv.Value, &a); err != nil {
-			return state{}, fmt.Errorf("decode %s: %w", kv.Key, err)
-		}
-		if discovery.AssignmentKey(a.Node, a.Unit) != string(kv.Key) {
-			return state{}, fmt.Errorf("%s contains the assignment of %s on %s", kv.Key, a.Unit, a.Node)
-		}
-		s.assignments = append(s.assignments, a)
+	s.units = unitsOf(s.nodes, assigned)
+	for _, a := range assigned {
+		s.assignments = append(s.assignments, a.Assignment)
 	}
 	if err := decodeOne(kvs(3), &s.redis); err != nil {
 		return state{}, err

@@ -90,7 +90,7 @@ func (s state) lingers() bool {
 			}
 		}
 	}
-	return false
+	return slices.ContainsFunc(s.nodes, func(n api.NodeRecord) bool { return n.Instances.Lingers(s.units[n.Name]) })
 }
 
 // serviceProblems returns what is wrong with the services from Compose files. They do not make the stack unhealthy: no machine

@@ -115,7 +115,7 @@ func follow(ctx context.Context, cli *clientv3.Client, prefix string, changed fu
 					snap.Values[name] = e.Kv.Value
 				}
 			}
-			snap.Revision = resp.Header.Revision
+			snap.Revision = resp.Events[len(resp.Events)-1].Kv.ModRevision // more events may be on their way
 			if due == nil {
 				due = time.After(pause - time.Since(told))
 			}
