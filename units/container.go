@@ -17,6 +17,7 @@ type container struct {
 	envFile    string   // file with its environment, written before each start, or ""
 	reads      []string // paths mounted read-only
 	writes     []string // paths mounted writable
+	volumes    []string // other mounts, as podman expects them
 	// capabilities are the only capabilities that it keeps. The root file system is read-only.
 	capabilities []string
 	// notifies is set if the program itself sends READY=1 when it serves. Otherwise the unit is active as soon as the
@@ -62,6 +63,9 @@ func (c container) service() service {
 	}
 	for _, path := range c.writes {
 		options = append(options, "--volume="+path+":"+path)
+	}
+	for _, volume := range c.volumes {
+		options = append(options, "--volume="+volume)
 	}
 	options = append(options, "--entrypoint="+c.entrypoint)
 	return run(options, c.image, c.args, c.grace)

@@ -74,9 +74,6 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 	if s.Singleton {
 		unit = fenced(unit)
 	}
-	if api.IsRedisServer(s.Name) && s.Instances > 1 {
-		unit.startPost = command{api.Daemon, "join", "%n"}
-	}
 	if s.Health != nil {
 		// podman's own checks may be far apart, and each failure of them counts. systemd waits for this command even if the
 		// container has ended.

@@ -35,6 +35,35 @@ func Redis(shard int, image string) Unit {
 	return s.unit(name)
 }
 
+// ServerSocket is where a Redis server on request also listens, inside its container.
+const ServerSocket = "/tmp/redis.sock"
+
+// Server returns the unit of one copy of a Redis server on request. It uses the node's network: a network of its own would take
+// longer to create than the container.
+func Server(server api.Service, number int) Unit {
+	name := InstanceName(server, number)
+	file, volume := server.Files[0].Path, server.Volumes[0]
+	s := container{
+		image:      server.Image,
+		entrypoint: "redis-server",
+		args:       []string{file, "--unixsocket", ServerSocket, "--supervised", "systemd"},
+		volumes:    []string{config(name, InstanceFile(0)) + ":" + file + ":ro", volume.Name + ":" + volume.Target},
+		notifies:   true,
+		grace:      server.StopGrace,
+	}.service()
+	s.description = fmt.Sprintf("Copy %d of the Redis server %s", number, server.Name)
+	s.documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/replication/"
+	s.hardening, s.wants = limits(server), append(s.wants, prerequisites(server)...)
+	s.startTimeout = "infinity" // loading the data may take long
+	if server.Disk != "" {
+		s.startPre = command{"/bin/sh", "-c", "'" + RequireDisk(server.Disk) + "'"}
+	}
+	if server.Instances > 1 {
+		s.startPost = command{api.Daemon, "join", "%n"}
+	}
+	return s.unit(name)
+}
+
 // Sentinel returns the unit of a Redis Sentinel, which replaces the primaries of Redis servers on request. It writes what it knows
 // to a file with its data. Its users.acl is in api.ServicesDir.
 func Sentinel(image string) Unit {

@@ -41,7 +41,10 @@ func rendered() map[string]Unit {
 		HAProxy("localhost/devctl/haproxy:0123456789ab"),
 		Keepalived("localhost/devctl/keepalived:0123456789ab"),
 		Sentinel("localhost/devctl/redis:0123456789ab"),
-		Instance(api.Service{Name: "cache_redis", Image: "localhost/devctl/redis:0123456789ab", StopGrace: 10, Instances: 3}, 2, "198.18.0.21", map[int]int{6379: 20001}),
+		Server(api.Service{
+			Name: "cache_redis", Image: "localhost/devctl/redis:0123456789ab", StopGrace: 10, Instances: 3, Memory: 1 << 27,
+			Files: []api.File{{Path: "/etc/server.conf"}}, Volumes: []api.Volume{{Name: "cache_redis-2", Target: "/var/lib/redis"}},
+		}, 2),
 		Endpoint(),
 		ServicesProxy("localhost/devctl/haproxy:0123456789ab", ""),
 		Run(api.Service{

@@ -303,9 +303,9 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 		st.TLS = one.TLSWith(s.deployment.Balancer)
 	}
 	config := redis.Server(one, "").Files[0].Content
-	copies := 0
+	service, copies := one.Service(), 0
 	for _, a := range s.assignments {
-		if a.Service != one.Service() || a.Once() {
+		if a.Service != service || a.Once() {
 			continue
 		}
 		copies++
@@ -365,9 +365,12 @@ func (l *leader) keepServers(ctx context.Context, s *state) error {
 		delete(s.volumes, volume)
 	}
 	gone := func(one server) bool {
+		if !one.Deleted {
+			return false
+		}
 		runs := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
 		keeps := slices.ContainsFunc(slices.Collect(maps.Keys(s.volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
-		return one.Deleted && !runs && !keeps
+		return !runs && !keeps
 	}
 	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
 	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) }) {

@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"flag"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,10 +31,11 @@ func TestServicesFiles(t *testing.T) {
 	files := ServicesFiles([]Listener{
 		{Service: "db", Address: "198.19.0.1", Port: 5432, Instances: []Instance{{"db-1", "198.18.0.21", 20002}}},
 		{Service: "web", Address: "198.19.0.2", Port: 8080, Published: []int{443}, HTTP: true, Certificate: "${secret:own}", Instances: web},
-		{Service: "cache_redis", Address: "198.19.0.3", Port: 6379, Published: []int{30000}, TLS: api.TLSOptional, Primary: "cache", Instances: []Instance{
-			{"cache_redis-1", "198.18.0.21", 20003}, {"cache_redis-2", "198.18.0.22", 20004},
-		}},
-	}, []string{"198.18.0.21:26379", "198.18.0.22:26379", "198.18.0.31:26379"})
+		{Service: "_endpoint", Address: "198.19.0.3", Port: 31000, Last: 31002, Instances: web},
+	}, Servers{First: 30000, Last: 30002, TLS: api.TLSRequired, Plain: []int{30002}, Routes: map[int]Route{
+		30000: {"cache", []netip.AddrPort{netip.MustParseAddrPort("198.18.0.21:20003"), netip.MustParseAddrPort("198.18.0.22:20004")}},
+		30002: {"", []netip.AddrPort{netip.MustParseAddrPort("198.18.0.21:20005")}},
+	}})
 	want := []api.File{
 		{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate},
 		{Path: "/etc/devctl/services/services-proxy.service/web-tls.pem", Mode: 0o400, Content: "${secret:own}"},

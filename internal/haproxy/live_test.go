@@ -460,7 +460,7 @@ func TestLoaded(t *testing.T) {
 	sock, file := filepath.Join(dir, "sock"), filepath.Join(dir, "haproxy.cfg")
 	write := func(listeners ...Listener) string {
 		t.Helper()
-		text := ServicesFiles(listeners, nil)[0].Content
+		text := ServicesFiles(listeners, Servers{})[0].Content
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -19,14 +19,12 @@ type Listener struct {
 	Service   string
 	Address   string // of the service; "" if only clients use it
 	Port      int    // at this address
+	Last      int    // if set, it has all ports up to this one; clients reach the same port of an instance
 	Published []int  // ports at all addresses of the node, and so at the endpoint
 	HTTP      bool   // balance requests, not connections
-	TLS       string // of the published ports, as in api.BalancerSpec; only for clients that send something first
 	// Certificate is set if the published ports only accept TLS. It contains placeholders.
 	Certificate string
 	Instances   []Instance
-	// Primary is the name of a Redis server with replicas. Its listener only leads to the instance that most Sentinels name.
-	Primary string
 }
 
 // Instance is where an instance of a service answers.
@@ -48,34 +46,9 @@ const balanceRequests = `    mode http
 // servicesCertificate is the file with the certificate for clients and its key.
 const servicesCertificate = api.ServicesDir + "/services-proxy.service/endpoint.pem"
 
-// decrypt is the way of encrypted connections. They come back to the same port, where they are like all others.
-const decrypt = `
-backend encrypted
-    server encrypted abns@devctl-services send-proxy-v2
-
-listen decrypted
-    bind abns@devctl-services accept-proxy ssl crt %s
-    server decrypted 127.0.0.1
-`
-
-const useTLS = "    use_backend encrypted if { req.ssl_hello_type 1 }\n"
-
-// acceptTLS returns the rules that wait for the first bytes of a client, which show whether it uses TLS.
-func (l Listener) acceptTLS() string {
-	rules := "    tcp-request content accept if { req.ssl_hello_type 1 }\n"
-	if l.TLS == api.TLSRequired {
-		for _, port := range l.Published { // decrypted connections come from this node
-			rules += fmt.Sprintf("    tcp-request content reject if { dst_port %d } !{ src 127.0.0.1 }\n", port)
-		}
-	}
-	return rules
-}
-
 // ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a process of
 // its own: a mistake in somebody's service cannot harm the way to Redis.
-//
-// sentinels are the addresses (host:port) of the Redis Sentinels, for listeners with a Primary.
-func ServicesFiles(listeners []Listener, sentinels []string) []api.File {
+func ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	var b strings.Builder
 	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.
 global
@@ -108,22 +81,24 @@ defaults
     default-server tcp-ut 5s inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
 `, UID, GID)
 	var certificates []api.File
-	if slices.ContainsFunc(listeners, func(l Listener) bool { return l.TLS != "" }) {
-		fmt.Fprintf(&b, decrypt, servicesCertificate)
+	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
 	}
 	for _, l := range listeners {
-		kind := "listen"
-		if l.Primary != "" {
-			kind = "frontend"
-		}
-		fmt.Fprintf(&b, "\n%s %s-%d\n", kind, l.Service, l.Port)
-		if l.Address != "" {
+		fmt.Fprintf(&b, "\nlisten %s-%d\n", l.Service, l.Port)
+		switch {
+		case l.Last > 0:
+			fmt.Fprintf(&b, "    bind %s:%d-%d\n    balance roundrobin\n", l.Address, l.Port, l.Last)
+			for _, i := range l.Instances {
+				fmt.Fprintf(&b, "    server %s %s\n", i.Name, i.Addr)
+			}
+			continue
+		case l.Address != "":
 			fmt.Fprintf(&b, "    bind %s:%d\n", l.Address, l.Port)
 		}
 		own := ""
 		if l.Certificate != "" {
-			file := api.File{Path: path.Join(path.Dir(servicesConfig), l.Service+"-tls.pem"), Mode: 0o400, Content: l.Certificate}
+			file := api.File{Path: path.Join(path.Dir(ServicesConfig), l.Service+"-tls.pem"), Mode: 0o400, Content: l.Certificate}
 			own = " ssl crt " + file.Path
 			if l.HTTP {
 				own += " alpn h2,http/1.1"
@@ -134,13 +109,6 @@ defaults
 		}
 		for _, port := range l.Published {
 			fmt.Fprintf(&b, "    bind :%d%s\n", port, own)
-		}
-		if l.Primary != "" {
-			followPrimary(&b, l, sentinels)
-			continue
-		}
-		if l.TLS != "" {
-			b.WriteString("    tcp-request inspect-delay 5s\n" + l.acceptTLS() + useTLS)
 		}
 		b.WriteString("    balance roundrobin\n")
 		if l.HTTP {
@@ -155,69 +123,12 @@ defaults
 			fmt.Fprintf(&b, "    server %s-unchecked %s:%d backup\n", i.Name, i.Addr, i.Port)
 		}
 	}
-	return append([]api.File{{Path: servicesConfig, Mode: 0o444, Content: withID(b.String())}}, certificates...)
+	config := withID(b.String()+servers.listener()) + servers.slots() // the slots change without a reload
+	return append([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates...)
 }
 
-// followPrimary completes the frontend of a Redis server with replicas. For each instance, one backend leads to it. Another one
-// contains the Sentinels, of which those are up that name this instance as the primary.
-func followPrimary(b *strings.Builder, l Listener, sentinels []string) {
-	says := func(i, least int) string {
-		return fmt.Sprintf("{ nbsrv(%s-sentinels) ge %d }", l.Instances[i].Name, least)
-	}
-	most := len(sentinels)/2 + 1
-	only := make([]string, len(l.Instances)) // conditions
-	for i := range only {
-		only[i] = says(i, most)
-		for other := range l.Instances {
-			if other != i {
-				only[i] += " !" + says(other, most)
-			}
-		}
-	}
-	b.WriteString("    # Until the first checks have ended, all Sentinels count for each instance.\n    tcp-request inspect-delay 500ms\n")
-	if l.TLS != "" {
-		b.WriteString(l.acceptTLS())
-	}
-	for _, condition := range only {
-		fmt.Fprintf(b, "    tcp-request content accept if %s\n", condition)
-	}
-	b.WriteString("    tcp-request content accept if WAIT_END\n")
-	if l.TLS != "" {
-		b.WriteString(useTLS)
-	}
-	for i, condition := range only {
-		fmt.Fprintf(b, "    use_backend %s if %s\n", l.Instances[i].Name, condition)
-	}
-	b.WriteString("    # Without most of the Sentinels there is no failover, so the others are right.\n")
-	for i := range only {
-		fmt.Fprintf(b, "    use_backend %s if %s\n", l.Instances[i].Name, says(i, 1))
-	}
-	for _, i := range l.Instances {
-		answer := fmt.Sprintf(`$%d\r\n%s\r\n$%d\r\n%d\r\n`, len(i.Addr), i.Addr, len(fmt.Sprint(i.Port)), i.Port)
-		fmt.Fprintf(b, `
-backend %[1]s
-    option tcp-check
-    tcp-check connect
-    tcp-check send PING\r\n
-    tcp-check expect rstring ^(-NOAUTH|\+PONG)
-    no option redispatch
-    retries 1
-    server %[1]s %[2]s:%[3]d check on-marked-down shutdown-sessions
-
-backend %[1]s-sentinels
-    option tcp-check
-    tcp-check connect
-    tcp-check send SENTINEL\ get-master-addr-by-name\ %[4]s\r\n
-    tcp-check expect min-recv 5 string %[5]s
-`, i.Name, i.Addr, i.Port, l.Primary, answer)
-		for n, address := range sentinels {
-			fmt.Fprintf(b, "    server sentinel-%d %s check inter 300ms fall 1\n", n+1, address)
-		}
-	}
-}
-
-// servicesConfig is the configuration of the HAProxy in front of the services.
-const servicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
+// ServicesConfig is the configuration of the HAProxy in front of the services.
+const ServicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
 
 // drainTime is how long requests of the old configuration may take before they no longer hold up a change.
 const drainTime = 3 * time.Second
@@ -225,7 +136,7 @@ const drainTime = 3 * time.Second
 // Loaded waits until the HAProxy in front of the services works with its latest configuration, and only with this one. After a
 // reload, this takes a moment: the old workers still lead to instances that are about to end.
 func Loaded(ctx context.Context) error {
-	text, err := os.ReadFile(servicesConfig)
+	text, err := os.ReadFile(ServicesConfig)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -74,11 +75,9 @@ func TestServerTLS(t *testing.T) {
 	encryption := certify(t, own)
 	program.Start(t, "redis-server", "--port", "17035", "--save", "", "--dir", dir)
 	instances := []Instance{{"cache-1", "127.0.0.1", 17035}}
-	files := ServicesFiles([]Listener{
-		{Service: "cache", Port: 6379, Published: []int{17034}, TLS: api.TLSOptional, Instances: instances},
-		{Service: "queue", Port: 6379, Published: []int{17037}, TLS: api.TLSRequired, Instances: instances},
-		{Service: "store", Port: 6379, Published: []int{17036}, Certificate: "PEM", Instances: instances},
-	}, nil)
+	route := Route{Copies: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:17035")}}
+	files := ServicesFiles([]Listener{{Service: "store", Port: 6379, Published: []int{17036}, Certificate: "PEM", Instances: instances}},
+		Servers{First: 17037, Last: 17038, TLS: api.TLSRequired, Plain: []int{17038}, Routes: map[int]Route{17037: route, 17038: route}})
 	write(t, conf, strings.NewReplacer(files[1].Path, own, files[2].Path, own).Replace(files[0].Content))
 	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
 	ping := func(port int, config *tls.Config) error {
@@ -91,8 +90,8 @@ func TestServerTLS(t *testing.T) {
 		defer client.Close()
 		return client.Ping(t.Context()).Err()
 	}
-	poll.Until(t, "a client without TLS is served", func() error { return ping(17034, nil) })
-	for _, port := range []int{17034, 17036, 17037} {
+	poll.Until(t, "a client without TLS is served", func() error { return ping(17038, nil) })
+	for _, port := range []int{17038, 17036, 17037} {
 		if err := ping(port, encryption); err != nil {
 			t.Errorf("port %d with TLS: %v", port, err)
 		}

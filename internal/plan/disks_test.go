@@ -185,8 +185,8 @@ func TestRedisServersOnDisks(t *testing.T) {
 		}
 	}
 	for part, want := range map[string][2]bool{
-		"bind :30001": {true, false}, "${secret": {true, false}, "sentinels.json": {true, true}, "server sentinel-3": {true, true},
-		"bind " + d.Endpoint.Address + ":30001": {false, true},
+		"bind :30000-30099": {true, false}, "${secret": {true, false}, "sentinels.json": {true, true}, "# queue-a": {true, false},
+		"bind " + d.Endpoint.Address + ":30000-30099": {false, true},
 	} {
 		if got := [2]bool{strings.Contains(proxies["worker-1"], part), strings.Contains(proxies["data-2"], part)}; got != want {
 			t.Errorf("%q is on the worker and on the data node: %v, want %v", part, got, want)

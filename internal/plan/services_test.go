@@ -62,6 +62,7 @@ func running(workers int, services ...api.Service) api.Deployment {
 // requested returns a deployment of two workers with a Redis server. The second one has its data.
 func requested(s api.RedisServer) api.Deployment {
 	return with(running(2), func(d *api.Deployment) {
+		s.Group = s.Name
 		d.Servers = []api.RedisServer{s}
 		if s.Deleted {
 			d.Volumes = map[string]string{s.Service(): "worker-2"}
@@ -121,14 +122,14 @@ func TestServices(t *testing.T) {
 			"put sentinel.service on main-3: replaces failed primaries of Redis servers",
 			"put services-proxy.service on worker-1: leads to the stack's own services",
 			"put services-proxy.service on worker-2: leads to the stack's own services",
-			"put app-cache_redis-1.service on worker-1: instance 1 of 3",
-			"put app-cache_redis-2.service on worker-2: instance 2 of 3",
-			"put app-cache_redis-3.service on worker-1: instance 3 of 3",
+			"put app-cache_redis-1.service on worker-1: copy 1 of 3",
+			"put app-cache_redis-2.service on worker-2: copy 2 of 3",
+			"put app-cache_redis-3.service on worker-1: copy 3 of 3",
 		}},
 		"its last copy is the primary": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 3}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 3}), nil},
 		"it needs no replicas": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 1}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 1}), []string{
-			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/haproxy.cfg, /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/sentinels.json changed",
-			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/haproxy.cfg, /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/sentinels.json changed",
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/haproxy.cfg, /etc/devctl/services/services-proxy.service/sentinels.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/haproxy.cfg, /etc/devctl/services/services-proxy.service/sentinels.json changed",
 			"put app-cache_redis-1.service on worker-1: its unit file, /etc/devctl/services/app-cache_redis-1.service/file-1, /etc/devctl/services/app-cache_redis-1.service/join.json changed",
 			"delete sentinel.service on main-3: the deployment no longer places it there",
 			"delete app-cache_redis-3.service on worker-1: the deployment no longer places it there",
@@ -160,7 +161,7 @@ func TestServices(t *testing.T) {
 		"a Redis server": {running(2), requested(api.RedisServer{Name: "cache", Port: 30000}), []string{
 			"put services-proxy.service on worker-1: leads to the stack's own services",
 			"put services-proxy.service on worker-2: leads to the stack's own services",
-			"put app-cache_redis-1.service on worker-1: instance 1 of 1",
+			"put app-cache_redis-1.service on worker-1: copy 1 of 1",
 		}},
 		"a deleted Redis server runs": {requested(api.RedisServer{Name: "cache"}), requested(api.RedisServer{Name: "cache", Deleted: true}), []string{
 			"delete app-cache_redis-1.service on worker-1: the deployment no longer places it there",
@@ -310,6 +311,8 @@ func TestNoGap(t *testing.T) {
 		s.Volumes = []api.Volume{{Name: volume, Target: "/data"}}
 		return s
 	}
+	otherPort := web(2, 80)
+	otherPort.Ports[0].Target++
 	running := func(s api.Service) api.Deployment {
 		d := running(2, s)
 		d.Volumes = map[string]string{"one": "worker-1", "other": "worker-2"}
@@ -320,6 +323,7 @@ func TestNoGap(t *testing.T) {
 		most     int // instances at the same time
 	}{
 		"another worker":                       {on("one"), on("other"), 2},
+		"another port in the container":        {web(2, 80), otherPort, 2},
 		"another name":                         {web(2, 80), service("shop", 2, 80), 4},
 		"the only instance, successor first":   {first("web:1", 1), first("web:2", 1), 2},
 		"three instances, one successor first": {first("web:1", 3), first("web:2", 3), 4},
@@ -386,7 +390,7 @@ func leadsToReady(config string, current []api.Assignment, now Observed) bool {
 		if i.Instance == nil || !now.Done(i) {
 			return false
 		}
-		server := fmt.Sprintf(":%d", i.Instance.Ports[8080])
+		server := fmt.Sprintf(":%d", i.Instance.Ports[i.Instance.Listens[0].Target])
 		return strings.Contains(listener, server+" check\n") || strings.Contains(listener, server+"\n")
 	})
 }

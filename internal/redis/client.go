@@ -123,7 +123,7 @@ func (e ReplyError) Error() string { return string(e) }
 func readReply(r *bufio.Reader) (string, error) {
 	reply, err := readValue(r, maxReply, 0)
 	if err == nil && reply == nil {
-		err = errors.New("reply is null")
+		err = ReplyError("reply is null")
 	}
 	if err != nil {
 		return "", err

@@ -57,10 +57,13 @@ func JoinUnit(ctx context.Context, unit string, log *slog.Logger) error {
 	if err := readJSON(path.Join(api.ServicesDir, unit, joinFile), &c); err != nil {
 		return err
 	}
-	return c.Join(ctx, func() (sentinels []string, err error) {
-		err = readJSON(sentinelsFile, &sentinels)
-		return sentinels, err
-	}, log)
+	return c.Join(ctx, NodeSentinels, log)
+}
+
+// NodeSentinels returns the addresses of the Sentinels, as this node knows them.
+func NodeSentinels() (sentinels []string, err error) {
+	err = readJSON(sentinelsFile, &sentinels)
+	return sentinels, err
 }
 
 func readJSON(file string, into any) error {

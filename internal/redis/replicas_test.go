@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +19,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 	"devctl/internal/haproxy"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -64,24 +65,29 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 		program.Start(t, "redis-server", filepath.Join(dir, "sentinel.conf"), "--sentinel", "--port", fmt.Sprint(api.SentinelPort), "--bind", address, "--aclfile", users, "--dir", dir)
 		r.sentinels = append(r.sentinels, fmt.Sprintf("%s:%d", address, api.SentinelPort))
 	}
-	listener := haproxy.Listener{Service: spec.Service(), Address: network + ".21", Port: ServerPort, Primary: spec.Name}
+	route := haproxy.Route{Group: spec.Name}
 	for i := range 1 + spec.Replicas {
 		c := &serverCopy{ServerCopy: ServerCopy{Server: spec.Name, Address: fmt.Sprintf("%s.%d:%d", network, 1+i, ServerPort), Password: managerPassword}, dir: t.TempDir(), sentinels: r.sentinels}
 		r.copies = append(r.copies, c)
-		host, _, _ := net.SplitHostPort(c.Address)
-		listener.Instances = append(listener.Instances, haproxy.Instance{Name: fmt.Sprintf("cache-%d", 1+i), Addr: host, Port: ServerPort})
+		route.Copies = append(route.Copies, netip.MustParseAddrPort(c.Address))
 		text := At(Server(spec, "redis:1").Files[0], c.Address).Content
-		text = strings.NewReplacer("bind *", "bind "+host, serverData, c.dir, "${secret:"+api.SecretServers+"}", managerPassword).Replace(text)
+		text = strings.NewReplacer(serverData, c.dir, "${secret:"+api.SecretServers+"}", managerPassword).Replace(text)
 		if err := os.WriteFile(filepath.Join(c.dir, "server.conf"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		c.run(t)
 	}
 	proxy := filepath.Join(t.TempDir(), "haproxy.cfg")
-	if err := os.WriteFile(proxy, []byte(haproxy.ServicesFiles([]haproxy.Listener{listener}, r.sentinels)[0].Content), 0o600); err != nil {
+	config := haproxy.ServicesFiles(nil, haproxy.Servers{First: ServerPort, Last: ServerPort, Routes: map[int]haproxy.Route{ServerPort: route}})[0].Content
+	if err := os.WriteFile(proxy, []byte(strings.Replace(config, "bind :", "bind "+network+".21:", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	program.Start(t, "haproxy", "-W", "-db", "-f", proxy)
+	program.Start(t, "haproxy", "-W", "-db", "-f", proxy, "-S", proxy+".s")
+	go func() { // as the agent does, which also retries after errors
+		for ctx := t.Context(); backoff.Sleep(ctx, 250*time.Millisecond) == nil; {
+			_ = haproxy.Lead(ctx, proxy+".s", haproxy.Routes(config), Primaries(ctx, r.sentinels, []string{"unknown", spec.Name}))
+		}
+	}()
 	r.balancer = fmt.Sprintf("%s.21:%d", network, ServerPort)
 	return r
 }

@@ -23,7 +23,7 @@ func TestServer(t *testing.T) {
 	service := Server(api.RedisServer{Name: "cache", Port: 30000, Memory: 4 << 20, Hash: hex.EncodeToString(hash[:])}, "redis:1")
 	dir, address := t.TempDir(), loopback()+".1"
 	conf := filepath.Join(dir, "server.conf")
-	text := strings.NewReplacer("bind *", "bind "+address, serverData, dir).Replace(service.Files[0].Content)
+	text := strings.Replace(At(service.Files[0], address+":6379").Content, serverData, dir, 1)
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

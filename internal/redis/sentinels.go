@@ -94,6 +94,35 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 	return primaries, errors.Join(errs...)
 }
 
+// Primaries returns the primaries (host:port) on which most Sentinels agree, by group. It needs no password, and does not wait for
+// a silent Sentinel if the others agree.
+func Primaries(ctx context.Context, sentinels, groups []string) map[string]string {
+	if len(groups) == 0 {
+		return nil
+	}
+	var questions []command
+	for _, group := range groups {
+		questions = append(questions, command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", group})
+	}
+	answers := make(chan []string, len(sentinels))
+	for _, address := range sentinels {
+		go func() {
+			replies, _ := once(ctx, address, Credentials{User: "default"}, questions...) // no answer is no vote
+			answers <- replies
+		}()
+	}
+	out, views := map[string]string{}, make([][]view, len(groups))
+	for left := len(sentinels); left > 0 && len(out) < len(groups); left-- {
+		for i, reply := range <-answers {
+			views[i] = append(views[i], view{primary: strings.Replace(reply, "\n", ":", 1)})
+			if primary := agreed(views[i], len(sentinels)); primary != "" {
+				out[groups[i]] = primary
+			}
+		}
+	}
+	return out
+}
+
 // watch returns the commands that make a Sentinel watch a server.
 func watch(name, primary, password string, quorum int) ([]command, error) {
 	host, port, err := net.SplitHostPort(primary)

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/api"
 )
 
-// ServerPort is the port of a Redis server on request, in its container.
+// ServerPort is the key of a copy's port in api.Instance.Ports.
 const ServerPort = 6379
 
 const (
@@ -24,7 +24,7 @@ const managerUser = "manager"
 // Server returns the service that runs a Redis server on request, with the given image. Each copy is an instance.
 func Server(s api.RedisServer, image string) api.Service {
 	return api.Service{
-		Name: s.Service(), Instances: s.Copies(), Image: image, Command: []string{serverConfig},
+		Name: s.Service(), Instances: s.Copies(), Image: image,
 		Files:   []api.File{{Path: serverConfig, Mode: 0o400, UID: UID, GID: GID, Content: serverText(s)}},
 		Volumes: []api.Volume{{Name: s.Service(), Target: serverData}},
 		Ports:   []api.ServicePort{{Target: ServerPort, Published: s.Port}},
@@ -74,27 +74,24 @@ user %[2]s reset on #%[4]s ~* &* +@all
 		limit += "protected-mode no\n" // Redis would only let its own machine in
 	}
 	return fmt.Sprintf(`# Redis server %[1]s. Rendered by devctl.
-port %[2]d
-bind *
 tcp-keepalive 30
-%[7]suser default reset on %[3]s %[4]s
+%[6]suser default reset on %[2]s %[3]s
 
 # A killed process loses nothing, and a lost machine at most the last second.
-dir %[5]s
+dir %[4]s
 appendonly yes
 save ""
 
 # A full server refuses writes rather than dropping data.
-maxmemory %[6]d
+maxmemory %[5]d
 maxmemory-policy noeviction
-%[8]s`, s.Name, ServerPort, login, strings.Join(rules, " "), serverData, s.Memory, limit, more)
+%[7]s`, s.Name, login, strings.Join(rules, " "), serverData, s.Memory, limit, more)
 }
 
-// At returns a file of a copy of a server that is reached at the given address (host:port). It also names that address to the
-// others, because a container does not know it.
+// At returns the configuration of a copy that listens at the given address (host:port).
 func At(file api.File, address string) api.File {
 	host, port, _ := strings.Cut(address, ":")
-	file.Content += fmt.Sprintf("replica-announce-ip %s\nreplica-announce-port %s\n", host, port)
+	file.Content += fmt.Sprintf("\nbind %[1]s\nport %[2]s\nreplica-announce-ip %[1]s\n", host, port)
 	return file
 }
 

@@ -12,7 +12,9 @@ import (
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
-var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles}
+var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles, Attend: nodeRouter.attend, Renews: renews, Renew: nodeRouter.renew}
+
+var nodeRouter router
 
 // obstacles returns the services whose volumes no node of d has.
 func obstacles(d api.Deployment, _ []api.Assignment) []string {

@@ -47,20 +47,19 @@ func (i *instance) setDisk(d api.Deployment) {
 func unpublished(all []haproxy.Listener) []haproxy.Listener {
 	all = slices.Clone(all)
 	for i := range all {
-		all[i].Published, all[i].Certificate, all[i].TLS = nil, "", ""
+		all[i].Published, all[i].Certificate = nil, ""
 	}
 	return all
 }
 
-// toServers returns the listeners with which the URLs of Redis servers work on a data node. The load balancers have the certificate.
-func toServers(d api.Deployment, current []api.Assignment) []haproxy.Listener {
-	var ports []int
-	for _, s := range d.Servers {
-		if !s.Deleted {
-			ports = append(ports, s.Port)
-		}
+// toServers returns the listener with which the URLs of Redis servers work on a data node. The load balancers have the certificate.
+func toServers(d api.Deployment, current []api.Assignment, ports haproxy.Servers) []haproxy.Listener {
+	if ports.First == 0 {
+		return nil
 	}
-	return toBalancers(d, current, ports)
+	out := toBalancers(d, current, []int{ports.First})
+	out[0].Last = ports.Last
+	return out
 }
 
 // serverImage returns the unit that downloads the image for all Redis servers of a data node. Unlike that of the Redis Cluster, it

@@ -63,7 +63,7 @@ func runs(d api.Deployment, all []instance, current []api.Assignment) []kind.Uni
 		})
 		unit := units.Run(i.service, run.Number)
 		ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
-		out = append(out, kind.Unit{Assignment: i.assignment(d, unit, ended), Image: i.service.Image, Reason: run.Reason})
+		out = append(out, kind.Unit{Assignment: i.assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.service.Image, Reason: run.Reason})
 	}
 	return out
 }

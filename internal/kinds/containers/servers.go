@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,52 +54,65 @@ func copyOf(s api.Service, number int) api.Service {
 	return s
 }
 
-// serverOf returns the Redis server of a service, or nil for other services.
-func serverOf(d api.Deployment, service string) *api.RedisServer {
-	at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Service() == service })
-	if at < 0 {
-		return nil
-	}
-	return &d.Servers[at]
+// address returns where a copy of a Redis server listens.
+func (i instance) address() netip.AddrPort {
+	node, _ := netip.ParseAddr(i.node.Address) // the deployment was checked
+	return netip.AddrPortFrom(node, uint16(i.reach.Ports[redis.ServerPort]))
 }
 
-// replicated returns the Redis server of a service if it has replicas, or nil.
-func replicated(d api.Deployment, service string) *api.RedisServer {
-	if s := serverOf(d, service); s != nil && s.Copies() > 1 && !s.Deleted {
-		return s
+// copyUnit returns the unit of a copy of a Redis server.
+func (i instance) copyUnit() kind.Unit {
+	unit, address := units.Server(i.service, i.number), i.address().String()
+	files := []api.File{redis.At(i.service.Files[0], address)}
+	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
+	if i.server.Copies() > 1 {
+		files = append(files, redis.JoinFile(unit.Name, i.server.Group, address))
 	}
-	return nil
+	return kind.Unit{Assignment: i.assignment(unit, files), Image: i.service.Image, Reason: fmt.Sprintf("copy %d of %d", i.number, i.service.Instances)}
 }
 
-// joining completes a copy of a Redis server with replicas. more are the files with which it joins the others.
-func joining(d api.Deployment, i instance) (out instance, more []api.File) {
-	server := replicated(d, i.service.Name)
-	if server == nil {
-		return i, nil
+// portBlock is how many ports the proxies open at once. Only this takes a reload.
+const portBlock = 100
+
+// serverPorts returns where the ports of the Redis servers lead.
+func serverPorts(d api.Deployment, copies []instance) haproxy.Servers {
+	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
+		return haproxy.Servers{}
 	}
-	address := net.JoinHostPort(i.node.Address, strconv.Itoa(i.reach.Ports[redis.ServerPort]))
-	i.service.Files = []api.File{redis.At(i.service.Files[0], address)}
-	return i, []api.File{redis.JoinFile(i.unit(), server.Group, address)}
+	out := haproxy.Servers{First: api.FirstServerPort, Last: api.FirstServerPort + portBlock - 1, TLS: d.Balancer.TLS, Routes: map[int]haproxy.Route{}}
+	for _, i := range copies {
+		s := i.server
+		r := out.Routes[s.Port]
+		at := len(r.Copies)
+		if i.number == s.Primary {
+			at = 0
+		}
+		if r.Copies = slices.Insert(r.Copies, at, i.address()); s.Copies() > 1 {
+			r.Group = s.Group
+		}
+		out.Routes[s.Port], out.Last = r, max(out.Last, s.Port-s.Port%portBlock+portBlock-1)
+		if i.number == 1 && s.TLSWith(d.Balancer) != out.TLS {
+			out.Plain = append(out.Plain, s.Port)
+		}
+	}
+	return out
 }
 
-// reserved returns how much memory an instance of a service may need for its data, in bytes.
-func reserved(d api.Deployment, service string) int64 {
-	if s := serverOf(d, service); s != nil {
-		return s.Memory
+// reserved returns how much memory an instance may need for its data, in bytes.
+func (i instance) reserved() int64 {
+	if i.server != nil {
+		return i.server.Memory
 	}
-	if s := d.Service(service); s != nil {
-		return s.Memory
-	}
-	return 0
+	return i.service.Memory
 }
 
 // room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
 // need it later.
 func room(d api.Deployment, all []instance, worker string) int64 {
 	free := d.Sizes[worker]
-	for _, i := range all {
-		if i.node.Name == worker {
-			free -= reserved(d, i.service.Name)
+	for n := range all {
+		if all[n].node.Name == worker {
+			free -= all[n].reserved()
 		}
 	}
 	return free
@@ -105,13 +120,14 @@ func room(d api.Deployment, all []instance, worker string) int64 {
 
 // compareRoom compares two workers for another copy of a Redis server. Copies are apart. Otherwise the fullest worker with enough room
 // is the best, so that the others have room for a large server.
-func compareRoom(d api.Deployment, all []instance, s api.Service, a, b api.Identity) int {
+func compareRoom(d api.Deployment, all []instance, i *instance, a, b api.Identity) int {
+	s := i.service
 	if len(d.Sizes) == 0 {
 		return slices.Compare(crowd(all, s.Name, a), crowd(all, s.Name, b))
 	}
 	rank := func(w api.Identity) (lacks int, near []int, free int64) {
 		free = room(d, all, w.Name)
-		return bit(free < reserved(d, s.Name)), crowd(all, s.Name, w)[:2], free
+		return bit(free < i.reserved()), crowd(all, s.Name, w)[:2], free
 	}
 	lacksA, nearA, freeA := rank(a)
 	lacksB, nearB, freeB := rank(b)
@@ -127,7 +143,7 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 		with.Services = slices.Concat(d.Services, servers(d))
 		return placeInstances(with, current)
 	}
-	others := place()
+	without := d.Servers
 	d.Servers = append(d.Servers, s)
 	all := place()
 	if !slices.ContainsFunc(all, func(i instance) bool {
@@ -136,6 +152,8 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 		return ""
 	}
 	const mib = 1 << 20
+	d.Servers = without
+	others := place()
 	var free []string
 	for _, w := range d.VolumeNodes() {
 		if d.Sizes[w.Name] > 0 {
@@ -196,8 +214,13 @@ func sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, add
 // discards returns the units that delete the data of deleted servers and copies, after their instances have ended.
 func discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
+	volumes := slices.Sorted(maps.Keys(d.Volumes))
 	for _, s := range d.Servers {
-		for _, volume := range slices.Sorted(maps.Keys(d.Volumes)) {
+		first, _ := slices.BinarySearch(volumes, s.Service())
+		for _, volume := range volumes[first:] {
+			if !strings.HasPrefix(volume, s.Service()) {
+				break
+			}
 			number := s.CopyOf(volume)
 			runs := func(a api.Assignment) bool {
 				return a.Service == s.Service() && !a.Once() && a.Instance.Number == number

@@ -24,6 +24,7 @@ type instance struct {
 	number  int // from 1
 	node    api.Identity
 	reach   api.Instance
+	server  *api.RedisServer // set if it is a copy of one
 }
 
 func (i instance) name() string { return fmt.Sprintf("%s-%d", i.service.Name, i.number) }
@@ -37,20 +38,25 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		return append(out, disks(d, "")...)
 	}
 	all := placeInstances(d, current)
-	reachable := slices.Concat(all, leaving(d, all, current))
+	own, copies := all, []instance(nil) // the servers are the last services
+	if first := slices.IndexFunc(all, func(i instance) bool { return i.server != nil }); first >= 0 {
+		own, copies = all[:first], all[first:]
+	}
+	ports := serverPorts(d, copies)
+	reachable := slices.Concat(own, leaving(d, own, current))
 	slices.SortStableFunc(reachable, func(a, b instance) int {
 		return cmp.Or(strings.Compare(a.service.Name, b.service.Name), cmp.Compare(a.number, b.number))
 	})
 	watchers, watching := sentinels(d, current)
 	out = append(out, watchers...)
-	routes := slices.Concat(listeners(d, reachable), pages(d), toEndpoint(d, current))
+	routes := slices.Concat(listeners(reachable), pages(d), toEndpoint(d, current))
 	shared := hosts(reachable)
 	if len(watching) > 0 {
 		shared = append(shared, redis.SentinelsFile(watching))
 	}
-	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(haproxy.ServicesFiles(routes, watching), shared)}
+	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(haproxy.ServicesFiles(routes, ports), shared)}
 	if len(d.Disks) > 0 {
-		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current)...), watching), shared)
+		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current, ports)...), haproxy.Servers{}), shared)
 	}
 	public := ""
 	if d.Endpoint.Platform.Cloud() {
@@ -62,12 +68,14 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}
 	out = append(out, disks(d, units.ServicesProxyName)...)
-	for _, i := range all {
-		i, more := joining(d, i)
+	for _, i := range own {
 		unit := units.Instance(i.service, i.number, i.node.Address, i.reach.Ports)
 		reason := fmt.Sprintf("instance %d of %d", i.number, i.service.Instances)
-		u := kind.Unit{Assignment: i.assignment(d, unit, more...), Image: i.service.Image, Reason: reason}
-		if api.IsRedisServer(u.Service) && d.Images.Source != "" {
+		out = append(out, kind.Unit{Assignment: i.assignment(unit, files(d, i, unit.Name)), Image: i.service.Image, Reason: reason})
+	}
+	for _, i := range copies {
+		u := i.copyUnit()
+		if d.Images.Source != "" {
 			image := serverImage(d, u.Node)
 			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
 				out = append(out, image)
@@ -79,8 +87,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	return append(out, runs(d, all, current)...)
 }
 
-// assignment returns what the instance's node runs. more are files of the unit that the program does not see.
-func (i instance) assignment(d api.Deployment, unit units.Unit, more ...api.File) api.Assignment {
+// assignment returns what the instance's node runs.
+func (i instance) assignment(unit units.Unit, files []api.File) api.Assignment {
 	check := i.service.Check
 	if check != nil {
 		onNode := *check
@@ -92,28 +100,36 @@ func (i instance) assignment(d api.Deployment, unit units.Unit, more ...api.File
 		needs = units.DiskName(i.service.Disk)
 	}
 	return api.Assignment{
-		Node: i.node.Name, Unit: unit.Name, Text: unit.Text, Files: append(files(d, i, unit.Name), more...), Dirs: folder(unit.Name),
+		Node: i.node.Name, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: folder(unit.Name),
 		Needs: needs, After: i.service.DependsOn, Service: i.service.Name, Instance: &i.reach, Check: check,
 	}
 }
 
-// leaving returns the instances that are no longer wanted. They serve until they end. A copy of a Redis server does not: it is a
-// replica, or the whole server is deleted.
+// leaving returns the instances that are no longer wanted, or that still have ports that are not. They serve until they end. A copy
+// of a Redis server does not: it is a replica, or the whole server is deleted.
 func leaving(d api.Deployment, wanted []instance, current []api.Assignment) []instance {
+	stays := map[[2]string]map[int]int{} // ports by node and unit
+	for _, i := range wanted {
+		stays[[2]string{i.node.Name, i.unit()}] = i.reach.Ports
+	}
 	var out []instance
 	for _, a := range current {
 		at := slices.IndexFunc(d.Nodes, func(n api.Identity) bool { return n.Name == a.Node })
-		if a.Instance == nil || a.Once() || at < 0 || api.IsRedisServer(a.Service) || slices.ContainsFunc(wanted, func(i instance) bool { return i.unit() == a.Unit && i.node.Name == a.Node }) {
+		if a.Instance == nil || a.Once() || at < 0 || api.IsRedisServer(a.Service) {
 			continue
 		}
-		out = append(out, instance{api.Service{Name: a.Service, Ports: a.Instance.Listens}, a.Instance.Number, d.Nodes[at], *a.Instance})
+		ports, found := stays[[2]string{a.Node, a.Unit}]
+		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
+		if !found || len(lost) > 0 {
+			out = append(out, instance{service: api.Service{Name: a.Service, Ports: lost}, number: a.Instance.Number, node: d.Nodes[at], reach: *a.Instance})
+		}
 	}
 	return out
 }
 
 // listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
 // leads to the instances of both.
-func listeners(d api.Deployment, all []instance) []haproxy.Listener {
+func listeners(all []instance) []haproxy.Listener {
 	var out []haproxy.Listener
 	for _, i := range all {
 		for _, port := range i.service.Ports {
@@ -123,12 +139,6 @@ func listeners(d api.Deployment, all []instance) []haproxy.Listener {
 			if at < 0 {
 				at = len(out)
 				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target, Certificate: i.service.Certificate})
-				if server := serverOf(d, i.service.Name); server != nil {
-					out[at].TLS = server.TLSWith(d.Balancer)
-				}
-				if server := replicated(d, i.service.Name); server != nil {
-					out[at].Primary = server.Group
-				}
 			}
 			l := &out[at]
 			l.HTTP = l.HTTP || port.HTTP
@@ -226,13 +236,14 @@ func network(d api.Deployment) string {
 // is part of the stack, and while a singleton's worker responds. A new one goes to the worker that has its volumes, or else to the zone, and then to the worker,
 // with the fewest instances of its service. For services with volumes on clouds, data nodes take the place of the workers.
 func placeInstances(d api.Deployment, current []api.Assignment) []instance {
-	addresses := map[string]string{} // by service
-	taken := map[any]bool{}          // addresses and ports
+	addresses := map[string]string{}        // by service
+	taken := map[any]bool{}                 // addresses and ports
+	placed := map[string][]api.Assignment{} // by unit
 	for _, a := range current {
 		if a.Instance == nil || a.Once() {
 			continue
 		}
-		addresses[a.Service] = a.Instance.Address
+		addresses[a.Service], placed[a.Unit] = a.Instance.Address, append(placed[a.Unit], a)
 		taken[a.Instance.Address] = true
 		for _, port := range a.Instance.Ports {
 			taken[port] = true
@@ -254,6 +265,10 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 	avoids := func(s api.Service, w api.Identity) bool {
 		return flees(s, w) || api.IsRedisServer(s.Name) && silent(s, w)
 	}
+	requested := map[string]*api.RedisServer{} // by service
+	for n, s := range d.Servers {
+		requested[s.Service()] = &d.Servers[n]
+	}
 	var all []instance
 	address, port := netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), api.FirstInstancePort
 	for _, service := range d.Services {
@@ -261,17 +276,17 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 		if len(nodes) == 0 {
 			continue
 		}
-		if service.Trigger == nil && addresses[service.Name] == "" {
+		if service.Trigger == nil && requested[service.Name] == nil && addresses[service.Name] == "" {
 			for taken[address.String()] {
 				address = address.Next()
 			}
 			addresses[service.Name], taken[address.String()] = address.String(), true
 		}
 		for _, number := range numbers(service, nodes, current) {
-			i := instance{service: copyOf(service, number), number: number}
-			for _, a := range current {
+			i := instance{service: copyOf(service, number), number: number, server: requested[service.Name]}
+			for _, a := range placed[i.unit()] {
 				at := slices.IndexFunc(nodes, func(w api.Identity) bool { return w.Name == a.Node })
-				if a.Unit == i.unit() && a.Instance != nil && at >= 0 && i.node.Name == "" && !flees(service, nodes[at]) {
+				if at >= 0 && i.node.Name == "" && !flees(service, nodes[at]) {
 					i.node, i.reach = nodes[at], *a.Instance
 				}
 			}
@@ -292,8 +307,8 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 		case i.node.Name == "":
 			free := slices.DeleteFunc(slices.Clone(nodes), func(w api.Identity) bool { return avoids(i.service, w) })
 			i.node = slices.MinFunc(free, func(a, b api.Identity) int {
-				if api.IsRedisServer(i.service.Name) {
-					return compareRoom(d, all, i.service, a, b)
+				if i.server != nil {
+					return compareRoom(d, all, i, a, b)
 				}
 				one, other := crowd(all, i.service.Name, a), crowd(all, i.service.Name, b)
 				if i.service.Global { // one on each worker, whatever its zone
@@ -312,8 +327,8 @@ func placeInstances(d api.Deployment, current []api.Assignment) []instance {
 			if ports[p.Target] = i.reach.Ports[p.Target]; ports[p.Target] > 0 {
 				continue
 			}
-			if server := replicated(d, i.service.Name); server != nil {
-				ports[p.Target] = takePort(taken, scattered(*server, i.number))
+			if i.server != nil {
+				ports[p.Target] = takePort(taken, scattered(*i.server, i.number))
 				continue
 			}
 			port = takePort(taken, port)
@@ -337,7 +352,7 @@ func takePort(taken map[any]bool, port int) int {
 // copy, and would make the next Redis at its address a replica of the wrong server.
 func scattered(s api.RedisServer, number int) int {
 	const half = (api.LastInstancePort - api.FirstInstancePort) / 2 // the middle one, which leaves room on both sides
-	return api.FirstInstancePort + half/2 + int(crc32.ChecksumIEEE(fmt.Append(nil, s.Group, number))%half)
+	return api.FirstInstancePort + half/2 + int(crc32.ChecksumIEEE(fmt.Append(nil, s.Hash, s.Group, number))%half)
 }
 
 // numbers returns the numbers of a service's instances. A global service keeps those on the workers that stay, so that nothing
@@ -345,8 +360,11 @@ func scattered(s api.RedisServer, number int) int {
 func numbers(s api.Service, workers []api.Identity, current []api.Assignment) []int {
 	var out []int
 	for _, a := range current {
+		if !s.Global {
+			break
+		}
 		stays := slices.ContainsFunc(workers, func(w api.Identity) bool { return w.Name == a.Node })
-		if s.Global && a.Service == s.Name && a.Instance != nil && !a.Once() && stays && !slices.Contains(out, a.Instance.Number) {
+		if a.Service == s.Name && a.Instance != nil && !a.Once() && stays && !slices.Contains(out, a.Instance.Number) {
 			out = append(out, a.Instance.Number)
 		}
 	}

@@ -1,0 +1,83 @@
+package containers
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"sync"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/backoff"
+	"devctl/internal/haproxy"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/redis"
+)
+
+// followPause is the time between two questions to the Sentinels. Without them, only a restart of HAProxy can change its slots.
+const followPause, idlePause = 250 * time.Millisecond, time.Second
+
+// router leads the ports of the Redis servers on request to their primaries. It needs neither etcd nor the controllers.
+type router struct {
+	mu     sync.Mutex
+	config string // of the node's proxy
+	routes map[string]haproxy.Route
+	groups []string // of the routes
+}
+
+// attend follows the Sentinels until ctx ends.
+func (r *router) attend(ctx context.Context, n kind.Node) error {
+	var primaries map[string]string
+	for failing := false; ; {
+		groups, err := r.lead(ctx, primaries)
+		if err != nil && !failing && ctx.Err() == nil {
+			n.Log.Warn("cannot update the ports of Redis servers, retrying", "error", err)
+		}
+		failing = err != nil
+		pause := idlePause
+		if len(groups) > 0 {
+			pause = followPause
+		}
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return err
+		}
+		sentinels, _ := redis.NodeSentinels() // without them, the ports stay as they are
+		primaries = redis.Primaries(ctx, sentinels, groups)
+	}
+}
+
+// renews reports whether only the routes differ in two versions of a proxy's file.
+func renews(a api.Assignment, before, after string) bool {
+	id := haproxy.ConfigID(after)
+	return a.Service == api.ServiceProxy && (before == after || id != "" && id == haproxy.ConfigID(before))
+}
+
+// renew gives the proxy its new routes at once. If it does not answer, attend does so later.
+func (r *router) renew(ctx context.Context, _ kind.Node, _ api.Assignment, _ []api.File) error {
+	_, _ = r.lead(ctx, nil)
+	return nil
+}
+
+// lead gives the proxy the routes in its file, and returns their groups.
+func (r *router) lead(ctx context.Context, primaries map[string]string) (groups []string, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	text, err := os.ReadFile(haproxy.ServicesConfig)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if string(text) != r.config {
+		r.config = string(text)
+		r.routes, r.groups = haproxy.Routes(r.config), nil
+		for _, route := range r.routes {
+			if route.Group != "" {
+				r.groups = append(r.groups, route.Group)
+			}
+		}
+	}
+	if len(r.routes) == 0 {
+		return nil, nil
+	}
+	return r.groups, haproxy.Lead(ctx, api.ServicesProxySocket, r.routes, primaries)
+}
