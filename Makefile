@@ -86,7 +86,7 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	@scripts/prerequisites test
 	@$(MAKE) --no-print-directory build
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
-	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire)'
+	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire|TestSingleton)'
 	@# Its 50 servers need the whole machine.
 	$(SOAK) -run TestSoakServers
 

@@ -156,7 +156,7 @@ func Discard(volume, user, disk string) Unit {
 
 // limits returns how much memory and processor time a container of a service may use.
 func limits(s api.Service) []setting {
-	var out []setting
+	out := []setting{{"OOMScoreAdjust", "500"}} // if the node has no memory left, devctl's own services stay
 	if s.Memory > 0 {
 		out = append(out, setting{"MemoryMax", strconv.FormatInt(s.Memory, 10)})
 	}

@@ -52,6 +52,8 @@ type NodeStatus struct {
 	State         string       `json:"state"` // ready | degraded | missing
 	LastHeartbeat time.Time    `json:"lastHeartbeat,omitzero"`
 	Units         []UnitStatus `json:"units"`
+	// Starting is the number of its instances that are not ready yet, and have not failed.
+	Starting int `json:"starting,omitempty"`
 	// Config is the hash of the machine's Ignition config.
 	Config string `json:"config,omitempty"`
 	Trust  string `json:"trust,omitempty"` // as in a NodeRecord

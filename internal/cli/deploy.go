@@ -95,7 +95,17 @@ func runDeploy(ctx context.Context, d *deps, opts deployOptions) error {
 	if !changed {
 		d.say("No changes: deployment %s of stack %s runs.", st.Deployed, spec.Stack)
 	}
+	warnOfBroken(d, st)
 	return nil
+}
+
+// warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
+func warnOfBroken(d *deps, st api.Status) {
+	for _, s := range st.Services {
+		if s.Ready < s.Instances {
+			d.say("%sservice %s has %d of %d instances ready; %s shows why.", d.errStyle().Warn("warning: "), s.Name, s.Ready, s.Instances, d.command("logs "+s.Name))
+		}
+	}
 }
 
 // deployable returns the spec and the outputs of a stack that is up, and locks it. Without its state there is no lock: the

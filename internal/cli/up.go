@@ -169,6 +169,7 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile
 		return now, ops.WithNext(fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, now.Unsupervised), d.command("up")+" tries again")
 	}
 	show.Close()
+	warnOfBroken(d, now.Status)
 	if now.Unsupervised != nil {
 		d.say("%s%s.", d.errStyle().Warn("warning: "), now.Unsupervised)
 	}

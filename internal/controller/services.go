@@ -41,6 +41,26 @@ func (s state) changed() []string {
 	return out
 }
 
+// fails reports whether the current version of a unit has failed, and has not worked since.
+func (s state) fails(a api.Assignment) bool {
+	return s.told.Units[a.Node+"/"+a.Unit] == toldUnit{Hash: a.Hash}
+}
+
+// awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for Redis servers on
+// request, or for a service that fails although the deployment does not change it. ops are what is left to do.
+func (s state) awaited(ops []plan.Operation) func(api.Assignment) bool {
+	changed, broken := s.changed(), map[string]bool{}
+	for _, a := range s.assignments {
+		if a.Instance != nil && s.worked != nil && s.fails(a) && !slices.Contains(changed, a.Service) {
+			broken[a.Service] = true
+		}
+	}
+	for _, op := range ops { // after a rollback, for example
+		broken[op.Assignment.Service] = false
+	}
+	return func(a api.Assignment) bool { return !a.Once() && !api.IsRedisServer(a.Service) && !broken[a.Service] }
+}
+
 // judgeServices remembers the services once all of them work. If a new version of one keeps failing, it deploys the
 // remembered ones again. These are all services, because some may only work together.
 func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, error) {
@@ -48,12 +68,14 @@ func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, erro
 		l.failing, l.working = nil, time.Time{}
 		return nil, nil
 	}
-	now, isInstance := s.observed(), func(a api.Assignment) bool { return a.Instance != nil && !a.Once() && !api.IsRedisServer(a.Service) }
+	ops := plan.Assignments(s.target(), s.assignments)
+	now, awaited := s.observed(), s.awaited(ops)
+	isInstance := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	switch {
 	case s.worked == nil && !slices.ContainsFunc(s.assignments, isInstance): // the stack has none yet
 		return nil, l.remember(ctx, s, worked{})
 	case !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return isInstance(a) && !now.Done(a) }) &&
-		!slices.ContainsFunc(plan.Assignments(s.target(), s.assignments), func(op plan.Operation) bool { return isInstance(op.Assignment) }) &&
+		!slices.ContainsFunc(ops, func(op plan.Operation) bool { return isInstance(op.Assignment) }) &&
 		!slices.ContainsFunc(s.deployment.Services, func(service api.Service) bool {
 			return service.Trigger.Once() && !slices.Contains(now.Ended, service.Name)
 		}):

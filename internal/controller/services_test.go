@@ -128,6 +128,20 @@ func TestRollback(t *testing.T) {
 		})
 		runs("image:2", web.Image)
 	}
+
+	// A service that breaks later does not hold up the update of another one.
+	agent.mu.Lock()
+	agent.broken["app-db-1.service"] = "no space left"
+	agent.mu.Unlock()
+	web.Image = "image:7"
+	updated := deploy(service("db", "image:2", "new"), migrate, web)
+	eventuallyStatus(t, cli, func(st api.Status) error {
+		if st.Deployed != updated || !st.Settled || !strings.Contains(fmt.Sprint(st.Problems), "app-db-1") {
+			return fmt.Errorf("settled %v, problems %q", st.Settled, st.Problems)
+		}
+		return nil
+	})
+	runs("image:2", web.Image)
 	if run, err := cli.Run(t.Context(), api.RunRequest{Service: "migrate"}); err != nil || run.Number != 5 {
 		t.Errorf("another run is %+v: %v", run, err)
 	}

@@ -61,7 +61,9 @@ func (s state) status(stack string, now time.Time) api.Status {
 	// A machine that is back sends heartbeats before all of its units are active.
 	running := slices.Concat(s.unitProblems(false), s.assignmentProblems(false), s.judge().Problems)
 	problem(running...)
-	ops := slices.DeleteFunc(plan.Assignments(s.target(), s.assignments), func(op plan.Operation) bool { return op.Assignment.Once() || api.IsRedisServer(op.Assignment.Service) })
+	ops := plan.Assignments(s.target(), s.assignments)
+	awaited := s.awaited(ops)
+	ops = slices.DeleteFunc(ops, func(op plan.Operation) bool { return !awaited(op.Assignment) })
 	if !s.leading && s.told.Settled == s.deployed {
 		ops = nil // the leader runs another version of devctl, which writes other files than this one
 	}
@@ -73,7 +75,13 @@ func (s state) status(stack string, now time.Time) api.Status {
 	}
 	st.Healthy = len(st.Problems) == 0
 	seen := s.observed()
-	st.Settled = len(ops) == 0 && len(running) == 0 && !s.lingers() && len(seen.Changed) == 0 && !s.passwords.waiting() && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return !a.Once() && !api.IsRedisServer(a.Service) && !seen.Done(a) })
+	st.Settled = len(ops) == 0 && len(running) == 0 && !s.lingers() && len(seen.Changed) == 0 && !s.passwords.waiting() && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return awaited(a) && !seen.Done(a) })
+	for _, a := range s.assignments {
+		at := slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Name == a.Node })
+		if at >= 0 && a.Instance != nil && !a.Once() && !seen.Done(a) && !s.fails(a) {
+			st.Nodes[at].Starting++
+		}
+	}
 	return st
 }
 

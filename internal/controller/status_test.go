@@ -399,8 +399,8 @@ func TestBrokenService(t *testing.T) {
 		t.Errorf("healthy %v, settled %v, services %+v, problems %q", st.Healthy, st.Settled, st.Services, s.serviceProblems())
 	}
 	for _, n := range st.Nodes {
-		if n.State != api.NodeReady {
-			t.Errorf("%s is %s", n.Name, n.State)
+		if n.State != api.NodeReady || (n.Starting == 1) != (n.Name == "worker-1") {
+			t.Errorf("%s is %s, and %d of its instances start", n.Name, n.State, n.Starting)
 		}
 	}
 }

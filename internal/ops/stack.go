@@ -164,10 +164,11 @@ func (s Stack) WaitHealthy(ctx context.Context, node api.Identity) (api.Status, 
 	})
 }
 
-// healthyWith reports whether the stack is healthy and includes the node. A stack without a deployment has nothing to
-// lose, so it counts as healthy.
+// healthyWith reports whether the stack is healthy and includes the node, whose instances have started. A stack without a
+// deployment has nothing to lose, so it counts as healthy.
 func healthyWith(st api.Status, node api.Identity) bool {
-	return ready(st, node.Name) && (st.Healthy || st.Deployed == "")
+	n, _ := nodeOf(st, node.Name)
+	return ready(st, node.Name) && n.Starting == 0 && (st.Healthy || st.Deployed == "")
 }
 
 // replaceable reports whether the other nodes can do without this one. etcd keeps its quorum, every shard keeps a copy in

@@ -76,6 +76,10 @@ func TestHealthyWith(t *testing.T) {
 	t.Parallel()
 	broken, nothing := healthy(), api.Status{Nodes: healthy().Nodes}
 	broken.Healthy = false
+	starting := healthy()
+	if starting.Nodes[0].Starting = 1; healthyWith(starting, api.Identity{Name: starting.Nodes[0].Name}) {
+		t.Error("the next node may go while an instance still starts")
+	}
 	for _, test := range []struct {
 		st   api.Status
 		node string
