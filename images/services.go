@@ -59,11 +59,15 @@ func (b Build) Hash() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	err = filepath.WalkDir(b.Context, func(path string, entry fs.DirEntry, err error) error {
+	root, err := filepath.EvalSymlinks(b.Context) // WalkDir does not follow a link
+	if err != nil {
+		return "", err
+	}
+	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		name, err := filepath.Rel(b.Context, path)
+		name, err := filepath.Rel(root, path)
 		if err != nil || name == "." {
 			return err
 		}

@@ -41,6 +41,13 @@ func TestBuildHash(t *testing.T) {
 		{"an ignored folder", func() { write("logs/today", "x") }, false},
 		{"an ignored file", func() { write("x.tmp", "x") }, false},
 		{"an exception", func() { write("keep.tmp", "2") }, true},
+		{"a link to the folder", func() {
+			build.Context = filepath.Join(t.TempDir(), "link")
+			if err := os.Symlink(dir, build.Context); err != nil {
+				t.Fatal(err)
+			}
+		}, false},
+		{"a file behind the link", func() { write("keep.tmp", "3") }, true},
 		{"an argument", func() { build.Args = map[string]string{"A": "2"} }, true},
 		{"the stage", func() { build.Target = "test" }, true},
 		{"ignored files of this Dockerfile", func() { write("Dockerfile.dockerignore", "src\n") }, true},
