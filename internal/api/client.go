@@ -83,7 +83,7 @@ func (e *Error) Error() string {
 	return e.Message + "\n" + e.Hint
 }
 
-// CheckVersion returns nil if two versions of devctl are compatible: their major and minor versions are equal.
+// CheckVersion returns nil if two versions of devctl are compatible: they are at most one minor release apart.
 // Otherwise the error says which one is older and what to upgrade. self and other are the names of the two programs.
 func CheckVersion(self, selfVersion, other, otherVersion string) error {
 	mine, okMine := majorMinor(selfVersion)
@@ -92,7 +92,7 @@ func CheckVersion(self, selfVersion, other, otherVersion string) error {
 	case !okTheirs:
 		return &Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%s says no version that %s %s knows: %q", other, self, selfVersion, otherVersion),
 			Hint: "Use a devctl of version " + selfVersion + "."}
-	case okMine && mine == theirs:
+	case okMine && mine[0] == theirs[0] && max(mine[1]-theirs[1], theirs[1]-mine[1]) <= 1:
 		return nil
 	}
 	older := other
@@ -101,7 +101,7 @@ func CheckVersion(self, selfVersion, other, otherVersion string) error {
 	}
 	return &Error{Status: http.StatusUpgradeRequired,
 		Message: fmt.Sprintf("%s has version %s and %s has version %s: these versions are not compatible", self, selfVersion, other, otherVersion),
-		Hint:    fmt.Sprintf("Upgrade %s, so that both have the same major and minor version.", older)}
+		Hint:    fmt.Sprintf("Upgrade %s, so that both are at most one minor release apart. A stack cannot skip a release.", older)}
 }
 
 func majorMinor(v string) ([2]int, bool) {

@@ -192,7 +192,7 @@ func TestClientErrors(t *testing.T) {
 				w.Header().Set(VersionHeader, "99.1.0")
 				fmt.Fprint(w, "{}")
 			},
-			want: []string{"the controller has version 99.1.0", "Upgrade devctl, so that both have the same major and minor version."},
+			want: []string{"the controller has version 99.1.0", "Upgrade devctl, so that both are at most one minor release apart. A stack cannot skip a release."},
 		},
 		"no quorum until the deadline": {
 			answer: func(w http.ResponseWriter, r *http.Request) {
@@ -337,7 +337,10 @@ func TestCheckVersion(t *testing.T) {
 	cases := []struct{ self, other, want string }{
 		{"0.1.0", "0.1.7-dev", ""},
 		{"v1.2.3", "1.2.0", ""},
-		{"0.1.0", "0.2.0", "Upgrade devctl,"},
+		{"0.1.0", "0.2.0", ""},
+		{"0.2.0", "0.1.3", ""},
+		{"0.1.0", "0.3.0", "Upgrade devctl,"},
+		{"0.3.0", "0.1.0", "Upgrade the controller,"},
 		{"1.0.0", "0.9.0", "Upgrade the controller,"},
 		{"0.1.0", "", `the controller says no version that devctl 0.1.0 knows: ""`},
 		{"0.1.0", "seven", `"seven"`},
