@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -17,6 +18,9 @@ import (
 
 // maxDue is how many runs may wait. It keeps the record small if a service goes up and down all the time.
 const maxDue = 500
+
+// maxPlanned is how long a planned stop or an update may take until the instance counts as down.
+const maxPlanned = 10 * time.Minute
 
 // runs is what controllers know about services that do not run all the time. It is stored in etcd, so that the next leader
 // neither repeats nor leaves out a run.
@@ -60,10 +64,11 @@ type tick struct {
 
 // sight is an instance with watchers, in the state that they know.
 type sight struct {
-	Hash    string `json:"hash"`    // of the version that was up
-	Machine string `json:"machine"` // where it was up
-	Up      bool   `json:"up,omitempty"`
-	Planned bool   `json:"planned,omitempty"` // somebody stopped it, or its machine, in order
+	Hash    string    `json:"hash"`    // of the version that was up
+	Machine string    `json:"machine"` // where it was up
+	Up      bool      `json:"up,omitempty"`
+	Planned bool      `json:"planned,omitempty"` // somebody stopped it, or its machine, in order
+	Since   time.Time `json:"since,omitzero"`    // the start of a planned stop or an update
 }
 
 // keepRuns notes which runs have ended, and which are due.
@@ -93,7 +98,8 @@ func same(a, b runs) bool {
 
 // next returns the runs after what the state shows, at the given time.
 func (r runs) next(s state, now time.Time) (runs, []api.Event) {
-	r.Due = slices.Clone(r.Due)
+	r.Due, r.Marks = slices.Clone(r.Due), maps.Clone(r.Marks)
+	maps.DeleteFunc(r.Marks, func(service, _ string) bool { return s.deployment.Service(service) == nil })
 	news := r.end(s, now)
 	now = now.UTC().Truncate(time.Second)
 	r.versions(s, now)
@@ -188,7 +194,7 @@ func (r *runs) schedule(s state, now time.Time) {
 	r.Schedules = schedules
 }
 
-// watch adds the runs of services that watch others. Planned stops and new versions do not count.
+// watch adds the runs of services that watch others. Planned stops and new versions only count after maxPlanned.
 func (r *runs) watch(s state, now time.Time) []api.Event {
 	watched := map[string]sight{}
 	var news []api.Event
@@ -204,7 +210,10 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 		}
 		key := fmt.Sprintf("%s/%s-%d", a.Node, a.Service, a.Instance.Number) // the unit's name may contain the version
 		before, known := r.Watched[key]
-		after, why := before.look(s, a)
+		if before.prefersOther(s, a) {
+			continue
+		}
+		after, why := before.look(s, a, now)
 		if mark := r.Marks[a.Service]; mark != "" {
 			after.Up, why = mark == api.MarkUp, "somebody has marked it"
 		}
@@ -236,8 +245,23 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 	return news
 }
 
+// prefersOther reports whether another version of the instance on its node counts instead. One that is ready comes first, then
+// the one that was up.
+func (w sight) prefersOther(s state, a api.Assignment) bool {
+	ready := func(a api.Assignment) bool { return s.units[a.Node][a.Unit].Ready() }
+	return slices.ContainsFunc(s.assignments, func(other api.Assignment) bool {
+		if other.Node != a.Node || other.Service != a.Service || other.Unit == a.Unit || other.Instance == nil || other.Instance.Number != a.Instance.Number {
+			return false
+		}
+		if ready(other) != ready(a) {
+			return ready(other)
+		}
+		return other.Hash == w.Hash
+	})
+}
+
 // look returns what watchers know about an instance after the state was read, and why it is down.
-func (w sight) look(s state, a api.Assignment) (after sight, why string) {
+func (w sight) look(s state, a api.Assignment, now time.Time) (after sight, why string) {
 	n, live := s.node(a.Node)
 	u := s.units[a.Node][a.Unit]
 	switch {
@@ -247,8 +271,14 @@ func (w sight) look(s state, a api.Assignment) (after sight, why string) {
 			return w, a.Node + " was lost"
 		}
 		return sight{Hash: a.Hash, Machine: n.ID, Up: true}, ""
-	case !w.Up || w.Planned || w.Hash != a.Hash:
+	case !w.Up:
 		return w, ""
+	case w.Planned || w.Hash != a.Hash:
+		if w.Since.IsZero() {
+			w.Since = now
+		}
+		w.Up = now.Sub(w.Since) < maxPlanned
+		return w, "it is not back after a planned stop or an update"
 	case !live:
 		w.Up = false
 		return w, a.Node + " does not answer"

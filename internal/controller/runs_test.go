@@ -214,3 +214,55 @@ func TestOncePerVersion(t *testing.T) {
 	s.state.deployment.Services[0].Image = "image:1"
 	s.expect("with the version that worked", s.step(time.Second))
 }
+
+// watchedStory returns a story in which web is up, and its watcher knows that.
+func watchedStory(t *testing.T) *story {
+	s := newStory(t,
+		api.Service{Name: "alert", Image: "image", Trigger: &api.Trigger{Watches: []string{"web"}, Attempts: 1}},
+		api.Service{Name: "web", Image: "image", Instances: 1})
+	s.step(0)
+	s.report("web", "active", "running", "")
+	s.step(time.Second)
+	s.report("alert", "active", "exited", "")
+	s.expect("at the start", s.step(time.Second))
+	return s
+}
+
+func TestPlannedStopWithoutEnd(t *testing.T) {
+	t.Parallel()
+	for name, stop := range map[string]func(*story){
+		"a stop":    func(s *story) { s.report("web", "inactive", "dead", "") },
+		"an update": func(s *story) { s.state.deployment.Services[1].Image = "image:2" },
+	} {
+		s := watchedStory(t)
+		stop(s)
+		s.step(time.Second)
+		s.step(time.Second)
+		s.expect(name+", at first", s.step(9*time.Minute))
+		s.expect(name+", later", s.step(time.Minute), "alert web 198.18.0.21 down")
+		s.report("web", "active", "running", "")
+		s.expect(name+", when it is back", s.step(time.Hour), "alert web 198.18.0.21 down", "alert web 198.18.0.21 up")
+	}
+}
+
+// TestSlowSuccessor has a new version that does not get ready, while the old one serves.
+func TestSlowSuccessor(t *testing.T) {
+	t.Parallel()
+	s := watchedStory(t)
+	successor := s.state.assignments[0]
+	successor.Unit, successor.Hash = "app-web-1-abcdef.service", "new"
+	for range 3 {
+		s.state.assignments = append(s.state.assignments, successor)
+		s.expect("while the old version serves", s.step(time.Hour))
+	}
+}
+
+func TestMarkOfRemovedService(t *testing.T) {
+	t.Parallel()
+	s := watchedStory(t)
+	s.state.runs.Marks = map[string]string{"web": api.MarkUp, "gone": api.MarkDown}
+	next, _ := s.state.runs.next(s.state, s.now)
+	if diff := cmp.Diff(map[string]string{"web": api.MarkUp}, next.Marks); diff != "" || same(next, s.state.runs) {
+		t.Errorf("the stored marks (-want +got):\n%s", diff)
+	}
+}
