@@ -59,7 +59,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 			return nil, fmt.Errorf("find the Compose file of stack %q: %w", stack, err)
 		}
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: path, Content: content})
-		l.read(name, content)
+		l.read(name, content, false)
 	}
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
 	if err := l.environment(filepath.Join(details.WorkingDir, ".env")); err != nil {
@@ -331,6 +331,9 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 			return "", false
 		}
 		content = value
+	case bool(object.External) && object.Name != "" && object.Name != source:
+		l.report("secrets."+source+".name", "is not supported for an external secret: remove it, and devctl generates the secret or runs its x-devctl.command")
+		return "", false
 	case bool(object.External):
 		value, err := l.vault.external(source, object.Extensions[extensionKey])
 		if err != nil {
@@ -352,7 +355,7 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 		out.StartFirst = update.Order == "start-first"
 		out.Patience = cmp.Or(int(time.Duration(update.Monitor).Seconds()), out.Patience)
 	}
-	if !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) {
+	if !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) && !mayEnd(s.Restart) {
 		l.report(path+".restart", "is %s, must be always or unless-stopped, or \"no\" or on-failure for a service that ends by itself", s.Restart)
 	}
 	if out.StartFirst && len(out.Volumes) > 0 {
@@ -445,7 +448,14 @@ func (l *reader) refuseVolumes(all []Service) {
 
 // conflicts reports ports and names that two services want. owners are those of the ports that are already taken.
 func (l *reader) conflicts(all []Service, owners map[int]string) {
+	aliases := map[string]string{} // the services that have them
 	for _, s := range all {
+		for _, name := range s.Aliases {
+			if other := aliases[name]; other != "" {
+				l.report("services."+s.Name, "has the other name %q, as %s does: choose another one", name, other)
+			}
+			aliases[name] = s.Name
+		}
 		path := "services." + s.Name + ".ports"
 		for _, p := range s.Ports {
 			switch owner := owners[p.Published]; {

@@ -178,6 +178,10 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 			"team.yaml:2:17: services.a.networks: keeps a and b apart, but all services of a stack share one network: give both a common one\n"},
 		"a name twice": {"services: {a: {image: a, container_name: web}, web: {image: b}}",
 			"team.yaml:1:12: services.a: has the other name \"web\", must be a host name that no other service has\n"},
+		"an alias twice": {"services:\n  a: {image: a, container_name: db}\n  b: {image: b, networks: {default: {aliases: [db]}}}\nnetworks: {default: }\n",
+			"team.yaml:3:3: services.b: has the other name \"db\", as a does: choose another one\n"},
+		"the name of an external secret": {"services: {a: {image: a, secrets: [db]}}\nsecrets: {db: {external: true, name: prod}}\n",
+			"team.yaml:2:32: secrets.db.name: is not supported for an external secret: remove it, and devctl generates the secret or runs its x-devctl.command\n"},
 		"no image":       {"services: {web: {command: ls}}", "team.yaml:1:12: services.web: has neither an image nor a build context specified\n"},
 		"an unknown key": {"services:\n  web:\n    image: web\n    prots: [80]\n", "team.yaml:4:5: services.web.prots: is not a key of Compose\n"},
 		"no YAML":        {"services: [", "team.yaml: line 1: did not find expected node content\n"},
@@ -497,5 +501,29 @@ secrets:
 `})), nil, &Vault{Key: []byte("key")})
 	if err == nil || !strings.Contains(err.Error(), "cannot access '/nowhere'") || !strings.Contains(err.Error(), "must be {command:") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+// TestMistakesInOtherFiles checks the positions of mistakes in files that include and extends name.
+func TestMistakesInOtherFiles(t *testing.T) {
+	t.Parallel()
+	const extends = "services: {web: {extends: {file: sub/b.yml, service: b}}}"
+	for _, tc := range []struct{ main, key, want string }{
+		{"include: [sub/b.yml]", "tty: true", "sub/b.yml:4:5: services.b.tty: "},
+		{"include: [{path: [sub/a.yml]}]", "prots: [80]", "sub/b.yml:4:5: services.b.prots: "},
+		{"include: [{path: sub/b.yml}]", "user: $WHO", "sub/b.yml:4:11: the variable WHO"},
+		{"include: [sub/b.yml]", "user: [", "sub/b.yml: line 4: "},
+		{extends, "tty: true", "sub/b.yml:4:5: services.web.tty: "},
+		{extends, "prots: [80]", "sub/b.yml:4:5: services.web.prots: "},
+		{"services:\n  a: {image: a, tty: true}\n  b: {extends: a}", "", "team.yaml:2:17: services.b.tty: "},
+		{"services: {a: {extends: b}, b: {extends: a}}", "", "Circular reference"},
+		{"include: [team.yaml]", "", "include cycle"},
+	} {
+		paths := files(t, map[string]string{
+			"team.yaml": tc.main, "sub/a.yml": "include: [b.yml]", "sub/b.yml": "services:\n  b:\n    image: b\n    " + tc.key + "\n",
+		})
+		if _, err := Load(team(paths), nil, &Vault{}); err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%s with %s: %v, want %q", tc.main, tc.key, err, tc.want)
+		}
 	}
 }

@@ -169,7 +169,8 @@ func (l *reader) triggered(name string) bool {
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.
 func (l *reader) ends(name string) bool {
 	s := l.project.Services[name]
-	if l.triggered(name) || s.Restart == types.RestartPolicyNo || strings.HasPrefix(s.Restart, types.RestartPolicyOnFailure) {
+	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || s.HealthCheck != nil && !s.HealthCheck.Disable
+	if l.triggered(name) || mayEnd(s.Restart) && !serves {
 		return true
 	}
 	for _, other := range l.project.Services {
@@ -178,6 +179,11 @@ func (l *reader) ends(name string) bool {
 		}
 	}
 	return false
+}
+
+// mayEnd reports whether a restart policy lets a container end.
+func mayEnd(restart string) bool {
+	return restart == types.RestartPolicyNo || strings.HasPrefix(restart, types.RestartPolicyOnFailure)
 }
 
 // trigger finds out when a service runs that ends by itself.

@@ -102,3 +102,21 @@ secrets: {own: {file: own.pem}}
 		t.Errorf("the own certificate is %s", got)
 	}
 }
+
+// TestRestartOfServers checks that a restart policy does not turn a server into a task.
+func TestRestartOfServers(t *testing.T) {
+	t.Parallel()
+	all, err := Load(team(files(t, map[string]string{"team.yaml": `services:
+  a: {image: a, restart: on-failure, ports: ["80:80"], depends_on: [b, c]}
+  b: {image: a, restart: "no", expose: [80]}
+  c: {image: a, restart: "on-failure:3", healthcheck: {test: ls}}
+`})), nil, &Vault{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range all {
+		if s.Trigger != nil || s.Instances != 1 {
+			t.Errorf("%s has %d instances and the trigger %+v", s.Name, s.Instances, s.Trigger)
+		}
+	}
+}

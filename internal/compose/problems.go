@@ -3,6 +3,8 @@ package compose
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +19,15 @@ import (
 type document struct {
 	file string
 	root *yaml.Node
+	base bool // only extends names it, so its services are not those of the stack
+}
+
+// resolve returns the path of a file that the document names.
+func (d document) resolve(name string) string {
+	if filepath.IsAbs(name) {
+		return filepath.Clean(name)
+	}
+	return filepath.Join(filepath.Dir(d.file), name)
 }
 
 // err returns the problems, in the order of the files.
@@ -27,8 +38,8 @@ func (l *reader) err() error {
 	return &stacks.SpecError{Problems: l.problems, Next: "docs/services.md lists the keys that devctl obeys"}
 }
 
-// read parses a file for the positions of its keys.
-func (l *reader) read(name string, content []byte) {
+// read parses a file for the positions of its keys, and then the files that it includes or extends.
+func (l *reader) read(name string, content []byte, base bool) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
 		l.problems = append(l.problems, stacks.Problem{File: name, Message: strings.TrimPrefix(err.Error(), "yaml: ")})
@@ -38,10 +49,32 @@ func (l *reader) read(name string, content []byte) {
 		l.problems = append(l.problems, stacks.Problem{File: name, Message: "is empty, must be a mapping with the key services"})
 		return
 	}
-	l.documents = append(l.documents, document{name, root.Content[0]})
+	d := document{filepath.Clean(name), root.Content[0], base}
+	l.documents = append(l.documents, d)
+	for _, entry := range valueAt(d.root, "include").Content {
+		if entry.Kind == yaml.MappingNode {
+			entry = valueAt(entry, "path")
+		}
+		eachScalar(entry, func(n *yaml.Node) { l.follow(d.resolve(n.Value), base) })
+	}
+	for _, service := range valueAt(d.root, "services").Content {
+		if file := valueAt(service, "extends", "file").Value; file != "" {
+			l.follow(d.resolve(file), true)
+		}
+	}
 }
 
-// unset reports a variable in a text. The position of a text in an included file is unknown.
+// follow reads a file that another one names. If it is missing, Compose's library reports that.
+func (l *reader) follow(name string, base bool) {
+	if slices.ContainsFunc(l.documents, func(d document) bool { return d.file == name && d.base == base }) {
+		return
+	}
+	if content, err := os.ReadFile(name); err == nil {
+		l.read(name, content, base)
+	}
+}
+
+// unset reports a variable in a text.
 func (l *reader) unset(text, name string) {
 	place := stacks.Problem{File: l.documents[0].file}
 	for _, d := range l.documents {
@@ -98,14 +131,42 @@ func (l *reader) invalid(err error) {
 func (l *reader) report(path, format string, args ...any) {
 	place, depth := document{file: l.documents[0].file, root: &yaml.Node{}}, 0
 	for _, d := range l.documents {
-		if n, _, found := find(d.root, strings.Split(path, ".")); found > depth {
-			place, depth = document{d.file, n}, found
+		if at, found := l.locate(d, strings.Split(path, "."), nil); found > depth && !d.base {
+			place, depth = at, found
 		}
 	}
 	path = strings.TrimSuffix(strings.ReplaceAll(path, ".[]", ""), ".")
 	l.problems = append(l.problems, stacks.Problem{
 		File: place.file, Line: place.root.Line, Column: place.root.Column, Path: path, Message: fmt.Sprintf(format, args...),
 	})
+}
+
+// locate is find that continues in the service that a service extends. seen are the values of extends that led here.
+func (l *reader) locate(d document, keys []string, seen []*yaml.Node) (place document, depth int) {
+	place.file = d.file
+	place.root, _, depth = find(d.root, keys)
+	if len(keys) < 3 {
+		return place, depth
+	}
+	extends := valueAt(d.root, keys[0], keys[1], "extends")
+	service := cmp.Or(valueAt(extends, "service").Value, extends.Value)
+	file := d.resolve(cmp.Or(valueAt(extends, "file").Value, filepath.Base(d.file)))
+	other := slices.IndexFunc(l.documents, func(d document) bool { return d.file == file })
+	if service == "" || other < 0 || slices.Contains(seen, extends) {
+		return place, depth
+	}
+	if at, found := l.locate(l.documents[other], append([]string{keys[0], service}, keys[2:]...), append(seen, extends)); found > depth {
+		return at, found
+	}
+	return place, depth
+}
+
+// valueAt returns the value behind the keys, or an empty node.
+func valueAt(n *yaml.Node, keys ...string) *yaml.Node {
+	if _, value, depth := find(n, keys); depth == len(keys) {
+		return value
+	}
+	return &yaml.Node{}
 }
 
 // find follows the keys as far as they exist. It returns the last key, its value, and how many keys were found.
