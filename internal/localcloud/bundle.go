@@ -30,7 +30,7 @@ func (c *Cloud) SaveService(ctx context.Context, set *images.Set, image string, 
 
 // SaveImage writes an archive of the image of one of a stack's own services. It first builds the image if it is missing.
 func (c *Cloud) SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error {
-	if err := c.make(ctx, image, log); err != nil {
+	if err := c.MakeImage(ctx, image, log); err != nil {
 		return err
 	}
 	return c.save(ctx, image.Ref, w, log)

@@ -43,7 +43,7 @@ func TestSaveService(t *testing.T) {
 func TestSaveImage(t *testing.T) {
 	c := connect(t)
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\nCOPY Dockerfile /\n"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\nCOPY Dockerfile /\nEXPOSE 5432 53/udp 80/tcp\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	image := images.Service{Ref: images.ServiceRef("lctest", "0123456789ab"), Build: &images.Build{Context: dir, Dockerfile: filepath.Join(dir, "Dockerfile")}}
@@ -59,6 +59,9 @@ func TestSaveImage(t *testing.T) {
 	}
 	if refs := refsIn(t, &archive); !slices.Equal(refs, []string{image.Ref}) {
 		t.Errorf("images in the archive: %v", refs)
+	}
+	if ports, err := c.ImagePorts(t.Context(), image.Ref); err != nil || !slices.Equal(ports, []int{80, 5432}) {
+		t.Errorf("the image exposes %v, %v", ports, err)
 	}
 	for _, found := range []bool{true, false} {
 		if id, err := c.ImageID(t.Context(), image.Ref); (id != "") != found || err != nil {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -58,6 +59,24 @@ func (c *Cloud) ImageID(ctx context.Context, ref string) (id string, err error) 
 	return id, err
 }
 
+// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
+func (c *Cloud) ImagePorts(ctx context.Context, ref string) (ports []int, err error) {
+	err = c.call(ctx, fmt.Sprintf("read the ports of image %q", ref), func(ctx context.Context) error {
+		found, err := c.docker.ImageInspect(ctx, ref)
+		if err != nil || found.Config == nil {
+			return err
+		}
+		for text := range found.Config.ExposedPorts {
+			if port, err := strconv.Atoi(strings.TrimSuffix(text, "/tcp")); err == nil && port > 0 {
+				ports = append(ports, port)
+			}
+		}
+		return nil
+	})
+	slices.Sort(ports)
+	return slices.Compact(ports), err
+}
+
 // Pull downloads an image. Docker's own program does it, because it has the logins of its user.
 func (c *Cloud) Pull(ctx context.Context, ref string) error {
 	if err := runDocker(ctx, c.environ(), "", "pull", "--quiet", ref); err != nil {
@@ -85,7 +104,7 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 		if strings.Contains(index.String(), strconv.Quote(image.Ref)) {
 			continue
 		}
-		if err := c.make(ctx, image, log); err != nil {
+		if err := c.MakeImage(ctx, image, log); err != nil {
 			return err
 		}
 		missing = append(missing, image.Ref)
@@ -104,8 +123,8 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	return nil
 }
 
-// make ensures that Docker has an image under the name that it has on the nodes.
-func (c *Cloud) make(ctx context.Context, image images.Service, log func(string)) error {
+// MakeImage ensures that Docker has an image under the name that it has on the nodes.
+func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(string)) error {
 	if image.Build == nil {
 		return c.call(ctx, fmt.Sprintf("tag image %q", image.From), func(ctx context.Context) error {
 			return c.docker.ImageTag(ctx, image.From, image.Ref)
