@@ -31,10 +31,14 @@ func approve(ctx context.Context, d *deps, env environment, spec *stacks.Spec, a
 	if err != nil {
 		return plan, err
 	}
-	if err := guard(spec, plan.losses, allowed); err != nil || len(plan.losses) == 0 {
+	if err := guard(spec, plan.losses, allowed); err != nil || plan.idle {
 		return plan, err
 	}
-	return plan, previewDeployment(ctx, d, spec).Check()
+	found := previewDeployment(ctx, d, spec)
+	if len(plan.losses) == 0 {
+		return plan, found.Incompatible
+	}
+	return plan, found.Check()
 }
 
 // approveSaved compares an approved plan with the current one.

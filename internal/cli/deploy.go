@@ -183,5 +183,8 @@ func eventLine(e api.Event) (progress.Level, string) {
 
 // unknown returns the error of a comparison with a stack that does not say what runs on it.
 func unknown(d *deps, stack string, found ops.Redeployment) error {
+	if found.Incompatible != nil {
+		return found.Incompatible
+	}
 	return ops.WithNext(fmt.Errorf("cannot find out what runs on stack %q: %s", stack, found.Unknown), d.command("status")+" and "+d.command("doctor")+" show more")
 }

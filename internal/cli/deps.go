@@ -216,7 +216,7 @@ func (d *deps) connected(out *stacks.Outputs) (ops.Stack, error) {
 
 // services returns the stack's own services, for operations on them.
 func (d *deps) services() ops.Services {
-	return ops.Services{Environ: d.environ, Images: d.imageStore, Bundles: d.bundles, Buckets: d.buckets}
+	return ops.Services{Environ: d.environ, Images: d.imageStore, Bundles: d.bundles, Record: d.record, Buckets: d.buckets}
 }
 
 // controllers connects to the controllers of the selected stack, or of the stack that the file of --access is for. It also

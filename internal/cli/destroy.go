@@ -93,6 +93,9 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		}
 	}
 	found, kept, err := work.Run(ctx)
+	if err == nil {
+		err = d.services().Forget(stack)
+	}
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ type offlineStack struct {
 	home   string         // the data folder that it uses
 	own    bool           // the data folder is only for this preview
 	keep   bool           // keep the data folder, because it contains a useful log
-	// deployment compares with the other spec's deployment or with nothing. No controller is asked.
+	// deployment compares with the other spec's deployment, the last one from this machine, or nothing. No controller is asked.
 	deployment ops.Redeployment
 	stop       func()
 }
@@ -103,7 +103,11 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 	if err := ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, allowed); err != nil {
 		return nil, err
 	}
-	s.deployment = d.services().RedeployOffline(ctx, spec, base, missing == "", set.Deployed(), baseSet.Deployed())
+	if s.own {
+		s.deployment = d.services().RedeployOffline(ctx, spec, base, set.Deployed(), baseSet.Deployed())
+	} else {
+		s.deployment = d.services().RedeployRecorded(ctx, spec, set.Deployed(), func() (*stacks.Outputs, error) { return d.outputs(ctx, spec.Stack) })
+	}
 	switch {
 	case base != nil:
 		s.deployment.Packages = spec.Packages.Since(base.Packages)

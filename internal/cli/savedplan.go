@@ -71,7 +71,7 @@ func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fou
 	f := planfile.File{
 		Project: project.Name, Stack: spec.Stack, Created: d.now().UTC(), Source: planfile.Live,
 		Spec: values, Program: program, Secrets: map[string]string{}, State: map[string]planfile.Resource{},
-		Operations: operations(found.events, found.placeholders), DeploymentKnown: found.deployment.Unknown == "",
+		Operations: operations(found.events, found.placeholders), DeploymentKnown: found.deployment.Unknown == "" && !found.deployment.Recorded,
 	}
 	if found.offline {
 		f.Source = planfile.Offline

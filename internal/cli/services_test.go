@@ -51,6 +51,7 @@ func withServices(t *testing.T) (*world, *fakeImages) {
 // fakeImages has the images in ids, and can pull all others.
 type fakeImages struct {
 	ids      map[string]string
+	exposed  []int // by all images
 	pulled   []string
 	provided []images.Service
 	saved    []string
@@ -63,6 +64,13 @@ func (f *fakeImages) Close() error                                          { re
 
 func (f *fakeImages) Pull(_ context.Context, ref string) error {
 	f.pulled, f.ids[ref] = append(f.pulled, ref), "sha256:0123456789abcdef"
+	return nil
+}
+
+func (f *fakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.exposed, nil }
+
+func (f *fakeImages) MakeImage(_ context.Context, image images.Service, _ func(string)) error {
+	f.built, f.ids[image.Ref] = append(f.built, image.Ref), "sha256:fedcba9876543210"
 	return nil
 }
 

@@ -170,6 +170,16 @@ func dataDir(getenv func(string) string) (string, error) {
 	return filepath.Join(home, ".local", "share", "devctl"), nil
 }
 
+// record returns the file with the last deployment of a stack from this machine.
+func (d *deps) record(stack string) (string, error) {
+	project, err := stacks.FindProject(d.global.dir)
+	if err != nil {
+		return "", err
+	}
+	home, err := dataDir(d.getenv)
+	return filepath.Join(home, "deployments", project.Name, stack+".json"), err
+}
+
 // bundles returns the folder for images on their way to a bucket.
 func (d *deps) bundles() (string, error) {
 	home, err := dataDir(d.getenv)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -20,10 +21,13 @@ type Vault struct {
 	Hash func(text string) (string, error)
 	// Offline means that no command runs. The command itself then takes the place of the secret.
 	Offline bool
+	// Deployed are the names of the secrets that were deployed last. A secret whose command does not run keeps its name.
+	Deployed []string
 	// Values are the secrets by name. Another value has another name, so a changed secret changes its services.
 	Values map[string]string
 
-	failed error // of Hash
+	failed  error    // of Hash
+	skipped []string // commands that did not run
 }
 
 // hash returns the hash of a text with the stack's key.
@@ -45,7 +49,13 @@ var unusable = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 
 // Hide adds a value and returns its placeholder.
 func (v *Vault) Hide(service, key, value string) string {
-	name := api.InstancePrefix + service + "-" + unusable.ReplaceAllString(key, "_") + "-" + v.hash(service + "\x00" + key + "\x00" + value)[:12]
+	prefix := api.InstancePrefix + service + "-" + unusable.ReplaceAllString(key, "_") + "-"
+	name := prefix + v.hash(service + "\x00" + key + "\x00" + value)[:12]
+	for _, old := range v.Deployed {
+		if slices.Contains(v.skipped, value) && len(old) == len(name) && strings.HasPrefix(old, prefix) {
+			name = old
+		}
+	}
 	if v.Values == nil {
 		v.Values = map[string]string{}
 	}
@@ -72,6 +82,7 @@ func (v *Vault) external(name string, extension any) (string, error) {
 	}
 	line := strings.Join(e.Command, "\x00")
 	if v.Offline {
+		v.skipped = append(v.skipped, line)
 		return line, nil
 	}
 	if known, found := printed.Load(line); found {

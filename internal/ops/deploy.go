@@ -34,25 +34,33 @@ type Deploy struct {
 func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err error) {
 	d.Stack.Show.Start("Deploying on stack " + d.Spec.Stack)
 	req := api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), d.Outputs), Secrets: maps.Clone(d.Outputs.Secrets)}
+	vault := vaultOf(d.Outputs)
+	var sources []images.Service
 	if len(d.Spec.Services) > 0 {
 		now, err := d.running(ctx, d.Stack.API.Assignments)
 		if err != nil {
 			return last, false, err
 		}
-		vault := vaultOf(d.Outputs)
 		check := func(services []api.Service) error {
 			if err := checkPorts(d.Spec, services, d.Outputs); err != nil {
 				return err
 			}
 			return sign(services, d.Spec, d.Outputs, vault)
 		}
-		if req.Deployment.Services, err = d.Services.provide(ctx, d.Stack, d.Spec, d.Images, now, vault, check); err != nil {
+		if req.Deployment.Services, sources, err = d.Services.provide(ctx, d.Stack, d.Spec, d.Images, now, vault, check); err != nil {
 			return last, false, err
 		}
 		maps.Copy(req.Secrets, vault.Values)
 		req.Secrets[api.SecretServiceKey], req.Base = string(vault.Key), now.Deployed
 	}
-	return d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, req) })
+	last, changed, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, req) })
+	if err != nil {
+		return last, changed, err
+	}
+	if err := d.saveRecord(ctx, sources, vault); err != nil {
+		d.Stack.Say("Offline previews will not know this deployment: %s", err)
+	}
+	return last, changed, nil
 }
 
 // RunServices is Run for an operator. It only deploys the stack's own services, and needs no secrets in the outputs.
@@ -66,7 +74,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 	vault := remoteVault(ctx, d.Stack)
-	services, err := d.Services.provide(ctx, d.Stack, d.Spec, d.Images, now, vault, func(services []api.Service) error {
+	services, _, err := d.Services.provide(ctx, d.Stack, d.Spec, d.Images, now, vault, func(services []api.Service) error {
 		keepArchives(now, services)
 		if refusals := refusals(now, services); len(refusals) > 0 {
 			return fmt.Errorf("an operator cannot deploy this on stack %q:\n  %s", d.Spec.Stack, strings.Join(refusals, "\n  "))

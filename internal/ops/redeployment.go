@@ -24,8 +24,16 @@ const askTimeout = 5 * time.Second
 // Redeployment is how deploying a spec would change what the nodes run.
 type Redeployment struct {
 	Before, After []api.Assignment
-	// Unknown is a clause that says why Before is unknown: "no controller answers". All other fields are then empty.
+	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
 	Unknown string
+	// Incompatible is set if the reason is the version of the controllers.
+	Incompatible error
+	// Unknowns are details that the comparison cannot know, one sentence each.
+	Unknowns []string
+	// Recorded means that Before is the last deployment from this machine, which may be out of date.
+	Recorded bool
+	// ServicesBefore and ServicesAfter are the services from Compose files.
+	ServicesBefore, ServicesAfter []api.Service
 	// PortBefore and PortAfter are the endpoint's ports for clients, or zero if unknown.
 	PortBefore, PortAfter int
 
@@ -38,7 +46,7 @@ type Redeployment struct {
 // Check refuses a deployment that the controllers would refuse, before any machine changes.
 func (r Redeployment) Check() error {
 	if len(r.Obstacles) == 0 {
-		return nil
+		return r.Incompatible
 	}
 	return WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "; ")),
 		"undo the change in the spec, or destroy the stack and create it again")
@@ -51,15 +59,20 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		defer func() { r.Packages = ChangedPackages(spec, out.Packages) }()
 	}
 	want := spec.Deployment(refs, out)
-	vault := vaultOf(out)
-	services, err := own.planned(ctx, spec, vault)
-	if err != nil {
-		return Redeployment{Unknown: err.Error()}
+	compare := func(want api.Deployment, now api.Assigned) Redeployment {
+		vault := vaultOf(out)
+		services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
+		if err != nil {
+			return Redeployment{Unknown: err.Error()}
+		}
+		_ = sign(services, spec, out, vault) // without an access key, up creates it
+		want.Services = services
+		r := redeployment(want, now)
+		r.Unknowns = unknowns
+		return r
 	}
-	_ = sign(services, spec, out, vault) // without an access key, up creates it
-	want.Services = services
 	if out == nil {
-		return redeployment(withUnnamed(want), api.Assigned{})
+		return compare(withUnnamed(want), api.Assigned{})
 	}
 	stack, err := connect(out)
 	if err != nil {
@@ -71,10 +84,12 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 	switch {
 	case errors.As(err, &refusal) && refusal.Status == http.StatusNotFound:
 		return Redeployment{Unknown: "the controllers run an older devctl"}
+	case errors.As(err, &refusal) && refusal.Status == http.StatusUpgradeRequired:
+		return Redeployment{Unknown: refusal.Message, Incompatible: fmt.Errorf("nothing was changed: %w", refusal)}
 	case err != nil:
 		return Redeployment{Unknown: "the controllers do not respond"}
 	}
-	r = redeployment(want, now)
+	r = compare(want, now)
 	if spec.Provider != stacks.ProviderLocal { // there, up replaces outdated nodes
 		if st, err := ask(ctx, stack.API.Status); err == nil {
 			MarkOutdated(&st, out.Configs)
@@ -93,7 +108,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	if err != nil {
 		return Redeployment{Unknown: err.Error()}
 	}
-	services, err := own.planned(ctx, spec, remoteVault(ctx, stack))
+	services, unknowns, err := own.planned(ctx, spec, remoteVault(ctx, stack), now.Deployment)
 	if err != nil {
 		return Redeployment{Unknown: err.Error()}
 	}
@@ -107,6 +122,7 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 		services[i].Image = images.ServiceRef(services[i].Name, strings.Repeat("0", 12)) // it may get its name later
 	}
 	r := redeployment(want, now)
+	r.Unknowns = unknowns
 	// The controllers do not show Redis to operators, so all of it seems to be new.
 	redis := func(a api.Assignment) bool { return a.Shard > 0 }
 	r.After = slices.DeleteFunc(r.After, redis)
@@ -132,9 +148,9 @@ func ask[T any](ctx context.Context, question func(context.Context) (T, error)) 
 	return question(asked)
 }
 
-// RedeployOffline is Redeploy without the controllers. It compares with the deployment of another spec. If there is no
-// state, and so no stack, it compares with nothing.
-func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec, exists bool, refs, baseRefs api.ServiceImages) Redeployment {
+// RedeployOffline is Redeploy without the controllers. It compares with the deployment of another spec. Without
+// one, it compares with nothing.
+func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec, refs, baseRefs api.ServiceImages) Redeployment {
 	vault := &compose.Vault{Key: []byte(rand.Text()), Offline: true} // for both, so that the same secret has the same name
 	deployment := func(spec *stacks.Spec, refs api.ServiceImages) (out api.Deployment, err error) {
 		out = withUnnamed(spec.Deployment(refs, nil))
@@ -146,8 +162,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		return Redeployment{Unknown: err.Error()}
 	}
 	now := api.Assigned{}
-	switch {
-	case base != nil:
+	if base != nil {
 		before, err := deployment(base, baseRefs)
 		if err != nil {
 			return Redeployment{Unknown: err.Error()}
@@ -156,8 +171,6 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
-	case exists:
-		return Redeployment{Unknown: "no controller was asked"}
 	}
 	return redeployment(after, now)
 }
@@ -169,7 +182,9 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	want = plan.Expected(want, now.Live, now.Silent, before)
 	want.Volumes, want.Servers, want.Redis.Passwords = now.Volumes, now.Servers, now.Passwords
 	r := Redeployment{Before: before, After: slices.Clone(before), Operations: plan.Assignments(want, before), Obstacles: plan.Obstacles(want, before)}
+	r.ServicesAfter = want.Services
 	if now.Deployment != nil {
+		r.ServicesBefore = now.Deployment.Services
 		r.PortBefore, r.PortAfter = now.Deployment.Balancer.Port, want.Balancer.Port
 	}
 	for _, op := range r.Operations {

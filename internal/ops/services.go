@@ -26,6 +26,8 @@ type Services struct {
 	Environ func() []string                           // variables for the Compose files, as NAME=VALUE
 	Images  func(provider string) (ImageStore, error) // of this machine, for the provider's nodes
 	Bundles func() (folder string, err error)         // for images on their way to a bucket
+	// Record returns the file in which this machine keeps its last deployment of a stack.
+	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error)
 }
@@ -34,7 +36,10 @@ type Services struct {
 type ImageStore interface {
 	// ImageID returns the ID of an image, or "" if this machine does not have it.
 	ImageID(ctx context.Context, ref string) (string, error)
+	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
+	ImagePorts(ctx context.Context, ref string) ([]int, error)
 	Pull(ctx context.Context, ref string) error
+	MakeImage(ctx context.Context, image images.Service, log func(string)) error
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.
 	PackageList(ctx context.Context, stack, ref string) ([]byte, error)
@@ -72,7 +77,7 @@ func (own Services) Render(ctx context.Context, spec *stacks.Spec, vault *compos
 	return services, err
 }
 
-// render returns the services as the nodes run them, and where their images come from. An image that this machine does
+// render returns the services as the nodes run them, and the source of each one's image. An image that this machine does
 // not have keeps its name, unless pull is set. Without a store, all images do.
 func (own Services) render(ctx context.Context, spec *stacks.Spec, store ImageStore, pull bool, vault *compose.Vault) ([]api.Service, []images.Service, error) {
 	found, err := own.Load(spec, vault)
@@ -86,10 +91,7 @@ func (own Services) render(ctx context.Context, spec *stacks.Spec, store ImageSt
 			return nil, nil, err
 		}
 		s.Service.Image = s.Source.Ref
-		services = append(services, s.Service)
-		if !slices.ContainsFunc(sources, func(other images.Service) bool { return other.Ref == s.Source.Ref }) {
-			sources = append(sources, s.Source)
-		}
+		services, sources = append(services, s.Service), append(sources, s.Source)
 	}
 	return services, sources, nil
 }
@@ -134,13 +136,13 @@ func remoteVault(ctx context.Context, stack Stack) *compose.Vault {
 	return &compose.Vault{Hash: func(text string) (string, error) { return stack.API.Hash(ctx, text) }}
 }
 
-// provide gives the images of the services to the stack's nodes, and keeps those that run now. It returns the services, and the
-// vault gets their secrets. check refuses services before images are sent.
+// provide gives the images of the services to the stack's nodes, and keeps those that run now. It returns what render does, and the
+// vault gets the secrets. check refuses services before images are sent.
 func (own Services) provide(ctx context.Context, stack Stack, spec *stacks.Spec, set *images.Set, now api.Assigned, vault *compose.Vault,
-	check func([]api.Service) error) ([]api.Service, error) {
+	check func([]api.Service) error) ([]api.Service, []images.Service, error) {
 	store, err := own.Images(spec.Provider)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer store.Close()
 	stack.Show.Wait("the images of the stack's own services")
@@ -148,10 +150,21 @@ func (own Services) provide(ctx context.Context, stack Stack, spec *stacks.Spec,
 	if err == nil {
 		err = check(services)
 	}
-	if err != nil {
-		return nil, err
-	}
 	log := func(line string) { stack.Say("%s", line) }
+	if err == nil {
+		err = expose(ctx, store, services, sources, func(_ *api.Service, image images.Service) (bool, error) {
+			return true, store.MakeImage(ctx, image, log)
+		})
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	var wanted []images.Service
+	for _, s := range sources {
+		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
+			wanted = append(wanted, s)
+		}
+	}
 	var used []string
 	for _, a := range now.Assignments {
 		for word := range strings.FieldsSeq(a.Text) {
@@ -164,10 +177,10 @@ func (own Services) provide(ctx context.Context, stack Stack, spec *stacks.Spec,
 		used = append(used, s.Image)
 	}
 	if spec.Provider == stacks.ProviderLocal {
-		return services, store.ProvideServices(ctx, spec.Stack, set, sources, used, log)
+		return services, sources, store.ProvideServices(ctx, spec.Stack, set, wanted, used, log)
 	}
-	missing := slices.DeleteFunc(sources, func(s images.Service) bool { return slices.Contains(used, s.Ref) })
-	return services, own.upload(ctx, spec, store, missing, log)
+	missing := slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(used, s.Ref) })
+	return services, sources, own.upload(ctx, spec, store, missing, log)
 }
 
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
@@ -256,16 +269,70 @@ func (own Services) upload(ctx context.Context, spec *stacks.Spec, store ImageSt
 	return nil
 }
 
-// planned returns the services for a preview, which changes nothing.
-func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault) ([]api.Service, error) {
+// planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
+func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, _ error) {
 	if len(spec.Services) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	store, err := own.Images(spec.Provider)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer store.Close()
-	services, _, err := own.render(ctx, spec, store, false, vault)
-	return services, err
+	services, sources, err := own.render(ctx, spec, store, false, vault)
+	if err != nil {
+		return nil, nil, err
+	}
+	var guessed []string
+	err = expose(ctx, store, services, sources, func(s *api.Service, _ images.Service) (bool, error) {
+		if !keepPorts(s, running) {
+			guessed = append(guessed, s.Name)
+		}
+		return false, nil
+	})
+	if len(guessed) > 0 {
+		unknowns = []string{"The ports of " + strings.Join(guessed, ", ") + ": a preview does not build or pull images."}
+	}
+	return services, unknowns, err
+}
+
+// usesImagePorts reports whether a service from a Compose file gets the ports that its image exposes.
+func usesImagePorts(s api.Service) bool { return s.Trigger == nil && len(s.Ports) == 0 }
+
+// expose gives services without ports those of their images. It calls missing for an image that is not on this machine, which
+// reports whether the image is there now.
+func expose(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, missing func(*api.Service, images.Service) (bool, error)) error {
+	for i, source := range sources {
+		s, ref := &services[i], cmp.Or(source.From, source.Ref)
+		if !usesImagePorts(*s) {
+			continue
+		}
+		id, err := store.ImageID(ctx, ref)
+		exists := id != ""
+		if err == nil && !exists {
+			exists, err = missing(s, source)
+		}
+		var ports []int
+		if err == nil && exists {
+			ports, err = store.ImagePorts(ctx, ref)
+		}
+		if err != nil {
+			return err
+		}
+		for _, port := range ports {
+			s.Ports = append(s.Ports, api.ServicePort{Target: port})
+		}
+	}
+	return nil
+}
+
+// keepPorts assumes that a service's image exposes the unpublished ports of the running version. It reports whether this version
+// has the same image.
+func keepPorts(s *api.Service, running *api.Deployment) bool {
+	old := running.Service(s.Name)
+	if old == nil {
+		return false
+	}
+	s.Ports = slices.DeleteFunc(slices.Clone(old.Ports), func(p api.ServicePort) bool { return p.Published > 0 })
+	return old.Image == s.Image
 }

@@ -28,7 +28,9 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if d == nil || d.Unknown != "" {
 		return g, false
 	}
-	before, after := byNode(d.Before, d.After), byNode(d.After, d.Before)
+	successors := d.successors()
+	old := renamed(d.Before, successors)
+	before, after := byNode(old, d.After), byNode(d.After, old)
 	names := slices.Collect(maps.Keys(before))
 	names = slices.AppendSeq(names, maps.Keys(after))
 	slices.SortFunc(names, byNumber)
@@ -36,13 +38,16 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 		changes := diff.Compare(before[node], after[node])
 		g.Configs = append(g.Configs, newConfig([]string{node}, changes, false))
 	}
-	g.Configs = once(g.Configs)
+	g.Configs = once(append(g.Configs, d.serviceConfigs()...))
+	if len(d.Before) > 0 { // a new stack only starts units
+		g.Steps = d.steps(successors)
+	}
 	g.Notice, g.Why = deploymentNotice(g.Configs, replicas)
 	if d.PortBefore != d.PortAfter && d.PortBefore != 0 && d.PortAfter != 0 {
 		g.Notice = NoticeOutage
 		g.Why = fmt.Sprintf("clients need the endpoint's new port %d: the old port %d closes, with all its connections", d.PortAfter, d.PortBefore)
 	}
-	return g, len(g.Configs) > 0
+	return g, len(g.Configs)+len(g.Steps) > 0
 }
 
 // starting summarizes which services start on which new nodes, and returns the other differences separately. Other
@@ -108,7 +113,7 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 			switch touched := p.Op != diff.Added; {
 			case !touched, units.IsImage(p.Name): // downloaded while services run
 			case p.Kind == diff.File && strings.Contains(p.Name, units.ServicesProxyName): // it reloads them
-			case strings.Contains(p.Name, api.InstancePrefix): // a service may have any name
+			case p.Kind == kindService, strings.Contains(p.Name, api.InstancePrefix): // a service may have any name
 			case p.Kind == diff.File && redis.Renews(p.Before, p.After): // it gets them while it runs
 			case strings.Contains(p.Name, "redis") && replicas == 0:
 				notice, because = NoticeFailover, "changed Redis instances restart, and there are no replicas: their keys are unavailable meanwhile"

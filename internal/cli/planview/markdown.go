@@ -124,6 +124,13 @@ func (p Plan) sections(g Group) []section {
 	for _, c := range configs {
 		all = append(all, c.section(g.Name == groupDeployment))
 	}
+	if len(g.Steps) > 0 {
+		steps := section{title: stepsTitle}
+		for i, step := range g.Steps {
+			steps.lines = append(steps.lines, fmt.Sprintf(" %d. %s", i+1, step))
+		}
+		all = append(all, steps)
+	}
 	resources := section{title: g.Name + ": resources"}
 	rows := p.rows(g)
 	if len(rows) == 1 && len(rows[0].lines) == 0 {

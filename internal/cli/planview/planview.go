@@ -61,6 +61,8 @@ type Group struct {
 	Why    string `json:"why,omitempty"`
 	// Configs are the differences in configurations. Each is listed once, with all nodes that have it.
 	Configs []Config `json:"configs,omitempty"`
+	// Steps are the operations of a deployment with their reasons, in the planned order.
+	Steps []string `json:"steps,omitempty"`
 	// Secrets are the names of changed secrets.
 	Secrets []string `json:"secrets,omitempty"`
 }
@@ -145,6 +147,9 @@ func New(in Input) Plan {
 			what += ", and which nodes are outdated"
 		}
 		p.Unknowns = append(p.Unknowns, what+": "+d.Unknown+".")
+	}
+	if in.Deployment != nil {
+		p.Unknowns = append(p.Unknowns, in.Deployment.Unknowns...)
 	}
 	relate(p.Groups)
 	p.mask(newMasker(in.Secrets))

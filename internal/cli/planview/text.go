@@ -30,6 +30,12 @@ func (p Plan) Lines(s output.Style) []string {
 		for _, c := range configs {
 			lines = append(lines, c.text(s, g.Name == groupDeployment)...)
 		}
+		if len(g.Steps) > 0 {
+			lines = append(lines, "  "+stepsTitle)
+		}
+		for i, step := range g.Steps {
+			lines = append(lines, wrap(fmt.Sprintf("    %2d. ", i+1), step)...)
+		}
 		for _, r := range p.rows(g) {
 			lines = append(lines, wrap("  "+mark(r.op, s)+" ", r.title)...)
 			lines = append(lines, diffText("      ", r.lines, s)...)

@@ -1,0 +1,143 @@
+package planview
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"devctl/ignition/diff"
+	"devctl/internal/api"
+	"devctl/internal/plan"
+)
+
+// kindService is the kind of the settings of a service that are in none of its units.
+const kindService diff.Kind = "service"
+
+const stepsTitle = "planned order (the controllers adapt it to what is ready)"
+
+func unitName(a api.Assignment) string { return strings.TrimSuffix(a.Unit, ".service") }
+
+// successors returns the new versions of instances whose unit gets another name, by the old unit. start-first causes this.
+func (d *Deployment) successors() map[string]api.Assignment {
+	key := func(a api.Assignment) string { return fmt.Sprint(a.Service, " ", a.Instance.Number) }
+	deleted := map[string]string{}
+	for _, op := range d.Operations {
+		if a := op.Assignment; op.Kind == plan.Delete && a.Instance != nil {
+			deleted[key(a)] = a.Unit
+		}
+	}
+	out := map[string]api.Assignment{}
+	for _, op := range d.Operations {
+		if a := op.Assignment; op.Creates() && a.Instance != nil && deleted[key(a)] != "" && deleted[key(a)] != a.Unit {
+			out[deleted[key(a)]] = a
+		}
+	}
+	return out
+}
+
+// renamed gives assignments the names and nodes of their successors, so that the two are compared.
+func renamed(all []api.Assignment, successors map[string]api.Assignment) []api.Assignment {
+	all = slices.Clone(all)
+	for i, a := range all {
+		next, found := successors[a.Unit]
+		if !found {
+			continue
+		}
+		rename := strings.NewReplacer(unitName(a), unitName(next)).Replace
+		files := func(old []api.File) (out []api.File) {
+			for _, f := range old {
+				f.Path, f.Content = rename(f.Path), rename(f.Content)
+				out = append(out, f)
+			}
+			return out
+		}
+		all[i] = api.Assignment{Node: next.Node, Unit: next.Unit, Text: rename(a.Text), Files: files(a.Files), Dirs: files(a.Dirs)}
+	}
+	return all
+}
+
+// steps describes the operations. An instance and its successor are one step.
+func (d *Deployment) steps(successors map[string]api.Assignment) []string {
+	replaced := map[string]string{} // by the new unit
+	for _, a := range d.Before {
+		if next, found := successors[a.Unit]; found {
+			replaced[next.Unit] = ", replaces " + unitName(a) + " on " + a.Node
+		}
+	}
+	var out []string
+	for _, op := range d.Operations {
+		a, verb := op.Assignment, "update"
+		switch _, succeeded := successors[a.Unit]; {
+		case succeeded:
+			continue
+		case op.Creates():
+			verb = "start"
+		case op.Kind == plan.Delete:
+			verb = "remove"
+		}
+		reason := strings.ReplaceAll(op.Reason, path.Join(api.ServicesDir, a.Unit)+"/", "") + replaced[a.Unit]
+		for _, other := range a.After {
+			if op.Creates() || op.Kind == plan.Put && other.Ended {
+				reason += ", waits for " + other.Service
+			}
+		}
+		out = append(out, fmt.Sprintf("%s %s on %s: %s", verb, unitName(a), a.Node, reason))
+	}
+	return out
+}
+
+// serviceConfigs returns the changes of services that their units do not show.
+func (d *Deployment) serviceConfigs() []Config {
+	var out []Config
+	for _, change := range diff.Compare(settings(d.ServicesBefore), settings(d.ServicesAfter)) {
+		if change.Op != diff.Changed && change.Before+change.After == "" { // its units are added or removed
+			continue
+		}
+		var nodes []string
+		for _, a := range d.After {
+			if a.Instance != nil && a.Service == change.Name {
+				nodes = append(nodes, a.Node)
+			}
+		}
+		if len(nodes) == 0 {
+			nodes = []string{"the node of each run"}
+		}
+		out = append(out, newConfig(nodes, []diff.Change{change}, false))
+	}
+	return out
+}
+
+// settings returns what is in no unit of the services. For a task that is everything, because it only has a unit while it runs.
+func settings(services []api.Service) (out diff.Config) {
+	for _, s := range services {
+		part := diff.Part{Kind: kindService, Name: s.Name}
+		set := func(name string, value any) {
+			part.Attributes = append(part.Attributes, diff.Attribute{Name: name, Value: fmt.Sprint(value)})
+		}
+		for _, other := range s.DependsOn {
+			condition := "service_started"
+			if other.Healthy {
+				condition = "service_healthy"
+			} else if other.Ended {
+				condition = "service_completed_successfully"
+			}
+			set("depends_on."+other.Service, condition)
+		}
+		if s.Trigger != nil {
+			s.DependsOn = nil
+			part.Text = asYAML(s)
+		} else {
+			set("deploy.update_config.monitor", fmt.Sprint(s.Patience, "s"))
+			set("deploy.update_config.order", map[bool]string{true: "start-first", false: "stop-first"}[s.StartFirst])
+		}
+		if c := s.Check; c != nil {
+			set("x-devctl.check.expect", fmt.Sprintf("%q", c.Expect))
+			set("x-devctl.check.interval", c.Interval)
+			set("x-devctl.check.tolerance", c.Tolerance)
+			set("x-devctl.check.url", fmt.Sprintf("http://127.0.0.1:%d%s", c.Port, c.Path))
+		}
+		out.Parts = append(out.Parts, part)
+	}
+	return out
+}

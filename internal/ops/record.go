@@ -1,0 +1,106 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"devctl/images"
+	"devctl/internal/api"
+	"devctl/internal/atomicfile"
+	"devctl/internal/compose"
+	"devctl/stacks"
+)
+
+// record is what this machine keeps of its last deployment of a stack, for offline previews. It has placeholders instead of secrets.
+type record struct {
+	api.Assigned
+	Images  map[string]string `json:"images"`  // the names on the nodes, by the names in the Compose files
+	Secrets []string          `json:"secrets"` // the names of the services' secrets
+}
+
+// saveRecord saves what runs after a deployment.
+func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault *compose.Vault) error {
+	file, err := d.Services.Record(d.Spec.Stack)
+	if err != nil {
+		return err
+	}
+	r := record{Images: map[string]string{}, Secrets: slices.Sorted(maps.Keys(vault.Values))}
+	if r.Assigned, err = ask(ctx, d.Stack.API.Assignments); err != nil {
+		return err
+	}
+	r.Assignments = slices.DeleteFunc(slices.Clone(r.Assignments), api.Assignment.Once) // they contain log lines
+	for _, s := range sources {
+		if s.Build == nil {
+			r.Images[s.From] = s.Ref
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return err
+	}
+	text, _ := json.Marshal(r) // it is plain data
+	return atomicfile.Write(file, text, 0o600)
+}
+
+func (own Services) readRecord(stack string) (r record, err error) {
+	file, err := own.Record(stack)
+	if err != nil {
+		return r, err
+	}
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	return r, err
+}
+
+// Forget deletes the record of a stack's last deployment, if there is one.
+func (own Services) Forget(stack string) error {
+	file, err := own.Record(stack)
+	if err != nil {
+		return err
+	}
+	return os.RemoveAll(file)
+}
+
+// RedeployRecorded is Redeploy without the controllers and without Docker. It compares with the last deployment from this machine.
+func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, outputs func() (*stacks.Outputs, error)) Redeployment {
+	last, err := own.readRecord(spec.Stack)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Redeployment{Unknown: "no controller was asked"}
+	}
+	var out *stacks.Outputs
+	if err == nil {
+		out, err = outputs()
+	}
+	if err != nil {
+		return Redeployment{Unknown: fmt.Sprintf("cannot read the last deployment: %s", err)}
+	}
+	want, vault := spec.Deployment(refs, out), vaultOf(out)
+	vault.Offline, vault.Deployed = true, last.Secrets
+	if want.Services, err = own.Render(ctx, spec, vault); err != nil {
+		return Redeployment{Unknown: err.Error()}
+	}
+	for i := range want.Services {
+		s := &want.Services[i]
+		s.Image = cmp.Or(last.Images[s.Image], s.Image)
+		if usesImagePorts(*s) {
+			keepPorts(s, last.Deployment)
+		}
+	}
+	_ = sign(want.Services, spec, out, vault) // without an access key, up creates it
+	r := redeployment(want, last.Assigned)
+	r.Recorded = true
+	r.Unknowns = []string{"Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked."}
+	if len(want.Services) > 0 {
+		r.Unknowns = append(r.Unknowns, "New images with the same name, the ports of new images, and new secrets from commands: Docker was not asked, and no command ran.")
+	}
+	return r
+}
