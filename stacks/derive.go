@@ -287,9 +287,6 @@ func (s *Spec) page() *api.PageSpec {
 
 // BackupSchedule returns when backups are taken, and how many stay.
 func (s *Spec) BackupSchedule() api.BackupSpec {
-	if s.Redis.Shards == 0 {
-		return api.BackupSpec{}
-	}
 	every, _ := time.ParseDuration(s.Backups.Every) // 0 if there are no backups
 	return api.BackupSpec{Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Folder: s.BackupFolder()}
 }

@@ -108,7 +108,7 @@ func Run(outer context.Context, c Config) error {
 		r := &reconciler{
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: unitDir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle,
-			kinds: own, node: node,
+			kinds: kinds.All, node: node,
 			checks: &checks{address: c.Identity.Address, restart: sd.restart, log: c.Log},
 		}
 		return r.run(ctx, desired)

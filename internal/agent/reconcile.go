@@ -60,7 +60,7 @@ type reconciler struct {
 	pace      func() time.Duration // time until the next check of the units
 	random    func() float64       // jitter of retries; nil means math/rand
 	idle      func()               // called after a full pass without problems; may be nil
-	kinds     []kind.Kind          // those that this node can run
+	kinds     []kind.Kind          // all of them
 	node      kind.Node            // for them
 	checks    *checks
 
@@ -278,14 +278,14 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 // set if the unit gets them while it runs.
 func (r *reconciler) way(unit string, o applied) (begin func(context.Context, string) error, renews bool) {
 	a := r.desired[unit]
-	if !r.sameUnit(unit) {
-		return r.systemd.restart, false
-	}
 	if o.Hash != "" || o.Renews {
 		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o) })
 		if i >= 0 {
 			return func(ctx context.Context, unit string) error { return r.renew(ctx, r.kinds[i], unit) }, true
 		}
+	}
+	if !r.sameUnit(unit) {
+		return r.systemd.restart, false
 	}
 	if o.Hash != "" && a.Reloads && r.allFiles(a, o, func(f api.File, before string) bool { return f.Live || f.Content == before }) {
 		return r.systemd.start, false // it sees the changes at once
@@ -298,6 +298,9 @@ func (r *reconciler) way(unit string, o applied) (begin func(context.Context, st
 
 // renewable reports whether a kind of service can give a running unit all of its new files.
 func (r *reconciler) renewable(k kind.Kind, a api.Assignment, o applied) bool {
+	if text := r.unitText(a.Unit); text != a.Text && !k.Renews(a, text, a.Text) {
+		return false
+	}
 	return r.allFiles(a, o, func(f api.File, before string) bool { return k.Renews(a, before, f.Content) })
 }
 
@@ -326,9 +329,12 @@ func (r *reconciler) renew(ctx context.Context, k kind.Kind, unit string) error 
 }
 
 // sameUnit reports whether the assigned unit file is the one on disk.
-func (r *reconciler) sameUnit(unit string) bool {
-	text, err := os.ReadFile(filepath.Join(r.unitDir, unit))
-	return err == nil && string(text) == r.desired[unit].Text
+func (r *reconciler) sameUnit(unit string) bool { return r.unitText(unit) == r.desired[unit].Text }
+
+// unitText returns the unit file on disk, or "" if it cannot be read.
+func (r *reconciler) unitText(unit string) string {
+	text, _ := os.ReadFile(filepath.Join(r.unitDir, unit))
+	return string(text)
 }
 
 // write writes all files of a unit, and removes those that only an earlier version had.

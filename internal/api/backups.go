@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -55,6 +56,8 @@ type BackupTask struct {
 	// Writing is set when a restore has found Redis without keys and starts to write. From then on, the restore can be
 	// repeated.
 	Writing bool `json:"writing,omitempty"`
+	// Missing says which Redis servers a finished backup lacks, and why.
+	Missing string `json:"missing,omitempty"`
 	// Problem is why the task failed or makes no progress.
 	Problem string `json:"problem,omitempty"`
 }
@@ -92,15 +95,24 @@ func (c *Client) Restore(ctx context.Context, req RestoreRequest) (BackupTask, e
 
 // Shard returns the data of one shard, counted from 0, as a Redis file. The file ends with a checksum.
 func (c *Client) Shard(ctx context.Context, shard int) (io.ReadCloser, error) {
-	var data io.ReadCloser
-	err := c.try(ctx, func(endpoint string) error {
-		resp, err := c.send(ctx, endpoint, http.MethodGet, PathShard+"?shard="+strconv.Itoa(shard), nil)
+	data, err := c.download(ctx, PathShard+"?shard="+strconv.Itoa(shard))
+	return data, wrap("get the data of a shard", err)
+}
+
+// ServerData returns the data of a Redis server, like Shard.
+func (c *Client) ServerData(ctx context.Context, name string) (io.ReadCloser, error) {
+	return c.download(ctx, PathRedisData+"?name="+url.QueryEscape(name))
+}
+
+func (c *Client) download(ctx context.Context, path string) (data io.ReadCloser, err error) {
+	err = c.try(ctx, func(endpoint string) error {
+		resp, err := c.send(ctx, endpoint, http.MethodGet, path, nil)
 		if err == nil {
 			data = resp.Body
 		}
 		return err
 	})
-	return data, wrap("get the data of a shard", err)
+	return data, err
 }
 
 // KeysRequest describes a file with keys from a backup.
@@ -114,17 +126,31 @@ type KeysRequest struct {
 // Keys restores the keys from one file of a backup. It opens the file again for every controller that it tries.
 func (c *Client) Keys(ctx context.Context, req KeysRequest, open func() (io.ReadCloser, error)) error {
 	query := url.Values{"backup": {req.Backup}, "before": {strconv.FormatInt(req.Before, 10)}, "keys": {strconv.FormatInt(req.Keys, 10)}, "last": {strconv.FormatBool(req.Last)}}
-	err := c.try(ctx, func(endpoint string) error {
+	return wrap("restore backup "+req.Backup, c.upload(ctx, PathKeys+"?"+query.Encode(), open))
+}
+
+// RestoreServer restores the keys of a Redis server, which it creates if it does not exist. open is as for Keys. If it is nil, the
+// controllers have the backup.
+func (c *Client) RestoreServer(ctx context.Context, backup string, s SavedServer, open func() (io.ReadCloser, error)) error {
+	text, _ := json.Marshal(s) // it is plain data
+	query := url.Values{"backup": {backup}, "server": {string(text)}, "stored": {strconv.FormatBool(open == nil)}}
+	if open == nil {
+		open = func() (io.ReadCloser, error) { return http.NoBody, nil }
+	}
+	return wrap("restore Redis server "+s.Name, c.upload(ctx, PathRedisData+"?"+query.Encode(), open))
+}
+
+func (c *Client) upload(ctx context.Context, path string, open func() (io.ReadCloser, error)) error {
+	return c.try(ctx, func(endpoint string) error {
 		file, err := open()
 		if err != nil {
 			return err
 		}
 		defer file.Close()
-		resp, err := c.stream(ctx, endpoint, http.MethodPost, PathKeys+"?"+query.Encode(), contentFile, file)
+		resp, err := c.stream(ctx, endpoint, http.MethodPost, path, contentFile, file)
 		if err != nil {
 			return err
 		}
 		return resp.Body.Close()
 	})
-	return wrap(fmt.Sprintf("restore backup %s", req.Backup), err)
 }

@@ -33,6 +33,7 @@ const (
 	PathRun         = "/v1/run"         // POST RunRequest → Run
 	PathMark        = "/v1/mark"        // PUT MarkRequest → nothing
 	PathRedis       = "/v1/redis"       // POST or PUT RedisServerRequest, GET, GET ?name=NAME, DELETE ?name=NAME
+	PathRedisData   = "/v1/redis/data"  // GET ?name=NAME → its data, as a Redis file; POST (see RestoreServer) → nothing
 	PathStatus      = "/v1/status"      // GET → Status
 	PathEvents      = "/v1/events"      // GET ?after=SEQ → Event lines, until the client disconnects
 	PathSnapshot    = "/v1/snapshot"    // GET → a snapshot of etcd, for etcd's own tools

@@ -27,12 +27,37 @@ type RedisServer struct {
 	Deleted     bool `json:"deleted,omitempty"` // it is gone when its data is
 	Open        bool `json:"open,omitempty"`    // clients need no password
 	// Durable means that each confirmed write is on the disk, and that it confirms none without a replica, if it has any.
-	Durable bool `json:"durable,omitempty"`
+	Durable bool   `json:"durable,omitempty"`
+	Manager string `json:"manager,omitempty"` // SHA-256 of SecretServers
+	// Instance is its name for the clients of mr-redis who requested it. It differs from the server's name.
+	Instance string `json:"instance,omitempty"`
+	// Restoring is the name of a backup of which it only has a part so far.
+	Restoring string `json:"restoring,omitempty"`
 	// Replicas is the wanted number of copies in addition to the first one. The fields below are only used if there are any.
 	Replicas int    `json:"replicas,omitempty"`
-	Manager  string `json:"manager,omitempty"` // SHA-256 of SecretServers
 	Group    string `json:"group,omitempty"`   // its name for the Sentinels; no other server ever had it
 	Primary  int    `json:"primary,omitempty"` // number of the copy that most Sentinels last named; 0: none yet
+}
+
+// SavedServer is what a backup knows about a server, apart from its data.
+type SavedServer struct {
+	Name     string `json:"name"`
+	Port     int    `json:"port"`
+	Memory   int64  `json:"memory"`
+	Replicas int    `json:"replicas,omitempty"`
+	Durable  bool   `json:"durable,omitempty"`
+	Instance string `json:"instance,omitempty"`
+}
+
+// Saved returns the servers that belong into a backup: all but those that are deleted, or end by themselves.
+func Saved(all []RedisServer) []SavedServer {
+	var out []SavedServer
+	for _, s := range all {
+		if !s.Deleted && s.Expires.IsZero() {
+			out = append(out, SavedServer{Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable, Instance: s.Instance})
+		}
+	}
+	return out
 }
 
 // Copies returns how many copies the server has now. One that is the primary stays until another one is.

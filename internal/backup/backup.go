@@ -1,5 +1,5 @@
-// Package backup stores copies of a stack's Redis data. A backup has one file per shard, in Redis' own file format, and
-// a description. The description is written last, so a backup without one is incomplete.
+// Package backup stores copies of a stack's Redis data. A backup has one file per shard and per Redis server, in Redis' own
+// file format, and a description. The description is written last, so a backup without one is incomplete.
 package backup
 
 import (
@@ -8,10 +8,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"devctl/internal/api"
 	"devctl/internal/rdb"
 )
 
@@ -20,6 +22,50 @@ type Info struct {
 	Name   string    `json:"name"` // its time, so that names sort by age: 20261121T075600.123Z
 	Time   time.Time `json:"time"` // when it was started
 	Shards []File    `json:"shards"`
+	// Servers are the Redis servers on request. Stores treat their files as more shards.
+	Servers []Server `json:"servers,omitempty"`
+	// Missing says why other servers could not be copied, by their names.
+	Missing map[string]string `json:"missing,omitempty"`
+}
+
+// Server describes a Redis server and its data.
+type Server struct {
+	api.SavedServer
+	File
+}
+
+// Files returns the files of the shards, and then those of the servers.
+func (i Info) Files() []File {
+	out := slices.Clone(i.Shards)
+	for _, s := range i.Servers {
+		out = append(out, s.File)
+	}
+	return out
+}
+
+// Cluster returns the part of a backup that belongs to the Redis Cluster.
+func (i Info) Cluster() Info { return Info{Name: i.Name, Time: i.Time, Shards: i.Shards} }
+
+// Server returns a server and the number of its file, or -1 if the backup does not have it.
+func (i Info) Server(name string) (s Server, file int) {
+	at := slices.IndexFunc(i.Servers, func(s Server) bool { return s.Name == name })
+	if at < 0 {
+		return s, -1
+	}
+	return i.Servers[at], len(i.Shards) + at
+}
+
+// Lacks describes the missing servers in one line. It returns "" if there are none.
+func (i Info) Lacks() string {
+	if len(i.Missing) == 0 {
+		return ""
+	}
+	first := slices.Min(slices.Collect(maps.Keys(i.Missing)))
+	text := fmt.Sprintf("backup %s lacks Redis server %s (%s)", i.Name, first, i.Missing[first])
+	if len(i.Missing) > 1 {
+		text += fmt.Sprintf(" and %d more", len(i.Missing)-1)
+	}
+	return text
 }
 
 // File describes the data of one shard, as of one moment.
@@ -33,7 +79,7 @@ type File struct {
 
 // Keys returns how many keys a backup has.
 func (i Info) Keys() (keys int64) {
-	for _, f := range i.Shards {
+	for _, f := range i.Files() {
 		keys += f.Keys
 	}
 	return keys
@@ -41,7 +87,7 @@ func (i Info) Keys() (keys int64) {
 
 // Size returns how many bytes a backup has.
 func (i Info) Size() (size int64) {
-	for _, f := range i.Shards {
+	for _, f := range i.Files() {
 		size += f.Size
 	}
 	return size

@@ -116,7 +116,7 @@ func (d Dir) Finish(_ context.Context, i Info) error {
 	if err := d.unused(i.Name); err != nil {
 		return err
 	}
-	for shard, f := range i.Shards {
+	for shard, f := range i.Files() {
 		stat, err := os.Stat(d.file(i.Name, shard))
 		if err != nil {
 			return fmt.Errorf("finish backup %s: %w", i.Name, err)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"devctl/internal/api"
 )
 
 // Store is a place for backups.
@@ -16,16 +18,21 @@ type Store interface {
 	Finish(ctx context.Context, info Info) error
 }
 
-// Source is a Redis Cluster.
+// Source is a stack's Redis Cluster, and its Redis servers.
 type Source interface {
 	// Slots returns the slots of every shard. It fails if a shard is missing, because a copy would be partial.
 	Slots(ctx context.Context) ([]string, error)
 	// Open reads the data of one shard, counted from 0.
 	Open(ctx context.Context, shard int) (io.ReadCloser, error)
+	Servers(ctx context.Context) ([]api.SavedServer, error)
+	OpenServer(ctx context.Context, name string) (io.ReadCloser, error)
 }
 
-// Take copies all shards of a cluster into a store. It fails if there are no keys, because an empty backup must not
-// replace others. After every shard it calls progress with the number of keys.
+// ErrEmpty means that no backup was taken, because an empty one must not replace others.
+var ErrEmpty = errors.New("there are no keys to back up")
+
+// Take copies all shards and servers into a store. A broken server does not keep the others from their backup. After every shard it
+// calls progress with the number of keys.
 func Take(ctx context.Context, from Source, to Store, name string, progress func(keys int64) error) (Info, error) {
 	begun, err := Begun(name)
 	if err != nil {
@@ -37,7 +44,7 @@ func Take(ctx context.Context, from Source, to Store, name string, progress func
 	}
 	info := Info{Name: name, Time: begun}
 	for shard := range slots {
-		file, err := copyShard(ctx, from, to, name, shard)
+		file, err := info.write(ctx, to, func() (io.ReadCloser, error) { return from.Open(ctx, shard) })
 		if err != nil {
 			return Info{}, fmt.Errorf("copy shard %d: %w", shard+1, err)
 		}
@@ -53,35 +60,67 @@ func Take(ctx context.Context, from Source, to Store, name string, progress func
 	if !slices.Equal(slots, after) {
 		return Info{}, errors.New("slots moved between shards during the backup, so keys may be missing")
 	}
-	if info.Keys() == 0 {
-		return Info{}, errors.New("there are no keys to back up")
+	switch err := info.addServers(ctx, from, to); {
+	case err != nil:
+		return Info{}, err
+	case info.Keys() > 0:
+		return info, to.Finish(ctx, info)
+	case len(info.Missing) > 0:
+		return Info{}, errors.New(info.Lacks())
 	}
-	return info, to.Finish(ctx, info)
+	return Info{}, ErrEmpty
 }
 
-func copyShard(ctx context.Context, from Source, to Store, name string, shard int) (file File, err error) {
-	data, err := from.Open(ctx, shard)
+func (i *Info) addServers(ctx context.Context, from Source, to Store) error {
+	servers, err := from.Servers(ctx)
+	for _, s := range servers {
+		file, err := i.write(ctx, to, func() (io.ReadCloser, error) { return from.OpenServer(ctx, s.Name) })
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err == nil:
+			i.Servers = append(i.Servers, Server{s, file})
+		case i.Missing == nil:
+			i.Missing = map[string]string{s.Name: err.Error()}
+		default:
+			i.Missing[s.Name] = err.Error()
+		}
+	}
+	return err
+}
+
+// write stores the backup's next file.
+func (i Info) write(ctx context.Context, to Store, open func() (io.ReadCloser, error)) (file File, err error) {
+	data, err := open()
 	if err != nil {
 		return File{}, err
 	}
 	defer func() { err = errors.Join(err, data.Close()) }()
-	return to.Write(ctx, name, shard, data)
+	return to.Write(ctx, i.Name, len(i.Shards)+len(i.Servers), data)
 }
 
-// Check reads the files of a backup and compares them with its description.
+// Check reads the files of a backup's shards and compares them with its description.
 func Check(info Info, open func(shard int) (io.ReadCloser, error)) error {
 	for shard, want := range info.Shards {
-		file, err := open(shard)
-		if err != nil {
-			return fmt.Errorf("read backup %s: %w", info.Name, err)
+		if err := want.Check(fmt.Sprintf("shard %d of backup %s", shard+1, info.Name), func() (io.ReadCloser, error) { return open(shard) }); err != nil {
+			return err
 		}
-		got, err := Copy(io.Discard, file)
-		if err = errors.Join(err, file.Close()); err != nil {
-			return fmt.Errorf("read shard %d of backup %s: %w", shard+1, info.Name, err)
-		}
-		if got.SHA256 != want.SHA256 {
-			return fmt.Errorf("shard %d of backup %s is damaged: its SHA-256 is %s, want %s", shard+1, info.Name, got.SHA256, want.SHA256)
-		}
+	}
+	return nil
+}
+
+// Check reads a file and compares it with its description. what names it in errors.
+func (f File) Check(what string, open func() (io.ReadCloser, error)) error {
+	file, err := open()
+	if err != nil {
+		return fmt.Errorf("read %s: %w", what, err)
+	}
+	got, err := Copy(io.Discard, file)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return fmt.Errorf("read %s: %w", what, err)
+	}
+	if got.SHA256 != f.SHA256 {
+		return fmt.Errorf("%s is damaged: its SHA-256 is %s, want %s", what, got.SHA256, f.SHA256)
 	}
 	return nil
 }

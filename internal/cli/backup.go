@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -44,6 +45,7 @@ func newBackupCommand(d *deps) *cobra.Command {
 		Short: "Back up and restore the data of Redis",
 		Long: `Copies the data of every shard from a replica in sync, and restores it into an empty stack. The number of shards
 may be different there. Each shard is copied as it is at one moment, but not all shards at the same moment.
+A backup also contains the servers from "devctl redis create" and from mr-redis.
 
 The controllers take backups as devctl:backups says:
 
@@ -108,6 +110,7 @@ func newBackupListCommand(d *deps) *cobra.Command {
 
 func newBackupRestoreCommand(d *deps) *cobra.Command {
 	var latest bool
+	var servers []string
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "restore NAME",
@@ -115,18 +118,23 @@ func newBackupRestoreCommand(d *deps) *cobra.Command {
 		Long: `Restores all keys with their expiry times, and all functions. The stack may have a different number of shards than
 the backup. It must have no keys: a restore never replaces data.
 
+It also restores the Redis servers. An existing one must be empty. A missing one is created with a new password,
+and with its old port if that is free. With --server, it restores nothing else.
+
 If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,
 		Example: `  devctl backup restore --latest
-  devctl backup restore 20261121T075600.123Z`,
+  devctl backup restore 20261121T075600.123Z
+  devctl backup restore --latest --server cache`,
 		Args: atMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if latest == (len(args) == 1) {
 				return usagef(cmd, "give either the name of a backup or --latest")
 			}
-			return runBackupRestore(cmd.Context(), d, append(args, "")[0], timeout)
+			return runBackupRestore(cmd.Context(), d, append(args, "")[0], servers, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
+	cmd.Flags().StringArrayVar(&servers, "server", nil, "only restore the Redis server with this `name`; can be repeated")
 	addTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
@@ -206,9 +214,9 @@ func runBackupList(ctx context.Context, d *deps, format output.Format) error {
 			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", spec.Stack)
 			return err
 		}
-		g := output.NewGrid("NAME", "AGE", "SHARDS", "KEYS", "SIZE", "WHERE")
+		g := output.NewGrid("NAME", "AGE", "SHARDS", "SERVERS", "KEYS", "SIZE", "WHERE")
 		for _, b := range all {
-			g.Row(b.Name, age(d.now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(b.Keys), kib(b.Size), b.Where)
+			g.Row(b.Name, age(d.now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(len(b.Servers)), fmt.Sprint(b.Keys), kib(b.Size), b.Where)
 		}
 		return g.Write(w)
 	})
@@ -288,10 +296,13 @@ func runBackupSave(ctx context.Context, d *deps, timeout time.Duration) error {
 	}
 	show.Done(title)
 	d.say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, keyCount(info.Keys()), dir)
+	if len(info.Missing) > 0 {
+		return ops.WithNext(errors.New(info.Lacks()), d.command("redis list")+" shows the state of the servers")
+	}
 	return nil
 }
 
-func runBackupRestore(ctx context.Context, d *deps, name string, timeout time.Duration) error {
+func runBackupRestore(ctx context.Context, d *deps, name string, servers []string, timeout time.Duration) error {
 	spec, err := d.spec()
 	if err != nil {
 		return err
@@ -300,10 +311,16 @@ func runBackupRestore(ctx context.Context, d *deps, name string, timeout time.Du
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(b backupView) bool { return name == "" || b.Name == name })
+	i := slices.IndexFunc(all, func(b backupView) bool {
+		lacks := func(server string) bool { one, _ := b.Server(server); return one.Keys == 0 }
+		return (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks)
+	})
 	switch {
 	case len(all) == 0:
 		return ops.WithNext(fmt.Errorf("there is no backup of stack %q", spec.Stack), d.command("backup save")+" takes one")
+	case i < 0 && len(servers) > 0:
+		return ops.WithNext(fmt.Errorf("there is no %s with keys of %s", strings.TrimSpace("backup "+name), strings.Join(servers, " and ")),
+			d.command("backup list -o json")+" shows the servers in each backup")
 	case i < 0:
 		return ops.WithNext(fmt.Errorf("there is no backup %q of stack %q", name, spec.Stack), d.command("backup list")+" shows the names")
 	}
@@ -314,19 +331,22 @@ func runBackupRestore(ctx context.Context, d *deps, name string, timeout time.Du
 	defer c.Close()
 	show := d.display()
 	defer show.Close()
-	info := all[i].Info
+	info, dir := all[i].Info, backup.Dir("")
 	if all[i].saved {
-		limited, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		err = d.stack(c).Send(limited, backup.Dir(all[i].Where), info)
-	} else {
-		_, err = d.stack(c).Restore(ctx, info.Name, timeout)
+		dir = backup.Dir(all[i].Where)
 	}
+	keys, err := d.stack(c).Restore(ctx, dir, info, servers, timeout)
 	if err != nil {
 		return err
 	}
 	show.Close()
-	d.say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, keyCount(info.Keys()))
+	d.say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, keyCount(keys))
+	if len(info.Servers) > 0 {
+		d.say("Servers that were missing have new passwords. %s prints the URL of one.", d.command("redis show NAME --show-secrets"))
+	}
+	if len(info.Missing) > 0 && len(servers) == 0 {
+		d.say("Note: %s. %s finds an older one.", info.Lacks(), d.command("backup restore --latest --server NAME"))
+	}
 	return nil
 }
 

@@ -24,6 +24,7 @@ type snapshots interface {
 	ops.MainNodes
 	List(ctx context.Context, stack string) ([]snapshot.Info, error)
 	Read(ctx context.Context, stack, name string, use func(io.Reader) error) error
+	Latest(ctx context.Context, stack string) (*snapshot.Latest, error)
 	RemoveMainNodes(ctx context.Context, stack string) error
 }
 
@@ -35,6 +36,10 @@ func (localSnapshots) List(ctx context.Context, stack string) ([]snapshot.Info, 
 
 func (localSnapshots) Read(ctx context.Context, stack, name string, use func(io.Reader) error) error {
 	return localcloud.ReadSnapshot(ctx, stack, name, use)
+}
+
+func (localSnapshots) Latest(ctx context.Context, stack string) (*snapshot.Latest, error) {
+	return localcloud.LatestKeys(ctx, stack)
 }
 
 func (localSnapshots) MainNodes(ctx context.Context, stack string) ([]string, int, error) {

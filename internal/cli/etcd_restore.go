@@ -33,7 +33,7 @@ func newSnapshotRestoreCommand(d *deps) *cobra.Command {
 too many of them for a quorum. It only works on local.
 
 The other nodes keep running and are found again. The controllers forget all changes after the snapshot. "devctl
-up" applies them again.
+up" applies them again. Redis servers stay as they are now, also those that are newer than the snapshot.
 
 While a quorum of main nodes runs or answers, devctl refuses to restore. "devctl up" then replaces missing main
 nodes without losing data. --force STACK deletes the running main nodes anyway.
@@ -108,7 +108,11 @@ func runSnapshotRestore(ctx context.Context, d *deps, wanted string, opts restor
 		defer f.Close()
 		return use(f)
 	}
-	packed, err := ops.PackMembers(ctx, spec, chosen.Info, read, filepath.Join(binDir(d.getenv), "etcdutl"), dir)
+	servers, err := d.snapshots.Latest(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	packed, err := ops.PackMembers(ctx, spec, chosen.Info, read, servers, filepath.Join(binDir(d.getenv), "etcdutl"), dir)
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@ func (f *fakeSnapshots) Read(_ context.Context, _, _ string, use func(io.Reader)
 	return use(bytes.NewReader(f.content))
 }
 
+func (f *fakeSnapshots) Latest(context.Context, string) (*snapshot.Latest, error) { return nil, nil }
+
 func (f *fakeSnapshots) MainNodes(context.Context, string) ([]string, int, error) {
 	return f.mains, f.running, nil
 }

@@ -504,3 +504,12 @@ func brokenStatus() api.Status {
 	st.Endpoint.Holder = ""
 	return st
 }
+
+func (c *fakeCluster) ServerData(context.Context, string) (io.ReadCloser, error) {
+	return io.NopCloser(strings.NewReader(c.shards[0])), c.refuse
+}
+
+func (c *fakeCluster) RestoreServer(_ context.Context, backup string, s api.SavedServer, _ func() (io.ReadCloser, error)) error {
+	c.restored = append(c.restored, backup+" "+s.Name)
+	return c.refuse
+}

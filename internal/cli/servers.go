@@ -137,9 +137,8 @@ func newRedisUpdateCommand(d *deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update NAME [--memory SIZE] [--replicas N]",
 		Short: "Change the memory or the replicas of a Redis server",
-		Long: `Changes the maximum size of the data or the number of replicas, and waits until the server is as wanted. Its copies
-restart with their data, in less than a second if they have little. Clients lose their connections and can connect
-again at the same address.`,
+		Long: `Changes the maximum size of the data or the number of replicas, and waits until the server is as wanted. Clients
+keep their connections, unless their primary is one of the copies that go.`,
 		Example: `  devctl redis update cache --memory 256MiB
   devctl redis update cache --replicas 1`,
 		Args:              exactly("NAME"),

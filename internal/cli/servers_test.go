@@ -71,7 +71,7 @@ func TestRedisServers(t *testing.T) {
 	has(w.run("redis", "update", "cache", "--replicas", "1").want(t, 0), "2GiB")
 	w.run("redis", "update", "other", "--memory", "2GiB").want(t, 1, "there is no Redis server other")
 	w.deps.exec = func(_ context.Context, _, node string, o localcloud.ExecOptions) (int, error) {
-		if want := "podman exec --interactive --env=REDISCLI_AUTH app-cache_redis-2 redis-cli --bigkeys"; node != "worker-1" || strings.Join(o.Argv, " ") != want || !slices.Equal(o.Env, []string{"REDISCLI_AUTH=geheim"}) {
+		if want := "podman exec --interactive --env=REDISCLI_AUTH app-cache_redis-2 redis-cli -s /tmp/redis.sock --bigkeys"; node != "worker-1" || strings.Join(o.Argv, " ") != want || !slices.Equal(o.Env, []string{"REDISCLI_AUTH=geheim"}) {
 			t.Errorf("%s runs %q with %q", node, o.Argv, o.Env)
 		}
 		return 0, nil

@@ -18,7 +18,7 @@ func (c *controller) postBackup(w http.ResponseWriter, r *http.Request) error {
 		return c.unavailable(r.Context(), err)
 	}
 	if c.place(s) == nil {
-		return s.noBackups()
+		return errNoBackups
 	}
 	var task api.BackupTask
 	err = c.noteBackups(r.Context(), func(b *api.BackupStatus) error {
@@ -47,7 +47,10 @@ func (c *controller) postRestore(w http.ResponseWriter, r *http.Request) error {
 	}
 	store := c.place(s)
 	if store == nil {
-		return s.noBackups()
+		return errNoBackups
+	}
+	if s.deployment.Redis.Shards == 0 {
+		return errNoCluster
 	}
 	info, err := store.Find(r.Context(), req.Backup)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -73,7 +76,7 @@ func (c *controller) postRestore(w http.ResponseWriter, r *http.Request) error {
 			return onlyPart(before, "no other one can be restored")
 		}
 		if !before.Running() {
-			b.Restore = &api.BackupTask{Backup: info.Name, Begun: s.now(c.self.Name, time.Now()), Of: info.Keys(), Writing: halfRestored(before) && before.Backup == info.Name}
+			b.Restore = &api.BackupTask{Backup: info.Name, Begun: s.now(c.self.Name, time.Now()), Of: info.Cluster().Keys(), Writing: halfRestored(before) && before.Backup == info.Name}
 		}
 		task = *b.Restore
 		return nil
@@ -92,11 +95,8 @@ func (c *controller) answerTask(w http.ResponseWriter, r *http.Request, what str
 	return nil
 }
 
-// noBackups returns the error for a stack that has no place for backups.
-func (s state) noBackups() error {
-	if s.deployment != nil && s.deployment.Redis.Shards == 0 {
-		return &api.Error{Status: http.StatusConflict, Message: "the stack has no Redis", Hint: "`devctl volume backup` copies the data of a service."}
-	}
-	return &api.Error{Status: http.StatusNotImplemented, Message: "this stack has no persistent storage for backups",
-		Hint: "`devctl backup save` saves one to your machine."}
-}
+var errNoBackups = &api.Error{Status: http.StatusNotImplemented, Message: "this stack has no persistent storage for backups",
+	Hint: "`devctl backup save` saves one to your machine."}
+
+var errNoCluster = &api.Error{Status: http.StatusConflict, Message: "the backup has keys of a Redis Cluster, but the stack has none",
+	Hint: "`devctl backup restore --server NAME` restores one of its Redis servers."}

@@ -113,6 +113,11 @@ func (s state) backupProblems(now time.Time) []string {
 		out = append(out, fmt.Sprintf("only %d of %d keys of backup %s are restored: %s; `devctl backup restore %s` continues",
 			t.Keys, t.Of, t.Backup, t.Problem, t.Backup))
 	}
+	for _, one := range s.servers.All {
+		if one.Restoring != "" && !one.Deleted {
+			out = append(out, fmt.Sprintf("Redis server %s only has a part of backup %s; `devctl backup restore %[2]s --server %[1]s` continues", one.Name, one.Restoring))
+		}
+	}
 	if b.SnapshotProblem != "" {
 		out = append(out, "etcd's last snapshot failed: "+b.SnapshotProblem)
 	}
@@ -247,8 +252,8 @@ func (l *leader) concludeBackup(b *api.BackupStatus, info backup.Info, now time.
 	l.conclude(b.Backup, err)
 	switch {
 	case err == nil:
-		b.Checked, b.Backup.Keys, b.BackupProblem = now, info.Keys(), ""
-		if len(info.Shards) > 0 {
+		b.Checked, b.Backup.Keys, b.Backup.Missing, b.BackupProblem = now, info.Keys(), info.Lacks(), info.Lacks()
+		if len(info.Files()) > 0 {
 			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size()}
 		}
 	case !b.Backup.Running():
@@ -264,7 +269,7 @@ func (s state) wholeShards() ([]api.ShardStatus, error) {
 		return nil, errors.New("nothing is deployed yet")
 	}
 	if s.deployment.Redis.Shards == 0 {
-		return nil, errors.New("the stack has no Redis")
+		return nil, nil
 	}
 	if r.State != "ok" || len(r.Shards) != s.deployment.Redis.Shards || r.SlotsAssigned != rediscluster.Slots {
 		return nil, fmt.Errorf("the Redis Cluster is incomplete: state %s, %d of %d slots served", r.State, r.SlotsAssigned, rediscluster.Slots)
@@ -293,7 +298,7 @@ func (c *controller) redisAs(ctx context.Context, user, secret string) (redis.Cr
 // countKeys counts the keys of a Redis Cluster that serves all slots.
 func (c *controller) countKeys(ctx context.Context, s state) (int64, error) {
 	shards, err := s.wholeShards()
-	if err != nil {
+	if len(shards) == 0 {
 		return 0, err
 	}
 	admin, err := c.redisAs(ctx, api.RedisUserAdmin, api.SecretRedisAdmin)
@@ -307,18 +312,22 @@ func (c *controller) countKeys(ctx context.Context, s state) (int64, error) {
 func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (backup.Info, error) {
 	store := l.place(s)
 	if store == nil {
-		return backup.Info{}, final{s.noBackups()}
+		return backup.Info{}, final{errNoBackups}
 	}
 	if info, err := store.Find(ctx, task.Backup); err == nil {
 		return info, nil // complete, but the last leader could not record it
 	}
 	keys, err := l.countKeys(ctx, s)
-	if err != nil || keys == 0 {
+	if err != nil || keys == 0 && len(s.servers.All) == 0 {
 		return backup.Info{}, err
 	}
-	return backup.Take(ctx, shardSource{l.controller}, store, task.Backup, func(done int64) error {
+	info, err := backup.Take(ctx, shardSource{l.controller}, store, task.Backup, func(done int64) error {
 		return l.note(ctx, func(b *api.BackupStatus) { b.Backup.Keys, b.Backup.Of = done, keys })
 	})
+	if errors.Is(err, backup.ErrEmpty) {
+		return backup.Info{}, nil
+	}
+	return info, err
 }
 
 // shardSource is the stack's Redis Cluster, as last reported by the leader.
@@ -382,7 +391,7 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 	}
 	store := l.place(s)
 	if store == nil {
-		return final{s.noBackups()}
+		return final{errNoBackups}
 	}
 	info, err := store.Find(ctx, task.Backup)
 	if err != nil {
@@ -411,7 +420,7 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 			return err
 		}
 	}
-	return l.writeKeys(ctx, s, info, open, admin)
+	return l.writeKeys(ctx, s, info.Cluster(), open, admin)
 }
 
 // notEmpty returns why no backup can be restored into the stack.
@@ -456,7 +465,7 @@ func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open 
 
 // place returns where the stack stores backups, or nil for nowhere.
 func (c *controller) place(s state) Backups {
-	if c.backups == nil || s.deployment == nil || s.deployment.Redis.Shards == 0 {
+	if c.backups == nil || s.deployment == nil {
 		return nil
 	}
 	return c.backups(s.deployment.Backups)

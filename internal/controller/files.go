@@ -29,13 +29,18 @@ func (c *controller) getShard(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return &api.Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("cannot copy shard %d: %v", shard+1, err)}
 	}
+	c.sendFile(w, r, data)
+	return nil
+}
+
+// sendFile responds with a file, and closes it.
+func (c *controller) sendFile(w http.ResponseWriter, r *http.Request, data io.ReadCloser) {
 	defer func() { _ = data.Close() }()
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if _, err := io.Copy(&patientWriter{w: w, control: http.NewResponseController(w)}, data); err != nil {
-		c.log.Warn("shard transfer failed", "shard", shard+1, "error", err)
+		c.log.Warn("transfer failed", "url", r.URL.String(), "error", err)
 		panic(http.ErrAbortHandler) // the response has started, and must not look complete
 	}
-	return nil
 }
 
 // postKeys writes the keys of one file of a backup. It rejects the first file if the stack has keys.
@@ -54,6 +59,9 @@ func (c *controller) postKeys(w http.ResponseWriter, r *http.Request) error {
 	shards, err := s.wholeShards()
 	if err != nil {
 		return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+	}
+	if len(shards) == 0 {
+		return errNoCluster
 	}
 	admin, err := c.redisAs(r.Context(), api.RedisUserAdmin, api.SecretRedisAdmin)
 	if err != nil {

@@ -40,6 +40,7 @@ type leader struct {
 	writes  *meter
 	shaped  time.Time            // when the leader last changed the Redis Cluster
 	failing map[string]time.Time // when new versions of services first failed, by node, unit and hash
+	saved   map[string]string    // what saveServers has last seen
 	working time.Time            // since when all services work
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"net"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -88,16 +88,15 @@ func (i instances) describe(ctx context.Context, s state, one server) mrredis.In
 		return out
 	}
 	out.Status = mrredis.Running
-	out.Master = i.numbers(ctx, out.Master, s.deployment.Endpoint.Address, one.Port)
-	addresses := map[string]string{}
-	for _, n := range s.target().Nodes {
-		addresses[n.Name] = n.Address
-	}
-	for _, a := range s.assignments {
-		if a.Service == one.Service() && !a.Once() && a.Instance.Number != max(1, one.Primary) {
-			out.Slaves = append(out.Slaves, i.numbers(ctx, newInstance(one.RedisServer, "").Master, addresses[a.Node], a.Instance.Ports[redis.ServerPort]))
+	copies := s.copies(one.RedisServer)
+	for _, number := range slices.Sorted(maps.Keys(copies)) {
+		if found := numbers(ctx, copies[number], out.Capacity); number == max(1, one.Primary) {
+			out.Master = found
+		} else {
+			out.Slaves = append(out.Slaves, found)
 		}
 	}
+	out.Master.IP, out.Master.Port = s.deployment.Endpoint.Address, strconv.Itoa(one.Port)
 	return out
 }
 
@@ -111,11 +110,13 @@ func newInstance(s api.RedisServer, name string) mrredis.Instance {
 	return out
 }
 
-func (i instances) numbers(ctx context.Context, s mrredis.Server, host string, port int) mrredis.Server {
-	s.IP, s.Port = host, strconv.Itoa(port)
+// numbers describes the copy at an address (host:port).
+func numbers(ctx context.Context, address string, capacity int) mrredis.Server {
+	s := mrredis.Server{MemoryCapacity: capacity}
+	s.IP, s.Port, _ = strings.Cut(address, ":")
 	ctx, cancel := context.WithTimeout(ctx, numbersTimeout)
 	defer cancel()
-	info, err := redis.Info(ctx, net.JoinHostPort(host, s.Port), redis.Credentials{User: "default"})
+	info, err := redis.Info(ctx, address, redis.Credentials{User: "default"})
 	if err != nil {
 		return s
 	}
@@ -132,7 +133,7 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas 
 	if !instanceName(name) {
 		return false, errors.New("use a name of up to 100 characters, without spaces")
 	}
-	s, err := i.read(ctx)
+	s, err := i.look(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -186,7 +187,7 @@ func (i instances) Replicate(ctx context.Context, name string, replicas int) err
 }
 
 func (i instances) change(ctx context.Context, name string, req api.RedisServerRequest) error {
-	s, err := i.read(ctx)
+	s, err := i.look(ctx)
 	if err != nil {
 		return err
 	}

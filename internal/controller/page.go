@@ -35,7 +35,7 @@ func (c *controller) page() http.Handler {
 // callerOf returns the address of a visitor. Only the load balancers say for whom they ask.
 func (c *controller) callerOf(r *http.Request) string {
 	peer, _, _ := net.SplitHostPort(r.RemoteAddr) // the server has set it
-	s, err := c.read(r.Context())
+	s, err := c.look(r.Context())
 	if err == nil && s.deployment != nil && slices.ContainsFunc(s.target().Nodes, func(n api.Identity) bool { return n.Role == api.RoleWorker && n.Address == peer }) {
 		return r.Header.Get("X-Forwarded-For")
 	}
@@ -43,7 +43,7 @@ func (c *controller) callerOf(r *http.Request) string {
 }
 
 func (v visitors) Limits(ctx context.Context) (*getaredis.Limits, error) {
-	s, err := v.read(ctx)
+	s, err := v.look(ctx)
 	if err != nil || s.deployment == nil || s.deployment.Page == nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (v visitors) Limits(ctx context.Context) (*getaredis.Limits, error) {
 }
 
 func (v visitors) Started(ctx context.Context) (int64, error) {
-	s, err := v.read(ctx)
+	s, err := v.look(ctx)
 	return s.servers.Started, err
 }
 
@@ -60,7 +60,7 @@ func (v visitors) Started(ctx context.Context) (int64, error) {
 func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageTimeout)
 	defer cancel()
-	s, err := v.read(ctx)
+	s, err := v.look(ctx)
 	if err != nil {
 		return getaredis.Server{}, err
 	}
@@ -72,13 +72,16 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	one.Password = one.Password[:20] // as clients expect
 	one.Hash = hashOf(one.Password)
 	one.Connections, one.Expires, one.Caller = limits.Connections, one.Created.Add(time.Duration(limits.Seconds)*time.Second), caller
+	if err := v.fit(ctx, s, &one, api.RedisServerRequest{}); err != nil {
+		v.log.Warn("cannot create a Redis server for the page", "error", err)
+		return getaredis.Server{}, getaredis.ErrNoRoom
+	}
 	err = v.changeServers(ctx, func(all *servers) error { return all.grant(&one, *limits) })
 	if err != nil {
 		return getaredis.Server{}, err
 	}
-	address := net.JoinHostPort(s.deployment.Endpoint.Address, strconv.Itoa(one.Port))
-	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
-		if _, err = redis.Ask(ctx, address, redis.Credentials{User: "default", Password: one.Password}, nil, "PING"); err == nil {
+	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}); ; {
+		if err = v.reachable(ctx, one); err == nil {
 			return getaredis.Server{Address: s.deployment.Endpoint.Address, Port: one.Port, Password: one.Password}, nil
 		}
 		if retry.Wait(ctx) != nil {
@@ -91,6 +94,22 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 		v.log.Warn("cannot delete a Redis server for the page; it ends when its time is over", "name", one.Name, "error", err)
 	}
 	return getaredis.Server{}, getaredis.ErrNoRoom
+}
+
+// reachable returns why clients cannot use a new server yet.
+func (v visitors) reachable(ctx context.Context, one server) error {
+	s, err := v.look(ctx)
+	if err != nil {
+		return err
+	}
+	address := net.JoinHostPort(s.deployment.Endpoint.Address, strconv.Itoa(one.Port))
+	if s.deployment.Endpoint.Platform.Cloud() { // the proxies got its address before it started
+		if address, err = s.primary(one.RedisServer); err != nil {
+			return err
+		}
+	}
+	_, err = redis.Ask(ctx, address, redis.Credentials{User: "default", Password: one.Password}, nil, "PING")
+	return err
 }
 
 // grant adds a server for a visitor, if the limits allow it.
@@ -115,7 +134,7 @@ func (all *servers) grant(one *server, limits api.PageSpec) error {
 }
 
 func (v visitors) Usage(ctx context.Context, port int, password string) (*getaredis.Usage, error) {
-	s, err := v.read(ctx)
+	s, err := v.look(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +145,7 @@ func (v visitors) Usage(ctx context.Context, port int, password string) (*getare
 		return nil, nil
 	}
 	one := s.servers.All[at]
-	info, err := redis.Info(ctx, net.JoinHostPort(s.deployment.Endpoint.Address, strconv.Itoa(port)), redis.Credentials{User: "default", Password: password})
+	info, err := s.info(ctx, one.RedisServer)
 	if err != nil {
 		return nil, err
 	}

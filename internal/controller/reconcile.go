@@ -124,7 +124,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 		told, err = l.keepReplicas(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
 		told, err = l.assign(ctx, &s)
-		news, errs = append(news, told...), append(errs, err, l.publishPlacement(ctx, s))
+		news, errs = append(news, told...), append(errs, err, l.publishPlacement(ctx, s), l.saveServers(s))
 		told, err = l.keepPasswords(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
 	}

@@ -50,11 +50,7 @@ func (l *leader) keepReplicas(ctx context.Context, s *state) ([]api.Event, error
 			groups = append(groups, redis.Group{Name: one.Group, Primary: copies[one.Service()][max(1, one.Primary)], Replicas: one.Copies() - 1})
 		}
 	}
-	manager, err := l.redisAs(ctx, "", api.SecretServers)
-	if err != nil {
-		return nil, fmt.Errorf("manage the Redis Sentinels: %w", err)
-	}
-	primaries, err := redis.Watch(ctx, sentinels, manager.Password, groups)
+	primaries, err := redis.Watch(ctx, sentinels, s.manager, groups)
 	errs := []error{err}
 	moved := map[string]int{} // numbers of the new primaries, by the hash of the server's password
 	var news []api.Event
@@ -73,7 +69,7 @@ func (l *leader) keepReplicas(ctx context.Context, s *state) ([]api.Event, error
 			}
 		}
 		if primary := primaries[one.Group]; slices.Contains(leaving, primary) {
-			errs = append(errs, redis.HandOver(ctx, sentinels, manager.Password, one.Group, primary, leaving))
+			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, leaving))
 		}
 	}
 	if len(moved) == 0 {

@@ -67,6 +67,8 @@ func (c *controller) routes() []route {
 		{method: http.MethodPost, path: api.PathRestore, role: api.Admin, handle: c.postRestore},
 		{method: http.MethodGet, path: api.PathShard, role: api.Admin, handle: c.getShard},
 		{method: http.MethodPost, path: api.PathKeys, role: api.Admin, stream: true, handle: c.postKeys},
+		{method: http.MethodGet, path: api.PathRedisData, role: api.Admin, handle: c.getServerData},
+		{method: http.MethodPost, path: api.PathRedisData, role: api.Admin, stream: true, handle: c.postServerData},
 		{method: http.MethodPost, path: api.PathAccess, role: api.Admin, handle: c.postAccess},
 		{method: http.MethodGet, path: api.PathAccess, role: api.Admin, handle: c.getAccess},
 		{method: http.MethodDelete, path: api.PathAccess, role: api.Admin, handle: c.deleteAccess},

@@ -8,9 +8,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,8 +32,6 @@ type server struct {
 	api.RedisServer
 	Password string `json:"password"`
 	Caller   string `json:"caller,omitempty"` // address of the page's visitor who got it
-	// Instance is its name for the clients of mr-redis who requested it. It differs from the server's name.
-	Instance string `json:"instance,omitempty"`
 }
 
 // servers are all Redis servers on request, as stored in etcd.
@@ -77,26 +77,34 @@ func (c *controller) readServer(r *http.Request, of func(state, api.RedisServerR
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
 func (c *controller) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
-	if req.Memory != 0 {
-		one.Memory = req.Memory
+	if req.Memory != 0 && req.Memory < one.Memory {
+		info, _ := s.info(ctx, one.RedisServer) // without an answer, nothing speaks against it
+		if used, _ := strconv.ParseInt(info["used_memory"], 10, 64); used > req.Memory {
+			return &api.Error{Status: http.StatusConflict, Hint: "Delete keys first, or ask for more memory.",
+				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
+		}
 	}
+	one.Memory = cmp.Or(req.Memory, one.Memory)
 	if req.Replicas != nil {
 		if one.Copies() == 1 && *req.Replicas > 0 { // the Sentinels may remember replicas that it had before
 			one.Group = one.Name + "-" + strings.ToLower(rand.Text()[:8])
 		}
 		one.Replicas = *req.Replicas
 	}
-	if err := s.checkServer(one.RedisServer); err != nil || one.Replicas == 0 {
+	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
 	}
-	if one.Manager, err = c.manager(ctx); err != nil {
+	if one.Manager, err = c.manager(ctx, s); err != nil {
 		return c.unavailable(ctx, err)
 	}
 	return nil
 }
 
-// manager returns the hash of the password for servers with replicas. It creates the password for the first of them.
-func (c *controller) manager(ctx context.Context) (hash string, err error) {
+// manager returns the hash of the password with which devctl manages the servers. It creates the password for the first of them.
+func (c *controller) manager(ctx context.Context, s state) (hash string, err error) {
+	if s.manager != "" {
+		return hashOf(s.manager), nil
+	}
 	if err := c.createSecret(ctx, api.SecretServers); err != nil {
 		return "", err
 	}
@@ -178,7 +186,7 @@ func hashOf(password string) string {
 	return hex.EncodeToString(hash[:])
 }
 
-// add gives the server a port and adds it.
+// add gives the server a port, unless it has a free one, and adds it.
 func (all *servers) add(one *server) error {
 	no := func(hint, format string, args ...any) error {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...), Hint: hint}
@@ -191,14 +199,16 @@ func (all *servers) add(one *server) error {
 			return no(fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
 		}
 	}
-	for port := api.FirstServerPort; port <= api.LastServerPort; port++ {
-		if !slices.ContainsFunc(all.All, func(other server) bool { return other.Port == port }) {
-			one.Port = port
-			all.All = append(all.All, *one)
-			return nil
+	free := func(port int) bool {
+		return port >= api.FirstServerPort && port <= api.LastServerPort && !slices.ContainsFunc(all.All, func(other server) bool { return other.Port == port })
+	}
+	for port := api.FirstServerPort; !free(one.Port); port++ {
+		if one.Port = port; port > api.LastServerPort {
+			return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
 		}
 	}
-	return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
+	all.All = append(all.All, *one)
+	return nil
 }
 
 // checkServer refuses a server that cannot run in the stack.
@@ -341,6 +351,37 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	return st
 }
 
+// copies returns the addresses (host:port) of a server's copies on nodes that respond, by their numbers.
+func (s state) copies(one api.RedisServer) map[int]string {
+	out, service := map[int]string{}, one.Service()
+	for _, a := range s.assignments {
+		if a.Service != service || a.Once() {
+			continue
+		}
+		if n, live := s.node(a.Node); live {
+			out[a.Instance.Number] = net.JoinHostPort(n.Address, strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
+		}
+	}
+	return out
+}
+
+// primary returns the address of a server's primary. On clouds, main nodes cannot reach it through the endpoint.
+func (s state) primary(one api.RedisServer) (string, error) {
+	if address := s.copies(one)[max(1, one.Primary)]; address != "" {
+		return address, nil
+	}
+	return "", fmt.Errorf("it does not run: %s", s.serverStatus(one).Problem)
+}
+
+// info returns what a server's primary says about itself.
+func (s state) info(ctx context.Context, one api.RedisServer) (map[string]string, error) {
+	address, err := s.primary(one)
+	if err != nil {
+		return nil, err
+	}
+	return redis.Info(ctx, address, redis.Manager(s.manager))
+}
+
 // keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
 // servers. It also forgets a copy's data on a lost disk, so that the copy starts on the new one.
 func (l *leader) keepServers(ctx context.Context, s *state) error {
@@ -373,16 +414,20 @@ func (l *leader) keepServers(ctx context.Context, s *state) error {
 		return !runs && !keeps
 	}
 	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
-	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) }) {
+	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
 		return nil
 	}
-	err := update(ctx, l.etcd, discovery.ServersKey, func(all *servers) error {
+	manager, err := l.manager(ctx, *s) // for the servers of an older devctl
+	if err != nil {
+		return fmt.Errorf("update the Redis servers: %w", err)
+	}
+	err = update(ctx, l.etcd, discovery.ServersKey, func(all *servers) error {
 		all.All = slices.DeleteFunc(all.All, func(one server) bool {
 			// One that was requested in the meantime has not run yet.
 			return slices.Contains(s.servers.All, one) && gone(one)
 		})
 		for i := range all.All {
-			all.All[i].Deleted = all.All[i].Deleted || expired(all.All[i])
+			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), manager
 		}
 		s.servers = *all
 		return nil

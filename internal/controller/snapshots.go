@@ -2,11 +2,14 @@ package controller
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -74,6 +77,45 @@ func (l *leader) keepSnapshots(ctx context.Context) error {
 			}) == nil
 		}
 	}
+}
+
+// latestKeeper is a place for snapshots from which devctl can restore etcd.
+type latestKeeper interface {
+	SetLatest(snapshot.Latest) error
+}
+
+var ofServers = regexp.MustCompile(discovery.OfServers)
+
+// saveServers stores the keys of the Redis servers next to the snapshots, if they have changed. Unlike the deployment, they are in
+// nobody's files.
+func (l *leader) saveServers(s state) error {
+	place, restorable := l.snapshots.(latestKeeper)
+	if !restorable || s.manager == "" {
+		return nil
+	}
+	list, err := json.Marshal(s.servers)
+	version := map[string]string{discovery.ServersKey: string(list), discovery.SecretKey(api.SecretServers): s.manager}
+	for name, location := range s.volumes {
+		version[discovery.VolumeKey(name)] = location
+	}
+	for _, a := range s.assignments {
+		version[discovery.AssignmentKey(a.Node, a.Unit)] = a.Hash
+	}
+	if err != nil || maps.Equal(version, l.saved) {
+		return err
+	}
+	keys := maps.Clone(version)
+	for _, a := range s.assignments {
+		a.Summaries = true
+		text, _ := json.Marshal(a) // it is plain data
+		keys[discovery.AssignmentKey(a.Node, a.Unit)] = string(text)
+	}
+	maps.DeleteFunc(keys, func(key, _ string) bool { return !ofServers.MatchString(key) })
+	if err := place.SetLatest(snapshot.Latest{Pattern: discovery.OfServers, Values: keys}); err != nil {
+		return fmt.Errorf("store the Redis servers next to the snapshots: %w", err)
+	}
+	l.saved = version
+	return nil
 }
 
 // snapshotIfDue takes a snapshot if one is due. It returns its revision, or 0 if it took none. taken is the revision of

@@ -43,6 +43,7 @@ type state struct {
 	backups     api.BackupStatus
 	volumes     map[string]string // as in a deployment
 	servers     servers
+	manager     string // devctl's password for the servers; empty before the first one
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
@@ -79,6 +80,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		clientv3.OpGet(discovery.PasswordsKey),
 		clientv3.OpGet(discovery.RevokedKey),
 		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
+		clientv3.OpGet(discovery.SecretKey(api.SecretServers)),
 	).Commit()
 	if err != nil {
 		return state{}, fmt.Errorf("read the cluster's state: %w", err)
@@ -142,6 +144,9 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	}
 	if len(kvs(14)) > 0 {
 		s.endpoint.Cert = string(kvs(14)[0].Value) // followed by its key
+	}
+	if len(kvs(15)) > 0 {
+		s.manager = string(kvs(15)[0].Value)
 	}
 	s.correct()
 	for i, n := range s.nodes { // from here on, times of different machines are comparable

@@ -150,9 +150,9 @@ func (b bucketBackups) Open(ctx context.Context, info backup.Info, shard int) (i
 		return nil, err
 	}
 	b.Client = client
-	next := 0
-	return &pieceReader{left: info.Shards[shard].Size, open: func() (io.ReadCloser, error) {
-		object := b.object(info.Name, shard, info.Shards[shard].Try, next)
+	next, file := 0, info.Files()[shard]
+	return &pieceReader{left: file.Size, open: func() (io.ReadCloser, error) {
+		object := b.object(info.Name, shard, file.Try, next)
 		resp, err := b.Client.Open(ctx, object)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", object, err)

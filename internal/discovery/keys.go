@@ -2,6 +2,8 @@
 // controllers and agents share a few other keys. If etcd does not respond, this never means that something is gone.
 package discovery
 
+import "devctl/internal/api"
+
 // root is the prefix of all keys of devctl. It contains the version, so that two versions can exist side by side.
 const root = "/devctl/v1/"
 
@@ -44,3 +46,7 @@ func VolumeKey(name string) string { return VolumesPrefix + name }
 
 // SecretKey returns the key of a secret of the deployment.
 func SecretKey(name string) string { return SecretsPrefix + name }
+
+// OfServers matches the keys of the Redis servers on request, and of the units that watch them and lead to them.
+const OfServers = `^(` + ServersKey + `|` + SecretsPrefix + api.SecretServers + `|` + VolumesPrefix + `.*_redis.*|` +
+	AssignmentsPrefix + `.*(_redis.*|/sentinel|/services-proxy)\.service)$`

@@ -2,6 +2,7 @@ package localcloud
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -52,6 +53,15 @@ func Snapshots(ctx context.Context, stack string) ([]snapshot.Info, error) {
 // ReadSnapshot calls use with the content of a snapshot.
 func ReadSnapshot(ctx context.Context, stack, name string, use func(io.Reader) error) error {
 	return readVolume(ctx, stack, snapshotMount(stack, true), snapshot.Data(name), func(_ string, r io.Reader) error { return use(r) })
+}
+
+// LatestKeys returns the keys that are newer than the stack's snapshots, or nil if there are none.
+func LatestKeys(ctx context.Context, stack string) (keys *snapshot.Latest, err error) {
+	err = readVolume(ctx, stack, snapshotMount(stack, true), snapshot.LatestFile, func(_ string, r io.Reader) error { return json.NewDecoder(r).Decode(&keys) })
+	if errors.Is(err, errNotInVolume) {
+		return nil, nil
+	}
+	return keys, err
 }
 
 // MainNodes returns the names of the existing main nodes and how many of them run.

@@ -24,19 +24,70 @@ func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTas
 		return task, err
 	}
 	task, err = s.follow(ctx, "Backing up stack "+s.Name, timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Backup })
+	if err == nil && task.Missing != "" {
+		err = errors.New(task.Missing)
+	}
 	return task, WithNext(err, "%s tries again", "backup create")
 }
 
-// Restore restores a backup of the controllers into the empty stack, and waits until it is complete.
-func (s Stack) Restore(ctx context.Context, name string, timeout time.Duration) (api.BackupTask, error) {
+// Restore restores a backup, and returns the number of keys. dir is its folder on this machine, or empty if the controllers have it.
+// If servers are named, it only restores these.
+func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, servers []string, timeout time.Duration) (keys int64, err error) {
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if len(servers) == 0 {
+		for _, one := range info.Servers {
+			servers = append(servers, one.Name)
+		}
+		switch keys = info.Cluster().Keys(); {
+		case keys == 0:
+		case dir == "":
+			err = s.restoreStored(ctx, info.Name, timeout)
+		default:
+			err = s.send(limited, dir, info.Cluster())
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	var errs []error
+	again := "backup restore " + info.Name
+	for _, name := range servers {
+		one, file := info.Server(name)
+		if err := s.restoreServer(limited, dir, info, one, file); err != nil {
+			errs, again = append(errs, err), again+" --server "+name
+		}
+		keys += one.Keys
+	}
+	return keys, WithNext(errors.Join(errs...), "%s continues", again)
+}
+
+func (s Stack) restoreServer(ctx context.Context, dir backup.Dir, info backup.Info, one backup.Server, file int) error {
+	s.Show.Start("Restoring Redis server " + one.Name)
+	var open func() (io.ReadCloser, error)
+	if dir != "" {
+		open = func() (io.ReadCloser, error) { return dir.Open(ctx, info, file) }
+		if err := one.Check(fmt.Sprintf("Redis server %s in backup %s", one.Name, info.Name), open); err != nil {
+			return err
+		}
+	}
+	if err := s.API.RestoreServer(ctx, info.Name, one.SavedServer, open); err != nil {
+		return err
+	}
+	s.Show.Done("Restored Redis server " + one.Name)
+	return nil
+}
+
+// restoreStored restores the shards from a backup of the controllers, and waits until they are complete.
+func (s Stack) restoreStored(ctx context.Context, name string, timeout time.Duration) error {
 	asked, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	task, err := s.API.Restore(asked, api.RestoreRequest{Backup: name})
 	if err != nil {
-		return task, err
+		return err
 	}
 	task, err = s.follow(ctx, s.restoring(name), timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Restore })
-	return task, afterRestore(err, name, task.Writing)
+	return afterRestore(err, name, task.Writing)
 }
 
 func (s Stack) restoring(name string) string {
@@ -81,8 +132,8 @@ func (s Stack) follow(ctx context.Context, title string, timeout time.Duration, 
 	return task, nil
 }
 
-// Send restores a backup from a folder on this machine.
-func (s Stack) Send(ctx context.Context, dir backup.Dir, info backup.Info) error {
+// send restores the shards from a folder on this machine.
+func (s Stack) send(ctx context.Context, dir backup.Dir, info backup.Info) error {
 	open := func(shard int) (io.ReadCloser, error) { return dir.Open(ctx, info, shard) }
 	if err := backup.Check(info, open); err != nil {
 		return WithNext(err, "%s shows other backups", "backup list")
@@ -113,7 +164,7 @@ func (r Shards) Slots(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	if st.Deployed != "" && st.Endpoint.Port == 0 {
-		return nil, errors.New("the stack has no Redis")
+		return nil, nil // it has no Redis Cluster
 	}
 	if st.Redis.State != "ok" {
 		return nil, fmt.Errorf("the Redis Cluster is not complete: state %s, %d of 16384 slots served", st.Redis.State, st.Redis.SlotsAssigned)
@@ -128,4 +179,15 @@ func (r Shards) Slots(ctx context.Context) ([]string, error) {
 // Open returns the data of a shard.
 func (r Shards) Open(ctx context.Context, shard int) (io.ReadCloser, error) {
 	return r.API.Shard(ctx, shard)
+}
+
+// Servers returns the Redis servers that belong into a backup.
+func (r Shards) Servers(ctx context.Context) ([]api.SavedServer, error) {
+	now, err := r.API.Assignments(ctx)
+	return api.Saved(now.Servers), err
+}
+
+// OpenServer returns the data of one of them.
+func (r Shards) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
+	return r.API.ServerData(ctx, name)
 }

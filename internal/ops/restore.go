@@ -14,6 +14,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/snapshot"
+	"devctl/internal/snapshot/amend"
 	"devctl/stacks"
 )
 
@@ -78,8 +79,10 @@ func CheckLost(ctx context.Context, spec *stacks.Spec, mains MainNodes, connect 
 }
 
 // PackMembers creates the etcd data of each main node from a snapshot. It packs each into an archive in the new folder
-// dir and returns the files by node. read calls its argument with the snapshot.
-func PackMembers(ctx context.Context, spec *stacks.Spec, chosen snapshot.Info, read func(func(io.Reader) error) error, etcdutl, dir string) (map[string]string, error) {
+// dir and returns the files by node. read calls its argument with the snapshot. servers are the latest keys of the Redis
+// servers, if they are known.
+func PackMembers(ctx context.Context, spec *stacks.Spec, chosen snapshot.Info, read func(func(io.Reader) error) error, servers *snapshot.Latest,
+	etcdutl, dir string) (map[string]string, error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil { // the folder of a killed run
 		return nil, fmt.Errorf("prepare to restore: %w", err)
 	}
@@ -91,6 +94,9 @@ func PackMembers(ctx context.Context, spec *stacks.Spec, chosen snapshot.Info, r
 		}
 		return err
 	})
+	if err == nil && servers != nil {
+		err = amend.Replace(file, servers.Pattern, servers.Values)
+	}
 	if err != nil {
 		return nil, err
 	}

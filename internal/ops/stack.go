@@ -32,6 +32,8 @@ type Controllers interface {
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
 	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
+	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
+	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
 	Close()
 }
 

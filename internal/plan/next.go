@@ -206,6 +206,9 @@ func nextInstances(ops, all []Operation, starting bool, current []api.Assignment
 		return serviceOf(a) == service && !leaves && !now.Done(a)
 	})
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
+	if api.IsRedisServer(service) {                                                             // a durable primary refuses writes if its last replica goes before it knows
+		slices.Reverse(ops)
+	}
 	var out []Operation
 	for _, op := range ops {
 		a := op.Assignment

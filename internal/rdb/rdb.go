@@ -47,6 +47,7 @@ func sum(before uint64, p []byte) uint64 { return ^crc64.Update(^before, table, 
 // Entry is one key with its value, or one library of functions.
 type Entry struct {
 	Key     []byte // nil for a library of functions
+	DB      uint64 // number of its database
 	Expires int64  // Unix time in milliseconds; 0 for never
 	// Payload is what RESTORE accepts, or FUNCTION RESTORE for a library. The next call of Next overwrites it.
 	Payload []byte
@@ -57,6 +58,7 @@ type Reader struct {
 	in  *bufio.Reader
 	err error  // the first error; after it, nothing is read
 	sum uint64 // of everything read so far
+	db  uint64 // of the next keys
 	// kept is what was read while keep was set.
 	kept []byte
 	keep bool
@@ -102,9 +104,7 @@ func (d *Reader) Next() (Entry, error) {
 		case opEnd:
 			d.end()
 		case opSelect:
-			if db := d.length(); db != 0 && d.err == nil {
-				d.err = fmt.Errorf("the file has keys in database %d, and a cluster has database 0 only", db)
-			}
+			d.db = d.length()
 		case opAux:
 			d.strings(2)
 		case opResize:
@@ -119,7 +119,7 @@ func (d *Reader) Next() (Entry, error) {
 			if d.err != nil {
 				break
 			}
-			e.Key = d.key()
+			e.Key, e.DB = d.key(), d.db
 			d.kept, d.keep = append(d.kept[:0], kind), !d.skim
 			d.value(kind)
 			e.Payload = d.payload()

@@ -16,7 +16,7 @@ import (
 	"devctl/internal/api"
 )
 
-// ServerCopy is one of the copies of a Redis server with replicas, as its node knows it.
+// ServerCopy is one of the copies of a Redis server, as its node knows it.
 type ServerCopy struct {
 	Server   string `json:"server"`
 	Address  string `json:"address"` // host:port, for the others
@@ -83,7 +83,7 @@ func readJSON(file string, into any) error {
 // Each copy starts as a replica of nothing. So systemd can start a primary again at any time: if it has lost its data, its replicas
 // do not copy the emptiness.
 func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error), log *slog.Logger) error {
-	self := newClient(c.Address, Credentials{managerUser, c.Password})
+	self := newClient(c.Address, Manager(c.Password))
 	defer self.Close()
 	begun, heard, told := time.Now(), time.Now(), ""
 	var ready time.Time // it has read its data
@@ -149,14 +149,14 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 	case info["role"] == "master":
 	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late }):
 		return "the Sentinels may replace it", nil
-	case !hasKeys(info):
+	case !HasKeys(info):
 		holder, err := c.holder(ctx, sentinels)
 		if err != nil {
 			return "", err
 		}
 		if holder != "" {
 			at := slices.IndexFunc(views, func(v view) bool { return v.primary == c.Address })
-			return "it has lost its data, and " + holder + " has a copy", failover(ctx, sentinels[at], Credentials{managerUser, c.Password}, c.Server)
+			return "it has lost its data, and " + holder + " has a copy", failover(ctx, sentinels[at], Manager(c.Password), c.Server)
 		}
 		fallthrough
 	default:
@@ -179,18 +179,19 @@ func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, err
 		if address == c.Address {
 			continue
 		}
-		info, err := once(ctx, address, Credentials{managerUser, c.Password}, command{"INFO", "keyspace"})
+		info, err := once(ctx, address, Manager(c.Password), command{"INFO", "keyspace"})
 		switch {
 		case err != nil:
 			silent = fmt.Errorf("it has lost its data, and %s, which may have a copy, does not respond: %w", address, err)
-		case hasKeys(parseInfo(info[0])):
+		case HasKeys(parseInfo(info[0])):
 			return address, nil
 		}
 	}
 	return "", silent
 }
 
-func hasKeys(info map[string]string) bool {
+// HasKeys reports whether any database has keys, according to INFO.
+func HasKeys(info map[string]string) bool {
 	for field := range info {
 		if strings.HasPrefix(field, "db") {
 			return true

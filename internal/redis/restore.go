@@ -28,10 +28,12 @@ const (
 	waitForReplica = "2000"
 )
 
-// Restorer writes keys into a cluster. It keeps existing keys. So a restore may run again, and never replaces what a
+// Restorer writes keys into a cluster or a server. It keeps existing keys. So a restore may run again, and never replaces what a
 // client has written since.
 type Restorer struct {
-	Members  []string // addresses (host:port) of members; one that responds is enough
+	Members []string // addresses (host:port) of members; one that responds is enough
+	// Primary is set instead of Members for a server. It returns the current address of its primary.
+	Primary  func(context.Context) (string, error)
 	Creds    Credentials
 	Replicas bool // wait until a replica confirms every key
 	// Restored is called with the number of keys that arrived since the last call.
@@ -58,22 +60,21 @@ func (r *Restorer) Restore(ctx context.Context, file io.Reader) error {
 		if err != nil && !ended {
 			return err
 		}
-		if !ended {
-			if len(e.Payload) > maxValue {
-				return fmt.Errorf("%s is too large: Redis can restore at most %d bytes", describe(e), maxValue)
-			}
-			e.Payload = slices.Clone(e.Payload)
-			batch, size = append(batch, e), size+len(e.Payload)
-		}
-		if ended || size >= restoreBatch || len(batch) >= restoreKeys {
-			if err := r.send(ctx, batch); err != nil {
+		// All keys of a batch are in one database.
+		if ended || size >= restoreBatch || len(batch) >= restoreKeys || len(batch) > 0 && e.DB != batch[0].DB {
+			if err := r.send(ctx, batch); err != nil || ended {
 				return err
 			}
 			batch, size = batch[:0], 0
 		}
-		if ended {
-			return nil
+		switch {
+		case len(e.Payload) > maxValue:
+			return fmt.Errorf("%s is too large: Redis can restore at most %d bytes", describe(e), maxValue)
+		case e.DB != 0 && r.Primary == nil:
+			return fmt.Errorf("the file has keys in database %d, and a cluster has database 0 only", e.DB)
 		}
+		e.Payload = slices.Clone(e.Payload)
+		batch, size = append(batch, e), size+len(e.Payload)
 	}
 }
 
@@ -189,6 +190,10 @@ func owns(slots []slotRange, slot int) bool {
 
 // ask returns the primaries with their slots, as reported by the first member that responds.
 func (r *Restorer) ask(ctx context.Context) (map[string][]slotRange, error) {
+	if r.Primary != nil {
+		address, err := r.Primary(ctx)
+		return map[string][]slotRange{address: {{0, slotCount - 1}}}, err
+	}
 	var errs []error
 	for _, address := range r.Members {
 		c := newClient(address, r.Creds)
@@ -216,7 +221,11 @@ func (r *Restorer) ask(ctx context.Context) (map[string][]slotRange, error) {
 // restore sends a part of the batch to one primary. It sets done for the entries that this primary has now. It returns
 // a *refused if a retry would not help.
 func (r *Restorer) restore(ctx context.Context, c *client, batch []rdb.Entry, part []int, done []bool) error {
-	if _, err := c.do(ctx); err != nil { // connects
+	var choose []command
+	if r.Primary != nil {
+		choose = []command{{"SELECT", fmt.Sprint(batch[0].DB)}}
+	}
+	if _, err := c.do(ctx, choose...); err != nil { // connects
 		return fmt.Errorf("reach Redis at %s: %w", c.address, err)
 	}
 	fail := func(err error) error {

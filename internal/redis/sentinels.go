@@ -86,7 +86,7 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 			}
 		}
 		if len(orders[i]) > 0 {
-			if _, err := once(ctx, sentinels[i], Credentials{managerUser, password}, orders[i]...); err != nil {
+			if _, err := once(ctx, sentinels[i], Manager(password), orders[i]...); err != nil {
 				errs = append(errs, fmt.Errorf("tell the Sentinel at %s what to watch: %w", sentinels[i], err))
 			}
 		}
@@ -161,7 +161,7 @@ func askAll(ctx context.Context, sentinels []string, password string, commands .
 			continue
 		}
 		all.Go(func() {
-			replies, err := once(ctx, address, Credentials{managerUser, password}, commands...)
+			replies, err := once(ctx, address, Manager(password), commands...)
 			if err != nil {
 				errs[i] = fmt.Errorf("ask the Sentinel at %s: %w", address, err)
 				return
@@ -221,7 +221,7 @@ func replicasOf(ctx context.Context, sentinels []string, password, name string) 
 	var out []string
 	var failed error
 	for _, address := range sentinels {
-		replies, err := once(ctx, address, Credentials{managerUser, password}, command{"SENTINEL", "REPLICAS", name})
+		replies, err := once(ctx, address, Manager(password), command{"SENTINEL", "REPLICAS", name})
 		if err != nil {
 			failed = err
 			continue
@@ -238,7 +238,7 @@ func replicasOf(ctx context.Context, sentinels []string, password, name string) 
 // HandOver lets another copy of a server take over from its primary, and none of those that leave. Clients can write again when it
 // has done so, and no write is lost. It may take more than one call, because the Sentinels have to notice who leaves.
 func HandOver(ctx context.Context, sentinels []string, password, name, primary string, leaving []string) error {
-	creds := Credentials{managerUser, password}
+	creds := Manager(password)
 	for _, address := range leaving {
 		if _, err := once(ctx, address, creds, command{"CONFIG", "SET", "replica-priority", "0"}); err != nil {
 			return fmt.Errorf("keep %s from taking over: %w", address, err)

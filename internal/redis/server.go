@@ -2,9 +2,10 @@ package redis
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"path"
-	"slices"
+	"regexp"
 	"strings"
 
 	"devctl/internal/api"
@@ -18,8 +19,11 @@ const (
 	serverConfig = "/etc/server.conf" // others may not open the folder of the package
 )
 
-// managerUser is the user of servers with replicas, and of their Sentinels, that manages them.
+// managerUser is devctl's own user of servers and of their Sentinels.
 const managerUser = "manager"
+
+// Manager returns the credentials of this user.
+func Manager(password string) Credentials { return Credentials{managerUser, password} }
 
 // Server returns the service that runs a Redis server on request, with the given image. Each copy is an instance.
 func Server(s api.RedisServer, image string) api.Service {
@@ -34,58 +38,95 @@ func Server(s api.RedisServer, image string) api.Service {
 	}
 }
 
-// serverRules are what clients may do: everything with keys, and look at the server. They may not manage
-// it, or make it connect to others.
-var serverRules = []string{
-	"~*", "&*", "+@all", "-@admin", "-migrate",
-	"+config|get", "+client|list", "+client|kill", "+client|no-evict", "+slowlog", "+latency", "+lastsave", "+monitor", "+acl|whoami",
-}
+// serverRules are what clients may do: everything with keys, and look at the server. They may not manage it, or make it connect to
+// others. On the channel __sentinel__:hello, a client could name another primary to the Sentinels.
+const serverRules = "~* &* +@all -@admin -migrate +client|list +client|kill +client|no-evict +slowlog +latency +lastsave +monitor +acl|whoami" +
+	" -publish (+publish &[^_]* &_[^_]* &__[^s]* &__s[^e]* &__se[^n]*)"
 
-// replicatedRules are more rules for a server with replicas. CONFIG GET would show the manager's password. On the channel
-// __sentinel__:hello, a client could name another primary to the Sentinels.
-var replicatedRules = []string{"-config|get", "-publish", "(+publish &[^_]* &_[^_]* &__[^s]*)"}
+// readConfig is the rule for CONFIG GET. With replicas, this command would show the manager's password.
+const readConfig = "config|get"
 
 func serverText(s api.RedisServer) string {
-	limit, rules, more := "", serverRules, ""
-	if s.Connections > 0 {
-		limit = fmt.Sprintf("maxclients %d\n", s.Connections)
-	}
-	if s.Copies() > 1 {
-		rules = slices.Concat(rules, replicatedRules)
-		more = fmt.Sprintf(`
-# It starts as a replica of nothing. %[1]s gives it its place, and lets it take over when it has all data.
-replicaof 127.0.0.1 1
-replica-priority 0
-repl-diskless-sync-delay 0
-masteruser %[2]s
-masterauth ${secret:%[3]s}
-user %[2]s reset on #%[4]s ~* &* +@all
-`, "`devctld join`", managerUser, api.SecretServers, s.Manager)
-	}
-	if s.Durable {
-		more += "\n# A confirmed write survives the loss of a machine and of the power.\nappendfsync always\n"
-		if s.Copies() > 1 {
-			more += "min-replicas-to-write 1\n"
+	var b strings.Builder
+	add := func(when bool, format string, args ...any) {
+		if when {
+			fmt.Fprintf(&b, format+"\n", args...)
 		}
 	}
-	login := "#" + s.Hash
+	rules := "#" + s.Hash + " " + serverRules
 	if s.Open {
-		login = "nopass"
-		limit += "protected-mode no\n" // Redis would only let its own machine in
+		rules = "nopass " + serverRules
 	}
-	return fmt.Sprintf(`# Redis server %[1]s. Rendered by devctl.
+	if s.Copies() == 1 {
+		rules += " +" + readConfig
+	}
+	fmt.Fprintf(&b, `# Redis server %s. Rendered by devctl.
 tcp-keepalive 30
-%[6]suser default reset on %[2]s %[3]s
+repl-diskless-sync-delay 0
 
 # A killed process loses nothing, and a lost machine at most the last second.
-dir %[4]s
+dir %s
 appendonly yes
 save ""
 
 # A full server refuses writes rather than dropping data.
-maxmemory %[5]d
+maxmemory %d
 maxmemory-policy noeviction
-%[7]s`, s.Name, login, strings.Join(rules, " "), serverData, s.Memory, limit, more)
+
+user default reset on %s
+`, s.Name, serverData, s.Memory, rules)
+	add(s.Manager != "", "user %[1]s reset on #%[2]s ~* &* +@all\nmasteruser %[1]s", managerUser, s.Manager)
+	add(s.Open, "protected-mode no") // Redis would only let its own machine in
+	add(s.Connections > 0, "maxclients %d", s.Connections)
+	add(s.Durable, "\n# A confirmed write survives the loss of a machine and of the power.\nappendfsync always")
+	add(s.Durable && s.Copies() > 1, "min-replicas-to-write 1")
+	add(s.Copies() > 1, "\n# It starts as a replica of nothing. `devctld join` gives it its place, and lets it take over when it has all data.\n"+
+		"replicaof 127.0.0.1 1\nreplica-priority 0\nmasterauth ${secret:%s}", api.SecretServers)
+	return b.String()
+}
+
+// resizable matches what depends on a server's memory and replicas: in its configuration, its JoinFile and its unit.
+var resizable = regexp.MustCompile(`(?m)^((#|maxmemory |masterauth |min-replicas-to-write |replicaof |replica-priority |MemoryMax=|ExecStartPost=).*)?\n` +
+	`| \+config\|get|"server":"[^"]*"`)
+
+// Resizes reports whether a running copy of a server can get the new version of its file without a restart.
+func Resizes(before, after string) bool {
+	return resizable.ReplaceAllString(before, "") == resizable.ReplaceAllString(after, "")
+}
+
+// Resize gives a running copy the memory and the settings for replicas in its files: its configuration and its JoinFile. Its
+// connections stay open. A ReplyError means that it has to restart.
+func Resize(ctx context.Context, config, join api.File) error {
+	var c ServerCopy
+	if err := json.Unmarshal([]byte(join.Content), &c); err != nil {
+		return fmt.Errorf("decode %s: %w", join.Path, err)
+	}
+	settings := map[string]string{"min-replicas-to-write": "0"}
+	for line := range strings.Lines(config.Content) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		settings[name] = value
+	}
+	set := command{"CONFIG", "SET"}
+	for _, name := range []string{"maxmemory", "masterauth", "min-replicas-to-write"} {
+		set = append(set, name, settings[name])
+	}
+	alone, steps := settings["replicaof"] == "", []command{{"ACL", "SETUSER", "default", "-" + readConfig}, set}
+	if alone {
+		steps = []command{set, {"ACL", "SETUSER", "default", "+" + readConfig}}
+	}
+	self := newClient(c.Address, Manager(c.Password))
+	defer self.Close()
+	role, err := self.do(ctx, command{"ROLE"})
+	if err == nil && alone && !strings.HasPrefix(role[0], "master") {
+		err = ReplyError("it is the only copy, but not a primary")
+	}
+	for ; err == nil && len(steps) > 0; steps = steps[1:] {
+		_, err = self.do(ctx, steps[0])
+	}
+	if err != nil {
+		return fmt.Errorf("change the settings of Redis at %s: %w", c.Address, err)
+	}
+	return nil
 }
 
 // At returns the configuration of a copy that listens at the given address (host:port).

@@ -62,6 +62,25 @@ func (d Dir) Add(ctx context.Context, t time.Time, revision int64, r io.Reader) 
 	return info, d.prune()
 }
 
+// Latest are keys of etcd that a restore must not take from a snapshot, because they describe data that has changed since.
+type Latest struct {
+	Pattern string            `json:"pattern"` // a regular expression for all such keys
+	Values  map[string]string `json:"values"`  // of those that exist
+}
+
+// LatestFile contains them, in a Dir.
+const LatestFile = "latest/keys.json"
+
+// SetLatest replaces this file.
+func (d Dir) SetLatest(keys Latest) error {
+	file := filepath.Join(string(d), LatestFile)
+	text, err := json.Marshal(keys)
+	if err := errors.Join(err, d.ensure(), os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
+		return err
+	}
+	return atomicfile.Write(file, text, 0o600)
+}
+
 // ensure creates the folder, and ensures that only its owner may enter it.
 func (d Dir) ensure() error {
 	if err := os.MkdirAll(filepath.Join(string(d), InfoDir), 0o700); err != nil {

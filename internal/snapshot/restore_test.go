@@ -19,6 +19,7 @@ import (
 
 	"devctl/internal/discovery/etcdtest"
 	"devctl/internal/snapshot"
+	"devctl/internal/snapshot/amend"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -56,7 +57,7 @@ func TestAllMembersLost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for key, opts := range map[string][]clientv3.OpOption{"kept": nil, "leased": {clientv3.WithLease(lease.ID)}} {
+	for key, opts := range map[string][]clientv3.OpOption{"kept": nil, "new/changed": nil, "new/deleted": nil, "leased": {clientv3.WithLease(lease.ID)}} {
 		if _, err := cli.Put(ctx, key, "1", opts...); err != nil {
 			t.Fatal(err)
 		}
@@ -84,6 +85,9 @@ func TestAllMembersLost(t *testing.T) {
 		}
 	}
 
+	if err := amend.Replace(file, "^new/", map[string]string{"new/added": "2", "new/changed": "3"}); err != nil {
+		t.Fatal(err)
+	}
 	r := snapshot.Restoration{Etcdutl: program.Built(t, "etcdutl"), File: file, Token: "again"}
 	for _, m := range members {
 		r.Members = append(r.Members, snapshot.Member{Name: m.Name, Peer: m.Peer})
@@ -115,6 +119,9 @@ func TestAllMembersLost(t *testing.T) {
 	}
 	if got, err := cli.Get(ctx, "written after it"); err != nil || len(got.Kvs) != 0 {
 		t.Errorf("what the snapshot cannot have is there: %v, %v", got, err)
+	}
+	if got, err := cli.Get(ctx, "new/", clientv3.WithPrefix()); err != nil || len(got.Kvs) != 2 || string(got.Kvs[0].Value)+string(got.Kvs[1].Value) != "23" {
+		t.Errorf("the amended keys are %v: %v", got, err)
 	}
 	// A client that watched the old cluster must get an error, so that it reads again. It must not wait for revisions that
 	// never come.

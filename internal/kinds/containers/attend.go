@@ -3,6 +3,7 @@ package containers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"sync"
@@ -47,16 +48,29 @@ func (r *router) attend(ctx context.Context, n kind.Node) error {
 	}
 }
 
-// renews reports whether only the routes differ in two versions of a proxy's file.
+// renews reports whether two versions of a file only differ in a server's size, or in a proxy's routes.
 func renews(a api.Assignment, before, after string) bool {
+	if api.IsRedisServer(a.Service) && !a.Once() {
+		return redis.Resizes(before, after)
+	}
 	id := haproxy.ConfigID(after)
 	return a.Service == api.ServiceProxy && (before == after || id != "" && id == haproxy.ConfigID(before))
 }
 
-// renew gives the proxy its new routes at once. If it does not answer, attend does so later.
-func (r *router) renew(ctx context.Context, _ kind.Node, _ api.Assignment, _ []api.File) error {
-	_, _ = r.lead(ctx, nil)
-	return nil
+// renew gives a server its new size, or the proxy its new routes.
+func (r *router) renew(ctx context.Context, _ kind.Node, a api.Assignment, files []api.File) error {
+	if a.Service == api.ServiceProxy {
+		_, _ = r.lead(ctx, nil) // if it does not answer, attend does this later
+		return nil
+	}
+	if len(files) != 2 { // from an older controller
+		return kind.ErrRefused
+	}
+	err := redis.Resize(ctx, files[0], files[1])
+	if errors.As(err, new(redis.ReplyError)) {
+		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
+	}
+	return err
 }
 
 // lead gives the proxy the routes in its file, and returns their groups.

@@ -65,9 +65,7 @@ func (i instance) copyUnit() kind.Unit {
 	unit, address := units.Server(i.service, i.number), i.address().String()
 	files := []api.File{redis.At(i.service.Files[0], address)}
 	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
-	if i.server.Copies() > 1 {
-		files = append(files, redis.JoinFile(unit.Name, i.server.Group, address))
-	}
+	files = append(files, redis.JoinFile(unit.Name, i.server.Group, address))
 	return kind.Unit{Assignment: i.assignment(unit, files), Image: i.service.Image, Reason: fmt.Sprintf("copy %d of %d", i.number, i.service.Instances)}
 }
 

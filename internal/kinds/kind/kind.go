@@ -26,8 +26,8 @@ type Kind struct {
 	Status func(v View) Status
 	// Attend looks after the service on a node until ctx ends, and returns the cause.
 	Attend func(ctx context.Context, n Node) error
-	// Renews reports whether a running unit can get a file's new content without a restart. Renew then gives it its new files. It
-	// returns ErrRefused if only a restart helps.
+	// Renews reports whether a running unit can get the new content of a file, or of its unit file, without a restart. Renew then
+	// gives it its new files. It returns ErrRefused if only a restart helps.
 	Renews func(a api.Assignment, before, after string) bool
 	Renew  func(ctx context.Context, n Node, a api.Assignment, files []api.File) error
 }

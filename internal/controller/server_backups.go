@@ -1,0 +1,172 @@
+package controller
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/backup"
+	"devctl/internal/redis"
+)
+
+func (r shardSource) Servers(ctx context.Context) ([]api.SavedServer, error) {
+	s, err := r.look(ctx)
+	return api.Saved(s.requested()), err
+}
+
+func (r shardSource) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
+	s, one, err := r.findServer(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if one.Restoring != "" {
+		return nil, fmt.Errorf("it only has a part of backup %s", one.Restoring)
+	}
+	address, err := s.primary(one.RedisServer)
+	if err != nil {
+		return nil, err
+	}
+	return redis.Copy(ctx, address, redis.Manager(s.manager))
+}
+
+// findServer returns the latest state, and a server in it.
+func (c *controller) findServer(ctx context.Context, name string) (state, server, error) {
+	s, err := c.look(ctx)
+	if err != nil {
+		return s, server{}, c.unavailable(ctx, err)
+	}
+	one, err := s.servers.find(name)
+	return s, one, err
+}
+
+// getServerData streams the data of a Redis server.
+func (c *controller) getServerData(w http.ResponseWriter, r *http.Request) error {
+	data, err := shardSource{c}.OpenServer(r.Context(), r.URL.Query().Get("name"))
+	if err == nil {
+		c.sendFile(w, r, data)
+	}
+	return err
+}
+
+// postServerData restores a Redis server, from the request or from a stored backup.
+func (c *controller) postServerData(w http.ResponseWriter, r *http.Request) error {
+	ctx, query := r.Context(), r.URL.Query()
+	var saved api.SavedServer
+	name := query.Get("backup")
+	if _, err := backup.Begun(name); err != nil || json.Unmarshal([]byte(query.Get("server")), &saved) != nil {
+		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%q does not name a server in a backup", r.URL.RawQuery)}
+	}
+	control := http.NewResponseController(w)
+	if err := errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})); err != nil { // a check takes long
+		return err
+	}
+	s, err := c.read(ctx)
+	if err != nil {
+		return c.unavailable(ctx, err)
+	}
+	file := r.Body
+	if query.Get("stored") == "true" {
+		if file, err = openSaved(ctx, c.place(s), name, saved.Name); err != nil {
+			return err
+		}
+		defer file.Close()
+	}
+	if err := c.beginServer(ctx, s, name, saved); err != nil {
+		return err
+	}
+	c.record(r, "restore of Redis server %s requested", saved.Name)
+	if err := c.fillServer(ctx, saved.Name, patientReader{file, control}); err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, struct{}{})
+	return nil
+}
+
+// openSaved checks the file of a server in a stored backup, and opens it.
+func openSaved(ctx context.Context, store Backups, name, server string) (io.ReadCloser, error) {
+	if store == nil {
+		return nil, errNoBackups
+	}
+	info, err := store.Find(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	saved, number := info.Server(server)
+	if number < 0 {
+		return nil, noServer(server)
+	}
+	open := func() (io.ReadCloser, error) { return store.Open(ctx, info, number) }
+	if err := saved.Check("its file in backup "+name, open); err != nil {
+		return nil, err
+	}
+	return open()
+}
+
+// beginServer records that a server gets the keys of a backup. It creates a missing server. An existing one must be empty, unless
+// the same restore has started before.
+func (c *controller) beginServer(ctx context.Context, s state, name string, saved api.SavedServer) error {
+	one, err := s.servers.find(saved.Name)
+	switch {
+	case err != nil:
+		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
+		one = newServer(req, s.now(c.self.Name, time.Now()))
+		one.Port, one.Restoring = saved.Port, name
+		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken {
+			one.Instance, one.Open = saved.Instance, true
+		}
+		if err := c.fit(ctx, s, &one, req); err != nil {
+			return err
+		}
+		return c.changeServers(ctx, func(all *servers) error { return all.add(&one) })
+	case one.Restoring == name:
+		return nil
+	}
+	switch info, err := s.info(ctx, one.RedisServer); {
+	case err != nil:
+		return err
+	case redis.HasKeys(info) || info["loading"] != "0" || info["role"] != "master":
+		return &api.Error{Status: http.StatusConflict, Message: "it is not empty, and a restore never replaces data",
+			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", one.Name)}
+	}
+	return c.setRestoring(ctx, one, name)
+}
+
+// fillServer writes the keys of a file into a server, and ends its restore.
+func (c *controller) fillServer(ctx context.Context, name string, file io.Reader) error {
+	s, one, err := c.findServer(ctx, name)
+	if err != nil {
+		return err
+	}
+	restorer := redis.Restorer{Creds: redis.Manager(s.manager), Replicas: one.Replicas > 0, Restored: func(int) {}}
+	restorer.Primary = func(ctx context.Context) (string, error) {
+		s, now, err := c.findServer(ctx, name)
+		if err == nil && now.Hash != one.Hash {
+			err = errors.New("another server has its name now")
+		}
+		if err != nil {
+			return "", err
+		}
+		return s.primary(now.RedisServer)
+	}
+	if err := restorer.Restore(ctx, file); err != nil {
+		return err
+	}
+	return c.setRestoring(ctx, one, "")
+}
+
+func (c *controller) setRestoring(ctx context.Context, one server, name string) error {
+	return c.changeServers(ctx, func(all *servers) error {
+		at := slices.IndexFunc(all.All, func(other server) bool { return other.Hash == one.Hash })
+		if at < 0 {
+			return noServer(one.Name)
+		}
+		all.All[at].Restoring = name
+		return nil
+	})
+}
