@@ -87,7 +87,8 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	@$(MAKE) --no-print-directory build
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
 	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire|TestSingleton)'
-	@# Its 50 servers need the whole machine.
+	@# These need the whole machine.
+	$(if $(SEED),,$(SOAK) -run TestDrain)
 	$(SOAK) -run TestSoakServers
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod

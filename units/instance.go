@@ -73,6 +73,8 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 	unit.startPre = command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + before + "'"}
 	if s.Singleton {
 		unit = fenced(unit)
+	} else if len(ports) > 0 {
+		unit.yield = command{api.Daemon, "drain", "%N"}
 	}
 	if s.Health != nil {
 		// podman's own checks may be far apart, and each failure of them counts. systemd waits for this command even if the

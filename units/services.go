@@ -131,7 +131,8 @@ func Keepalived(image string) Unit {
 	s.description = "keepalived for the stack's virtual IP"
 	s.documentation = "https://www.keepalived.org/manpage.html"
 	// Units stop in reverse order, so the address moves before HAProxy stops.
-	s.after = []string{"haproxy.service"}
+	s.after = []string{"haproxy.service", ServicesProxyName}
+	s.yield = command{api.Daemon, "leave"}
 	s.reload = command{podman, "kill", "--signal=HUP", "%N"}
 	return s.unit(name)
 }

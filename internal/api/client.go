@@ -29,6 +29,7 @@ const (
 	PathHash        = "/v1/hash"        // POST HashRequest → HashResponse
 	PathAssignments = "/v1/assignments" // GET → Assigned
 	PathWorkers     = "/v1/workers"     // PUT WorkersRequest → WorkersResponse
+	PathDrain       = "/v1/drain"       // PUT DrainRequest → DrainResponse
 	PathVolume      = "/v1/volume"      // PUT VolumeRequest → nothing
 	PathRun         = "/v1/run"         // POST RunRequest → Run
 	PathMark        = "/v1/mark"        // PUT MarkRequest → nothing

@@ -252,3 +252,22 @@ func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (Deplo
 	err := c.call(ctx, http.MethodPut, PathServices, req, &out)
 	return out, wrap("deploy", err)
 }
+
+// DrainRequest is the body of PUT /v1/drain.
+type DrainRequest struct {
+	Node string `json:"node"`
+	Undo bool   `json:"undo,omitempty"`
+}
+
+// DrainResponse lists the services that are still on the node.
+type DrainResponse struct {
+	Moving  []string `json:"moving"`
+	Staying []string `json:"staying"`
+}
+
+// Drain lets instances leave a worker. Repeat it to see which are left.
+func (c *Client) Drain(ctx context.Context, req DrainRequest) (DrainResponse, error) {
+	var out DrainResponse
+	err := c.call(ctx, http.MethodPut, PathDrain, req, &out)
+	return out, wrap("drain "+req.Node, err)
+}

@@ -201,6 +201,8 @@ type Deployment struct {
 	Sizes map[string]int64 `json:"-"`
 	// Silent are those of these nodes that do not respond. The controllers add them.
 	Silent []string `json:"-"`
+	// Drained are the workers that instances should leave. The controllers add them.
+	Drained []string `json:"-"`
 	// Workers is set if the number of workers varies. In this case Nodes contains no workers.
 	Workers *ElasticWorkers `json:"workers,omitempty"`
 }
@@ -419,6 +421,8 @@ type Assigned struct {
 	Silent  []Identity        `json:"silent,omitempty"`
 	Volumes map[string]string `json:"volumes,omitempty"` // as in a deployment
 	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
+	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
+	Drained []string          `json:"drained,omitempty"` // as in a deployment
 	// Passwords are as in a RedisSpec.
 	Passwords map[string][]string `json:"passwords,omitempty"`
 	// Worked are the services from Compose files that worked last. They may have to run again.

@@ -130,7 +130,7 @@ func commands(d *deps) []*cobra.Command {
 		commands []*cobra.Command
 	}{
 		{groupLife, []*cobra.Command{
-			newUpCommand(d), newPreviewCommand(d), newDeployCommand(d), newRollCommand(d), newScaleCommand(d), newOutdatedCommand(d), newRefreshCommand(d), newDestroyCommand(d),
+			newUpCommand(d), newPreviewCommand(d), newDeployCommand(d), newRollCommand(d), newScaleCommand(d), newDrainCommand(d), newOutdatedCommand(d), newRefreshCommand(d), newDestroyCommand(d),
 			newBackupCommand(d), newEtcdCommand(d),
 		}},
 		{groupLook, []*cobra.Command{newStatusCommand(d), newOutputsCommand(d), newStackCommand(d), newDoctorCommand(d), newAccessCommand(d)}},

@@ -513,3 +513,7 @@ func (c *fakeCluster) RestoreServer(_ context.Context, backup string, s api.Save
 	c.restored = append(c.restored, backup+" "+s.Name)
 	return c.refuse
 }
+
+func (c *fakeCluster) Drain(context.Context, api.DrainRequest) (api.DrainResponse, error) {
+	return api.DrainResponse{Staying: []string{"db"}}, c.refuse
+}

@@ -51,6 +51,9 @@ func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req
 		return err
 	}
 	req.Deployment.Volumes, req.Deployment.Servers = s.volumes, s.requested()
+	if s.deployment != nil {
+		req.Deployment.Sizes = s.target().Sizes
+	}
 	if obstacles := plan.Obstacles(req.Deployment, s.assignments); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + strings.Join(obstacles, "; "),
 			Hint: "Undo the change in the stack's file, or destroy the stack and create it again."}

@@ -298,7 +298,7 @@ func (s state) copyOf(a api.Assignment) (where string, known bool) {
 // again, and also runs without it. If a watch misses something, the loop finds it a little later.
 func (l *leader) watch(ctx context.Context) error {
 	var g errgroup.Group
-	for _, prefix := range []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.BackupsKey, discovery.RunsKey, discovery.ServersKey, discovery.ChangesPrefix} {
+	for _, prefix := range []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.BackupsKey, discovery.RunsKey, discovery.ServersKey, discovery.DrainedKey, discovery.ChangesPrefix} {
 		g.Go(func() error { return l.watchPrefix(ctx, prefix) })
 	}
 	return g.Wait()

@@ -52,6 +52,7 @@ func (c *controller) routes() []route {
 		{method: http.MethodGet, path: api.PathServices, role: api.Operator, handle: c.getServices},
 		{method: http.MethodPost, path: api.PathHash, role: api.Operator, handle: c.postHash},
 		{method: http.MethodPut, path: api.PathWorkers, role: api.Admin, handle: c.putWorkers},
+		{method: http.MethodPut, path: api.PathDrain, role: api.Admin, handle: c.putDrain},
 		{method: http.MethodPut, path: api.PathVolume, role: api.Admin, handle: c.putVolume},
 		{method: http.MethodPost, path: api.PathRun, role: api.Operator, handle: c.postRun},
 		{method: http.MethodPut, path: api.PathMark, role: api.Operator, handle: c.putMark},
@@ -237,6 +238,9 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 		Deployed: s.deployed, Deployment: s.deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.volumes, Servers: s.requested(),
 		Passwords: s.passwords.valid(),
+	}
+	if s.deployment != nil {
+		out.Sizes, out.Drained = s.target().Sizes, s.drained()
 	}
 	if s.worked != nil {
 		out.Worked = s.worked.Services

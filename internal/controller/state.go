@@ -43,7 +43,8 @@ type state struct {
 	backups     api.BackupStatus
 	volumes     map[string]string // as in a deployment
 	servers     servers
-	manager     string // devctl's password for the servers; empty before the first one
+	manager     string            // devctl's password for the servers; empty before the first one
+	drains      map[string]string // IDs of drained machines by node
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
@@ -81,6 +82,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		clientv3.OpGet(discovery.RevokedKey),
 		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
 		clientv3.OpGet(discovery.SecretKey(api.SecretServers)),
+		clientv3.OpGet(discovery.DrainedKey),
 	).Commit()
 	if err != nil {
 		return state{}, fmt.Errorf("read the cluster's state: %w", err)
@@ -147,6 +149,9 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	}
 	if len(kvs(15)) > 0 {
 		s.manager = string(kvs(15)[0].Value)
+	}
+	if err := decodeOne(kvs(16), &s.drains); err != nil {
+		return state{}, err
 	}
 	s.correct()
 	for i, n := range s.nodes { // from here on, times of different machines are comparable
@@ -242,7 +247,7 @@ func (s state) target() api.Deployment {
 	live, silent := s.around()
 	d := plan.Expected(*s.deployment, live, silent, s.assignments)
 	d.Volumes, d.Runs, d.Servers, d.Redis.Passwords = s.volumes, s.runs.Due, s.requested(), s.passwords.valid()
-	d.Sizes = map[string]int64{}
+	d.Sizes, d.Drained = map[string]int64{}, s.drained()
 	for _, n := range d.Nodes {
 		record, responds := s.node(n.Name)
 		switch {

@@ -111,6 +111,11 @@ func (s state) serviceProblems() []string {
 	if s.worked != nil && s.worked.Undone != nil {
 		out = append(out, undone(*s.worked.Undone))
 	}
+	for _, name := range s.drained() {
+		if _, live := s.node(name); live {
+			out = append(out, fmt.Sprintf("%s is drained and gets no instances; `devctl drain %[1]s --undo` ends this", name))
+		}
+	}
 	return slices.Concat(out, s.unitProblems(true), s.assignmentProblems(true))
 }
 

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -39,8 +40,10 @@ func (c *controller) putWorkers(w http.ResponseWriter, r *http.Request) error {
 	if err := c.scalable(s, req.Count); err != nil {
 		return err
 	}
-	answer, err := scale(r.Context(), c.workers, s, req.Count)
-	if err != nil {
+	answer, err := c.scale(r.Context(), s, req.Count)
+	if refusal := (*api.Error)(nil); errors.As(err, &refusal) {
+		return refusal
+	} else if err != nil {
 		return &api.Error{Status: http.StatusBadGateway, Message: "the cloud refused the request: " + err.Error(), Hint: "Changes made so far are kept. Fix the cause, then try again."}
 	}
 	c.record(r, "number of workers changed from %d to %d", answer.Before, req.Count)
@@ -63,22 +66,25 @@ func (c *controller) scalable(s state, count int) error {
 }
 
 // scale brings the group to the given size. If it is called again, it continues.
-func scale(ctx context.Context, workers Workers, s state, count int) (api.WorkersResponse, error) {
-	machines, wanted, err := workers.Machines(ctx)
+func (c *controller) scale(ctx context.Context, s state, count int) (api.WorkersResponse, error) {
+	machines, wanted, err := c.workers.Machines(ctx)
 	if err != nil {
 		return api.WorkersResponse{}, err
 	}
 	surplus := plan.Surplus(machines, s.nodes, s.assignments, max(0, min(wanted, len(machines))-count))
+	if err := c.vacate(ctx, s, surplus); err != nil {
+		return api.WorkersResponse{}, err
+	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelEnds)
 	for _, id := range surplus {
-		g.Go(func() error { return workers.End(gctx, id) })
+		g.Go(func() error { return c.workers.End(gctx, id) })
 	}
 	if err := g.Wait(); err != nil {
 		return api.WorkersResponse{}, err
 	}
 	if wanted-len(surplus) != count {
-		if err := workers.Resize(ctx, count); err != nil {
+		if err := c.workers.Resize(ctx, count); err != nil {
 			return api.WorkersResponse{}, err
 		}
 	}

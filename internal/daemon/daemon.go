@@ -44,6 +44,8 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
                 start a singleton, and confirm that no other node may run it (workers)
   loaded        wait until the proxy of the services has loaded its configuration (workers)
   join UNIT     make a copy of a Redis server on request its primary or a replica (workers)
+  drain NAME    let the clients of a container finish before it stops (workers)
+  leave         let clients finish before the endpoint moves away (workers)
   ended UNIT    decide when systemd starts a unit again that has just ended
   version       print the version
 `
@@ -62,7 +64,7 @@ const (
 func Main(args []string, stdout, stderr io.Writer) int {
 	wanted := 1
 	switch {
-	case len(args) > 0 && (args[0] == "ended" || args[0] == "join"):
+	case len(args) > 0 && (args[0] == "ended" || args[0] == "join" || args[0] == "drain"):
 		wanted = 2
 	case len(args) > 2 && args[0] == "fence":
 		wanted = len(args)
@@ -105,6 +107,10 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		}
 	case "join":
 		run = func(ctx context.Context, _ getter, log *slog.Logger) error { return redis.JoinUnit(ctx, args[1], log) }
+	case "drain":
+		run = func(ctx context.Context, _ getter, _ *slog.Logger) error { return drain(ctx, args[1]) }
+	case "leave":
+		run = leave
 	case "ended":
 		run = func(ctx context.Context, get getter, log *slog.Logger) error { return ended(ctx, args[1], get, log) }
 	case "version":

@@ -23,6 +23,7 @@ const (
 	ServersKey        = root + "servers"      // Redis servers on request, with passwords; only for controllers
 	PasswordsKey      = root + "passwords"    // passwords that are being replaced; only for controllers
 	RevokedKey        = root + "revoked"      // nodes whose certificates were revoked; only for main nodes
+	DrainedKey        = root + "drained"      // IDs of drained machines by node; only for controllers
 	BootsKey          = root + "boots"        // which machines have joined; only for controllers
 	ElectionKey       = root + "election/controller"
 	EndpointPrefix    = root + "election/endpoint/" // empty while no node holds the endpoint

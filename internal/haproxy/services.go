@@ -127,6 +127,17 @@ defaults
 	return append([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates...)
 }
 
+// published matches the line of a published port.
+var published = regexp.MustCompile(`(?m)^    bind :(\d+)( |$)`)
+
+// Published returns the published ports in a configuration from ServicesFiles.
+func Published(config string) (ports []string) {
+	for _, found := range published.FindAllStringSubmatch(config, -1) {
+		ports = append(ports, found[1])
+	}
+	return ports
+}
+
 // ServicesConfig is the configuration of the HAProxy in front of the services.
 const ServicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
 

@@ -181,6 +181,7 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	want = plan.Expected(want, now.Live, now.Silent, before)
 	want.Volumes, want.Servers, want.Redis.Passwords = now.Volumes, now.Servers, now.Passwords
+	want.Sizes, want.Drained = now.Sizes, now.Drained
 	r := Redeployment{Before: before, After: slices.Clone(before), Operations: plan.Assignments(want, before), Obstacles: plan.Obstacles(want, before)}
 	r.ServicesAfter = want.Services
 	if now.Deployment != nil {

@@ -16,8 +16,8 @@ import (
 	"devctl/stacks"
 )
 
-// scaleAnswer is how long the controllers have to change the number in the cloud.
-const scaleAnswer = 30 * time.Second
+// scaleAnswer is how long the controllers have to move instances, and to change the number in the cloud.
+const scaleAnswer = 5 * time.Minute
 
 // CheckScale refuses to change a number of nodes that is in the spec.
 func CheckScale(spec *stacks.Spec, role api.Role) error {

@@ -24,6 +24,7 @@ type Controllers interface {
 	Hash(ctx context.Context, text string) (string, error)
 	Events(ctx context.Context, after int64, f func(api.Event) error) error
 	Workers(ctx context.Context, req api.WorkersRequest) (api.WorkersResponse, error)
+	Drain(ctx context.Context, req api.DrainRequest) (api.DrainResponse, error)
 	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
 	Volume(ctx context.Context, req api.VolumeRequest) error
 	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)

@@ -82,6 +82,8 @@ func Assignments(d api.Deployment, current []api.Assignment) []Operation {
 		switch {
 		case !expected[a.Node]:
 			reason = "the node is no longer part of the stack"
+		case a.Instance != nil && slices.Contains(d.Drained, a.Node):
+			reason = "the node is drained"
 		case a.Instance != nil && a.Instance.Singleton && slices.Contains(d.Silent, a.Node):
 			reason = "the node does not respond, so another one takes over"
 		}

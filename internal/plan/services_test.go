@@ -130,7 +130,7 @@ func TestServices(t *testing.T) {
 		"it needs no replicas": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 1}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 1}), []string{
 			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/haproxy.cfg, /etc/devctl/services/services-proxy.service/sentinels.json changed",
 			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/haproxy.cfg, /etc/devctl/services/services-proxy.service/sentinels.json changed",
-			"put app-cache_redis-1.service on worker-1: its unit file, /etc/devctl/services/app-cache_redis-1.service/file-1, /etc/devctl/services/app-cache_redis-1.service/join.json changed",
+			"put app-cache_redis-1.service on worker-1: its unit file, /etc/devctl/services/app-cache_redis-1.service/file-1 changed",
 			"delete sentinel.service on main-3: the deployment no longer places it there",
 			"delete app-cache_redis-3.service on worker-1: the deployment no longer places it there",
 			"delete sentinel.service on worker-1: the deployment no longer places it there",
@@ -171,7 +171,12 @@ func TestServices(t *testing.T) {
 		"a deleted Redis server has ended": {running(2), requested(api.RedisServer{Name: "cache", Deleted: true}), []string{
 			"put app-cache_redis_run-discard.service on worker-2: somebody has deleted cache",
 		}},
-		"a worker more moves nothing": {running(2, web(4)), running(3, web(4)), []string{
+		"a worker more takes one instance that shares its worker": {running(2, web(4)), running(3, web(4)), []string{
+			"put services-proxy.service on worker-3: leads to the stack's own services",
+			"put app-web-3.service on worker-3: instance 3 of 4",
+			"delete app-web-3.service on worker-1: the deployment no longer places it there",
+		}},
+		"a worker more moves no other instance": {running(2, web(2)), running(3, web(2)), []string{
 			"put services-proxy.service on worker-3: leads to the stack's own services",
 		}},
 		"a worker less": {running(3, web(3)), with(running(3, web(3)), without("worker-3")), []string{
@@ -363,6 +368,54 @@ func TestNoGap(t *testing.T) {
 				t.Errorf("in the end there is still to do:\n%s", strings.Join(lines(left), "\n"))
 			}
 		})
+	}
+}
+
+// TestDrain drains workers and lets them take instances again. Each instance must start before the old one ends.
+func TestDrain(t *testing.T) {
+	t.Parallel()
+	d := running(3, withVolume(service("db", 1), "data"), service("lone", 1, 80), everywhere(service("probe", 3)), web(3))
+	d.Volumes = map[string]string{"data": "worker-1"}
+	current := apply(nil, Assignments(d, nil))
+	for _, step := range []struct{ drained, want string }{
+		{"worker-1 worker-2", "db1 lone3 probe1 probe2 probe3 web3 web3 web3"},
+		{"worker-1 worker-2 worker-3", "db1 lone3 probe1 probe2 probe3 web3 web3 web3"},
+		{"worker-2", "db1 lone3 probe1 probe2 probe3 web1 web3 web3"},
+		{"", "db1 lone3 probe1 probe2 probe3 web1 web2 web3"},
+	} {
+		d.Drained = strings.Fields(step.drained)
+		for turn := 0; len(Assignments(d, current)) > 0; turn++ {
+			now := healthy(current)
+			next := Next(Assignments(d, current), current, now)
+			current = apply(current, next)
+			if ready := slices.DeleteFunc(apart(current, ""), func(a api.Assignment) bool { return !now.Done(a) }); len(ready) < 8 || turn > 20 {
+				t.Fatalf("without %q, %d instances are ready after turn %d: %v", step.drained, len(ready), turn, short(next))
+			}
+		}
+		var got []string
+		for _, a := range apart(current, "") {
+			got = append(got, a.Service+strings.TrimPrefix(a.Node, "worker-"))
+		}
+		if slices.Sort(got); strings.Join(got, " ") != step.want {
+			t.Errorf("without %q, the instances are %v, want %s", step.drained, got, step.want)
+		}
+	}
+}
+
+func TestRefusedNodes(t *testing.T) {
+	t.Parallel()
+	d := running(2, withVolume(web(1), "data"))
+	d.Services[0].Memory, d.Sizes = 3<<20, map[string]int64{"worker-1": 1 << 20, "worker-2": 2 << 20}
+	if got, want := Obstacles(d, nil), "no node has the 3 MiB in the memory limit of web: worker-1 has 1 MiB, worker-2 has 2 MiB"; !slices.Equal(got, []string{want}) {
+		t.Errorf("the obstacles are %q", got)
+	}
+	d.Services[0].Memory = 2 << 20
+	if got := apart(apply(nil, Assignments(d, nil)), "worker-1"); len(got) != 1 {
+		t.Error("it is not on the only worker with enough memory")
+	}
+	d.Volumes = map[string]string{"data": "worker-9"}
+	if got := apart(apply(nil, Assignments(d, nil)), ""); len(got) > 0 {
+		t.Errorf("it starts on %s without its data", got[0].Node)
 	}
 }
 

@@ -30,11 +30,7 @@ func loseControlPlane(t *testing.T, s *stack, before api.Status) (replaced strin
 	pause(t, node(t, before, "main-1").ID)
 	on("main-2", "stop")
 	on("main-3", "stop")
-	outage := 20 * time.Second // twice as long as a lease lasts
-	if soaking() {
-		outage = 10 * time.Minute
-	}
-	time.Sleep(outage) // the fault
+	time.Sleep(outage()) // the fault
 	if r := s.run(t, "status"); r.code != 1 || !strings.Contains(r.stderr, "next: ") {
 		t.Errorf("status without a control plane: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
@@ -45,6 +41,14 @@ func loseControlPlane(t *testing.T, s *stack, before api.Status) (replaced strin
 	resident.faultless(t)
 	newcomers.faultless(t)
 	return ""
+}
+
+// outage returns for how long a stack has no main nodes: at least twice as long as a lease lasts.
+func outage() time.Duration {
+	if soaking() {
+		return max(20*time.Second, min(*soakFor, 10*time.Minute))
+	}
+	return 20 * time.Second
 }
 
 // restartPrimary restarts a primary while etcd has no quorum, and then the replica that has taken over.

@@ -7,11 +7,17 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"devctl/internal/api"
+	"devctl/internal/snapshot"
 	"devctl/test/poll"
 )
 
@@ -52,13 +58,31 @@ func TestRedisServers(t *testing.T) {
 	s.healthy(t, nodes, begun)
 	poll.Until(t, "the data is there on the next machine", kept)
 
-	s.must(t, "redis", "update", "cache", "--memory", "32MiB")
-	if r := s.must(t, "redis", "connect", "cache", "CONFIG", "GET", "maxmemory"); !strings.Contains(r.stdout, "33554432") {
+	process := func() string { return runID.FindString(s.must(t, "redis", "connect", "cache", "INFO").stdout) }
+	s.must(t, "redis", "update", "cache", "--replicas", "0") // waits until the controllers know that it runs
+	before := process()
+	s.must(t, "redis", "update", "cache", "--memory", "256MiB")
+	s.must(t, "redis", "connect", "cache", "SETRANGE", "large", "150000000", "x") // more than its old limit
+	if r := s.run(t, "redis", "update", "cache", "--memory", "32MiB"); r.code != 1 || !strings.Contains(r.stderr, "does not fit into 32 MiB") {
+		t.Errorf("less memory than its data: exit %d\n%s", r.code, r.stderr)
+	}
+	s.must(t, "redis", "connect", "cache", "DEL", "large")
+	s.must(t, "redis", "update", "cache", "--memory", "128MiB", "--replicas", "1")
+	s.must(t, "redis", "update", "cache", "--replicas", "0")
+	if after := process(); after != before || after == "" {
+		t.Errorf("the updates have restarted it: %s became %s", before, after)
+	}
+	if r := s.must(t, "redis", "connect", "cache", "CONFIG", "GET", "maxmemory"); !strings.Contains(r.stdout, "134217728") {
 		t.Errorf("after the update, redis-cli says:\n%s%s", r.stdout, r.stderr)
 	}
 	poll.Until(t, "the data is there after the update", kept)
 	if list := s.must(t, "redis", "list").stdout; !strings.Contains(list, address) || !strings.Contains(list, "other") {
 		t.Errorf("the servers are:\n%s", list)
+	}
+	s.must(t, "redis", "connect", "cache", "-n", "3", "SET", "third", "database")
+	s.must(t, "backup", "create")
+	if r := s.run(t, "backup", "restore", "--latest", "--server", "cache"); r.code != 1 || !strings.Contains(r.stderr, "never replaces data") {
+		t.Errorf("a restore into a server with keys: exit %d\n%s", r.code, r.stderr)
 	}
 	s.must(t, "redis", "delete", "cache", "--yes")
 	poll.Until(t, "its data is deleted", func() error {
@@ -70,8 +94,42 @@ func TestRedisServers(t *testing.T) {
 	})
 	s.must(t, "redis", "create", "cache")
 	poll.Until(t, "a new server of the same name is empty", answers("0", "DBSIZE"))
+	s.must(t, "backup", "restore", "--latest", "--server", "cache")
+	poll.Until(t, "it has the keys of the backup", kept)
+	if r := s.must(t, "redis", "connect", "cache", "-n", "3", "GET", "third"); r.stdout != "database\n" {
+		t.Errorf("database 3 has %q", r.stdout)
+	}
 	s.healthy(t, nodes)
 	t.Run("replicas", func(t *testing.T) { replicatedServer(t, s, nodes) })
+	t.Run("a restore of etcd", func(t *testing.T) { restoredServers(t, s) })
+}
+
+var runID = regexp.MustCompile(`run_id:\w+`)
+
+// restoredServers creates one server and deletes another one after a snapshot. A restore of etcd must undo neither. The deleted one
+// then comes back from a backup on this machine.
+func restoredServers(t *testing.T, s *stack) {
+	file := filepath.Join(t.TempDir(), "old.db")
+	s.healthy(t, 5)
+	s.must(t, "backup", "save")
+	s.must(t, "etcd", "snapshot", "save", file)
+	s.must(t, "redis", "delete", "cache", "--yes")
+	s.must(t, "redis", "create", "late")
+	before := runID.FindString(s.must(t, "redis", "connect", "late", "INFO").stdout)
+	poll.Until(t, "the leader has stored the list", func() error {
+		return exec.Command("docker", "exec", s.mains(t)[0], "grep", "-q", "late_redis", path.Join(api.SnapshotsDir, snapshot.LatestFile)).Run()
+	})
+	s.loseMains(t)
+	s.must(t, "etcd", "snapshot", "restore", file, "--yes")
+	poll.Until(t, "the new server runs on, and the deleted one is gone", func() error {
+		info, list := s.run(t, "redis", "send", "--to", "late", "INFO"), s.must(t, "redis", "list").stdout
+		if runID.FindString(info.stdout) != before || strings.Contains(list, "cache") {
+			return errors.New(list + info.stderr + runID.FindString(info.stdout))
+		}
+		return nil
+	})
+	s.must(t, "backup", "restore", "--latest", "--server", "cache")
+	poll.Until(t, "the deleted one is back", s.redisAnswers(t, "cache", "hello", "GET", "greeting"))
 }
 
 // redisAnswers returns a check of what a Redis server answers to a command.

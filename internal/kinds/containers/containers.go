@@ -16,9 +16,26 @@ var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles, A
 
 var nodeRouter router
 
-// obstacles returns the services whose volumes no node of d has.
-func obstacles(d api.Deployment, _ []api.Assignment) []string {
-	var out []string
+// tooLarge returns the new services whose memory no node has.
+func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
+	for _, s := range d.Services {
+		nodes := nodesFor(d, s)
+		var refusals []string
+		for _, n := range nodes {
+			if size, known := d.Sizes[n.Name]; known && size < s.Memory {
+				refusals = append(refusals, fmt.Sprintf("%s has %d MiB", n.Name, size>>20))
+			}
+		}
+		if len(refusals) == max(1, len(nodes)) && !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == s.Name }) {
+			out = append(out, fmt.Sprintf("no node has the %d MiB in the memory limit of %s: %s", s.Memory>>20, s.Name, strings.Join(refusals, ", ")))
+		}
+	}
+	return out
+}
+
+// obstacles returns the services whose memory or volumes no node of d has.
+func obstacles(d api.Deployment, current []api.Assignment) []string {
+	out := tooLarge(d, current)
 	all := slices.Clone(d.Services)
 	for _, s := range servers(d) {
 		for number := range s.Instances {

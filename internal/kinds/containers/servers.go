@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -114,22 +113,6 @@ func room(d api.Deployment, all []instance, worker string) int64 {
 		}
 	}
 	return free
-}
-
-// compareRoom compares two workers for another copy of a Redis server. Copies are apart. Otherwise the fullest worker with enough room
-// is the best, so that the others have room for a large server.
-func compareRoom(d api.Deployment, all []instance, i *instance, a, b api.Identity) int {
-	s := i.service
-	if len(d.Sizes) == 0 {
-		return slices.Compare(crowd(all, s.Name, a), crowd(all, s.Name, b))
-	}
-	rank := func(w api.Identity) (lacks int, near []int, free int64) {
-		free = room(d, all, w.Name)
-		return bit(free < i.reserved()), crowd(all, s.Name, w)[:2], free
-	}
-	lacksA, nearA, freeA := rank(a)
-	lacksB, nearB, freeB := rank(b)
-	return cmp.Or(cmp.Compare(lacksA, lacksB), slices.Compare(nearA, nearB), cmp.Compare(freeA, freeB))
 }
 
 // NoRoom returns why the nodes have too little memory for a new or changed Redis server, or "" if they have enough. As for

@@ -62,6 +62,7 @@ func main() {
 		name, _ := os.Hostname()
 		fmt.Fprintln(w, name, os.Getenv("COLOUR"))
 	})
+	http.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { time.Sleep(10 * time.Millisecond) })
 	http.HandleFunc("/password", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/run/secrets/password") })
 	http.HandleFunc("/note", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/data/note") })
 	http.HandleFunc("/eat", func(w http.ResponseWriter, _ *http.Request) {
@@ -79,7 +80,9 @@ func main() {
 	defer stop()
 	server := &http.Server{Addr: ":8080"}
 	go func() { log.Print(server.ListenAndServe()) }()
-	<-ctx.Done()
+	if <-ctx.Done(); os.Getenv("ABRUPT") != "" { // like many programs
+		return
+	}
 	if err := server.Shutdown(context.Background()); err != nil {
 		log.Fatal(err)
 	}

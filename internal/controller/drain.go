@@ -1,0 +1,103 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"devctl/internal/api"
+	"devctl/internal/discovery"
+	"devctl/internal/plan"
+)
+
+// drained returns the workers that instances should leave. The next machine of the same name takes instances again.
+func (s state) drained() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.drains)), func(name string) bool {
+		n, live := s.node(name)
+		return live && n.ID != s.drains[name]
+	})
+}
+
+// putDrain starts or ends the drain of a worker.
+func (c *controller) putDrain(w http.ResponseWriter, r *http.Request) error {
+	var req api.DrainRequest
+	if err := readJSON(r, &req); err != nil {
+		return err
+	}
+	s, err := c.read(r.Context())
+	if err != nil {
+		return c.unavailable(r.Context(), err)
+	}
+	n, live := s.node(req.Node)
+	if !live || n.Role != api.RoleWorker || s.deployment == nil {
+		return &api.Error{Status: http.StatusNotFound, Message: "no running worker has this name", Hint: "`devctl status` shows the workers."}
+	}
+	if req.Undo {
+		n.ID = ""
+	}
+	if s.drains[n.Name] != n.ID {
+		if err := c.drain(r.Context(), &s, n); err != nil {
+			return err
+		}
+		c.record(r, "drain of %s %s", n.Name, map[bool]string{false: "started", true: "ended"}[req.Undo])
+	}
+	writeJSON(w, http.StatusOK, s.left(n.Name))
+	return nil
+}
+
+// drain stores which machine of a node is drained, or none if the ID is empty. It updates s.
+func (c *controller) drain(ctx context.Context, s *state, n api.NodeRecord) error {
+	err := update(ctx, c.etcd, discovery.DrainedKey, func(stored *map[string]string) error {
+		s.drains = map[string]string{}
+		maps.Copy(s.drains, *stored)
+		s.drains[n.Name] = n.ID
+		maps.DeleteFunc(s.drains, func(name, id string) bool { return id == "" || !s.expects(name) })
+		*stored = s.drains
+		return nil
+	})
+	if err != nil {
+		return c.unavailable(ctx, err)
+	}
+	return nil
+}
+
+// left returns the services that are still on a node.
+func (s state) left(node string) (out api.DrainResponse) {
+	ops := plan.Assignments(s.target(), s.assignments)
+	for _, a := range s.assignments {
+		ends := func(op plan.Operation) bool {
+			return op.Kind == plan.Delete && op.Assignment.Node == node && op.Assignment.Unit == a.Unit
+		}
+		switch {
+		case a.Node != node || a.Instance == nil || a.Once():
+		case slices.ContainsFunc(ops, ends):
+			out.Moving = append(out.Moving, a.Service)
+		default:
+			out.Staying = append(out.Staying, a.Service)
+		}
+	}
+	out.Moving, out.Staying = slices.Compact(out.Moving), slices.Compact(out.Staying)
+	return out
+}
+
+// vacate drains the machines that are about to end. While instances move, it returns an error after which clients try again.
+func (c *controller) vacate(ctx context.Context, s state, machines []string) error {
+	var moving []string
+	for _, n := range s.nodes {
+		if !slices.Contains(machines, n.ID) || len(s.deployment.Services) == 0 {
+			continue
+		}
+		if err := c.drain(ctx, &s, n); err != nil {
+			return err
+		}
+		moving = append(moving, s.left(n.Name).Moving...)
+	}
+	if len(moving) > 0 {
+		return &api.Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("instances of %s have not moved to other workers yet", strings.Join(moving, ", ")),
+			Hint: "`devctl status` shows why."}
+	}
+	return nil
+}

@@ -1,0 +1,102 @@
+package daemon
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/internal/backoff"
+	"devctl/internal/haproxy"
+	"devctl/units"
+)
+
+// drainTime is how long open connections can delay a stop. In this time, the proxies have noticed that an instance refuses new ones.
+const drainTime = 3 * time.Second
+
+// drain runs before a container is stopped. It refuses new connections, so the proxies give them to another instance, and lets the
+// open ones finish. The rule ends with the container's network.
+func drain(ctx context.Context, container string) error {
+	if crashed() {
+		return nil
+	}
+	pid, err := output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", container)
+	if err != nil {
+		return err
+	}
+	const rules = "table inet drain { chain input { type filter hook input priority 0; iif != lo " + newConnection + " reject with tcp reset; }; }"
+	if _, err := output(ctx, "nsenter", "--net", "--target="+pid, "nft", rules); err != nil {
+		return err
+	}
+	return waitIdle(ctx, pid, func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
+}
+
+// crashed reports whether the unit that stops has already lost its process.
+func crashed() bool { return os.Getenv("MAINPID") == "" }
+
+const newConnection = "tcp flags & (syn | ack) == syn"
+
+// leave runs before keepalived gives up the endpoint's address, which breaks all connections to it. Clients of the stack's own
+// services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
+func leave(ctx context.Context, get getter, _ *slog.Logger) error {
+	n, err := parseNode(get)
+	config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no ports
+	ports := haproxy.Published(string(config))
+	if err != nil || len(ports) == 0 || crashed() {
+		return err
+	}
+	rules := fmt.Sprintf("table inet leave { set ports { type inet_service; timeout %s; elements = { %s }; }; chain input { type filter hook input priority 0; "+
+		"ip daddr != { %s, %s } tcp dport @ports %s drop; }; }", 2*drainTime, strings.Join(ports, ", "), n.Identity.Address, units.ServiceNetwork, newConnection)
+	if _, err := output(ctx, "nft", "table inet leave; delete table inet leave; "+rules); err != nil {
+		return err
+	}
+	// After a reload, HAProxy closes each HTTP connection when it is between two requests.
+	if _, err := output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
+		return err
+	}
+	return waitIdle(ctx, "self", func(local netip.AddrPort) bool {
+		inside := local.Addr().String() == n.Identity.Address || netip.MustParsePrefix(units.ServiceNetwork).Contains(local.Addr())
+		return !inside && slices.Contains(ports, fmt.Sprint(local.Port()))
+	})
+}
+
+// waitIdle waits for at most drainTime until the network of a process has no clients at the addresses that count.
+func waitIdle(ctx context.Context, pid string, counts func(netip.AddrPort) bool) error {
+	for begun := time.Now(); time.Since(begun) < drainTime; {
+		four, _ := os.ReadFile("/proc/" + pid + "/net/tcp") // a process that has ended has no clients
+		six, _ := os.ReadFile("/proc/" + pid + "/net/tcp6")
+		if !slices.ContainsFunc(accepted(string(four)+string(six)), counts) {
+			break
+		}
+		if err := backoff.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// accepted returns the local addresses of the clients' connections in the kernel's table of TCP sockets. Nodes only have IPv4.
+func accepted(table string) (open []netip.AddrPort) {
+	const established, synReceived, closeWait, listening = "01", "03", "08", "0A"
+	listens := map[uint16]bool{}
+	for line := range strings.Lines(table) {
+		fields := append(strings.Fields(line), "", "", "", "")
+		host, port, _ := strings.Cut(fields[1], ":")
+		number, _ := strconv.ParseUint(host[max(0, len(host)-8):], 16, 32)
+		at, _ := strconv.ParseUint(port, 16, 16)
+		switch fields[3] {
+		case listening:
+			listens[uint16(at)] = true
+		case established, synReceived, closeWait:
+			address, _ := netip.AddrFromSlice(binary.NativeEndian.AppendUint32(nil, uint32(number)))
+			open = append(open, netip.AddrPortFrom(address, uint16(at)))
+		}
+	}
+	return slices.DeleteFunc(open, func(local netip.AddrPort) bool { return !listens[local.Port()] })
+}

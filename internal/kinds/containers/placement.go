@@ -1,0 +1,227 @@
+package containers
+
+import (
+	"fmt"
+	"hash/crc32"
+	"net/netip"
+	"slices"
+
+	"devctl/internal/api"
+	"devctl/units"
+)
+
+// placeInstances chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
+func placeInstances(d api.Deployment, current []api.Assignment) []instance {
+	p := newPlacer(d, current)
+	requested := map[string]*api.RedisServer{} // by service
+	for n, s := range d.Servers {
+		requested[s.Service()] = &d.Servers[n]
+	}
+	var all []instance
+	for _, service := range d.Services {
+		nodes := nodesFor(d, service)
+		p.nodes[service.Name] = nodes
+		for _, number := range numbers(service, nodes, current) {
+			i := instance{service: copyOf(service, number), number: number, server: requested[service.Name]}
+			if p.keep(&i); i.node.Name != "" {
+				p.count(&i)
+			}
+			all = append(all, i)
+		}
+	}
+	for n := range all {
+		if p.choose(&all[n]) {
+			p.connect(&all[n])
+		}
+	}
+	return slices.DeleteFunc(all, func(i instance) bool { return i.node.Name == "" })
+}
+
+// placer knows what instances had before, and what they have got so far.
+type placer struct {
+	d         api.Deployment
+	before    map[string][]api.Assignment // by unit; an instance that moves has two
+	had       map[spot]bool               // nodes with an instance of a service
+	nodes     map[string][]api.Identity   // that can run a service
+	volumes   map[string]string           // their nodes
+	addresses map[string]string           // by service
+	taken     map[any]bool                // addresses and ports
+	address   netip.Addr                  // those before it are taken
+	port      int                         // likewise
+	instances map[spot]int
+	reserved  map[string]int64 // by node
+}
+
+// spot is a zone or a node, for one service or for all.
+type spot struct{ service, zone, node string }
+
+func newPlacer(d api.Deployment, current []api.Assignment) *placer {
+	p := &placer{
+		d: d, before: map[string][]api.Assignment{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
+		addresses: map[string]string{}, taken: map[any]bool{}, instances: map[spot]int{}, reserved: map[string]int64{},
+		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort,
+	}
+	for _, a := range current {
+		if a.Instance == nil || a.Once() {
+			continue
+		}
+		here := spot{service: a.Service, node: a.Node}
+		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
+		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
+		for _, port := range a.Instance.Ports {
+			p.taken[port] = true
+		}
+	}
+	for name, location := range d.Volumes {
+		p.volumes[name], _ = api.SplitLocation(location)
+	}
+	return p
+}
+
+// open reports whether a node responds and takes instances.
+func (p *placer) open(n api.Identity) bool {
+	return !slices.Contains(p.d.Silent, n.Name) && !slices.Contains(p.d.Drained, n.Name)
+}
+
+// avoids reports whether an instance should be on another node. Nobody waits for a silent node to get a server. Only a singleton
+// leaves such a node, because it ends there before it can start elsewhere.
+func (p *placer) avoids(i *instance, n api.Identity) bool {
+	s := &i.service
+	impatient := i.server != nil || s.Singleton && len(s.Volumes) == 0
+	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open)
+}
+
+// keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids. It also leaves
+// another instance of its service, if it can have a node for itself.
+func (p *placer) keep(i *instance) {
+	name, movable := i.service.Name, len(i.service.Volumes) == 0
+	nodes := p.nodes[name]
+	shared := func(n api.Identity) bool { return movable && p.instances[spot{service: name, node: n.Name}] > 0 }
+	for _, a := range p.before[i.unit()] {
+		at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == a.Node })
+		if at >= 0 && !(movable && p.avoids(i, nodes[at])) && (i.node.Name == "" || shared(i.node) && !shared(nodes[at])) {
+			i.node, i.reach = nodes[at], *a.Instance
+		}
+	}
+	if !shared(i.node) {
+		return
+	}
+	vacant := slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool {
+		return shared(n) || p.had[spot{service: name, node: n.Name}] || !p.open(n)
+	})
+	if len(vacant) > 0 {
+		i.node, i.reach = p.best(i, vacant), api.Instance{}
+	}
+}
+
+// choose gives an instance the node with its volumes, or else the best one. It returns false if there is none. On another node than
+// that of its volumes, it would start without its data.
+func (p *placer) choose(i *instance) bool {
+	nodes, kept := p.nodes[i.service.Name], i.node.Name
+	for _, v := range i.service.Volumes {
+		if has := p.volumes[v.Name]; has != "" {
+			nodes = slices.DeleteFunc(slices.Clone(p.nodes[i.service.Name]), func(n api.Identity) bool { return n.Name != has })
+		}
+	}
+	switch {
+	case len(nodes) == 0:
+		i.node = api.Identity{}
+		return false
+	case !slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == kept }):
+		i.node = p.best(i, nodes)
+		p.count(i)
+	}
+	return true
+}
+
+// best returns the best of these nodes for an instance. It has enough memory, and few instances of the service are in its zone
+// and on it. Apart from that, a server takes the fullest node, so that the others have room for a large one. Other instances take the
+// emptiest.
+func (p *placer) best(i *instance, nodes []api.Identity) api.Identity {
+	rank := func(n api.Identity) []int {
+		size, known := p.d.Sizes[n.Name]
+		free := size - p.reserved[n.Name]
+		lacks, inZone, last := known && free < i.reserved() && i.reserved() > 0, p.instances[spot{service: i.service.Name, zone: n.Zone}], p.instances[spot{node: n.Name}]
+		if i.service.Global { // one on each worker
+			lacks, inZone = false, 0
+		}
+		if i.server != nil && len(p.d.Sizes) > 0 {
+			lacks, last = free < i.reserved(), int(free)
+		}
+		return []int{bit(p.avoids(i, n)), bit(lacks), inZone, p.instances[spot{service: i.service.Name, node: n.Name}], last}
+	}
+	return slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
+}
+
+// count adds an instance to the load of its node.
+func (p *placer) count(i *instance) {
+	p.instances[spot{service: i.service.Name, zone: i.node.Zone}]++
+	p.instances[spot{service: i.service.Name, node: i.node.Name}]++
+	p.instances[spot{node: i.node.Name}]++
+	p.reserved[i.node.Name] += i.reserved()
+}
+
+// connect gives an instance its volumes, its address and its ports.
+func (p *placer) connect(i *instance) {
+	s := &i.service
+	for ; p.addresses[s.Name] == "" && i.server == nil; p.address = p.address.Next() {
+		if !p.taken[p.address.String()] {
+			p.addresses[s.Name] = p.address.String()
+		}
+	}
+	had := i.reach.Ports
+	i.reach = api.Instance{Number: i.number, Address: p.addresses[s.Name], Ports: map[int]int{}, Listens: s.Ports, Singleton: s.Singleton}
+	for _, v := range s.Volumes {
+		i.reach.Volumes, p.volumes[v.Name] = append(i.reach.Volumes, v.Name), i.node.Name
+	}
+	i.setDisk(p.d)
+	for _, port := range s.Ports {
+		switch {
+		case had[port.Target] > 0:
+			i.reach.Ports[port.Target] = had[port.Target]
+		case i.server != nil:
+			i.reach.Ports[port.Target] = p.takePort(scattered(*i.server, i.number))
+		default:
+			p.port = p.takePort(p.port)
+			i.reach.Ports[port.Target] = p.port
+		}
+	}
+}
+
+// takePort takes the next free port for an instance, beginning with the given one.
+func (p *placer) takePort(port int) int {
+	for p.taken[port] || port == api.SentinelPort {
+		port++
+	}
+	p.taken[port] = true
+	return port
+}
+
+// scattered returns a port for a copy of a Redis server that no other copy is likely to have had. A Sentinel may still know a deleted
+// copy, and would make the next Redis at its address a replica of the wrong server.
+func scattered(s api.RedisServer, number int) int {
+	const half = (api.LastInstancePort - api.FirstInstancePort) / 2 // the middle one, which leaves room on both sides
+	return api.FirstInstancePort + half/2 + int(crc32.ChecksumIEEE(fmt.Append(nil, s.Hash, s.Group, number))%half)
+}
+
+// numbers returns the numbers of a service's instances. A global service keeps those on the workers that stay, so that nothing
+// moves when another worker goes.
+func numbers(s api.Service, workers []api.Identity, current []api.Assignment) []int {
+	var out []int
+	for _, a := range current {
+		if !s.Global {
+			break
+		}
+		stays := slices.ContainsFunc(workers, func(w api.Identity) bool { return w.Name == a.Node })
+		if a.Service == s.Name && a.Instance != nil && !a.Once() && stays && !slices.Contains(out, a.Instance.Number) {
+			out = append(out, a.Instance.Number)
+		}
+	}
+	for number := 1; len(out) < s.Instances; number++ {
+		if !slices.Contains(out, number) {
+			out = append(out, number)
+		}
+	}
+	slices.Sort(out)
+	return out[:s.Instances]
+}
