@@ -82,6 +82,12 @@ func register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, opts .
 	return &r, components.Register(ctx, token, name, inputs, &r, append(opts, pulumi.Version(ProviderVersion))...)
 }
 
+// afterID delays a resource that cannot contain the stack's ID until the project exists, which does. devctl only looks for
+// unsaved resources if the state has this ID.
+func (c *Cloud) afterID() pulumi.ResourceOption {
+	return pulumi.DependsOn([]pulumi.Resource{c.project})
+}
+
 // roleTag returns the tag that firewalls use for the machines of a role. Tags belong to the account, so the tag
 // contains the stack's name. Machines have no other tags: DigitalOcean would create them, and no stack could know when
 // to delete them.

@@ -12,7 +12,7 @@ import (
 func (c *Cloud) Endpoint(ctx *pulumi.Context, _ components.EndpointArgs) (components.Endpoint, error) {
 	ip, err := register(ctx, "digitalocean:index/reservedIp:ReservedIp", "endpoint", pulumi.Map{
 		"region": pulumi.String(c.options.Region),
-	}, pulumi.IgnoreChanges([]string{"dropletId"}))
+	}, pulumi.IgnoreChanges([]string{"dropletId"}), c.afterID())
 	if err != nil {
 		return components.Endpoint{}, err
 	}

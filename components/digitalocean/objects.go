@@ -59,7 +59,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		"acl":    pulumi.String(aclPrivate),
 		// The program does not know older images.
 		"forceDestroy": pulumi.Bool(true),
-	})
+	}, c.afterID())
 	if err != nil {
 		return components.Artifacts{}, err
 	}

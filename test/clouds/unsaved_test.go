@@ -12,7 +12,10 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/google/go-cmp/cmp"
+	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 
+	"devctl/components"
 	amazonapi "devctl/internal/aws"
 	"devctl/internal/clouds"
 	"devctl/internal/digitalocean"
@@ -114,6 +117,26 @@ func (s *stack) losesAnswers(v setting, again ...string) {
 	}
 	if diff := cmp.Diff(again, twice); diff != "" {
 		s.t.Errorf("created twice (-want +got):\n%s", diff)
+	}
+	s.savesIDFirst(v)
+}
+
+// savesIDFirst checks that the cloud's resources wait for the authority, in whatever order the engine works. Without the stack's ID
+// in the state, devctl does not look for them. Tags need not wait, because they can be created again.
+func (s *stack) savesIDFirst(v setting) {
+	s.t.Helper()
+	data, err := s.open(v).Export(s.t.Context())
+	var state struct{ Deployment apitype.DeploymentV3 }
+	if err := errors.Join(err, json.Unmarshal(data, &state)); err != nil {
+		s.t.Fatal(err)
+	}
+	waits := map[resource.URN]bool{}
+	for _, r := range state.Deployment.Resources { // each follows its dependencies
+		token := string(r.Type)
+		waits[r.URN] = token == components.AuthorityType || slices.ContainsFunc(r.Dependencies, func(urn resource.URN) bool { return waits[urn] })
+		if !waits[r.URN] && strings.HasPrefix(token, s.options.Stack+":") && shortType(token) != "Tag" {
+			s.t.Errorf("%s %s may exist before the state has the stack's ID", shortType(token), r.URN.Name())
+		}
 	}
 }
 
