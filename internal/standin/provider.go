@@ -75,7 +75,7 @@ func (s *provider) create(ctx context.Context, req p.CreateRequest) (p.CreateRes
 	}
 	t, err := s.world.create(r, req.Urn, req.Properties)
 	if err == nil {
-		err = s.world.answered(string(req.Urn.Type()))
+		err = s.world.answered(req.Urn)
 	}
 	return p.CreateResponse{ID: t.ID, Properties: t.Outputs}, s.report(ctx, err)
 }

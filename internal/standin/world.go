@@ -19,6 +19,8 @@ type World struct {
 	faults []*fault
 	calls  []string
 	lost   map[string]func() error // answers to creations, by type
+	first  func() error            // see AnswerFirst
+	seen   map[resource.URN]bool   // resources that got this answer
 }
 
 // Thing is a resource that exists in a World.
@@ -57,11 +59,22 @@ func (w *World) Answer(token string, answer func() error) {
 	w.lost[token] = answer
 }
 
+// AnswerFirst is Answer for the next creation of each resource. nil turns it off.
+func (w *World) AnswerFirst(answer func() error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.first, w.seen = answer, map[resource.URN]bool{}
+}
+
 // answered returns the error that answers a successful creation, or nil.
-func (w *World) answered(token string) error {
+func (w *World) answered(urn resource.URN) error {
+	token := string(urn.Type())
 	w.mu.Lock()
 	answer := w.lost[token]
 	delete(w.lost, token)
+	if answer == nil && w.first != nil && !w.seen[urn] {
+		answer, w.seen[urn] = w.first, true
+	}
 	w.mu.Unlock()
 	if answer == nil {
 		return nil

@@ -75,18 +75,14 @@ func (s *stack) adopts(v setting) {
 	}
 }
 
-// losesAnswers creates a stack. The first request for each type takes effect, but gets an error as its answer. again are the
-// types of which one resource must be deleted and created again.
-func (s *stack) losesAnswers(v setting, again ...string) {
+// losesAnswers creates a stack. The first request for each resource takes effect, but gets an error as its answer. So the
+// engine's order does not decide which answers are lost. again counts, by type, what must be deleted and created again.
+func (s *stack) losesAnswers(v setting, again map[string]int) {
 	s.t.Helper()
-	types, err := standin.Types(s.options.Stack)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	s.options.Parallel = 200 // a run starts nothing after its first error, so this saves runs
 	var lost atomic.Int64
-	for _, token := range types {
-		s.world.Answer(token, func() error { lost.Add(1); return errors.New("500 InternalError") })
-	}
+	s.world.AnswerFirst(func() error { lost.Add(1); return errors.New("500 InternalError") })
+	defer s.world.AnswerFirst(nil)
 	sweeping := func(opened *engine.Stack, ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
 		update, _, err := s.leftovers(v).Sweeping(ctx, opened.Up, nil)
 		if err != nil {
@@ -105,14 +101,15 @@ func (s *stack) losesAnswers(v setting, again ...string) {
 		}
 		s.adopts(v)
 	}
-	if int(lost.Load()) != len(types) {
-		s.t.Errorf("%d of %d answers were lost", lost.Load(), len(types))
+	s.knowsNothingElse(s.options.Stack)
+	if all := len(s.world.Things()); int(lost.Load()) != all {
+		s.t.Errorf("%d of %d answers were lost", lost.Load(), all)
 	}
-	var twice []string
+	twice := map[string]int{}
 	calls := slices.Sorted(slices.Values(s.world.Calls()))
 	for i, call := range calls[1:] {
 		if words := strings.Fields(call); words[0] == "create" && call == calls[i] {
-			twice = append(twice, shortType(words[1]))
+			twice[shortType(words[1])]++
 		}
 	}
 	if diff := cmp.Diff(again, twice); diff != "" {
@@ -167,7 +164,7 @@ func TestAWSUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
 	v := shipped(t, "aws").withDisks(t).edit(t, "# hostedZone", "hostedZone", "203.0.113.0/24", "203.0.113.0/24, 192.0.2.0/24")
-	s.losesAnswers(v)
+	s.losesAnswers(v, map[string]int{})
 	s.forgets(v, "aws:ec2/securityGroupRule:SecurityGroupRule") // their IDs have many forms
 	s.adopts(v)
 	s.plans("what is adopted", v)
@@ -216,7 +213,7 @@ func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").withDisks(t)
-	s.losesAnswers(v, "Droplet", "DropletAutoscale", "ReservedIp", "SpacesBucket", "SpacesKey")
+	s.losesAnswers(v, map[string]int{"Droplet": 9, "DropletAutoscale": 1, "ReservedIp": 1, "SpacesBucket": 1, "SpacesKey": 1})
 	s.plans("what is adopted", v)
 	s.destroys(v)
 }
