@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -89,12 +90,22 @@ type assigned struct {
 
 // followAssignments sends the node's assignments whenever they change. It ignores assignments that it cannot parse.
 func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out chan<- assigned) error {
+	var texts map[string][]byte
+	var last map[string]api.Assignment // of these texts
 	return discovery.Follow(ctx, cli, discovery.AssignmentsOf(c.Identity.Name), c.Log, func(s discovery.Snapshot) {
-		assignments, err := discovery.ParseAssignments(s.Values)
+		changed := maps.Clone(s.Values)
+		maps.DeleteFunc(changed, func(unit string, text []byte) bool { return texts[unit] != nil && bytes.Equal(text, texts[unit]) })
+		assignments, err := discovery.ParseAssignments(changed)
 		if err != nil {
 			c.Log.Error("assignments are invalid, keeping the running units", "error", err)
 			return
 		}
+		for unit := range s.Values {
+			if changed[unit] == nil {
+				assignments[unit] = last[unit]
+			}
+		}
+		texts, last = s.Values, assignments
 		select {
 		case out <- assigned{assignments, s.Revision}:
 		case <-ctx.Done():
@@ -193,8 +204,13 @@ func (r *reconciler) render(ctx context.Context) {
 		}
 		return value, err
 	}
+	before, had := r.want, r.files
 	r.want, r.files = map[string]wanted{}, map[string][]api.File{}
 	for unit, a := range r.desired {
+		if w := before[unit]; a.Instance != nil && w.Hash == a.Hash && !w.Broken { // the secrets of instances change with their names
+			r.want[unit], r.files[unit] = w, had[unit]
+			continue
+		}
 		files, content, err := render(a, lookup, r.device)
 		if err != nil {
 			r.problems[unit] = err.Error()

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"devctl/internal/api"
 )
 
 // systemdTimeout is the time limit for one call.
@@ -19,6 +22,9 @@ const systemdTimeout = 10 * time.Second
 type systemd struct {
 	mu   sync.Mutex
 	conn *dbus.Conn
+	// steady are instances that were active, and have got no job from the agent since. All are checked again from time to time.
+	steady  map[string]unitState
+	checked time.Time
 }
 
 // call makes one call over an open connection.
@@ -54,16 +60,44 @@ func (s *systemd) close() {
 	}
 }
 
+// manyUnits is the number of units from which it is too expensive to ask for each of them every time.
+const manyUnits = 32
+
 func (s *systemd) units(ctx context.Context, names []string) (map[string]unitState, error) {
 	out := make(map[string]unitState, len(names))
 	err := s.call(ctx, "ask systemd for units", func(ctx context.Context, c *dbus.Conn) error {
-		list, err := c.ListUnitsByNamesContext(ctx, names)
+		if err := s.unsettle(ctx, c, len(names) < manyUnits); err != nil {
+			return err
+		}
+		var unknown []string
+		for _, name := range names {
+			if out[name] = s.steady[name]; !out[name].Known {
+				unknown = append(unknown, name)
+			}
+		}
+		list, err := c.ListUnitsByNamesContext(ctx, unknown)
 		for _, u := range list {
 			out[u.Name] = unitState{Known: u.LoadState != "not-found", Active: u.ActiveState, Sub: u.SubState, Job: u.JobType}
+			if u.ActiveState == "active" && u.JobType == "" && strings.HasPrefix(u.Name, api.InstancePrefix) {
+				s.steady[u.Name] = out[u.Name]
+			}
 		}
 		return err
 	})
 	return out, err
+}
+
+// unsettle forgets the instances that are no longer steady, or all.
+func (s *systemd) unsettle(ctx context.Context, c *dbus.Conn, all bool) error {
+	if all || time.Since(s.checked) > resyncInterval {
+		s.steady, s.checked = map[string]unitState{}, time.Now()
+		return nil
+	}
+	moving, err := c.ListUnitsByPatternsContext(ctx, []string{"activating", "deactivating", "inactive", "failed"}, []string{api.InstancePrefix + "*"})
+	for _, u := range moving {
+		delete(s.steady, u.Name)
+	}
+	return err
 }
 
 func (s *systemd) reload(ctx context.Context) error {
@@ -84,35 +118,29 @@ func (s *systemd) disable(ctx context.Context, unit string) error {
 	})
 }
 
-// replace lets a job replace an earlier one for the same unit.
-const replace = "replace"
-
-func (s *systemd) restart(ctx context.Context, unit string) error {
-	return s.call(ctx, "restart "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		_, err := c.RestartUnitContext(ctx, unit, replace, nil)
+// job queues a job, which replaces an earlier one for the same unit.
+func (s *systemd) job(ctx context.Context, action, unit string, queue func(*dbus.Conn, context.Context, string, string, chan<- string) (int, error)) error {
+	return s.call(ctx, action+" "+unit, func(ctx context.Context, c *dbus.Conn) error {
+		delete(s.steady, unit)
+		_, err := queue(c, ctx, unit, "replace", nil)
 		return err
 	})
+}
+
+func (s *systemd) restart(ctx context.Context, unit string) error {
+	return s.job(ctx, "restart", unit, (*dbus.Conn).RestartUnitContext)
 }
 
 func (s *systemd) refresh(ctx context.Context, unit string) error {
-	return s.call(ctx, "reload "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		_, err := c.ReloadOrRestartUnitContext(ctx, unit, replace, nil)
-		return err
-	})
+	return s.job(ctx, "reload", unit, (*dbus.Conn).ReloadOrRestartUnitContext)
 }
 
 func (s *systemd) start(ctx context.Context, unit string) error {
-	return s.call(ctx, "start "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		_, err := c.StartUnitContext(ctx, unit, replace, nil)
-		return err
-	})
+	return s.job(ctx, "start", unit, (*dbus.Conn).StartUnitContext)
 }
 
 func (s *systemd) stop(ctx context.Context, unit string) error {
-	return s.call(ctx, "stop "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		_, err := c.StopUnitContext(ctx, unit, replace, nil)
-		return err
-	})
+	return s.job(ctx, "stop", unit, (*dbus.Conn).StopUnitContext)
 }
 
 func (s *systemd) forget(ctx context.Context, unit string) error {

@@ -18,7 +18,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -76,9 +75,8 @@ type controller struct {
 	machines  Machines
 	redis     reconcileRedis
 	leading   atomic.Bool
-	serving   sync.Mutex // held while a request changes the list of Redis servers
-	looking   sync.Mutex // held while seen is used
-	seen      state      // what requests have last read
+	serving   serverChanges
+	seen      lastLook
 
 	assignments atomic.Pointer[map[string]storedAssignment] // by key, as last read
 	log         *slog.Logger

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -70,9 +71,9 @@ func (l *leader) reconcileLoop(ctx context.Context) error {
 	}
 }
 
-// rest waits until the pause is over or something changes. After a change it waits for the burst of changes to end.
+// rest waits until the pause is over or something changes. Only a change right after a pass has to wait for more.
 func (l *leader) rest(ctx context.Context, pause time.Duration) error {
-	timer := time.NewTimer(pause)
+	timer, begun := time.NewTimer(pause), time.Now()
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
@@ -81,7 +82,7 @@ func (l *leader) rest(ctx context.Context, pause time.Duration) error {
 		return nil
 	case <-l.wake:
 	}
-	timer.Reset(debounce)
+	timer.Reset(debounce - time.Since(begun))
 	for {
 		select {
 		case <-ctx.Done():
@@ -181,21 +182,27 @@ func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
 // keepVolumes stores which nodes will have new volumes. It does so before the first container can write to one: from then
 // on, only this node may run services that use it.
 func (l *leader) keepVolumes(ctx context.Context, s *state, due []plan.Operation) error {
+	added := map[string]string{}
 	for _, op := range due {
 		if op.Kind != plan.Put || op.Assignment.Instance == nil {
 			continue
 		}
-		location := api.Location(op.Assignment.Node, op.Assignment.Instance.Disk)
 		for _, name := range op.Assignment.Instance.Volumes {
-			if s.volumes[name] != "" {
-				continue
+			if s.volumes[name] == "" && added[name] == "" {
+				added[name] = api.Location(op.Assignment.Node, op.Assignment.Instance.Disk)
 			}
-			if err := l.write(ctx, clientv3.OpPut(discovery.VolumeKey(name), location)); err != nil {
-				return fmt.Errorf("store where volume %s is: %w", name, err)
-			}
-			s.volumes[name] = location
 		}
 	}
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(added)), batch) {
+		var writes []clientv3.Op
+		for _, name := range names {
+			writes = append(writes, clientv3.OpPut(discovery.VolumeKey(name), added[name]))
+		}
+		if err := l.write(ctx, writes...); err != nil {
+			return fmt.Errorf("store where volume %s is: %w", names[0], err)
+		}
+	}
+	maps.Copy(s.volumes, added)
 	return nil
 }
 

@@ -65,7 +65,7 @@ func (c *controller) readServer(r *http.Request, of func(state, api.RedisServerR
 	if err := readJSON(r, &req); err != nil {
 		return one, err
 	}
-	s, err := c.read(r.Context())
+	s, err := c.look(r.Context())
 	if err != nil {
 		return one, c.unavailable(r.Context(), err)
 	}
@@ -191,17 +191,16 @@ func (all *servers) add(one *server) error {
 	no := func(hint, format string, args ...any) error {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...), Hint: hint}
 	}
+	taken := map[int]bool{}
 	for _, other := range all.All {
-		switch {
+		switch taken[other.Port] = true; {
 		case other.Name == one.Name && other.Deleted:
 			return no("Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
 		case other.Name == one.Name:
 			return no(fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
 		}
 	}
-	free := func(port int) bool {
-		return port >= api.FirstServerPort && port <= api.LastServerPort && !slices.ContainsFunc(all.All, func(other server) bool { return other.Port == port })
-	}
+	free := func(port int) bool { return port >= api.FirstServerPort && port <= api.LastServerPort && !taken[port] }
 	for port := api.FirstServerPort; !free(one.Port); port++ {
 		if one.Port = port; port > api.LastServerPort {
 			return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
@@ -265,21 +264,6 @@ func (all *servers) discard(name string) error {
 
 func noServer(name string) error {
 	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no Redis server %q", name), Hint: "`devctl redis list` shows all."}
-}
-
-// changeServers changes the Redis servers. Requests to one controller take turns.
-func (c *controller) changeServers(ctx context.Context, change func(*servers) error) error {
-	c.serving.Lock()
-	defer c.serving.Unlock()
-	var refusal error
-	err := update(ctx, c.etcd, discovery.ServersKey, func(all *servers) error {
-		refusal = change(all)
-		return refusal
-	})
-	if err != nil && refusal == nil {
-		return c.unavailable(ctx, err)
-	}
-	return refusal
 }
 
 // getServers describes one Redis server with its password, or all without.

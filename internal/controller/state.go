@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -160,25 +161,38 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	return s, nil
 }
 
-// look returns the latest state like read, for requests that clients repeat until a server runs. It reads the state only if
-// something in etcd has changed since the last call. The callers share the result, so they must not change it.
+// look returns the latest state like read, for requests that clients repeat until a server runs. Callers that wait at the same time
+// share one answer of etcd. They must not change the result.
 func (c *controller) look(ctx context.Context) (state, error) {
+	called := time.Now()
+	c.seen.Lock()
+	defer c.seen.Unlock()
+	if c.seen.asked.Before(called) {
+		c.seen.asked = time.Now()
+		c.seen.state, c.seen.err = c.refresh(context.WithoutCancel(ctx), c.seen.state)
+	}
+	return c.seen.state, c.seen.err
+}
+
+// lastLook is what look has last read.
+type lastLook struct {
+	sync.Mutex
+	asked time.Time
+	state state
+	err   error
+}
+
+// refresh reads the state again if something in etcd has changed.
+func (c *controller) refresh(ctx context.Context, s state) (state, error) {
 	limited, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	now, err := c.etcd.Get(limited, discovery.DeploymentKey, clientv3.WithCountOnly())
-	if err != nil {
+	switch now, err := c.etcd.Get(limited, discovery.DeploymentKey, clientv3.WithCountOnly()); {
+	case err != nil:
 		return state{}, fmt.Errorf("read the cluster's revision: %w", err)
+	case now.Header.Revision == s.revision:
+		return s, nil
 	}
-	c.looking.Lock()
-	defer c.looking.Unlock()
-	if c.seen.revision < now.Header.Revision {
-		s, err := c.read(ctx)
-		if err != nil {
-			return state{}, err
-		}
-		c.seen = s
-	}
-	return c.seen, nil
+	return c.read(ctx)
 }
 
 // update changes a value in etcd, which is stored as JSON, if the conditions hold. Others may change it at the same time, so
@@ -186,7 +200,8 @@ func (c *controller) look(ctx context.Context) (state, error) {
 func update[T any](ctx context.Context, etcd *clientv3.Client, key string, change func(*T) error, conditions ...clientv3.Cmp) error {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	for range storeAttempts {
+	// Each conflict means that another change has succeeded. A failed condition may stay.
+	for attempt := 0; attempt < storeAttempts || len(conditions) == 0; attempt++ {
 		resp, err := etcd.Get(ctx, key)
 		if err != nil {
 			return err

@@ -38,14 +38,16 @@ const (
 )
 
 // hurry makes a Sentinel look more often for silent primaries and new replicas, until it is started again. With the defaults, a new
-// server could not fail over for ten seconds.
-var hurry = command{"SENTINEL", "DEBUG", "PING-PERIOD", "500", "INFO-PERIOD", "1000"}
+// server could not fail over for ten seconds. With many servers, looking for replicas every second would keep a processor busy.
+func hurry(servers int) command {
+	return command{"SENTINEL", "DEBUG", "PING-PERIOD", "500", "INFO-PERIOD", strconv.Itoa(min(max(1000, 50*servers), 10000))}
+}
 
 // Watch makes the Sentinels (host:port) watch these servers and no others. It returns the primary of each server on which most
 // Sentinels agree. Without an answer from most of them, the server is missing. An empty address stands for a Sentinel that does not
 // run.
 func Watch(ctx context.Context, sentinels []string, password string, groups []Group) (map[string]string, error) {
-	known, errs := askAll(ctx, sentinels, password, hurry, command{"SENTINEL", "MASTERS"})
+	known, errs := askAll(ctx, sentinels, password, hurry(len(groups)), command{"SENTINEL", "MASTERS"})
 	primaries := map[string]string{}
 	orders := make([][]command, len(sentinels))
 	for _, g := range groups {

@@ -153,27 +153,39 @@ func (b *bench) old(method, path string) (string, error) {
 // request creates servers at the same time, and waits until all of them work.
 func (b *bench) request(count, replicas int) error {
 	var all errgroup.Group
+	first := b.requested
+	b.requested += count
 	for i := range count {
 		all.Go(func() error {
-			name := fmt.Sprint("bench", i)
-			if _, err := b.old(http.MethodPost, fmt.Sprintf("CREATE/%s/16/1/%d", name, replicas)); err != nil {
-				return err
-			}
-			var one instance
-			for one.Master.Port == "" {
-				text, err := b.old(http.MethodGet, "STATUS/"+name)
-				if err != nil {
-					return err
-				}
-				if err := json.Unmarshal([]byte(text), &one); err != nil {
-					return err
-				}
-				time.Sleep(askPause)
-			}
-			return b.works(net.JoinHostPort(one.Master.IP, one.Master.Port), replicas)
+			_, err := b.old(http.MethodPost, fmt.Sprintf("CREATE/bench%d/16/1/%d", first+i, replicas))
+			return err
 		})
 	}
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	for i := range count {
+		address, err := b.addressOf(first + i)
+		if err != nil {
+			return err
+		}
+		all.Go(func() error { return b.works(address, replicas) })
+	}
 	return all.Wait()
+}
+
+// addressOf waits until a requested server has its address.
+func (b *bench) addressOf(number int) (string, error) {
+	for begun := time.Now(); ; time.Sleep(askPause + time.Since(begun)/20) {
+		var one instance
+		text, err := b.old(http.MethodGet, fmt.Sprint("STATUS/bench", number))
+		if err == nil {
+			err = json.Unmarshal([]byte(text), &one)
+		}
+		if err != nil || one.Master.Port != "" {
+			return net.JoinHostPort(one.Master.IP, one.Master.Port), err
+		}
+	}
 }
 
 // works waits until a server confirms a write and has all its replicas in sync.
@@ -216,7 +228,11 @@ func (b *bench) dismiss() error {
 				return err
 			}
 		}
-		if st, err := b.status(); err == nil && len(all) == 0 && st.Healthy && st.Settled {
+		left, err := b.listServers()
+		if err != nil {
+			return err
+		}
+		if st, err := b.status(); err == nil && len(left) == 0 && st.Healthy && st.Settled {
 			return nil
 		}
 		if b.ctx.Err() != nil {
@@ -326,16 +342,9 @@ podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/d
 		if err := b.request(1, 1); err != nil {
 			return nil, err
 		}
-		var list []struct {
-			Name, Node, Address string
-			Port                int
-		}
-		out, err := b.devctl("redis", "list", "-o", "json")
-		if err == nil {
-			err = json.Unmarshal([]byte(out), &list)
-		}
+		list, err := b.listServers()
 		if err != nil || len(list) != 1 {
-			return nil, fmt.Errorf("find the server in %q: %w", out, err)
+			return nil, fmt.Errorf("find the server in %v: %w", list, err)
 		}
 		one := list[0]
 		begun := time.Now()
@@ -352,4 +361,18 @@ podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/d
 		}
 	}
 	return took, nil
+}
+
+// listed is a server in `devctl redis list`.
+type listed struct {
+	Name, Node, Address string
+	Port                int
+}
+
+func (b *bench) listServers() (all []listed, err error) {
+	out, err := b.devctl("redis", "list", "-o", "json")
+	if err == nil {
+		err = json.Unmarshal([]byte(out), &all)
+	}
+	return all, err
 }

@@ -32,6 +32,8 @@ type bench struct {
 	images *images.Set
 	stood  bool // the stack is up
 	built  bool // the images for its nodes exist
+
+	requested int // Redis servers so far
 }
 
 // prepare writes the project, and removes what a killed bench has left.

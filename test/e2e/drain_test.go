@@ -16,12 +16,12 @@ import (
 )
 
 const drained = `services:
-  db: {build: ./web, ports: ["8082:8080"], volumes: ["data:/data"]}
+  keeper: {build: ./web, ports: ["8082:8080"], volumes: ["data:/data"]}
   lone:
     build: ./web
     ports: ["8081:8080"]
     x-devctl: &check {check: {url: "http://127.0.0.1:8080/", interval: 2s, tolerance: 30}}
-  web:
+  many:
     build: ./web
     ports: [{target: 8080, published: "8080", app_protocol: http}]
     environment: {COLOUR: green}
@@ -42,13 +42,13 @@ func TestDrain(t *testing.T) {
 		s.write(t, "stacks/web/Dockerfile", s.read(t, "stacks/web/Dockerfile")+"ENV ABRUPT=1\n")
 	}
 	s.must(t, "up", "--yes")
-	s.must(t, "exec", "db", "--", "/app", "note", "kept")
+	s.must(t, "exec", "keeper", "--", "/app", "note", "kept")
 	endpoint := "http://198.18.53.10"
 	stop := mixedLoad(t, "http://198.18.53.21") // on a busy machine, the endpoint may move at any time
 
 	s.must(t, "drain", "worker-2")
 	s.instancesOn(t, "worker-2", 0)
-	if said := s.must(t, "drain", "worker-1").stderr; !strings.Contains(said, "still run there: db.") {
+	if said := s.must(t, "drain", "worker-1").stderr; !strings.Contains(said, "still run there: keeper.") {
 		t.Errorf("drain says:\n%s", said)
 	}
 	s.instancesOn(t, "worker-3", 4)
@@ -74,7 +74,7 @@ func TestDrain(t *testing.T) {
 	}
 	poll.Until(t, "the volume has its data on the new machine", func() error {
 		if text, err := fetch(http.DefaultClient, endpoint+":8082/note"); text != "kept" {
-			return fmt.Errorf("db answers %q: %w", text, err)
+			return fmt.Errorf("keeper answers %q: %w", text, err)
 		}
 		return nil
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"sync"
 	"time"
@@ -16,8 +17,10 @@ import (
 	"devctl/internal/redis"
 )
 
-// followPause is the time between two questions to the Sentinels. Without them, only a restart of HAProxy can change its slots.
-const followPause, idlePause = 250 * time.Millisecond, time.Second
+const (
+	followPause = 250 * time.Millisecond // between two questions to the Sentinels
+	leadPause   = time.Second            // between two checks of the slots, which a restart of HAProxy resets
+)
 
 // router leads the ports of the Redis servers on request to their primaries. It needs neither etcd nor the controllers.
 type router struct {
@@ -36,15 +39,13 @@ func (r *router) attend(ctx context.Context, n kind.Node) error {
 			n.Log.Warn("cannot update the ports of Redis servers, retrying", "error", err)
 		}
 		failing = err != nil
-		pause := idlePause
-		if len(groups) > 0 {
-			pause = followPause
-		}
-		if err := backoff.Sleep(ctx, pause); err != nil {
-			return err
-		}
 		sentinels, _ := redis.NodeSentinels() // without them, the ports stay as they are
-		primaries = redis.Primaries(ctx, sentinels, groups)
+		for before, led := primaries, time.Now(); maps.Equal(before, primaries) && time.Since(led) < leadPause; {
+			if err := backoff.Sleep(ctx, followPause); err != nil {
+				return err
+			}
+			primaries = redis.Primaries(ctx, sentinels, groups)
+		}
 	}
 }
 

@@ -1,0 +1,62 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"devctl/internal/discovery"
+)
+
+// serverChanges are the changes of the Redis servers that a controller has not stored yet.
+type serverChanges struct {
+	storing sync.Mutex
+	mu      sync.Mutex
+	waiting []*serverChange
+}
+
+type serverChange struct {
+	apply func(*servers) error
+	err   error // its result
+}
+
+// changeServers changes the Redis servers. All of them are in one key, so requests that wait at the same time share one write. An
+// error from apply refuses only this change.
+func (c *controller) changeServers(ctx context.Context, apply func(*servers) error) error {
+	q, own := &c.serving, &serverChange{apply: apply}
+	q.mu.Lock()
+	q.waiting = append(q.waiting, own)
+	q.mu.Unlock()
+
+	q.storing.Lock()
+	defer q.storing.Unlock()
+	var changes []*serverChange
+	q.mu.Lock()
+	if slices.Contains(q.waiting, own) { // otherwise another request has stored it
+		changes, q.waiting = q.waiting, nil
+	}
+	q.mu.Unlock()
+	if len(changes) > 0 {
+		c.storeServers(context.WithoutCancel(ctx), changes)
+	}
+	return own.err
+}
+
+func (c *controller) storeServers(ctx context.Context, changes []*serverChange) {
+	err := update(ctx, c.etcd, discovery.ServersKey, func(all *servers) error {
+		for _, change := range changes {
+			changed := *all
+			changed.All, changed.Gone = slices.Clone(all.All), slices.Clone(all.Gone)
+			if change.err = change.apply(&changed); change.err == nil {
+				*all = changed
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		err = c.unavailable(ctx, err)
+		for _, change := range changes {
+			change.err = err
+		}
+	}
+}
