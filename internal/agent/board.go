@@ -142,7 +142,7 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 		Wake:   b.wake,
 		Keys: func(now time.Time) (map[string][]byte, error) {
 			r := api.NodeRecord{
-				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition,
+				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition, Layers: true,
 				Started: started, LastHeartbeat: now.UTC(), Memory: memory, Leaving: ctx.Err() != nil,
 			}
 			b.record(&r)

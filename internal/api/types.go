@@ -161,6 +161,8 @@ type NodeRecord struct {
 	// Trust is the fingerprint of the authorities that the node trusts. It is empty until the node has its certificates from the
 	// one that signs.
 	Trust string `json:"trust,omitempty"`
+	// Layers is set if the node can download an image layer by layer. Older nodes need a whole archive.
+	Layers bool `json:"layers,omitempty"`
 }
 
 // Placement is what the load balancers must know about other nodes. The leading controller writes it. A record only

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -47,12 +48,14 @@ type Store struct {
 	Save func(ctx context.Context, image string, w io.Writer, log func(string)) error
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error)
+	// Sign, if set, returns the query of a URL with which nodes can read an object.
+	Sign func(key string) string
 }
 
 // Upload uploads the bundle of an image to its bucket. It keeps an existing bundle, because the same name means the
 // same content.
 func (s *Store) Upload(ctx context.Context, at Location, image string, log func(string)) error {
-	if found, err := s.Exists(ctx, at); err != nil || found {
+	if found, err := s.keep(ctx, at, log); err != nil || found {
 		return err
 	}
 	if !slices.Contains(s.Images, image) {
@@ -62,7 +65,12 @@ func (s *Store) Upload(ctx context.Context, at Location, image string, log func(
 	if err != nil {
 		return fmt.Errorf("create image bundle of %s: %w", image, err)
 	}
-	if err := s.put(ctx, at, file, log); err != nil {
+	archive, err := os.Open(file)
+	if err != nil {
+		return fmt.Errorf("read image bundle of %s: %w", image, err)
+	}
+	defer func() { _ = archive.Close() }()
+	if err := s.put(ctx, at, archive, log); err != nil {
 		return fmt.Errorf("upload image bundle to %s: %w; `devctl up` continues with the archive in %s", at, err, file)
 	}
 	if err := os.Remove(file); err != nil {
@@ -107,22 +115,14 @@ func (s *Store) archive(ctx context.Context, image string, log func(string)) (fi
 	return file, half.Close()
 }
 
-func (s *Store) put(ctx context.Context, at Location, file string, log func(string)) error {
+func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log func(string)) error {
 	client, err := s.Buckets(ctx, at.Platform, at.Region)
 	if err != nil {
 		return err
 	}
-	archive, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = archive.Close() }()
 	hash := sha256.New()
-	size, err := io.Copy(hash, archive)
+	size, err := io.Copy(hash, io.NewSectionReader(archive, 0, math.MaxInt64))
 	if err != nil {
-		return err
-	}
-	if _, err := archive.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
 	log(fmt.Sprintf("image bundle: uploading %d MiB to %s", size>>20, at))
@@ -134,7 +134,7 @@ func (s *Store) put(ctx context.Context, at Location, file string, log func(stri
 	if at.Platform == api.PlatformDigitalOcean && strings.HasPrefix(at.Key, api.BucketImages+"/") {
 		header.Set("X-Amz-Acl", "public-read") // droplets have no identity in Spaces: see components/digitalocean
 	}
-	return client.Put(ctx, at.url(), header, archive, size, sum)
+	return client.Put(ctx, at.url(), header, io.NewSectionReader(archive, 0, size), size, sum)
 }
 
 // Exists reports whether the bundle is in its bucket.

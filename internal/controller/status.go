@@ -142,7 +142,7 @@ func (s state) services() []api.ServiceStatus {
 func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeStatus {
 	out := api.NodeStatus{
 		Name: n.Name, ID: n.ID, Role: n.Role, Zone: n.Zone, Address: n.Address,
-		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust,
+		State: api.NodeReady, LastHeartbeat: n.LastHeartbeat, Units: []api.UnitStatus{}, Config: n.Config, Trust: n.Trust, Layers: n.Layers,
 	}
 	for _, u := range observed {
 		out.Units = append(out.Units, u)

@@ -15,12 +15,14 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/layers"
 )
 
 // headerSHA256 is the header with the checksum that package bundle adds to an archive as metadata.
@@ -39,8 +41,8 @@ type Loader struct {
 	Log    *slog.Logger
 }
 
-// Load ensures that podman has the image. If podman already has it, Load sends no requests. url is the URL of its archive,
-// which may be a secret. If Load fails, everything is as before, and you can try again.
+// Load ensures that podman has the image. If podman already has it, Load sends no requests. url is the URL of its archive
+// or index, which may be a secret. If Load fails, everything is as before, and you can try again.
 func (l Loader) Load(ctx context.Context, image, url string) error {
 	found, err := l.has(ctx, image)
 	if err != nil || found {
@@ -52,7 +54,7 @@ func (l Loader) Load(ctx context.Context, image, url string) error {
 	if err := os.MkdirAll(l.Dir, 0o700); err != nil {
 		return fmt.Errorf("create a folder for archives: %w", err)
 	}
-	lock, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o600)
+	lock, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", archive, err)
 	}
@@ -60,13 +62,21 @@ func (l Loader) Load(ctx context.Context, image, url string) error {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return fmt.Errorf("fetch %s: another unit is loading it: %w", archive, err)
 	}
-	err = l.fetch(ctx, url, file)
 	defer func() { _ = os.Remove(file) }() // if this fails, only space is lost
+	var index *layers.Index
+	if err = l.fetch(ctx, url, file); err == nil {
+		index, err = layers.ReadIndex(lock)
+	}
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", archive, err)
 	}
 	l.Log.Info("loading", "image", image)
-	if _, err := l.podman(ctx, "load", "--quiet", "--input="+file); err != nil {
+	if index == nil {
+		err = l.load(ctx, file)
+	} else {
+		err = l.loadLayers(ctx, *index, url, file)
+	}
+	if err != nil {
 		return err
 	}
 	if found, err = l.has(ctx, image); err == nil && !found {
@@ -77,6 +87,74 @@ func (l Loader) Load(ctx context.Context, image, url string) error {
 	}
 	l.Log.Info("loaded", "image", image, "took", time.Since(started).Round(time.Second))
 	return l.prune(ctx, image)
+}
+
+func (l Loader) load(ctx context.Context, file string) error {
+	_, err := l.podman(ctx, "load", "--quiet", "--input="+file)
+	return err
+}
+
+// loadLayers loads the image of the index at url. It only downloads the layers that podman does not have.
+func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file string) error {
+	stored, err := l.storedLayers(ctx)
+	if err == nil {
+		if err := l.join(ctx, index, stored, url, file); err != nil {
+			return err
+		}
+		if err = l.load(ctx, file); err == nil || len(stored) == 0 {
+			return err
+		}
+	}
+	// Another unit may just have removed an image.
+	l.Log.Info("cannot use the stored layers, fetching all", "error", err)
+	if err := l.join(ctx, index, nil, url, file); err != nil {
+		return err
+	}
+	return l.load(ctx, file)
+}
+
+// storedLayers returns the digests of the layers that podman has.
+func (l Loader) storedLayers(ctx context.Context) (map[string]bool, error) {
+	ids, err := l.podman(ctx, "image", "ls", "--quiet")
+	if err != nil || ids == "" {
+		return nil, err
+	}
+	list, err := l.podman(ctx, append([]string{"image", "inspect", "--format={{range .RootFS.Layers}}{{.}} {{end}}"}, strings.Fields(ids)...)...)
+	stored := map[string]bool{}
+	for digest := range strings.FieldsSeq(list) {
+		stored[digest] = true
+	}
+	return stored, err
+}
+
+// join downloads the layers that are not stored, and writes the image's archive to a file.
+func (l Loader) join(ctx context.Context, index layers.Index, stored map[string]bool, url, file string) error {
+	url, _, signed := strings.Cut(url, "?")
+	folder, _ := path.Split(url)
+	layer, err := os.Create(file + ".layer")
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = layer.Close(), os.Remove(layer.Name()) }()
+	out, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	err = layers.Join(out, []layers.Image{index.Image}, stored, func(digest string) (*io.SectionReader, error) {
+		url := folder + layers.Object(digest)
+		if signed {
+			url += "?" + index.Queries[digest]
+		}
+		if err := l.fetch(ctx, url, layer.Name()); err != nil {
+			return nil, err
+		}
+		size, err := layer.Seek(0, io.SeekEnd)
+		return io.NewSectionReader(layer, 0, size), err
+	})
+	if err = errors.Join(err, out.Close()); err != nil {
+		return fmt.Errorf("fetch %s: %w", path.Base(url), err)
+	}
+	return nil
 }
 
 func (l Loader) has(ctx context.Context, image string) (bool, error) {

@@ -168,31 +168,38 @@ func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string)
 	return c.withHelper(ctx, set, refs, func(helper string) error {
 		filling, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
-		if err := c.load(filling, helper, refs); err != nil {
+		if err := c.load(filling, helper, func(w io.Writer) error { return c.export(filling, refs, w) }); err != nil {
 			return c.explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
 		}
 		return nil
 	})
 }
 
-// load starts the container, whose script loads images from stdin, and sends it the images.
-func (c *Cloud) load(ctx context.Context, helper string, refs []string) error {
-	attached, err := c.docker.ContainerAttach(ctx, helper, container.AttachOptions{Stream: true, Stdin: true})
-	if err != nil {
-		return err
-	}
-	defer attached.Close()
-	finished, failed := c.docker.ContainerWait(ctx, helper, container.WaitConditionNextExit)
-	if err := c.docker.ContainerStart(ctx, helper, container.StartOptions{}); err != nil {
-		return err
-	}
+// export writes an archive of images.
+func (c *Cloud) export(ctx context.Context, refs []string, w io.Writer) error {
 	saved, err := c.docker.ImageSave(ctx, refs)
 	if err != nil {
 		return err
 	}
 	defer saved.Close()
+	_, err = io.Copy(w, saved)
+	return err
+}
+
+// load starts the container, whose script loads images from stdin, and lets send write their archive.
+func (c *Cloud) load(ctx context.Context, helper string, send func(io.Writer) error) error {
+	attached, err := c.docker.ContainerAttach(ctx, helper, container.AttachOptions{Stream: true, Stdin: true})
+	if err != nil {
+		return err
+	}
+	defer attached.Close()
+	defer context.AfterFunc(ctx, attached.Close)()
+	finished, failed := c.docker.ContainerWait(ctx, helper, container.WaitConditionNextExit)
+	if err := c.docker.ContainerStart(ctx, helper, container.StartOptions{}); err != nil {
+		return err
+	}
 	// If the script exits early, its exit code says more than the broken pipe. It is read below.
-	if _, err := io.Copy(attached.Conn, saved); err != nil && !errors.Is(err, unix.EPIPE) && !errors.Is(err, unix.ECONNRESET) {
+	if err := send(attached.Conn); err != nil && !errors.Is(err, unix.EPIPE) && !errors.Is(err, unix.ECONNRESET) {
 		return err
 	}
 	if err := attached.CloseWrite(); err != nil {

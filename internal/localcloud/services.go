@@ -3,6 +3,7 @@ package localcloud
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,18 +21,20 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
+	"devctl/internal/layers"
 )
 
 // servicesDir is where workers mount the image store of the stack's own services.
 const servicesDir = "/usr/lib/devctl-services"
 
-// servicesScript removes the images that are not in $KEEP, and loads others from stdin, see fillScript.
+// servicesScript loads images from stdin, see fillScript. It removes those that are not in $KEEP last, because the new ones
+// may need their layers.
 const servicesScript = `set -eu
 store() { podman --root ` + servicesDir + ` --runroot /run/fill --storage-opt "" "$@"; }
-for image in $(store images --format '{{.Repository}}:{{.Tag}}'); do
+store load --quiet
+for image in $(store images --filter dangling=false --format '{{.Repository}}:{{.Tag}}'); do
 	case " $KEEP " in *" $image "*) ;; *) store rmi "$image" ;; esac
 done
-store load --quiet
 sync`
 
 // servicesMount returns the mount of the volume with the images of a stack's own services. All workers share it, and it
@@ -88,12 +91,22 @@ func (c *Cloud) Pull(ctx context.Context, ref string) error {
 // ProvideServices makes the images available on the stack's workers. It builds and sends only what is missing, and removes
 // images that are neither wanted nor in use. set contains the node image.
 func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used []string, log func(string)) error {
-	var index strings.Builder
+	var index []struct{ Names []string }
+	isNew := func(image images.Service) bool {
+		return !slices.ContainsFunc(index, func(i struct{ Names []string }) bool { return slices.Contains(i.Names, image.Ref) })
+	}
+	var known []struct {
+		Digest string `json:"diff-digest"`
+		Flags  struct{ Incomplete bool }
+	}
 	err := c.withStore(ctx, stack, set, nil, func(helper string) error {
-		return c.readMounted(ctx, helper, servicesMount(stack, false), "overlay-images/images.json", func(_ string, r io.Reader) error {
-			_, err := io.Copy(&index, r)
+		read := func(file string, into any) error {
+			return c.readMounted(ctx, helper, servicesMount(stack, false), file, func(_ string, r io.Reader) error { return json.NewDecoder(r).Decode(into) })
+		}
+		if err := read("overlay-images/images.json", &index); err != nil || !slices.ContainsFunc(wanted, isNew) {
 			return err
-		})
+		}
+		return read("overlay-layers/layers.json", &known)
 	})
 	if err != nil && !errors.Is(err, errNotInVolume) {
 		return err
@@ -101,7 +114,7 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	var missing []string
 	for _, image := range wanted {
 		used = append(used, image.Ref)
-		if strings.Contains(index.String(), strconv.Quote(image.Ref)) {
+		if !isNew(image) {
 			continue
 		}
 		if err := c.MakeImage(ctx, image, log); err != nil {
@@ -112,15 +125,36 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	if len(missing) == 0 {
 		return nil
 	}
-	started := time.Now()
+	stored := map[string]bool{}
+	for _, layer := range known {
+		stored[layer.Digest] = !layer.Flags.Incomplete
+	}
 	loading, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	err = c.withStore(loading, stack, set, used, func(helper string) error { return c.load(loading, helper, missing) })
+	err = c.withStore(loading, stack, set, used, func(helper string) error { return c.sendLayers(loading, helper, missing, stored, log) })
+	return c.explain(ctx, "send images to the workers", err)
+}
+
+// sendLayers loads images into the helper's store, without the layers that are stored there.
+func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, stored map[string]bool, log func(string)) error {
+	started := time.Now()
+	archive, err := layers.Split(func(w io.Writer) error { return c.export(ctx, refs, w) })
 	if err != nil {
-		return c.explain(ctx, "send images to the workers", err)
+		return err
 	}
-	log(fmt.Sprintf("service images: %d sent to the workers in %s", len(missing), seconds(started)))
-	return nil
+	defer archive.Close()
+	var count, size int64
+	err = c.load(ctx, helper, func(w io.Writer) error {
+		return layers.Join(w, archive.Images, stored, func(digest string) (*io.SectionReader, error) {
+			layer := archive.Layer(digest)
+			count, size = count+1, size+layer.Size()
+			return layer, nil
+		})
+	})
+	if err == nil {
+		log(fmt.Sprintf("service images: %d sent to the workers in %s (new layers: %d, %.1f MiB)", len(refs), seconds(started), count, float64(size)/(1<<20)))
+	}
+	return err
 }
 
 // MakeImage ensures that Docker has an image under the name that it has on the nodes.

@@ -47,7 +47,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 			}
 			return sign(services, d.Spec, d.Outputs, vault)
 		}
-		if req.Deployment.Services, sources, err = d.Services.provide(ctx, d.Stack, d.Spec, d.Images, now, vault, check); err != nil {
+		if req.Deployment.Services, sources, err = d.provide(ctx, now, vault, check); err != nil {
 			return last, false, err
 		}
 		maps.Copy(req.Secrets, vault.Values)
@@ -74,7 +74,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 	vault := remoteVault(ctx, d.Stack)
-	services, _, err := d.Services.provide(ctx, d.Stack, d.Spec, d.Images, now, vault, func(services []api.Service) error {
+	services, _, err := d.provide(ctx, now, vault, func(services []api.Service) error {
 		keepArchives(now, services)
 		if refusals := refusals(now, services); len(refusals) > 0 {
 			return fmt.Errorf("an operator cannot deploy this on stack %q:\n  %s", d.Spec.Stack, strings.Join(refusals, "\n  "))

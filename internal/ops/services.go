@@ -138,8 +138,8 @@ func remoteVault(ctx context.Context, stack Stack) *compose.Vault {
 
 // provide gives the images of the services to the stack's nodes, and keeps those that run now. It returns what render does, and the
 // vault gets the secrets. check refuses services before images are sent.
-func (own Services) provide(ctx context.Context, stack Stack, spec *stacks.Spec, set *images.Set, now api.Assigned, vault *compose.Vault,
-	check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+func (d Deploy) provide(ctx context.Context, now api.Assigned, vault *compose.Vault, check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+	own, stack, spec := d.Services, d.Stack, d.Spec
 	store, err := own.Images(spec.Provider)
 	if err != nil {
 		return nil, nil, err
@@ -177,10 +177,15 @@ func (own Services) provide(ctx context.Context, stack Stack, spec *stacks.Spec,
 		used = append(used, s.Image)
 	}
 	if spec.Provider == stacks.ProviderLocal {
-		return services, sources, store.ProvideServices(ctx, spec.Stack, set, wanted, used, log)
+		return services, sources, store.ProvideServices(ctx, spec.Stack, d.Images, wanted, used, log)
+	}
+	for _, s := range services {
+		if old := now.Deployment.Service(s.Name); old != nil && old.Archive != s.Archive { // the access key may be new
+			used = slices.DeleteFunc(used, func(ref string) bool { return ref == s.Image })
+		}
 	}
 	missing := slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(used, s.Ref) })
-	return services, sources, own.upload(ctx, spec, store, missing, log)
+	return services, sources, d.upload(ctx, store, missing, log)
 }
 
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
@@ -247,7 +252,22 @@ func sign(services []api.Service, spec *stacks.Spec, out *stacks.Outputs, vault 
 }
 
 // upload uploads the images that are not in the stack's bucket yet. Workers download them from there.
-func (own Services) upload(ctx context.Context, spec *stacks.Spec, store ImageStore, wanted []images.Service, log func(string)) error {
+func (d Deploy) upload(ctx context.Context, store ImageStore, wanted []images.Service, log func(string)) error {
+	if len(wanted) == 0 {
+		return nil
+	}
+	own, spec := d.Services, d.Spec
+	var signer func(key string) string
+	if reader := d.Outputs.Reader; reader != nil {
+		signer = func(key string) string {
+			_, query, _ := strings.Cut(components.SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret), "?")
+			return query
+		}
+	}
+	upload := (*bundle.Store).Upload
+	if (signer != nil || spec.Provider != stacks.ProviderDigitalOcean) && d.nodesLoadLayers(ctx) {
+		upload = (*bundle.Store).UploadLayers
+	}
 	folder, err := own.Bundles()
 	if err != nil {
 		return err
@@ -259,14 +279,21 @@ func (own Services) upload(ctx context.Context, spec *stacks.Spec, store ImageSt
 			Save: func(ctx context.Context, _ string, w io.Writer, log func(string)) error {
 				return store.SaveImage(ctx, image, w, log)
 			},
-			Buckets: own.Buckets,
+			Buckets: own.Buckets, Sign: signer,
 		}
 		at := bundle.Location{Platform: api.Platform(spec.Provider), Region: region, Bucket: bucket, Key: api.BucketServices + "/" + api.ImageArchive(image.Ref)}
-		if err := bundles.Upload(ctx, at, image.Ref, log); err != nil {
+		if err := upload(&bundles, ctx, at, image.Ref, log); err != nil {
 			return fmt.Errorf("%w: %w", errUpload, err)
 		}
 	}
 	return nil
+}
+
+// nodesLoadLayers reports whether all nodes that can run services are known to download images layer by layer.
+func (d Deploy) nodesLoadLayers(ctx context.Context) bool {
+	st, err := ask(ctx, d.Stack.API.Status)
+	nodes := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role == api.RoleMain })
+	return err == nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return !n.Layers })
 }
 
 // planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.

@@ -1,0 +1,222 @@
+// Package layers splits image archives into layers and joins them again, so that only new layers travel to the nodes.
+package layers
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// Image is an image without the content of its layers.
+type Image struct {
+	Names  []string `json:"names"`
+	Config []byte   `json:"config"` // its hash is the image's ID
+	// Layers are the digests of the uncompressed layers, as in Config.
+	Layers []string `json:"layers"`
+}
+
+// Index takes the place of an image's archive in a bucket. The layers are separate objects, see Object.
+type Index struct {
+	Image
+	// Queries are the signatures for the URLs of the layers, by digest, if nodes have no permissions in the bucket.
+	Queries map[string]string `json:"queries,omitempty"`
+}
+
+// Object returns the name of a layer's object, relative to the folder of the index.
+func Object(digest string) string { return "layers/" + strings.TrimPrefix(digest, "sha256:") + ".gz" }
+
+// maxIndex limits the memory that an index can take on a node.
+const maxIndex = 8 << 20
+
+// ReadIndex reads an index. It returns nil if r contains a whole archive instead.
+func ReadIndex(r io.Reader) (*Index, error) {
+	text := bufio.NewReader(io.LimitReader(r, maxIndex))
+	if first, err := text.Peek(1); err != nil || first[0] != '{' {
+		return nil, err
+	}
+	var index Index
+	if err := json.NewDecoder(text).Decode(&index); err != nil {
+		return nil, err
+	}
+	valid := regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+	for _, digest := range index.Layers {
+		if !valid.MatchString(digest) {
+			return nil, fmt.Errorf("invalid layer %q", digest)
+		}
+	}
+	return &index, nil
+}
+
+// manifestFile lists the images of an archive, as entries.
+const manifestFile = "manifest.json"
+
+// entry names an image and its files.
+type entry struct {
+	Config   string
+	RepoTags []string
+	Layers   []string
+}
+
+// Archive is the output of `docker save` in a temporary file. The file has no name, so a killed process leaves nothing behind.
+type Archive struct {
+	Images []Image
+
+	file   *os.File
+	layers map[string]*io.SectionReader
+}
+
+// Split reads the archive that save writes. The caller closes the result.
+func Split(save func(io.Writer) error) (*Archive, error) {
+	file, err := TempFile()
+	if err != nil {
+		return nil, err
+	}
+	if err := save(file); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	a := &Archive{file: file, layers: map[string]*io.SectionReader{}}
+	if err := a.read(); err != nil {
+		return nil, errors.Join(fmt.Errorf("read Docker's image archive: %w", err), file.Close())
+	}
+	return a, nil
+}
+
+// TempFile returns a file that exists until it is closed. It is on a disk, because /tmp is often in memory.
+func TempFile() (*os.File, error) {
+	file, err := os.CreateTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "devctl-image-")
+	if err != nil {
+		return nil, fmt.Errorf("create a temporary file: %w; set TMPDIR to a writable folder", err)
+	}
+	return file, os.Remove(file.Name())
+}
+
+// Close deletes the temporary file.
+func (a *Archive) Close() error { return a.file.Close() }
+
+// Layer returns the content of a layer of one of the images.
+func (a *Archive) Layer(digest string) *io.SectionReader { return rewound(a.layers[digest]) }
+
+func rewound(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r.Outer()) }
+
+func (a *Archive) read() error {
+	files, err := list(a.file)
+	if err != nil {
+		return err
+	}
+	decode := func(name string, into any) ([]byte, error) {
+		if files[name] == nil {
+			return nil, fmt.Errorf("%s is missing", name)
+		}
+		text, err := io.ReadAll(rewound(files[name]))
+		return text, cmp.Or(err, json.Unmarshal(text, into))
+	}
+	var manifest []entry
+	if _, err := decode(manifestFile, &manifest); err != nil {
+		return err
+	}
+	if len(manifest) == 0 {
+		return errors.New("it contains no image")
+	}
+	for _, e := range manifest {
+		var config struct {
+			RootFS struct {
+				Digests []string `json:"diff_ids"`
+			}
+		}
+		text, err := decode(e.Config, &config)
+		if err != nil {
+			return err
+		}
+		for i, digest := range config.RootFS.Digests {
+			if i >= len(e.Layers) || files[e.Layers[i]] == nil {
+				return fmt.Errorf("layer %s is missing", digest)
+			}
+			a.layers[digest] = files[e.Layers[i]]
+		}
+		a.Images = append(a.Images, Image{Names: e.RepoTags, Config: text, Layers: config.RootFS.Digests})
+	}
+	return nil
+}
+
+// list returns the files in a tar archive, by name.
+func list(archive *os.File) (map[string]*io.SectionReader, error) {
+	if _, err := archive.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	files, links := map[string]*io.SectionReader{}, map[string]string{}
+	for r := tar.NewReader(archive); ; {
+		header, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		start, err := archive.Seek(0, io.SeekCurrent)
+		if err != nil {
+			return nil, err
+		}
+		files[header.Name] = io.NewSectionReader(archive, start, header.Size)
+		if header.Typeflag == tar.TypeSymlink { // Docker stores a repeated layer once
+			links[header.Name] = path.Join(path.Dir(header.Name), header.Linkname)
+		}
+	}
+	for name, target := range links {
+		files[name] = files[target]
+	}
+	return files, nil
+}
+
+// Join writes an archive for `podman load`. It calls open once for each layer, except for those that podman has stored. These
+// become empty files: podman finds them by their digests, and checks the digests of all others.
+func Join(w io.Writer, images []Image, stored map[string]bool, open func(digest string) (*io.SectionReader, error)) error {
+	out := tar.NewWriter(w)
+	add := func(name string, content sized) error {
+		if err := out.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: content.Size()}); err != nil {
+			return err
+		}
+		_, err := io.Copy(out, content)
+		return err
+	}
+	var manifest []entry
+	added := map[string]bool{}
+	for i, image := range images {
+		e := entry{Config: fmt.Sprintf("config-%d.json", i), RepoTags: image.Names, Layers: image.Layers}
+		manifest = append(manifest, e)
+		err := add(e.Config, bytes.NewReader(image.Config))
+		if err != nil {
+			return err
+		}
+		for _, digest := range image.Layers {
+			if added[digest] {
+				continue
+			}
+			added[digest] = true
+			var content sized = bytes.NewReader(nil)
+			if !stored[digest] {
+				if content, err = open(digest); err != nil {
+					return fmt.Errorf("layer %s: %w", digest, err)
+				}
+			}
+			if err := add(digest, content); err != nil {
+				return err
+			}
+		}
+	}
+	text, _ := json.Marshal(manifest) // it is plain data
+	return cmp.Or(add(manifestFile, bytes.NewReader(text)), out.Close())
+}
+
+type sized interface {
+	io.Reader
+	Size() int64
+}
