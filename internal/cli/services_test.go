@@ -62,7 +62,7 @@ type fakeImages struct {
 func (f *fakeImages) ImageID(_ context.Context, ref string) (string, error) { return f.ids[ref], nil }
 func (f *fakeImages) Close() error                                          { return nil }
 
-func (f *fakeImages) Pull(_ context.Context, ref string) error {
+func (f *fakeImages) Pull(_ context.Context, ref, _ string) error {
 	f.pulled, f.ids[ref] = append(f.pulled, ref), "sha256:0123456789abcdef"
 	return nil
 }

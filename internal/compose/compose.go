@@ -37,6 +37,8 @@ type Service struct {
 	api.Service
 	// Source is where the image comes from. Its Ref is still empty.
 	Source images.Service
+	// Login is USER:PASSWORD for the image's registry, or empty. The nodes never get it.
+	Login string
 }
 
 // Load reads the services of a stack. As with `docker compose`, later files change what earlier ones say, and a .env file

@@ -33,6 +33,8 @@ type extension struct {
 	Egress    []string `json:"egress"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
+	// Login is the name of a secret for the registry of the image.
+	Login string `json:"login"`
 }
 
 // stackCertificate means the stack's own certificate, unless a secret has this name.
@@ -75,6 +77,9 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	if e.Certificate != "" {
 		out.Certificate = l.certificate(path+".certificate", *out, e.Certificate)
 	}
+	if e.Login != "" {
+		out.Login = l.login(path+".login", s, e.Login)
+	}
 	if out.Egress = l.egress; e.Egress != nil {
 		out.Egress = l.ranges(path+".egress", e.Egress)
 	}
@@ -102,11 +107,32 @@ func (l *reader) certificate(path string, s Service, name string) string {
 		return ""
 	}
 	text, ok := l.content(path, name, types.FileObjectConfig(secret))
-	unknown := bool(secret.External) && (l.vault.Offline || len(l.vault.Key) == 0 && l.vault.Hash == nil)
-	if _, err := tls.X509KeyPair([]byte(text), []byte(text)); ok && !unknown && err != nil {
+	if _, err := tls.X509KeyPair([]byte(text), []byte(text)); ok && l.known(secret) && err != nil {
 		l.report(path, "names %s, which must contain a certificate and its key as PEM: %s", name, err)
 	}
 	return l.vault.Hide(s.Name, name, text)
+}
+
+// known reports whether the vault has the real value of a secret.
+func (l *reader) known(secret types.SecretConfig) bool {
+	return !bool(secret.External) || !l.vault.Offline && (len(l.vault.Key) > 0 || l.vault.Hash != nil)
+}
+
+// login returns the credentials for the registry of a service's image.
+func (l *reader) login(path string, s types.ServiceConfig, name string) string {
+	secret, found := l.project.Secrets[name]
+	if !found {
+		l.report(path, "must be the name of a secret that contains USER:PASSWORD")
+		return ""
+	}
+	if s.Build != nil {
+		l.report(path, "only works for a service without build: remove it, and run `docker login` for the images in a Dockerfile")
+	}
+	text, ok := l.content(path, name, types.FileObjectConfig(secret))
+	if ok && l.known(secret) && !strings.Contains(text, ":") {
+		l.report(path, "names %s, which must contain USER:PASSWORD", name)
+	}
+	return strings.TrimRight(text, "\r\n")
 }
 
 // stackEgress returns what all services can connect to outside the stack, unless they have their own key.

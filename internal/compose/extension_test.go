@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -117,6 +118,28 @@ func TestRestartOfServers(t *testing.T) {
 	for _, s := range all {
 		if s.Trigger != nil || s.Instances != 1 {
 			t.Errorf("%s has %d instances and the trigger %+v", s.Name, s.Instances, s.Trigger)
+		}
+	}
+}
+
+// TestLogin checks that the credentials for a registry are neither deployed nor shown.
+func TestLogin(t *testing.T) {
+	t.Parallel()
+	for service, problem := range map[string]string{
+		"image: a, x-devctl: {login: good}":         "",
+		"image: a, x-devctl: {login: bad}":          "names bad, which must contain USER:PASSWORD",
+		"image: a, x-devctl: {login: 'bob:geheim'}": "must be the name of a secret",
+		"build: ., x-devctl: {login: good}":         "only works for a service without build",
+	} {
+		v := &Vault{Key: []byte("key")}
+		all, err := Load(team(files(t, map[string]string{
+			"good": "bob:geheim\n", "bad": "geheim", "team.yaml": "services: {a: {" + service + "}}\nsecrets: {good: {file: good}, bad: {file: bad}}",
+		})), nil, v)
+		if problem == "" && (err != nil || all[0].Login != "bob:geheim" || len(v.Values) > 0) {
+			t.Errorf("%s: services %+v, secrets %v: %v", service, all, v.Values, err)
+		}
+		if problem != "" && (err == nil || !strings.Contains(err.Error(), problem) || strings.Contains(err.Error(), "geheim")) {
+			t.Errorf("%s: %v, want %s", service, err, problem)
 		}
 	}
 }

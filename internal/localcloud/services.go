@@ -16,8 +16,11 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/registry"
 
 	"devctl/images"
 	"devctl/internal/api"
@@ -80,12 +83,46 @@ func (c *Cloud) ImagePorts(ctx context.Context, ref string) (ports []int, err er
 	return slices.Compact(ports), err
 }
 
-// Pull downloads an image. Docker's own program does it, because it has the logins of its user.
-func (c *Cloud) Pull(ctx context.Context, ref string) error {
-	if err := runDocker(ctx, c.environ(), "", "pull", "--quiet", ref); err != nil {
-		return fmt.Errorf("pull image %q: %w", ref, err)
+// Pull downloads an image. login is USER:PASSWORD. Without it, Docker's own program pulls, because it has the logins of its user.
+func (c *Cloud) Pull(ctx context.Context, ref, login string) error {
+	action := fmt.Sprintf("pull image %q", ref)
+	if login == "" {
+		return c.explain(ctx, action, runDocker(ctx, c.environ(), "", "pull", "--quiet", ref))
 	}
-	return nil
+	return c.explain(ctx, action, c.pullAs(ctx, ref, login))
+}
+
+// pullAs sends the login in a request to Docker's engine, so it is in no file and no argument.
+func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
+	name, err := reference.ParseNormalizedNamed(ref)
+	if err != nil {
+		return err
+	}
+	var options image.PullOptions
+	if c.Architecture != "" {
+		options.Platform = "linux/" + c.Architecture
+	}
+	user, password, _ := strings.Cut(login, ":")
+	options.RegistryAuth, err = registry.EncodeAuthConfig(registry.AuthConfig{Username: user, Password: password, ServerAddress: reference.Domain(name)})
+	if err != nil {
+		return err
+	}
+	progress, err := c.docker.ImagePull(ctx, ref, options)
+	if err != nil {
+		return err
+	}
+	defer progress.Close()
+	for messages := json.NewDecoder(progress); ; {
+		var message struct{ ErrorDetail struct{ Message string } }
+		switch err := messages.Decode(&message); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case message.ErrorDetail.Message != "":
+			return errors.New(message.ErrorDetail.Message)
+		}
+	}
 }
 
 // ProvideServices makes the images available on the stack's workers. It builds and sends only what is missing, and removes

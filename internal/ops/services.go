@@ -38,7 +38,8 @@ type ImageStore interface {
 	ImageID(ctx context.Context, ref string) (string, error)
 	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
 	ImagePorts(ctx context.Context, ref string) ([]int, error)
-	Pull(ctx context.Context, ref string) error
+	// Pull downloads an image. login is USER:PASSWORD, or empty for the logins of Docker's user.
+	Pull(ctx context.Context, ref, login string) error
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.
@@ -110,8 +111,12 @@ func imageRef(ctx context.Context, s compose.Service, store ImageStore, pull boo
 	}
 	id, err := store.ImageID(ctx, s.Source.From)
 	if err == nil && id == "" && pull {
-		if err := store.Pull(ctx, s.Source.From); err != nil {
-			return "", WithNext(err, "check the image's name and `docker login`, or give service "+s.Name+" an image that `docker images` lists; then %s", "deploy")
+		if err := store.Pull(ctx, s.Source.From, s.Login); err != nil {
+			login := "`docker login`"
+			if s.Login != "" {
+				login = "the secret in x-devctl.login"
+			}
+			return "", WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then %s", "deploy")
 		}
 		id, err = store.ImageID(ctx, s.Source.From)
 	}
