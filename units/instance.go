@@ -158,7 +158,14 @@ func Discard(volume, user, disk string) Unit {
 
 // limits returns how much memory and processor time a container of a service may use.
 func limits(s api.Service) []setting {
-	out := []setting{{"OOMScoreAdjust", "500"}} // if the node has no memory left, devctl's own services stay
+	return append([]setting{{"OOMScoreAdjust", oomScore}}, quotas(s)...)
+}
+
+// oomScore lets devctl's own services stay if the node has no memory left.
+const oomScore = "500"
+
+// quotas returns the limits that the service itself sets.
+func quotas(s api.Service) (out []setting) {
 	if s.Memory > 0 {
 		out = append(out, setting{"MemoryMax", strconv.FormatInt(s.Memory, 10)})
 	}
@@ -238,14 +245,32 @@ func healthOptions(h *api.HealthCheck) []string {
 // Once returns the command that runs a program in a new container of a service, on a node with one of its units. The
 // container is deleted when the program ends. number is not 0, and differs for containers that run at the same time.
 func Once(s api.Service, unit string, number uint16, terminal bool, argv []string) []string {
-	out := []string{podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run"}
+	out := []string{podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run",
+		"--oom-score-adj=" + oomScore}
 	if terminal {
 		out = append(out, "--tty")
 	}
 	if s.Disk != "" {
 		out = append([]string{"/bin/sh", "-c", RequireDisk(s.Disk) + `exec "$@"`, "sh"}, out...)
 	}
-	return slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv)
+	return scoped(quotas(s), slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv))
+}
+
+// scoped returns a command that runs argv within limits. argv is in the environment, because some versions of systemd-run replace
+// variables in their arguments.
+func scoped(limits []setting, argv []string) []string {
+	if len(limits) == 0 {
+		return argv
+	}
+	script := "exec"
+	for _, word := range argv {
+		script += " '" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	out := []string{"env", "DEVCTL_RUN=" + script, "systemd-run", "--scope", "--quiet", "--collect"}
+	for _, limit := range limits {
+		out = append(out, "--property="+limit.name+"="+limit.value)
+	}
+	return append(out, "/bin/sh", "-c", "eval \"`printenv DEVCTL_RUN`\"")
 }
 
 // list returns a list of words as podman expects it in one option.

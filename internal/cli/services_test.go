@@ -23,6 +23,7 @@ import (
 	"devctl/internal/aws"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
+	"devctl/internal/layers"
 	"devctl/internal/ops"
 	"devctl/internal/plan"
 	"devctl/stacks"
@@ -87,8 +88,8 @@ func (f *fakeImages) PackageList(_ context.Context, _, ref string) ([]byte, erro
 
 func (f *fakeImages) SaveImage(_ context.Context, image images.Service, w io.Writer, _ func(string)) error {
 	f.saved = append(f.saved, image.Ref)
-	_, err := io.WriteString(w, "layers of "+image.Ref)
-	return err
+	config := []byte(`{"rootfs": {"diff_ids": []}}`)
+	return layers.Join(w, []layers.Image{{Names: []string{image.Ref}, Config: config}}, nil, nil)
 }
 
 func (f *fakeImages) ProvideServices(_ context.Context, _ string, _ *images.Set, wanted []images.Service, _ []string, _ func(string)) error {
@@ -159,8 +160,7 @@ func TestServicesOnClouds(t *testing.T) {
 			w.run("deploy").want(t, 0)
 			w.run("deploy").want(t, 0)
 			sent := w.cluster.deploys[1]
-			for _, s := range sent.Deployment.Services {
-				key := "services/" + api.ImageArchive(s.Image)
+			open := func(key string) io.Reader {
 				object, err := memory.GetObject(bucket, key, nil)
 				if err != nil {
 					t.Fatal(err)
@@ -169,7 +169,11 @@ func TestServicesOnClouds(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if text, err := io.ReadAll(unpacked); string(text) != "layers of "+s.Image {
+				return unpacked
+			}
+			for _, s := range sent.Deployment.Services {
+				key := "services/" + api.ImageArchive(s.Image)
+				if text, err := io.ReadAll(open(key)); !strings.Contains(string(text), `"RepoTags":["`+s.Image) {
 					t.Errorf("the archive of %s contains %q, %v", s.Name, text, err)
 				}
 				signed := sent.Secrets[strings.TrimSuffix(strings.TrimPrefix(s.Archive, "${secret:"), "}")]
@@ -183,6 +187,23 @@ func TestServicesOnClouds(t *testing.T) {
 			}
 			if len(sent.Deployment.Services) != 2 || len(store.saved) != 2 {
 				t.Errorf("%d services, and the saved images are %v", len(sent.Deployment.Services), store.saved)
+			}
+
+			// The bucket only gets an index if no node needs a whole archive.
+			for _, older := range []int{1, 0} {
+				st := testStatus()
+				for i := range st.Nodes {
+					st.Nodes[i].Layers = i < len(st.Nodes)-older
+				}
+				w.cluster.statuses = []api.Status{st}
+				key := "services/" + api.ImageArchive(sent.Deployment.Services[0].Image)
+				if _, err := memory.DeleteObject(bucket, key); err != nil {
+					t.Fatal(err)
+				}
+				w.run("deploy").want(t, 0)
+				if index, err := layers.ReadIndex(open(key)); err != nil || (index == nil) != (older > 0) {
+					t.Errorf("with %d older nodes, the index is %+v: %v", older, index, err)
+				}
 			}
 
 			// An operator without rights in the bucket can only use the images that run.
@@ -199,7 +220,7 @@ func TestServicesOnClouds(t *testing.T) {
 			w.run("--access", operator, "deploy").want(t, 1, "the workers cannot get a new image: ", "next: an admin can deploy this image")
 			w.write("stacks/team.yaml", strings.ReplaceAll(teamFile, "8080", "8081"))
 			w.run("--access", operator, "deploy").want(t, 1, "publishes the new port 8081: an admin must run `devctl up`")
-			if len(w.cluster.own) != 1 || len(store.saved) != 2 {
+			if len(w.cluster.own) != 1 || len(store.saved) != 4 {
 				t.Errorf("%d deployments, and the saved images are %v", len(w.cluster.own), store.saved)
 			}
 		})
@@ -304,7 +325,7 @@ func TestExecInAService(t *testing.T) {
 	w.run("run", "web", "--", "ls", "-l").want(t, 0)
 	want := []string{
 		"local/worker-2: podman exec --interactive app-web-1 ls -l", "local/worker-1: podman exec --interactive app-web-2 ls", "local/main-1: ls",
-		"local/worker-2: /usr/bin/podman run --rm --interactive --pull=never --cgroups=disabled --log-driver=none --hostname=web-run " +
+		"local/worker-2: /usr/bin/podman run --rm --interactive --pull=never --cgroups=disabled --log-driver=none --hostname=web-run --oom-score-adj=500 " +
 			"--entrypoint=[\"/app\"] --env-file=/etc/devctl/services/app-web-1.service/environment --security-opt=label=disable " +
 			"--ulimit=host --volume=/etc/devctl/services/services-proxy.service/hosts:/etc/hosts:ro --no-healthcheck web:1 ls -l",
 	}
