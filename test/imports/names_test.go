@@ -1,0 +1,85 @@
+package imports
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// names lists the packages whose code may name a product or a cloud. The names belong in homes. exceptions still have some, and
+// this list must only get shorter.
+var names = []struct {
+	pattern           *regexp.Regexp
+	homes, exceptions []string
+}{
+	{
+		pattern: product,
+		homes: []string{
+			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/rediscluster",
+			"internal/redis", "internal/rdb", "internal/haproxy", "internal/keepalived", "internal/getaredis", "internal/mrredis",
+		},
+		exceptions: []string{
+			"components", "components/aws", "ignition", "internal/api", "internal/cli", "internal/cli/planview", "internal/clouds",
+			"internal/compose", "internal/controller", "internal/daemon", "internal/discovery", "internal/endpoint",
+			"internal/engine", "internal/kinds/containers", "internal/kinds/kind", "internal/ops", "internal/plan", "units",
+		},
+	},
+	{
+		pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
+		homes:   []string{"stacks", "components/aws", "components/digitalocean", "internal/aws", "internal/digitalocean", "internal/clouds"},
+		exceptions: []string{
+			"cmd/pulumi-resource-devctl", "components", "ignition", "internal/api", "internal/bundle", "internal/cli",
+			"internal/cli/planview", "internal/daemon", "internal/endpoint", "internal/kinds/balancer", "internal/metadata",
+			"internal/ops", "internal/provider", "internal/standin", "internal/updates", "units",
+		},
+	},
+}
+
+func TestNames(t *testing.T) {
+	t.Parallel()
+	all := packages(t)
+	for name, p := range all {
+		if len(p.GoFiles) == 0 || matches("test/...", name) || matches("examples/...", name) {
+			continue
+		}
+		for _, rule := range names {
+			if slices.Contains(rule.homes, name) {
+				continue
+			}
+			found, excepted := findName(t, filesOf(t, all, name), rule.pattern), slices.Contains(rule.exceptions, name)
+			if found != "" && !excepted {
+				t.Errorf("%s: move this code to one of %v", found, rule.homes)
+			}
+			if found == "" && excepted {
+				t.Errorf("%s no longer names %s: remove it from the exceptions", name, rule.pattern)
+			}
+		}
+	}
+}
+
+// findName describes an identifier or a string that matches the pattern. It returns "" if there is none.
+func findName(t *testing.T, files []string, pattern *regexp.Regexp) (found string) {
+	t.Helper()
+	fset := token.NewFileSet()
+	for _, path := range files {
+		f, err := parser.ParseFile(fset, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range ast.Preorder(f) {
+			switch n := n.(type) {
+			case *ast.Ident:
+				found = pattern.FindString(n.Name)
+			case *ast.BasicLit:
+				found = pattern.FindString(n.Value)
+			}
+			if found != "" {
+				return fset.Position(n.Pos()).String() + " names " + found
+			}
+		}
+	}
+	return ""
+}
