@@ -1,0 +1,68 @@
+package localcloud
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/images"
+	"devctl/internal/layers"
+	"devctl/internal/localcloud/localcloudtest"
+)
+
+// TestProvideServices checks that podman refuses wrong layers, and that an image can use those of the image that it replaces.
+func TestProvideServices(t *testing.T) {
+	const stack = "lclayers"
+	c, ctx, dir := connect(t), t.Context(), t.TempDir()
+	var last string
+	log := func(line string) { last = line }
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	set, err := localcloudtest.Set()
+	must(err)
+	must(c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log))
+	clean := func() {
+		ctx := context.Background()
+		must(errors.Join(c.removeImages(ctx, images.ServicesRepository+stack), c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
+	}
+	clean()
+	t.Cleanup(clean)
+	for _, name := range []string{"a", "b", "c"} {
+		must(os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644))
+	}
+	version := func(file string) []images.Service {
+		build := &images.Build{Context: dir, Inline: "FROM scratch\nCOPY a /\nCOPY " + file + " /a\nCOPY a /\n"} // one layer is there twice
+		return []images.Service{{Ref: images.ServiceRef(stack, strings.Repeat(file, 12)), Build: build}}
+	}
+
+	first := version("b")[0]
+	archive, err := layers.Split(func(w io.Writer) error { return c.SaveImage(ctx, first, w, log) })
+	must(err)
+	defer archive.Close()
+	wrong := func(string) (*io.SectionReader, error) { return archive.Layer(archive.Images[0].Layers[0]), nil }
+	for _, stored := range []map[string]bool{nil, {archive.Images[0].Layers[1]: true}} {
+		err = c.withStore(ctx, stack, set, nil, func(helper string) error {
+			return c.load(ctx, helper, func(w io.Writer) error { return layers.Join(w, archive.Images, stored, wrong) })
+		})
+		if err == nil || !strings.Contains(err.Error(), "Digest did not match") {
+			t.Errorf("load a wrong layer, stored %v: %v", stored, err)
+		}
+	}
+
+	must(c.ProvideServices(ctx, stack, set, version("b"), nil, log))
+	for _, file := range []string{"c", "b"} { // each removes the other
+		last = ""
+		must(c.ProvideServices(ctx, stack, set, version(file), nil, log))
+		if !strings.Contains(last, "new layers: 1,") {
+			t.Errorf("version %s: %q", file, last)
+		}
+	}
+}

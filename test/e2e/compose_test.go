@@ -1,0 +1,378 @@
+package e2e
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+	"golang.org/x/crypto/bcrypt"
+
+	"devctl/internal/api"
+	"devctl/internal/aws"
+	"devctl/internal/bundle"
+	"devctl/internal/digitalocean"
+	"devctl/internal/imageload"
+	"devctl/test/poll"
+)
+
+// Three files as users write them for `docker compose`. No other test builds services with these names, because a build removes
+// the older images of a name.
+const (
+	siteFile = `version: "3.8"
+services:
+  site:
+    build: ./web
+    restart: unless-stopped
+    ports:
+      - "8080:8080"
+    env_file: web.env
+    environment:
+      - COLOUR=green
+    secrets:
+      - password
+    depends_on:
+      - notes
+  notes:
+    container_name: store
+    build:
+      context: ./web
+    restart: always
+    volumes:
+      - ./note.txt:/data/note:ro
+secrets:
+  password:
+    file: ./password.txt
+`
+	databasesFile = `x-database: &database
+  image: ${REDIS_IMAGE:-redis:7}
+  restart: on-failure
+  command: --port 5432 --protected-mode no --dir /var/lib/redis
+  expose:
+    - 5432
+  healthcheck:
+    test: redis-cli -p 5432 ping | grep PONG
+    interval: 30s
+    retries: 5
+services:
+  orders:
+    <<: *database
+    container_name: orders-db
+    volumes:
+      - orders_data:/var/lib/redis
+  users:
+    <<: *database
+    depends_on:
+      orders:
+        condition: service_healthy
+volumes:
+  orders_data:
+`
+	monitorFile = `name: monitoring
+services:
+  monitor:
+    image: ${REDIS_IMAGE:-redis:7}
+    entrypoint: ["/bin/sh", "-c"]
+    command: ["exec sleep infinity"]
+    init: true
+    read_only: true
+    tmpfs: /tmp
+    secrets: [key]
+    deploy:
+      mode: global
+      resources:
+        limits:
+          cpus: "0.50"
+          memory: 64M
+  debug:
+    image: busybox
+    profiles: [debug]
+secrets:
+  key:
+    external: true
+`
+)
+
+// changesFile changes the three files with devctl's own keys.
+const changesFile = `services:
+  site:
+    environment: {COLOUR: blue}
+  private:
+    image: ${PRIVATE_IMAGE}
+    ports: ["8081:8080"]
+    secrets: [{source: token, target: password}]
+    x-devctl: {login: registry}
+secrets:
+  token: {external: true, x-devctl: {command: [printenv, MANAGED]}}
+  registry: {environment: LOGIN}
+`
+
+// TestCompose runs typical Compose files on a small stack. It checks previews, secrets, images and limits.
+func TestCompose(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2ecompose", "198.18.71.0/24")
+	const web, private = "http://198.18.71.10:8080", "http://198.18.71.10:8081"
+	s.withoutRedis(t)
+	s.must(t, "up", "--yes") // it builds the image with Redis
+	machines := s.complete(t)
+
+	s.serve(t, siteFile)
+	s.editSpec(t, "[team.yaml]", "[team.yaml, databases.yaml, monitor.yaml]")
+	for name, content := range map[string]string{
+		"databases.yaml": databasesFile, "monitor.yaml": monitorFile, "changes.yaml": changesFile,
+		".env":    "REDIS_IMAGE=" + newestImage(t, "localhost/devctl/redis"),
+		"web.env": "TOKEN=hidden-variable", "password.txt": "hidden-file", "note.txt": "hello", "web/note": "first",
+		"web/Dockerfile": "FROM scratch\nCOPY app /site\nCOPY note /data/note\nEXPOSE 8080\nENTRYPOINT [\"/site\"]\n",
+	} {
+		s.write(t, "stacks/"+name, content)
+	}
+	s.must(t, "deploy")
+	key := s.must(t, "exec", "monitor", "--", "cat", "/run/secrets/key").stdout
+	if len(key) != 40 {
+		t.Fatalf("the generated secret is %q", key)
+	}
+	// says runs devctl. It checks the exit code, and that the output has the texts and no secret.
+	says := func(t *testing.T, command string, code int, texts ...string) {
+		t.Helper()
+		r := s.run(t, strings.Fields(command)...)
+		out := r.stdout + r.stderr
+		missing := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return strings.Contains(out, text) })
+		if r.code != code || len(missing) > 0 || strings.Contains(out, "hidden-") || strings.Contains(out, key) {
+			t.Errorf("%s: exit %d, want %d, no secret, and also %q:\n%s", command, r.code, code, missing, out)
+		}
+	}
+
+	t.Run("typical files run unchanged", func(t *testing.T) {
+		waitForPage(t, web, "site-1 green\n")
+		waitForPage(t, web+"/password", "hidden-file")
+		waitForPage(t, web+"/store/note", "hello") // at the port that its image exposes
+		says(t, "preview --offline --detailed-exitcode", 0)
+	})
+
+	t.Run("each worker has a global instance, and reaches two databases at one port", func(t *testing.T) {
+		st := s.complete(t)
+		if a, b := home(t, st, "app-monitor-1.service"), home(t, st, "app-monitor-2.service"); a.Name == b.Name {
+			t.Errorf("both instances are on %s", a.Name)
+		}
+		s.must(t, "exec", "monitor-1", "--", "sh", "-ec", "for db in orders users; do redis-cli -h $db -p 5432 set name $db; done")
+		r := s.must(t, "exec", "monitor-2", "--", "sh", "-ec", "for db in orders-db users; do redis-cli -h $db -p 5432 get name; done")
+		if r.stdout != "orders\nusers\n" {
+			t.Errorf("the databases answer %q", r.stdout)
+		}
+	})
+
+	t.Run("instances and single runs have limits", func(t *testing.T) {
+		p := s.start(t, "run", "monitor", "--", `word='a $b'; echo "${word}"; exec sleep infinity`)
+		p.until("the command runs", func() bool { return strings.Contains(p.said.String(), "a $b\n") })
+		poll.Until(t, "the kernel limits all three programs", func() error {
+			var all []string
+			for _, worker := range []string{"worker-1", "worker-2"} {
+				all = append(all, strings.Fields(docker(t, "exec", node(t, machines, worker).ID, "sh", "-c", limitsScript))...)
+			}
+			if !slices.Equal(all, slices.Repeat([]string{"50000", "100000", "67108864"}, 3)) {
+				return fmt.Errorf("the limits are %v", all)
+			}
+			return nil
+		})
+		if r := s.run(t, "run", "monitor", "--", "exit 7"); r.code != 7 {
+			t.Errorf("a failed command: exit %d\n%s", r.code, r.stderr)
+		}
+	})
+
+	t.Run("two services cannot publish one port", func(t *testing.T) {
+		s.write(t, "stacks/team.yaml", strings.Replace(siteFile, "restart: always", `ports: ["8080:80"]`, 1))
+		says(t, "preview", 2, "team.yaml:6", "services.site.ports", "publishes port 8080, as notes does")
+		s.write(t, "stacks/team.yaml", siteFile)
+	})
+
+	image := s.pushPrivate(t, "bob", "hidden-login")
+	s.env = []string{"PRIVATE_IMAGE=" + image, "MANAGED=hidden-command", "LOGIN=bob:hidden-wrong"}
+	s.editSpec(t, "monitor.yaml]", "monitor.yaml, changes.yaml]")
+	s.write(t, "stacks/web.env", "TOKEN=hidden-other")
+
+	t.Run("previews show fields and hide secrets", func(t *testing.T) {
+		fields := []string{"COLOUR=green", "COLOUR=blue", "TOKEN=", "app-private-1", home(t, s.complete(t), "app-site-1.service").Name}
+		says(t, "preview -o markdown", 0, append(fields, "```diff")...)
+		s.env = append(s.env, "DOCKER_HOST=unix:///missing")
+		says(t, "preview --offline", 0, append(fields, "Docker was not asked")...)
+		s.env = s.env[:len(s.env)-1]
+	})
+
+	t.Run("a registry needs its password, and only new layers travel", func(t *testing.T) {
+		says(t, "deploy", 1, "pull image", "unauthorized", "x-devctl.login")
+		s.env = append(s.env, "LOGIN=bob:hidden-login")
+		s.write(t, "stacks/web/note", "second")
+		says(t, "deploy", 0, "3 sent to the workers", "(new layers: 1, 0.0 MiB)")
+		waitForPage(t, web+"/note", "second")
+		waitForPage(t, private+"/note", "first")
+		waitForPage(t, private+"/password", "hidden-command")
+		sameMachines(t, machines, s.complete(t))
+	})
+
+	t.Run("only new layers travel through a bucket", func(t *testing.T) {
+		s.sendThroughBucket(t, node(t, machines, "main-1").ID, image)
+	})
+
+	t.Run("changed secrets update their services", func(t *testing.T) {
+		s.write(t, "stacks/password.txt", "hidden-new-file")
+		s.env = append(s.env, "MANAGED=hidden-new-command")
+		says(t, "deploy", 0)
+		waitForPage(t, web+"/password", "hidden-new-file")
+		waitForPage(t, private+"/password", "hidden-new-command")
+		if now := s.must(t, "exec", "monitor-2", "--", "cat", "/run/secrets/key").stdout; now != key {
+			t.Errorf("the generated secret %q became %q", key, now)
+		}
+	})
+
+	t.Run("all services go back after devctl was killed", func(t *testing.T) {
+		before := s.status(t).Deployed
+		s.env = append(s.env, "MANAGED=hidden-undone")
+		const broken = "none}\n    healthcheck: {test: [CMD, /site, check]}\n    deploy: {update_config: {monitor: 5s}}"
+		s.write(t, "stacks/changes.yaml", strings.Replace(changesFile, "blue}", broken, 1))
+		p := s.start(t, "deploy")
+		s.waitStatus(t, "the controllers have the deployment", func(st api.Status) error {
+			if st.Deployed == before && st.Rollback == nil {
+				return fmt.Errorf("devctl says:\n%s", &p.said)
+			}
+			return nil
+		})
+		p.signal(syscall.SIGKILL)
+		s.waitStatus(t, "the services run as before", func(st api.Status) error {
+			if st.Rollback == nil || !st.Settled || !st.Healthy {
+				return fmt.Errorf("rollback %+v, problems %q", st.Rollback, st.Problems)
+			}
+			return nil
+		})
+		waitForPage(t, web, "site-1 blue\n")
+		waitForPage(t, private+"/password", "hidden-new-command")
+		says(t, "status", 0, "as before")
+	})
+}
+
+// limitsScript prints the CPU quota, its period and the memory limit of each `sleep infinity` on a node, with cgroup v1 or v2.
+const limitsScript = `cd /sys/fs/cgroup
+for pid in $(pgrep -xf 'sleep infinity'); do
+	group() { grep -E "^[0-9]+:$1:" /proc/$pid/cgroup | grep -oE 'system.slice/(app-|run-)[^/]+'; }
+	if [ -e cgroup.controllers ]; then
+		cat $(group)/cpu.max $(group)/memory.max
+	else
+		cpu=cpu/$(group 'cpu(,cpuacct)?')
+		cat $cpu/cpu.cfs_quota_us $cpu/cpu.cfs_period_us memory/$(group memory)/memory.limit_in_bytes
+	fi
+done`
+
+// waitForPage waits until a URL answers with a text.
+func waitForPage(t *testing.T, url, want string) {
+	t.Helper()
+	poll.Until(t, url+" answers "+want, func() error {
+		text, err := fetch(http.DefaultClient, url)
+		if err == nil && text != want {
+			err = fmt.Errorf("it answers %q", text)
+		}
+		return err
+	})
+}
+
+// pushPrivate starts a registry with a password, and pushes the image of the folder web. It returns a name that only the registry has.
+func (s *stack) pushPrivate(t *testing.T, user, password string) string {
+	t.Helper()
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(s.dir, "registry")
+	s.write(t, "registry/users", user+":"+string(hash))
+	s.write(t, "registry/config.yml", `version: 0.1
+http: {addr: "127.0.0.1:0"}
+storage: {filesystem: {rootdirectory: `+dir+`}}
+auth: {htpasswd: {realm: test, path: users}}`)
+	var log output
+	registry := exec.CommandContext(t.Context(), "docker-registry", "serve", "config.yml")
+	registry.Dir, registry.Stderr = dir, &log
+	if err := registry.Start(); err != nil {
+		t.Fatalf("%v: run `scripts/prerequisites test` first", err)
+	}
+	t.Cleanup(func() { _ = registry.Wait() }) // the end of the test kills it
+	var address string
+	poll.Until(t, "the registry listens", func() error {
+		if address = regexp.MustCompile(`127\.0\.0\.1:[1-9]\d+`).FindString(log.String()); address == "" {
+			return fmt.Errorf("it says: %s", &log)
+		}
+		return nil
+	})
+	s.write(t, "registry/config.json", fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, address, base64.StdEncoding.EncodeToString([]byte(user+":"+password))))
+	image := address + "/private:1"
+	id := docker(t, "build", "--quiet", "--label=test="+rand.Text(), "--tag="+image, filepath.Join(s.dir, "stacks", "web"))
+	t.Cleanup(func() { _ = exec.Command("docker", "rmi", "--force", id[strings.LastIndex(id, ":")+1:]).Run() }) // it may not have been pulled
+	docker(t, "--config", dir, "push", image)
+	docker(t, "rmi", "--force", image)
+	return image
+}
+
+// sendThroughBucket sends an image with two layers to a node's podman as on a cloud, and then the site's image with one other layer.
+func (s *stack) sendThroughBucket(t *testing.T, node, first string) {
+	var requests output
+	fake := gofakes3.New(s3mem.New(), gofakes3.WithAutoBucket(true)).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/layers/") {
+			fmt.Fprintln(&requests, r.Method, r.URL.RawQuery)
+		}
+		fake.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	store := bundle.Store{
+		Sign: func(string) string { return "signed" },
+		Save: func(ctx context.Context, image string, w io.Writer, _ func(string)) error {
+			save := exec.CommandContext(ctx, "docker", "save", image)
+			save.Stdout = w
+			return save.Run()
+		},
+		Buckets: func(context.Context, api.Platform, string) (aws.Client, error) {
+			key := func(context.Context) (sdk.Credentials, error) {
+				return sdk.Credentials{AccessKeyID: "id", SecretAccessKey: "secret"}, nil
+			}
+			return aws.Client{Region: "test", Endpoint: func(string) string { return server.URL }, Credentials: sdk.CredentialsProviderFunc(key)}, nil
+		},
+	}
+	loader := imageload.Loader{Open: digitalocean.Open, Podman: filepath.Join(s.dir, "podman"), Dir: t.TempDir(), Stall: poll.Limit, Log: slog.New(slog.NewTextHandler(&requests, nil))}
+	s.write(t, "podman", fmt.Sprintf(`#!/bin/sh
+[ "$1" != load ] || exec docker exec -i %[1]s podman load <"${3#--input=}"
+exec docker exec %[1]s podman "$@"`, node))
+	if err := os.Chmod(loader.Podman, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, image := range []string{first, newestImage(t, "localhost/devctl-services/site")} {
+		at := bundle.Location{Bucket: "stack", Key: "services/" + api.ImageArchive(image)}
+		if err := store.UploadLayers(t.Context(), at, image, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		if err := loader.Load(t.Context(), image, server.URL+"/"+at.String()+"?a/b"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if all := requests.String(); strings.Count(all, "PUT") != 3 || strings.Count(all, "GET signed") != 3 {
+		t.Errorf("want three uploads and three downloads of layers:\n%s", all)
+	}
+}
+
+// newestImage returns the name of Docker's newest image in a repository.
+func newestImage(t *testing.T, repository string) string {
+	t.Helper()
+	name, _, _ := strings.Cut(docker(t, "images", "--format={{.Repository}}:{{.Tag}}", repository), "\n")
+	return name
+}
