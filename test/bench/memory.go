@@ -15,6 +15,9 @@ const (
 	maxPrivate  = 6  // MB
 )
 
+// agentMemory prints the memory of a node's agent.
+const agentMemory = "cat /proc/$(systemctl show --property MainPID --value devctl-agent.service)/smaps_rollup"
+
 // memory measures the memory of the idle agent of every role, as the kernel counts it.
 func (b *bench) memory() (section, error) {
 	s := section{
@@ -33,7 +36,7 @@ func (b *bench) memory() (section, error) {
 		return s, b.ctx.Err()
 	}
 	for _, node := range []string{"main-1", "worker-1", "data-1"} {
-		rollup, err := b.onNode(node, "cat /proc/$(systemctl show --property MainPID --value devctl-agent.service)/smaps_rollup")
+		rollup, err := b.onNode(node, agentMemory)
 		if err != nil {
 			return s, err
 		}

@@ -13,6 +13,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/backoff"
 )
 
 const (
@@ -35,7 +37,7 @@ func (b *bench) servers() (section, error) {
 	s := section{
 		title: "Redis servers on request",
 		text: fmt.Sprintf("The time from the request until each server has confirmed a `SET`, and has all replicas in sync. The competitor is `podman run` with\n"+
-			"the same image on the same workers, with all containers started at once. %d turns.", serverTurns),
+			"the same image, a volume and an append-only file, on the same workers. All containers start at once. %d turns.", serverTurns),
 		head: []string{"what", "devctl", "podman run", "ratio", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
@@ -249,7 +251,8 @@ func (b *bench) podmanRedis(count, replicas int) error {
 	const script = `. /run/devctl/platform.env
 run() {
 	podman run --detach --rm --name "bench-$1" --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
-		--tmpfs /data --workdir /data --entrypoint redis-server %s --port "$1" --protected-mode no --repl-diskless-sync-delay 0 $2 >/dev/null
+		--read-only --cap-drop all --volume /var/lib/redis --entrypoint redis-server %s \
+		--dir /var/lib/redis --appendonly yes --save "" --port "$1" --protected-mode no --repl-diskless-sync-delay 0 $2 >/dev/null
 }
 for port in %s; do run $port "%s" & done
 wait`
@@ -288,7 +291,7 @@ wait`
 
 func (b *bench) podmanStop() error {
 	for _, worker := range workers {
-		if _, err := b.onNode(worker, "podman ps --quiet --filter name=^bench- | xargs --no-run-if-empty podman rm --force --time 0 >/dev/null"); err != nil {
+		if _, err := b.onNode(worker, "podman ps --quiet --filter name=^bench- | xargs --no-run-if-empty podman rm --force --volumes --time 0 >/dev/null"); err != nil {
 			return err
 		}
 	}
@@ -323,10 +326,8 @@ awk '{print $1 / 1e9}' /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || awk '
 		return 0, 0, err
 	}
 	begun := time.Now()
-	select {
-	case <-time.After(quietTime):
-	case <-b.ctx.Done():
-		return 0, 0, b.ctx.Err()
+	if err := backoff.Sleep(b.ctx, quietTime); err != nil {
+		return 0, 0, err
 	}
 	passed := time.Since(begun).Seconds()
 	memory, after, err := look()

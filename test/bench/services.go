@@ -1,13 +1,18 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/api"
+	"devctl/internal/plan"
 )
 
 const (
@@ -26,23 +31,15 @@ func (b *bench) services() (section, error) {
 	if err := b.stand(); err != nil {
 		return s, err
 	}
-	const file = "bench-services.yaml"
-	if err := b.spec("  devctl:redis:", "  devctl:services: ["+file+"]\n  devctl:redis:"); err != nil {
-		return s, err
-	}
 	deploy := func(count int, version string) error {
 		var text strings.Builder
-		text.WriteString("services:\n  base: {image: " + b.images.Deployed().Redis + "}\n") // a file needs a service
+		text.WriteString("  base: {image: " + b.images.Deployed().Redis + "}\n") // a file needs a service
 		for i := range count {
 			fmt.Fprintf(&text, "  s%d:\n    image: %s\n    environment: {VERSION: %q}\n"+
 				"    healthcheck: {test: [CMD, redis-cli, ping], interval: 1h}\n    deploy: {update_config: {order: start-first}}\n",
 				i, b.images.Deployed().Redis, version)
 		}
-		if err := os.WriteFile(filepath.Join(b.dir, "stacks", file), []byte(text.String()), 0o644); err != nil {
-			return err
-		}
-		_, err := b.devctl("deploy")
-		return err
+		return b.deployServices(text.String())
 	}
 	if err := deploy(0, ""); err != nil { // this brings the image to the nodes
 		return s, err
@@ -77,6 +74,80 @@ func (b *bench) services() (section, error) {
 		s.rows = append(s.rows, append([]string{c.what, seconds(median(all[0])), seconds(median(all[1])), spread(each)}, atMost(median(each), c.most)...))
 	}
 	return s, b.spec()
+}
+
+// deployServices deploys the services of a Compose file, and no others.
+func (b *bench) deployServices(services string) error {
+	const file = "bench-services.yaml"
+	err := errors.Join(b.spec("  devctl:redis:", "  devctl:services: ["+file+"]\n  devctl:redis:"),
+		os.WriteFile(filepath.Join(b.dir, "stacks", file), []byte("services:\n"+services), 0o644))
+	if err == nil {
+		_, err = b.devctl("deploy")
+	}
+	return err
+}
+
+// answering is a configuration with which HAProxy is a small web server.
+const answering = "defaults\n mode http\nfrontend web\n bind :8080\n http-request return status 200\n"
+
+// servicesIdle measures what services cost that do nothing, and the time to plan many.
+func (b *bench) servicesIdle() (section, error) {
+	s := section{
+		title: "Services from Compose files: cost",
+		text:  fmt.Sprintf("The agents check the URLs of %d services every 5 seconds. The plan updates all instances.", manyServices),
+		head:  []string{"what", "value", "bound", ""},
+	}
+	if err := b.stand(); err != nil {
+		return s, err
+	}
+	var text strings.Builder
+	for i := range manyServices {
+		fmt.Fprintf(&text, "  s%d: {image: %s, entrypoint: [haproxy, -n, '10', -f, /web], configs: [web], expose: [8080], x-devctl: {check: {url: 'http://127.0.0.1:8080/', interval: 5s}}}\n",
+			i, b.images.Deployed().HAProxy)
+	}
+	if err := b.deployServices(fmt.Sprintf("%sconfigs: {web: {content: %q}}\n", &text, answering)); err != nil {
+		return s, err
+	}
+	load, err := b.idleLoad("devctld agent")
+	if err != nil {
+		return s, err
+	}
+	rollup, err := b.onNode(workers[0], agentMemory)
+	if err != nil {
+		return s, err
+	}
+	resident, planned := megabytes(rollup, "Rss:"), planning()
+	s.rows = [][]string{
+		append([]string{"all agents, with the checks", fmt.Sprintf("%.1f %% of a core", load)}, atMost(load, 5)...),
+		append([]string{"resident memory of a worker's agent", fmt.Sprintf("%.1f MB", resident)}, atMost(resident, 12)...),
+		append([]string{"a plan for 50 nodes and 1,000 instances", seconds(planned)}, atMost(planned.Seconds(), 1)...),
+	}
+	return s, errors.Join(b.spec(), b.destroy())
+}
+
+// planning returns how long one processor needs to plan an update of 1,000 instances on 50 workers.
+func planning() time.Duration {
+	d := api.Deployment{Endpoint: api.EndpointSpec{Address: prefix + ".10", Prefix: 24}}
+	for i := range 50 {
+		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint("worker-", i+1), Role: api.RoleWorker, Zone: fmt.Sprint(i % 3), Address: fmt.Sprint(prefix, ".", 21+i)})
+		d.Services = append(d.Services, api.Service{Name: fmt.Sprint("s", i), Instances: 20, Image: "web:1", StartFirst: true, Ports: []api.ServicePort{{Target: 80}}})
+	}
+	var current []api.Assignment
+	now := plan.Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}
+	for _, n := range d.Nodes {
+		now.Live[n.Name], now.Units[n.Name] = true, map[string]api.UnitStatus{}
+	}
+	for _, op := range plan.Assignments(d, nil) {
+		a := op.Assignment
+		current, now.Units[a.Node][a.Unit] = append(current, a), api.UnitStatus{Active: "active", Sub: "running", Hash: a.Hash}
+	}
+	for i := range d.Services {
+		d.Services[i].Image = "web:2"
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	begun := time.Now()
+	plan.Next(plan.Assignments(d, current), current, now)
+	return time.Since(begun)
 }
 
 // podmanServices starts containers at once. An update also stops those of the version before.

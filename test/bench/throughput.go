@@ -33,6 +33,8 @@ type rival struct {
 	run   func(load) (rate, error)
 }
 
+var throughputHead = []string{"clients", "compared with", "command", "clients at once", "pipeline", "turns", "ours", "p99", "theirs", "p99", "ratio", "bound", ""}
+
 // throughput measures what clients get through the virtual IP and the load balancer.
 func (b *bench) throughput() (section, error) {
 	s := section{
@@ -46,7 +48,7 @@ func (b *bench) throughput() (section, error) {
 			"\n"+
 			"A turn takes %s, after a warm-up of %s. The ratio is that of all commands, with its standard error. There are at least %d turns,\n"+
 			"and more until the standard error is at most %.3g, up to %d.", valueSize, loadTime, warmTime, minTurns, maxError, maxTurns),
-		head: []string{"clients", "compared with", "command", "clients at once", "pipeline", "turns", "ours", "p99", "theirs", "p99", "ratio", "bound", ""},
+		head: throughputHead,
 	}
 	if err := b.stand(); err != nil {
 		return s, err
