@@ -18,6 +18,8 @@ type Access struct {
 	Instances bool
 	Disks     bool  // data nodes run such services too: those with volumes
 	Published []int // ports of these services that clients may use, sorted
+	// PagePort and MrRedisPort are ports of the load balancers that lead to the controllers; 0 if they are off.
+	PagePort, MrRedisPort int
 }
 
 // Protocol is the protocol of a rule.
@@ -94,7 +96,11 @@ func (a Access) Rules() []Rule {
 		// The controllers manage their copies and the Sentinels, whose port is in this range too.
 		among("instances", api.RoleData, TCP, api.FirstInstancePort, api.LastInstancePort, api.RoleMain)
 	}
-	for _, port := range a.Published {
+	pages := slices.DeleteFunc([]int{a.PagePort, a.MrRedisPort}, func(port int) bool { return port == 0 })
+	if len(pages) > 0 {
+		among("page", api.RoleMain, TCP, api.PagePort, api.PagePort, api.RoleWorker)
+	}
+	for _, port := range slices.Concat(a.Published, pages) {
 		outside(fmt.Sprintf("port-%d-from-clients", port), api.RoleWorker, port, port, a.ClientCIDRs)
 	}
 

@@ -133,6 +133,7 @@ func (s *Spec) access() components.Access {
 		AdminCIDRs: s.AdminCIDRs, ClientCIDRs: s.Endpoint.ClientCIDRs,
 		EndpointPort: s.Endpoint.Port, StatsPort: s.Endpoint.StatsPort, Shards: s.ShardPorts(),
 		Instances: s.cloud(), Disks: s.Nodes.Data.Disk > 0, Published: s.Published,
+		PagePort: s.Page.Port, MrRedisPort: s.MrRedis.Port,
 	}
 }
 

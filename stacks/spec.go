@@ -281,21 +281,21 @@ func (s *Spec) fillIn() {
 	if s.Redis.Shards == 0 && s.Nodes.Data.Disk == 0 && !s.source.has("devctl:nodes.data.count") {
 		s.Nodes.Data.Count = 0
 	}
+	if s.source.has("devctl:page") {
+		setDefault(&s.Page.Port, 8080)
+		setDefault(&s.Page.Memory, 5*MiB)
+		setDefault(&s.Page.Connections, 5)
+		setDefault(&s.Page.Time, Duration(12*time.Hour))
+		setDefault(&s.Page.PerCaller, 6)
+		setDefault(&s.Page.Total, 40)
+	}
+	if s.source.has("devctl:mrRedis") {
+		setDefault(&s.MrRedis.Port, 5656)
+	}
 	switch s.Provider {
 	case ProviderLocal:
 		setDefault(&s.Backups.Every, "6h")
 		setDefault(&s.Backups.Keep, 28)
-		if s.source.has("devctl:page") {
-			setDefault(&s.Page.Port, 8080)
-			setDefault(&s.Page.Memory, 5*MiB)
-			setDefault(&s.Page.Connections, 5)
-			setDefault(&s.Page.Time, Duration(12*time.Hour))
-			setDefault(&s.Page.PerCaller, 6)
-			setDefault(&s.Page.Total, 40)
-		}
-		if s.source.has("devctl:mrRedis") {
-			setDefault(&s.MrRedis.Port, 5656)
-		}
 	case ProviderAWS:
 		if s.Backups.Bucket != "" {
 			setDefault(&s.Backups.Every, "6h")

@@ -140,7 +140,10 @@ func (l *loader) validatePorts() {
 	if l.sound(port, statsPort) && endpoint.Port == endpoint.StatsPort {
 		l.invalid(statsPort, endpoint.StatsPort, "must differ from %s", port)
 	}
-	used := []int{endpoint.Port, endpoint.StatsPort}
+	used := []int{endpoint.Port, endpoint.StatsPort, api.AgentPort}
+	for shard := range l.spec.ShardPorts() {
+		used = append(used, api.RedisPort(shard+1))
+	}
 	for _, wanted := range []struct {
 		path   string
 		number int

@@ -84,6 +84,11 @@ func (l *loader) validateCloud() {
 	if data := l.spec.Nodes.Data; data.Disk > 0 && l.spec.Redis.Shards == 0 && data.Count < sentinels && l.sound("devctl:nodes.data.count") {
 		l.invalid("devctl:nodes.data.disk", data.Disk, "must be left out with fewer than %d data nodes: Redis servers on request need them for failovers", sentinels)
 	}
+	for _, path := range []string{"devctl:page", "devctl:mrRedis"} {
+		if l.spec.source.has(path) && l.spec.Nodes.Data.Disk == 0 && l.sound(path, "devctl:nodes.data.disk") {
+			l.invalid(path, "given", "must be left out without devctl:nodes.data.disk: on clouds, Redis servers need disks")
+		}
+	}
 	if len(l.spec.AdminCIDRs) == 0 && l.sound("devctl:adminCidrs") {
 		l.missing("devctl:adminCidrs", "a list of at least one IPv4 range on a cloud: devctl must reach the controllers from there")
 	}

@@ -43,9 +43,9 @@ func (i *instance) setDisk(d api.Deployment) {
 	i.reach.Disk = i.service.Disk
 }
 
-// unpublished returns the listeners of a data node. It has no clients, so it gets no certificates.
+// unpublished returns the listeners of a data node. It has no clients, so it gets no certificates and no pages.
 func unpublished(all []haproxy.Listener) []haproxy.Listener {
-	all = slices.Clone(all)
+	all = slices.DeleteFunc(slices.Clone(all), func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) > 0 })
 	for i := range all {
 		all[i].Published, all[i].Certificate = nil, ""
 	}
