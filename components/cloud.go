@@ -81,6 +81,10 @@ type NodeGroupArgs struct {
 	// Nodes are the slots of the group, in order. Each has one machine with the slot's name and address. An Elastic
 	// group has none.
 	Nodes []api.Identity
+	// Spares are more slots, which only have a machine while the controllers want one.
+	Spares []api.Identity
+	// StartsSpares is set if the machines may start and stop the spares of other groups.
+	StartsSpares bool
 	// Elastic is set for a group whose size changes without the program. Its machines choose their own names.
 	Elastic     *Elastic
 	MachineType string // of the cloud; empty for local stacks
@@ -105,7 +109,7 @@ type NodeGroup struct {
 	// Addresses are the addresses of the Nodes from outside the network, in slot order. Only main nodes need them. They
 	// are known before the machines run.
 	Addresses pulumi.StringArray
-	// Inside are the private addresses of the Nodes, in slot order. Nil if the spec alone determines them.
+	// Inside are the private addresses of the Nodes and Spares, in slot order. Nil if the spec alone determines them.
 	Inside pulumi.StringArray
 	// Disks are the disks for volumes by node, see Disk.
 	Disks pulumi.Map

@@ -91,7 +91,7 @@ func (p addressPlan) endpoints() []string {
 // zones returns the network's zones for a cloud: those in the spec, and others that nodes have not left yet.
 func (s *Spec) zones() []components.Zone {
 	names := slices.Clone(s.Network.Zones)
-	for _, node := range s.Identities() {
+	for _, node := range slices.Concat(s.Identities(), s.Spares()) {
 		if !slices.Contains(names, node.Zone) {
 			names = append(names, node.Zone)
 		}
@@ -130,6 +130,11 @@ func (s *Spec) Group(role api.Role) []api.Identity {
 		return nil
 	}
 	size := map[api.Role]int{api.RoleMain: s.Nodes.Main.Count, api.RoleWorker: s.Nodes.Worker.Min, api.RoleData: s.Nodes.Data.Count}[role]
+	return s.slots(role, size)
+}
+
+// slots returns the first size nodes of a role.
+func (s *Spec) slots(role api.Role, size int) []api.Identity {
 	offset := map[api.Role]int{api.RoleMain: mainOffset, api.RoleWorker: workerOffset, api.RoleData: dataOffset}[role]
 	plan, parts := s.plan(), s.parts()
 	nodes := make([]api.Identity, size)
@@ -241,6 +246,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		Balancer: balancer,
 		Endpoint: endpoint,
 		Nodes:    nodes,
+		Spares:   s.Spares(),
 		Workers:  workers,
 		Disks:    s.disks(out),
 		Images:   images,
@@ -256,7 +262,7 @@ func (s *Spec) disks(out *Outputs) map[string]api.Disk {
 		return nil
 	}
 	disks := map[string]api.Disk{}
-	for _, node := range s.Group(api.RoleData) {
+	for _, node := range s.Slots(api.RoleData) {
 		disks[node.Name] = api.Disk{ID: "new"}
 		if out != nil {
 			disks[node.Name] = cmp.Or(out.Disks[node.Name], disks[node.Name])

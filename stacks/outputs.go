@@ -92,7 +92,7 @@ func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
 	nodes := pulumi.StringMap{}
 	for role, group := range from.groups {
 		for i, address := range group.Inside {
-			nodes[s.Group(role)[i].Name] = address
+			nodes[s.Slots(role)[i].Name] = address
 		}
 	}
 	authority, endpoint := from.authority, from.endpoint

@@ -95,6 +95,7 @@ func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *
 	}).(pulumi.StringOutput)
 
 	args.Role, args.Nodes, args.MachineType = role, s.Group(role), s.machineType(role)
+	args.Spares, args.StartsSpares = s.Slots(role)[len(args.Nodes):], role == api.RoleMain && len(s.Spares()) > 0
 	if role == api.RoleWorker && s.cloud() {
 		args.Elastic = &components.Elastic{Min: s.Nodes.Worker.Min, Max: s.Nodes.Worker.Max}
 	}

@@ -85,6 +85,9 @@ func TestKeys(t *testing.T) {
 		if strings.HasSuffix(k.path, ".machineType") || k.path == "devctl:endpoint.clientCidrs" || k.path == "devctl:nodes.data.disk" {
 			base = awsSpec // not valid for local stacks
 		}
+		if k.path == "devctl:nodes.data.max" {
+			base = awsSpec + "  devctl:nodes: {data: {disk: 20GiB}}\n"
+		}
 		config := decodeYAML(t, base).(map[string]any)["config"].(map[string]any)
 		into, name := config, k.path
 		for top, rest, found := strings.Cut(name, "."); found; top, rest, found = strings.Cut(name, ".") {

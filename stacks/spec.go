@@ -132,6 +132,7 @@ type WorkerNodes struct {
 // DataNodes run Redis, and on clouds the services with volumes.
 type DataNodes struct {
 	Count       int    `json:"count"`
+	Max         int    `json:"max,omitempty"` // 0 if it is not given
 	MachineType string `json:"machineType,omitempty"`
 	Disk        Size   `json:"disk,omitempty"` // for volumes, in whole GiB; 0 if there is none
 }

@@ -31,6 +31,7 @@ func (l *loader) validate() {
 	l.validateRedis()
 	l.validateZones()
 	l.validatePlan()
+	l.validateDataMax()
 	l.validatePorts()
 }
 

@@ -44,7 +44,7 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 		return components.NodeGroup{}, c.elastic(ctx, g)
 	}
 	made := components.NodeGroup{Disks: g.disks}
-	for _, node := range args.Nodes {
+	for _, node := range slices.Concat(args.Nodes, args.Spares) {
 		own := *g
 		own.ready = slices.Clone(g.ready)
 		address, err := c.slot(ctx, &own, node)
@@ -85,6 +85,9 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		var more []statement
 		if g.DiskGiB > 0 {
 			more = diskRights(c.options, g.Stack)
+		}
+		if g.StartsSpares {
+			more = append(more, spareRights(c.options, g.Stack))
 		}
 		allowed = pulumi.String(rolePolicy(c.options, g.Stack, g.Role, "", more...)).ToStringOutput()
 	}
@@ -149,7 +152,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 	if err != nil {
 		return address, err
 	}
-	_, err = c.register(ctx, "aws:autoscaling/group:Group", node.Name, pulumi.Map{
+	inputs := pulumi.Map{
 		"name":            pulumi.String(api.ResourceName(g.Stack, node.Name)),
 		"minSize":         pulumi.Int(1),
 		"maxSize":         pulumi.Int(1),
@@ -160,7 +163,15 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		"protectFromScaleIn": pulumi.Bool(true),
 		"suspendedProcesses": pulumi.ToStringArray([]string{"AZRebalance"}),
 		"tags":               groupTags(owned),
-	}, pulumi.DependsOn(g.ready),
+	}
+	var ignored []string
+	if slices.Contains(g.Spares, node) { // the controllers set its size, as for the elastic group
+		owned[tagSpare], ignored = "true", []string{"desiredCapacity"}
+		maps.Copy(inputs, pulumi.Map{
+			"minSize": pulumi.Int(0), "desiredCapacity": pulumi.Int(0), "waitForCapacityTimeout": pulumi.String("0"), "tags": groupTags(owned),
+		})
+	}
+	_, err = c.register(ctx, "aws:autoscaling/group:Group", node.Name, inputs, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges(ignored),
 		// A new network requires a new interface. AWS does not delete the old one while a machine uses it, and does not
 		// stop a group's machine because of a change. Therefore delete the group with its machine first.
 		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.DeleteBeforeReplace(true),

@@ -156,6 +156,18 @@ func diskRights(o Options, stack string) []statement {
 	}}
 }
 
+// tagSpare marks the groups of spare nodes.
+const tagSpare = "devctl:spare"
+
+// spareRights lets main nodes start and stop spare data nodes, but no other data nodes.
+func spareRights(o Options, stack string) statement {
+	return statement{
+		Sid: "ScaleSpares", Effect: "Allow", Action: []string{"autoscaling:SetDesiredCapacity", "autoscaling:TerminateInstanceInAutoScalingGroup"},
+		Resource:  []string{"arn:aws:autoscaling:" + o.Region + ":*:autoScalingGroup:*:autoScalingGroupName/" + api.ResourceName(stack, string(api.RoleData), "*")},
+		Condition: map[string]map[string][]string{"StringEquals": {"aws:ResourceTag/devctl:stack": {stack}, "aws:ResourceTag/" + tagSpare: {"true"}}},
+	}
+}
+
 func ec2ARN(o Options, resource string) string { return "arn:aws:ec2:" + o.Region + ":*:" + resource }
 
 // ofRole returns the condition that a resource belongs to a role of the stack.

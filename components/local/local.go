@@ -67,32 +67,37 @@ type nodeGroup struct{ pulumi.CustomResourceState }
 
 // NodeGroup creates the machines of one role as containers.
 func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
-	var nodes pulumi.MapArray
 	var addresses pulumi.StringArray // this machine can reach the network directly
 	for _, n := range args.Nodes {
-		nodes = append(nodes, pulumi.Map{
-			"name":    pulumi.String(n.Name),
-			"zone":    pulumi.String(n.Zone),
-			"address": pulumi.String(n.Address),
-		})
 		addresses = append(addresses, pulumi.String(n.Address))
 	}
-	var g nodeGroup
-	err := components.Register(ctx, "devctl:local:NodeGroup", string(args.Role), pulumi.Map{
+	inputs := pulumi.Map{
 		"stack":   pulumi.String(args.Stack),
 		"role":    pulumi.String(args.Role),
-		"nodes":   nodes,
+		"nodes":   slots(args.Nodes),
 		"network": args.Network.ID,
 		"image":   args.Artifacts.NodeImage,
 		"store":   args.Artifacts.Store,
 		"config":  pulumi.String(args.Config),
 		"secrets": pulumi.ToSecret(args.Secrets),
 		"units":   pulumi.ToStringArray(bootUnits(args.Role)),
-	}, &g, pulumi.DependsOn(args.DependsOn))
+	}
+	if len(args.Spares) > 0 {
+		inputs["spares"] = slots(args.Spares)
+	}
+	var g nodeGroup
+	err := components.Register(ctx, "devctl:local:NodeGroup", string(args.Role), inputs, &g, pulumi.DependsOn(args.DependsOn))
 	if err != nil {
 		return components.NodeGroup{}, err
 	}
 	return components.NodeGroup{Addresses: addresses}, nil
+}
+
+func slots(nodes []api.Identity) (out pulumi.MapArray) {
+	for _, n := range nodes {
+		out = append(out, pulumi.Map{"name": pulumi.String(n.Name), "zone": pulumi.String(n.Zone), "address": pulumi.String(n.Address)})
+	}
+	return out
 }
 
 // bootUnits returns the units that are active when a machine is ready.

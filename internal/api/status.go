@@ -61,6 +61,8 @@ type NodeStatus struct {
 	// Outdated is set if the stack has a newer machine configuration. Only devctl knows this, so the controllers do not
 	// set it.
 	Outdated bool `json:"outdated,omitempty"`
+	// Spare is set if the node only runs while Redis servers need it.
+	Spare bool `json:"spare,omitempty"`
 }
 
 // ReadyUnits returns how many units of the node are ready.

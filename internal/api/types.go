@@ -205,6 +205,9 @@ type Deployment struct {
 	Silent []string `json:"-"`
 	// Drained are the workers that instances should leave. The controllers add them.
 	Drained []string `json:"-"`
+	// Spares are nodes that only run while Redis servers need them. The controllers add these to Nodes, and estimate the Sizes of
+	// the others.
+	Spares []Identity `json:"spares,omitempty"`
 	// Workers is set if the number of workers varies. In this case Nodes contains no workers.
 	Workers *ElasticWorkers `json:"workers,omitempty"`
 }
@@ -425,6 +428,8 @@ type Assigned struct {
 	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
 	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
 	Drained []string          `json:"drained,omitempty"` // as in a deployment
+	// Spares are the names of the spares that are part of the stack now.
+	Spares []string `json:"spares,omitempty"`
 	// Passwords are as in a RedisSpec.
 	Passwords map[string][]string `json:"passwords,omitempty"`
 	// Worked are the services from Compose files that worked last. They may have to run again.

@@ -35,7 +35,7 @@ func approve(ctx context.Context, d *deps, env environment, spec *stacks.Spec, a
 		return plan, err
 	}
 	found := previewDeployment(ctx, d, spec)
-	if len(plan.losses) == 0 {
+	if len(plan.losses) == 0 && spec.Provider != stacks.ProviderLocal { // a local worker is not a loss, but may have volumes
 		return plan, found.Incompatible
 	}
 	return plan, found.Check()

@@ -95,6 +95,11 @@ func openJournals(ctx context.Context, d *deps) (from journals, mistakes, err er
 		}
 		if spec.Provider == stacks.ProviderLocal {
 			from = journals{stack: spec.Stack, nodes: nodeNames(spec), units: shortUnits(spec)}
+			for _, spare := range spec.Spares() { // only those that run; logs must work without controllers
+				if _, err := d.exec(ctx, spec.Stack, spare.Name, localcloud.ExecOptions{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
+					from.nodes = slices.DeleteFunc(from.nodes, func(name string) bool { return name == spare.Name })
+				}
+			}
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
 				return d.exec(ctx, spec.Stack, req.Node, localcloud.ExecOptions{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr})
 			}

@@ -85,7 +85,7 @@ const nodesOfSpec = `  devctl:network: {cidr: 10.10.0.0/20}
 
 // exampleSpecs are the original stacks by provider.
 var exampleSpecs = map[string]string{
-	stacks.ProviderLocal: "config:\n  devctl:provider: local\n" + nodesOfSpec,
+	stacks.ProviderLocal: "config:\n  devctl:provider: local\n" + strings.Replace(nodesOfSpec, ", max: 6", "", 1),
 	stacks.ProviderAWS: strings.NewReplacer(
 		"10.10.0.0/20}", "10.10.0.0/20, zones: [eu-central-1a, eu-central-1b, eu-central-1c]}",
 		"main: {count: 3", "main: {count: 3, machineType: c5.large",

@@ -69,7 +69,7 @@ func completeSlots(d *deps) cobra.CompletionFunc {
 
 func slotNames(spec *stacks.Spec) []string {
 	var names []string
-	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Group(api.RoleData)) {
+	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)) {
 		names = append(names, id.Name)
 	}
 	return names

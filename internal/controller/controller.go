@@ -52,6 +52,8 @@ type Config struct {
 	Workers Workers
 	// Machines are all machines of the stack; nil if the controllers cannot replace them.
 	Machines Machines
+	// Spares starts and stops spare nodes; nil if the controllers cannot.
+	Spares Spares
 	// Ready is called once the API is served; may be nil.
 	Ready func()
 	Log   *slog.Logger
@@ -73,6 +75,7 @@ type controller struct {
 	backups   func(api.BackupSpec) Backups
 	workers   Workers
 	machines  Machines
+	spares    Spares
 	redis     reconcileRedis
 	leading   atomic.Bool
 	serving   serverChanges
@@ -125,7 +128,7 @@ func run(ctx context.Context, c Config, l, page net.Listener, reconcile reconcil
 	defer etcd.Close()
 	con := &controller{
 		self: c.Identity, mains: c.Mains, authority: authority, lifetime: c.Lifetime, etcd: etcd, clientTLS: clientTLS, snapshots: c.Snapshots,
-		backups: c.Backups, workers: c.Workers, machines: c.Machines, redis: reconcile, log: c.Log,
+		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, redis: reconcile, log: c.Log,
 		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
 	}
 

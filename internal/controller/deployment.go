@@ -114,7 +114,7 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 		return bad("the deployment has no nodes")
 	}
 	names := map[string]bool{}
-	for _, n := range req.Deployment.Nodes {
+	for _, n := range slices.Concat(req.Deployment.Nodes, req.Deployment.Spares) {
 		if names[n.Name] {
 			return bad("the deployment contains node %q twice", n.Name)
 		}

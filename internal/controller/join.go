@@ -100,7 +100,7 @@ func (s state) checkPlace(id api.Identity) error {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("%q is not a valid name for role %q: want %s-1, %s-2 …", id.Name, id.Role, id.Role, id.Role)}
 	}
 	listed := false
-	for _, n := range d.Nodes {
+	for _, n := range d.AllNodes() {
 		if n.Name == id.Name && n.Address != id.Address {
 			return conflict("the deployment has %s at %s, not at %s", n.Name, n.Address, id.Address)
 		}

@@ -42,6 +42,10 @@ type leader struct {
 	failing map[string]time.Time // when new versions of services first failed, by node, unit and hash
 	saved   map[string]string    // what saveServers has last seen
 	working time.Time            // since when all services work
+
+	since    time.Time            // when it was elected
+	needed   map[string]time.Time // when each spare was last needed
+	switches chan map[string]bool // from keepSpares to runSpares
 }
 
 // campaign takes part in elections until ctx ends.
@@ -98,6 +102,9 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 		save:       make(chan struct{}, 1),
 		beats:      map[string]time.Time{},
 		writes:     newMeter(time.Now()),
+		since:      time.Now(),
+		needed:     map[string]time.Time{},
+		switches:   make(chan map[string]bool),
 	}
 	if err := l.bootstrapAuth(ctx); err != nil {
 		return err
@@ -112,6 +119,9 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 	g.Go(func() error { return l.keepBackups(ctx) })
 	g.Go(func() error { return l.keepUsers(ctx) })
 	g.Go(func() error { return l.reapMembers(ctx) })
+	if l.spares != nil {
+		g.Go(func() error { return l.runSpares(ctx) })
+	}
 	if l.machines != nil {
 		g.Go(func() error { return l.reportHung(ctx) })
 	}

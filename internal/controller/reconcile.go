@@ -124,6 +124,8 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 		errs = append(errs, l.keepServers(ctx, &s), l.keepCertificate(ctx, s))
 		told, err = l.keepReplicas(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
+		told, err = l.keepSpares(ctx, &s)
+		news, errs = append(news, told...), append(errs, err)
 		told, err = l.assign(ctx, &s)
 		news, errs = append(news, told...), append(errs, err, l.publishPlacement(ctx, s), l.saveServers(s))
 		told, err = l.keepPasswords(ctx, &s)

@@ -39,7 +39,7 @@ func (s *state) correct() {
 // first record counts: it was written just after a controller had checked the worker's address.
 func (s *state) identity(n api.NodeRecord) (api.Identity, string) {
 	if s.deployment != nil {
-		for _, id := range s.deployment.Nodes {
+		for _, id := range s.deployment.AllNodes() {
 			if id.Name != n.Name {
 				continue
 			}

@@ -76,7 +76,7 @@ func (c *controller) revokeNode(w http.ResponseWriter, r *http.Request, name str
 		}
 	}
 	if s.deployment != nil {
-		for _, n := range s.deployment.Nodes {
+		for _, n := range s.deployment.AllNodes() {
 			if n.Name == name {
 				address = n.Address
 			}

@@ -309,7 +309,7 @@ func (r *runs) add(s state, run api.Run) {
 func (r *runs) place(s state) {
 	var live []string
 	for _, n := range s.nodes {
-		if n.Role == api.RoleWorker && !n.Leaving && s.expects(n.Name) {
+		if n.Role == api.RoleWorker && !n.Leaving && s.expects(n.Name) && !s.deployment.IsSpare(n.Name) {
 			live = append(live, n.Name)
 		}
 	}

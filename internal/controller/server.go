@@ -237,7 +237,7 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 	out := api.Assigned{
 		Deployed: s.deployed, Deployment: s.deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.volumes, Servers: s.requested(),
-		Passwords: s.passwords.valid(),
+		Passwords: s.passwords.valid(), Spares: s.expectedSpares(),
 	}
 	if s.deployment != nil {
 		out.Sizes, out.Drained = s.target().Sizes, s.drained()

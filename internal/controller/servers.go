@@ -236,7 +236,7 @@ func (s state) checkServer(req api.RedisServer) error {
 	}
 	target, current := plan.Sorted(s.target(), s.assignments)
 	if why := containers.NoRoom(target, current, req); why != "" {
-		return no(http.StatusConflict, "Ask for less memory, or delete a server.", "%s", why)
+		return no(http.StatusConflict, target.RoomHint(), "%s", why)
 	}
 	return nil
 }
@@ -328,9 +328,9 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	case one.Deleted:
 		st.State = api.ServerDeleting
 	case st.Node == "":
-		st.Problem = "no " + s.deployment.VolumeHost() + " runs it yet"
+		st.Problem = "no " + s.deployment.VolumeHost() + " runs it yet" + s.startingSpares()
 	case copies != 1+one.Replicas:
-		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas)
+		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.startingSpares()
 	}
 	return st
 }

@@ -46,6 +46,7 @@ type state struct {
 	servers     servers
 	manager     string            // devctl's password for the servers; empty before the first one
 	drains      map[string]string // IDs of drained machines by node
+	spares      []string          // names of those that should be on
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
@@ -84,6 +85,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
 		clientv3.OpGet(discovery.SecretKey(api.SecretServers)),
 		clientv3.OpGet(discovery.DrainedKey),
+		clientv3.OpGet(discovery.SparesKey),
 	).Commit()
 	if err != nil {
 		return state{}, fmt.Errorf("read the cluster's state: %w", err)
@@ -152,6 +154,9 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		s.manager = string(kvs(15)[0].Value)
 	}
 	if err := decodeOne(kvs(16), &s.drains); err != nil {
+		return state{}, err
+	}
+	if err := decodeOne(kvs(17), &s.spares); err != nil {
 		return state{}, err
 	}
 	s.correct()
@@ -260,7 +265,7 @@ const missedBeat = 4 * time.Second
 // target returns what should run, with every expected node. The stored deployment does not name elastic workers.
 func (s state) target() api.Deployment {
 	live, silent := s.around()
-	d := plan.Expected(*s.deployment, live, silent, s.assignments)
+	d := plan.Expected(s.deployment.WithSpares(s.expectedSpares()), live, silent, s.assignments)
 	d.Volumes, d.Runs, d.Servers, d.Redis.Passwords = s.volumes, s.runs.Due, s.requested(), s.passwords.valid()
 	d.Sizes, d.Drained = map[string]int64{}, s.drained()
 	for _, n := range d.Nodes {
@@ -273,6 +278,7 @@ func (s state) target() api.Deployment {
 			d.Sizes[n.Name] = s.memoryForServices(record)
 		}
 	}
+	s.estimateSpares(d)
 	return d
 }
 

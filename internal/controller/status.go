@@ -24,14 +24,16 @@ import (
 func (s state) status(stack string, now time.Time) api.Status {
 	st := api.Status{Stack: stack, Deployed: s.deployed, Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Redis: s.redis.RedisStatus, Backups: s.backups}
 	for _, n := range s.nodes {
-		st.Nodes = append(st.Nodes, nodeStatus(n, s.units[n.Name]))
+		one := nodeStatus(n, s.units[n.Name])
+		one.Spare = s.deployment.IsSpare(n.Name)
+		st.Nodes = append(st.Nodes, one)
 	}
 	missing := s.missing()
 	for _, id := range missing {
 		t := s.told.Nodes[id.Name] // empty if the node has never joined
 		st.Missing = append(st.Missing, api.NodeStatus{
 			Name: id.Name, ID: t.ID, Role: id.Role, Zone: id.Zone, Address: id.Address,
-			State: api.NodeMissing, LastHeartbeat: t.Silent, Units: []api.UnitStatus{},
+			State: api.NodeMissing, LastHeartbeat: t.Silent, Units: []api.UnitStatus{}, Spare: s.deployment.IsSpare(id.Name),
 		})
 	}
 	slices.SortFunc(st.Nodes, plan.CompareNodes)

@@ -196,7 +196,7 @@ func runController(ctx context.Context, get getter, log *slog.Logger) error {
 		return controller.Run(ctx, controller.Config{
 			Identity: n.Identity, Mains: n.Mains, CADir: api.PKIDir, CertDir: api.NodePKIDir, Lifetime: n.Lifetime, Snapshots: snapshots,
 			Backups: backupsOf(get),
-			Workers: workersOf(n), Machines: machinesOf(n), Log: log,
+			Workers: workersOf(n), Machines: machinesOf(n), Spares: sparesOf(n), Log: log,
 			Ready: func() { notify(log, "serving") },
 		})
 	})

@@ -24,6 +24,7 @@ const (
 	PasswordsKey      = root + "passwords"    // passwords that are being replaced; only for controllers
 	RevokedKey        = root + "revoked"      // nodes whose certificates were revoked; only for main nodes
 	DrainedKey        = root + "drained"      // IDs of drained machines by node; only for controllers
+	SparesKey         = root + "spares"       // names of the spare nodes that should run; only for controllers
 	BootsKey          = root + "boots"        // which machines have joined; only for controllers
 	ElectionKey       = root + "election/controller"
 	EndpointPrefix    = root + "election/endpoint/" // empty while no node holds the endpoint

@@ -27,6 +27,7 @@ type Group struct {
 	Stack   string
 	Role    api.Role
 	Nodes   []api.Identity // one per machine, in slot order
+	Spares  []api.Identity // more slots, which only have a machine while the controllers want one
 	Network string         // name of the Docker network
 	Image   string         // node image
 	Store   string         // artifacts volume
@@ -147,6 +148,11 @@ func (c *Cloud) Converge(ctx context.Context, g Group, formed bool, log func(str
 		if err := c.tell(ctx, g); err != nil {
 			return have, err
 		}
+		on, err := wantedSpares(ctx, g)
+		if err != nil {
+			return have, err
+		}
+		g = g.withSpares(on, have)
 	}
 	if restoring {
 		err = c.restoreMains(ctx, g, log)

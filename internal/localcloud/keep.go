@@ -55,6 +55,7 @@ func (c *Cloud) Keep(ctx context.Context, stack, dir string, log *slog.Logger) e
 		return nil
 	})
 	keeping.Go(func() error { return c.watch(keepCtx, stack, keepers) })
+	keeping.Go(func() error { return keepers[string(api.RoleWorker)].watchSpares(keepCtx) })
 	err := keeping.Wait()
 	if ctx.Err() != nil {
 		return nil
@@ -152,11 +153,12 @@ func (k *keeper) repair(ctx context.Context) error {
 	if err := lost(g, have); err != nil {
 		return err
 	}
+	g = g.withSpares(readSpares(api.SnapshotsDir), have)
 	k.mu.Lock()
 	due := dueRepairs(g.Role, repairs(g, have), k.busy)
 	k.mu.Unlock()
 	if len(due) == 0 {
-		return nil
+		return k.removeSpares(ctx, g, have)
 	}
 	failed := make([]error, len(due))
 	var beginning sync.WaitGroup

@@ -97,12 +97,16 @@ func (c *Cloud) Supervise(ctx context.Context, stack string) error {
 	for _, g := range c.wanted {
 		node = g.Image
 	}
+	mounts := []mount.Mount{{Type: mount.TypeBind, Source: socket, Target: dockerSocket}}
+	if len(c.wanted[api.RoleWorker].Spares) > 0 {
+		mounts = append(mounts, snapshotMount(stack, true)) // for api.SparesFile
+	}
 	// Pass the missing capabilities of this process, because Docker lacks the same ones. The supervisor's container has
 	// no capabilities at all.
 	s, err := c.ensureHelper(ctx, helperSpec{
 		Stack: stack, Role: roleSupervisor, Image: node,
 		Args:   append([]string{"keep", stack}, c.Dropped...),
-		Mounts: []mount.Mount{{Type: mount.TypeBind, Source: socket, Target: dockerSocket}},
+		Mounts: mounts,
 	})
 	if err != nil {
 		return err

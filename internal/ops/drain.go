@@ -29,7 +29,8 @@ func (s Stack) Drain(ctx context.Context, losses []Loss) error {
 		return nil
 	}
 	staying := *now.Deployment
-	staying.Nodes = slices.DeleteFunc(slices.Clone(staying.Nodes), func(n api.Identity) bool { return slices.Contains(nodes, n.Name) })
+	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
+	staying.Nodes, staying.Spares = slices.DeleteFunc(slices.Clone(staying.Nodes), goes), slices.DeleteFunc(slices.Clone(staying.Spares), goes)
 	deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: staying})
 	if err != nil {
 		return fail(err)

@@ -44,7 +44,7 @@ func (l Loss) String() string {
 // Losable returns the names that can be allowed: those in the spec, and those of the losses.
 func Losable(spec *stacks.Spec, losses []Loss) []string {
 	names := []string{LossNetwork}
-	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Group(api.RoleData)) {
+	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)) {
 		names = append(names, id.Name)
 		if id.Role == api.RoleData && spec.Nodes.Data.Disk > 0 {
 			names = append(names, api.DiskPrefix+id.Name)

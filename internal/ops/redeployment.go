@@ -179,7 +179,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	// Runs of services that end by themselves come and go without a deployment.
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
-	want = plan.Expected(want, now.Live, now.Silent, before)
+	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
 	want.Volumes, want.Servers, want.Redis.Passwords = now.Volumes, now.Servers, now.Passwords
 	want.Sizes, want.Drained = now.Sizes, now.Drained
 	r := Redeployment{Before: before, After: slices.Clone(before), Operations: plan.Assignments(want, before), Obstacles: plan.Obstacles(want, before)}

@@ -47,7 +47,7 @@ func CheckRoll(spec *stacks.Spec, names []string) error {
 // ToRoll returns the nodes to replace: the named ones in their order, or else the outdated ones, main nodes first.
 func ToRoll(spec *stacks.Spec, st api.Status, names []string) []api.Identity {
 	var nodes []api.Identity
-	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Group(api.RoleData)) {
+	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)) {
 		n, _ := nodeOf(st, id.Name)
 		if slices.Contains(names, id.Name) || len(names) == 0 && n.Outdated {
 			nodes = append(nodes, id)

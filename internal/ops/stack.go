@@ -193,7 +193,7 @@ func replaceable(st api.Status, node api.Identity) bool {
 			return !elsewhere(s.Primary) && !slices.ContainsFunc(s.Replicas, elsewhere)
 		})
 	default:
-		other := func(n api.NodeStatus) bool { return n.Role == node.Role && n.Name != node.Name }
+		other := func(n api.NodeStatus) bool { return n.Role == node.Role && n.Name != node.Name && !n.Spare }
 		return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
 			slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })
 	}

@@ -18,6 +18,7 @@ type nodeGroupArgs struct {
 	Stack   string        `pulumi:"stack"`
 	Role    string        `pulumi:"role"`
 	Nodes   []machineArgs `pulumi:"nodes"` // in slot order
+	Spares  []machineArgs `pulumi:"spares,optional"`
 	Network string        `pulumi:"network"`
 	Image   string        `pulumi:"image"`
 	Store   string        `pulumi:"store"`
@@ -50,15 +51,24 @@ func (args nodeGroupArgs) group() localcloud.Group {
 	for _, m := range args.Nodes {
 		g.Nodes = append(g.Nodes, api.Identity{Stack: args.Stack, Name: m.Name, Role: g.Role, Zone: m.Zone, Address: m.Address})
 	}
+	for _, m := range args.Spares {
+		g.Spares = append(g.Spares, api.Identity{Stack: args.Stack, Name: m.Name, Role: g.Role, Zone: m.Zone, Address: m.Address})
+	}
 	return g
 }
 
-// machines returns the fingerprints of the ready nodes.
-func machines(nodes []localcloud.Node) map[string]string {
+// machines returns the fingerprints of the ready nodes. Spares come and go without an update, so they only count if they are
+// outdated.
+func machines(g localcloud.Group, nodes []localcloud.Node) map[string]string {
 	m := map[string]string{}
 	for _, n := range nodes {
 		if n.Running && n.Ready {
 			m[n.Name] = n.Fingerprint
+		}
+	}
+	for _, spare := range g.Spares {
+		if m[spare.Name] == g.Fingerprint(spare) {
+			delete(m, spare.Name)
 		}
 	}
 	return m
@@ -91,7 +101,7 @@ func (n nodeGroup) Update(ctx context.Context, req infer.UpdateRequest[nodeGroup
 func (n nodeGroup) converge(ctx context.Context, out nodeGroupState) (nodeGroupState, error) {
 	n.cloud.Want(out.group())
 	nodes, err := n.cloud.Converge(ctx, out.group(), out.Formed, reporter(ctx))
-	out.Machines = machines(nodes)
+	out.Machines = machines(out.group(), nodes)
 	if err != nil {
 		return out, infer.ResourceInitFailedError{Reasons: []string{err.Error()}}
 	}
@@ -118,6 +128,7 @@ func diffNodeGroup(want nodeGroupArgs, have nodeGroupState) infer.DiffResponse {
 	note("role", want.Role != have.Role, replaced())
 	note("network", want.Network != have.Network, replaced())
 	note("nodes", !slices.Equal(want.Nodes, have.Nodes), changed())
+	note("spares", !slices.Equal(want.Spares, have.Spares), changed())
 	note("image", want.Image != have.Image, changed())
 	note("store", want.Store != have.Store, changed())
 	note("config", want.Config != have.Config, changed())
@@ -155,7 +166,7 @@ func (n nodeGroup) Read(ctx context.Context, req infer.ReadRequest[nodeGroupArgs
 	if gone {
 		return infer.ReadResponse[nodeGroupArgs, nodeGroupState]{}, nil
 	}
-	req.State.Machines = machines(nodes)
+	req.State.Machines = machines(req.State.group(), nodes)
 	return infer.ReadResponse[nodeGroupArgs, nodeGroupState](req), nil
 }
 

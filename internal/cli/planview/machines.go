@@ -178,6 +178,9 @@ func scaledMachines(e engine.Event, c Change, sizes ...string) []Machines {
 	}
 	switch e.Op {
 	case engine.OpCreate:
+		if e.New["desiredCapacity"] == 0.0 { // a spare
+			return nil
+		}
 		m.Action = ActionCreate
 	case engine.OpDelete:
 		m.Action = ActionRemove

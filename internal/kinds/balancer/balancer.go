@@ -46,7 +46,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 
 // Nodes returns the load balancers.
 func Nodes(d api.Deployment, current []api.Assignment) []api.Identity {
-	return choose(d.Balancer.Instances, kind.Group(d.Nodes, api.RoleWorker), current)
+	return choose(d.Balancer.Instances, kind.Group(d.Regular(d.Nodes), api.RoleWorker), current)
 }
 
 // choose returns the workers that run HAProxy. It keeps the current ones and adds the first others until there are enough.

@@ -50,7 +50,9 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
 			case node == "", Refillable(d, v.Name):
-			case !slices.ContainsFunc(d.Nodes, func(n api.Identity) bool { return n.Name == node }):
+			case d.IsSpare(node) && !api.IsRedisServer(s.Name):
+				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and a spare node only runs Redis servers", s.Name, v.Name, node))
+			case !slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node }):
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
 			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
 				name, _, _ := strings.Cut(s.Name, "_")

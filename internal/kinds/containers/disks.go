@@ -12,6 +12,9 @@ import (
 
 // nodesFor returns the nodes that can run a service.
 func nodesFor(d api.Deployment, s api.Service) []api.Identity {
+	if !api.IsRedisServer(s.Name) {
+		d.Nodes = d.Regular(d.Nodes)
+	}
 	if len(s.Volumes) > 0 {
 		return d.VolumeNodes()
 	}

@@ -12,7 +12,11 @@ import (
 
 // placeInstances chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
 func placeInstances(d api.Deployment, current []api.Assignment) []instance {
-	p := newPlacer(d, current)
+	return newPlacer(d, current).place(current)
+}
+
+func (p *placer) place(current []api.Assignment) []instance {
+	d := p.d
 	requested := map[string]*api.RedisServer{} // by service
 	for n, s := range d.Servers {
 		requested[s.Service()] = &d.Servers[n]
@@ -50,6 +54,7 @@ type placer struct {
 	port      int                         // likewise
 	instances map[spot]int
 	reserved  map[string]int64 // by node
+	waiting   bool             // an instance waits for a spare
 }
 
 // spot is a zone or a node, for one service or for all.
@@ -128,7 +133,10 @@ func (p *placer) choose(i *instance) bool {
 		i.node = api.Identity{}
 		return false
 	case !slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == kept }):
-		i.node = p.best(i, nodes)
+		if i.node = p.best(i, nodes); p.needsSpare(i) {
+			i.node, p.waiting = api.Identity{}, true
+			return false
+		}
 		p.count(i)
 	}
 	return true

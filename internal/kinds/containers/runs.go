@@ -75,7 +75,7 @@ func diskNode(d api.Deployment, all []instance, s api.Service) api.Identity {
 			return i.node
 		}
 	}
-	if nodes := d.VolumeNodes(); len(nodes) > 0 {
+	if nodes := nodesFor(d, s); len(nodes) > 0 {
 		return nodes[0]
 	}
 	return api.Identity{}

@@ -118,6 +118,7 @@ func room(d api.Deployment, all []instance, worker string) int64 {
 // NoRoom returns why the nodes have too little memory for a new or changed Redis server, or "" if they have enough. As for
 // Kind.Units, d.Nodes and current are sorted.
 func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) string {
+	d.Nodes = d.AllNodes() // spares start if it needs them
 	d.Servers = slices.DeleteFunc(slices.Clone(d.Servers), func(o api.RedisServer) bool { return o.Name == s.Name })
 	place := func() []instance {
 		with := d
@@ -155,6 +156,7 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 		return nil
 	}
 	var out []api.Identity
+	d.Nodes = d.Regular(d.Nodes)
 	nodes := slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.Nodes, api.RoleData), kind.Group(d.Nodes, api.RoleMain))
 	if d.Endpoint.Platform.Cloud() { // workers come and go, and the firewall only lets Sentinels run on data nodes
 		nodes = d.VolumeNodes()

@@ -16,7 +16,7 @@ import (
 // place returns the unit of each member.
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
-	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Nodes, api.RoleData)}
+	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
 	for _, m := range p.place(current) {
 		unit := units.Redis(m.shard, d.Images.Redis)
 		files, dirs := redis.Files(d.Redis, m.shard, p.node(m.node))
@@ -40,7 +40,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	}
 	for _, shard := range slices.Sorted(maps.Keys(holders)) {
 		stays := slices.ContainsFunc(holders[shard], func(node string) bool {
-			return slices.ContainsFunc(d.Nodes, func(n api.Identity) bool { return n.Name == node })
+			return slices.ContainsFunc(d.Regular(d.Nodes), func(n api.Identity) bool { return n.Name == node })
 		})
 		if !stays {
 			out = append(out, fmt.Sprintf("Redis shard %d would lose all of its members (on %s)", shard, strings.Join(holders[shard], ", ")))

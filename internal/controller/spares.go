@@ -1,0 +1,170 @@
+package controller
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/internal/api"
+	"devctl/internal/backoff"
+	"devctl/internal/discovery"
+	"devctl/internal/kinds/containers"
+	"devctl/internal/plan"
+)
+
+// Spares starts and stops the machines of spare nodes. Their volumes always stay.
+type Spares interface {
+	// Set starts the spares that are true and stops those that are false. It leaves others as they are, and does not wait.
+	Set(ctx context.Context, on map[string]bool) error
+}
+
+const (
+	// A spare stops when it was not needed for this long. A cloud takes minutes to start it again.
+	localSpareIdle, cloudSpareIdle = 30 * time.Second, 10 * time.Minute
+	// spareGrace is how long a new leader stops no spare. After a restore of etcd, it may not know yet what they run.
+	spareGrace = 30 * time.Second
+	// sparesResync is how often the leader repeats its decision. `up` or a former leader may have changed a group.
+	sparesResync = time.Minute
+	sparesRetry  = 10 * time.Second // after a failure
+)
+
+// expectedSpares returns the names of the spares that are part of the stack. An empty one only counts while it responds, so a
+// machine that does not start holds up nothing else.
+func (s state) expectedSpares() []string {
+	if s.deployment == nil {
+		return nil
+	}
+	out := containers.UsedSpares(s.deployment.Spares, s.volumes, s.assignments)
+	for _, name := range s.spares {
+		if _, live := s.node(name); live && !slices.Contains(out, name) {
+			out = append(out, name)
+		}
+	}
+	return out
+}
+
+// estimateSpares adds the sizes of the spares that are not in d.Nodes. They have the machine type of their role.
+func (s state) estimateSpares(d api.Deployment) {
+	for _, spare := range d.Spares {
+		var sizes []int64
+		for _, n := range s.nodes {
+			if n.Role == spare.Role && n.Memory > 0 {
+				sizes = append(sizes, s.memoryForServices(api.NodeRecord{Identity: spare, Memory: n.Memory}))
+			}
+		}
+		if len(sizes) > 0 && !slices.Contains(d.Nodes, spare) {
+			d.Sizes[spare.Name] = slices.Min(sizes)
+		}
+	}
+}
+
+// nextSpares returns the names of the spares that should be on. needed contains when each was last needed, and is updated.
+func (s state) nextSpares(needed map[string]time.Time, now time.Time) []string {
+	if len(s.deployment.Spares) == 0 {
+		return nil
+	}
+	d, current := plan.Sorted(s.target(), s.assignments)
+	idle := localSpareIdle
+	if d.Endpoint.Platform.Cloud() {
+		idle = cloudSpareIdle
+	}
+	needs := containers.NeededSpares(d, current, s.spares)
+	var out []string
+	for _, n := range d.Spares {
+		if _, live := s.node(n.Name); live && !slices.Contains(d.Nodes, n) {
+			continue // its machine is about to stop, so it must not get a server
+		}
+		if slices.Contains(needs, n.Name) || slices.Contains(s.spares, n.Name) && needed[n.Name].IsZero() {
+			needed[n.Name] = now
+		}
+		if now.Sub(needed[n.Name]) < idle {
+			out = append(out, n.Name)
+		}
+	}
+	return out
+}
+
+// spareMachines returns the argument of Spares.Set. A machine only stops after its last assignment is gone.
+func (s state) spareMachines(mayStop bool) map[string]bool {
+	out := map[string]bool{}
+	for _, n := range s.deployment.Spares {
+		on := slices.Contains(s.spares, n.Name)
+		if on || mayStop && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Node == n.Name }) {
+			out[n.Name] = on
+		}
+	}
+	return out
+}
+
+// keepSpares stores which spares should be on, updates s, and passes the decision to runSpares.
+func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, err error) {
+	if next := s.nextSpares(l.needed, time.Now()); !slices.Equal(next, s.spares) {
+		text, _ := json.Marshal(next) // encoding strings cannot fail
+		if err := l.write(ctx, clientv3.OpPut(discovery.SparesKey, string(text))); err != nil {
+			return nil, fmt.Errorf("store which spare nodes run: %w", err)
+		}
+		for _, n := range s.deployment.Spares {
+			switch was, is := slices.Contains(s.spares, n.Name), slices.Contains(next, n.Name); {
+			case is && !was:
+				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: Redis servers need more room"})
+			case was && !is:
+				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
+			}
+		}
+		s.spares = next
+	}
+	select {
+	case l.switches <- s.spareMachines(time.Since(l.since) > spareGrace):
+	default: // runSpares is busy, and gets the decision of a later pass
+	}
+	return news, nil
+}
+
+// runSpares starts and stops machines until ctx ends. It runs on its own, because a slow cloud must not delay failovers.
+func (l *leader) runSpares(ctx context.Context) error {
+	var last map[string]bool
+	var done time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case on := <-l.switches:
+			if maps.Equal(on, last) && time.Since(done) < sparesResync {
+				continue
+			}
+			last, done = on, time.Now()
+			if err := l.setSpares(ctx, on); err != nil && ctx.Err() == nil {
+				l.log.Warn("cannot start or stop spare nodes, retrying", "error", err)
+				done = time.Time{}
+				_ = backoff.Sleep(ctx, sparesRetry) // the loop notices the end of ctx
+			}
+		}
+	}
+}
+
+func (l *leader) setSpares(ctx context.Context, on map[string]bool) error {
+	ctx, cancel := context.WithTimeout(ctx, sparesResync)
+	defer cancel()
+	if err := l.confirm(ctx); err != nil {
+		return err
+	}
+	return l.spares.Set(ctx, on)
+}
+
+// startingSpares returns the end of a sentence about a server that lacks copies, or "" if no spare is starting.
+func (s state) startingSpares() string {
+	names := slices.DeleteFunc(slices.Clone(s.spares), func(name string) bool {
+		_, live := s.node(name)
+		return live
+	})
+	if len(names) == 0 {
+		return ""
+	}
+	return "; waiting for " + strings.Join(names, ", ") + " to start"
+}

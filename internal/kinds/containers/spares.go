@@ -1,0 +1,74 @@
+package containers
+
+import (
+	"slices"
+
+	"devctl/internal/api"
+)
+
+const (
+	// minRoom is the least memory that the stack keeps free for the next Redis server.
+	minRoom = 64 << 20
+	// copiesApart is how many copies of a server are worth a node each. More copies may share nodes.
+	copiesApart = 3
+)
+
+// needsSpare reports whether a new copy of a Redis server should wait for another spare. It does if its node is too full or has
+// another copy, unless its data is already there.
+func (p *placer) needsSpare(i *instance) bool {
+	helps := func(n api.Identity) bool { return !slices.Contains(p.d.Nodes, n) && p.d.Sizes[n.Name] >= i.reserved() }
+	if i.server == nil || p.volumes[i.service.Volumes[0].Name] != "" || !slices.ContainsFunc(p.d.Spares, helps) {
+		return false
+	}
+	node := i.node.Name
+	return p.d.Sizes[node]-p.reserved[node] < i.reserved() || i.number <= copiesApart && p.instances[spot{service: i.service.Name, node: node}] > 0
+}
+
+// UsedSpares returns the names of the spares that have a volume or a copy of a Redis server.
+func UsedSpares(spares []api.Identity, volumes map[string]string, current []api.Assignment) []string {
+	var out []string
+	for _, n := range spares {
+		used := slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && api.IsRedisServer(a.Service) })
+		for _, location := range volumes {
+			node, _ := api.SplitLocation(location)
+			used = used || node == n.Name
+		}
+		if used {
+			out = append(out, n.Name)
+		}
+	}
+	return out
+}
+
+// NeededSpares returns the names of the spares that must run. They leave room for all Redis servers, and for one more of the
+// largest size. It prefers the spares that are on. While a node does not respond, its room is unknown: then all of these stay, and
+// only real requests add more.
+func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []string {
+	needed, candidates := UsedSpares(d.Spares, d.Volumes, current), slices.Clone(on)
+	for _, n := range d.Spares {
+		candidates = append(candidates, n.Name)
+	}
+	next := api.RedisServer{Name: "_next", Memory: minRoom} // no request can have this name
+	for _, s := range d.Servers {
+		if !s.Deleted {
+			next.Memory = max(next.Memory, s.Memory)
+		}
+	}
+	if len(d.Silent) == 0 {
+		d.Servers = append(slices.Clone(d.Servers), next)
+	} else {
+		needed = append(needed, on...)
+	}
+	d.Services = slices.Concat(d.Services, servers(d))
+	for _, name := range candidates {
+		if slices.Contains(needed, name) {
+			continue
+		}
+		p := newPlacer(d.WithSpares(needed), current)
+		if p.place(current); !p.waiting {
+			break
+		}
+		needed = append(needed, name)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(needed)))
+}

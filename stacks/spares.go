@@ -1,0 +1,66 @@
+package stacks
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"devctl/internal/api"
+	"devctl/internal/atomicfile"
+)
+
+// Spares returns the nodes that only run while Redis servers need them, in slot order. They are the workers beyond min on a local
+// stack, and the data nodes beyond count on AWS.
+func (s *Spec) Spares() []api.Identity {
+	switch worker, data := s.Nodes.Worker, s.Nodes.Data; {
+	case s.Provider == ProviderLocal && worker.Max > worker.Min:
+		return s.slots(api.RoleWorker, worker.Max)[worker.Min:]
+	case s.Provider == ProviderAWS && data.Max > data.Count:
+		return s.slots(api.RoleData, data.Max)[data.Count:]
+	}
+	return nil
+}
+
+// Slots returns the Group of a role, followed by its Spares.
+func (s *Spec) Slots(role api.Role) []api.Identity {
+	return append(s.Group(role), slices.DeleteFunc(s.Spares(), func(n api.Identity) bool { return n.Role != role })...)
+}
+
+func (l *loader) validateDataMax() {
+	const path = "devctl:nodes.data.max"
+	switch data := l.spec.Nodes.Data; {
+	case data.Max == 0, !l.sound(path, "devctl:provider", "devctl:nodes.data.count", "devctl:nodes.data.disk", "devctl:network.cidr"):
+	case l.spec.Provider == ProviderLocal:
+		l.invalid(path, data.Max, "must be left out on the local provider, whose workers run the Redis servers: use devctl:nodes.worker.max")
+	case data.Disk == 0:
+		l.invalid(path, data.Max, "must be left out without devctl:nodes.data.disk: on clouds, Redis servers need disks")
+	case data.Max < data.Count || data.Max > l.spec.plan().maxData():
+		l.invalid(path, data.Max, "must be a number from count, %d, to %d", data.Count, min(api.MaxMembers, l.spec.plan().maxData()))
+	}
+}
+
+// SetDataCount changes the number of data nodes in a stack's file, and returns its name. It never writes an invalid spec.
+func (p *Project) SetDataCount(stack string, count int) (file string, err error) {
+	const key = "devctl:nodes.data.count"
+	file = p.file(stack)
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	spec, err := Parse(file, data, stack)
+	if err != nil {
+		return "", err
+	}
+	lines := strings.Split(string(data), "\n")
+	spec.source.replace(lines, key, strconv.Itoa(spec.Nodes.Data.Count), strconv.Itoa(count))
+	data = []byte(strings.Join(lines, "\n"))
+	if spec, err = Parse(file, data, stack); err != nil {
+		return "", err
+	}
+	if spec.Nodes.Data.Count != count {
+		return "", fmt.Errorf("cannot find %s in %s; set it to %d yourself, and run `devctl up`", key, file, count)
+	}
+	return file, atomicfile.Write(file, data, 0o644)
+}
