@@ -21,36 +21,49 @@ const scaleTimeout = 10 * time.Minute
 func newScaleCommand(d *deps) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use:   "scale worker COUNT",
-		Short: "Change the number of workers on AWS",
-		Long: `Changes the size of the workers' autoscaling group, between devctl:nodes.worker.min and max. It waits until the
+		Use:   "scale ROLE COUNT",
+		Short: "Change the number of workers on AWS, or of data nodes on DigitalOcean",
+		Long: `Changes the number of workers on AWS, between devctl:nodes.worker.min and max. It waits until the
 workers have joined and the stack is healthy. From then on, "up" does not change their number.
 
 When there are too many workers, the controllers first remove machines that have not joined yet. Then they remove
 workers without a load balancer, from the zone with the most workers. AWS does not know which workers the endpoint
 needs.
 
-If you interrupt devctl, AWS continues. To change the number of main and data nodes, or of workers on local and
-DigitalOcean, edit the spec.`,
+If you interrupt devctl, AWS continues.
+
+On DigitalOcean, "scale data" adds or removes room for Redis servers. It writes devctl:nodes.data.count to the spec
+and runs "up", which shows the plan and asks. It does not remove a node that has volumes. If it stops early, the spec
+keeps the new number, and "up" continues.
+
+To change other numbers of nodes, edit the spec.`,
 		Example: `  devctl scale worker 4
-  devctl -s prod scale worker 2 --timeout 20m`,
-		Args: exactly("worker", "COUNT"),
-		ValidArgsFunction: completeSpec(d, func(_ *stacks.Spec, args []string) []string {
+  devctl -s prod scale worker 2 --timeout 20m
+  devctl -s sea scale data 7`,
+		Args: exactly("ROLE", "COUNT"),
+		ValidArgsFunction: completeSpec(d, func(spec *stacks.Spec, args []string) []string {
+			if spec.Provider == stacks.ProviderDigitalOcean {
+				return []string{string(api.RoleData)}[min(1, len(args)):]
+			}
 			return []string{string(api.RoleWorker)}[min(1, len(args)):]
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runScale(cmd.Context(), d, args[0], args[1], timeout)
+			return runScale(cmd, d, args[0], args[1], timeout)
 		},
 	}
-	addTimeout(cmd, &timeout, scaleTimeout, "time limit for the workers to join")
+	addTimeout(cmd, &timeout, scaleTimeout, "time limit for the nodes to join")
 	return cmd
 }
 
-func runScale(ctx context.Context, d *deps, role, asked string, timeout time.Duration) error {
+func runScale(cmd *cobra.Command, d *deps, role, asked string, timeout time.Duration) error {
 	spec, err := d.spec()
 	if err != nil {
 		return err
 	}
+	if spec.Provider == stacks.ProviderDigitalOcean && api.Role(role) == api.RoleData {
+		return scaleData(cmd, d, asked, timeout)
+	}
+	ctx := cmd.Context()
 	count, err := scalable(spec, role, asked)
 	if err != nil {
 		return err
@@ -67,6 +80,43 @@ func runScale(ctx context.Context, d *deps, role, asked string, timeout time.Dur
 		next.Err = &cancelledError{what: "AWS continues"}
 	}
 	return err
+}
+
+// scaleData changes the number of data nodes in the spec, and runs up. Only this machine can create droplets.
+func scaleData(cmd *cobra.Command, d *deps, asked string, timeout time.Duration) error {
+	count, err := strconv.Atoi(asked)
+	if err != nil {
+		return usagef(cmd, "%q is not a number of data nodes", asked)
+	}
+	if err := mayAsk(cmd, d); err != nil {
+		return err
+	}
+	if _, err := preflight(cmd.Context(), d); err != nil { // before the spec changes
+		return err
+	}
+	project, spec, err := d.project()
+	if err != nil {
+		return err
+	}
+	out, err := d.outputs(cmd.Context(), spec.Stack)
+	if err != nil {
+		return err
+	}
+	file, err := project.SetDataCount(spec.Stack, count)
+	if err != nil {
+		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
+	}
+	d.say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
+	opts := upOptions{timeout: timeout, confirmed: d.global.yes}
+	for _, node := range spec.Group(api.RoleData)[min(count, spec.Nodes.Data.Count):] {
+		if out.Nodes[node.Name] != "" {
+			opts.allowReplace = append(opts.allowReplace, node.Name)
+		}
+		if out.Disks[node.Name].ID != "" { // up still refuses if it has volumes
+			opts.allowReplace = append(opts.allowReplace, api.DiskPrefix+node.Name)
+		}
+	}
+	return runUp(cmd.Context(), d, opts)
 }
 
 // scalable returns the asked number of workers, or an error if this command cannot change it.

@@ -8,6 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -59,4 +61,25 @@ func TestScaleRefuses(t *testing.T) {
 	w.write("stacks/Pulumi.sea.yaml", exampleSpecs[stacks.ProviderDigitalOcean])
 	w.environ["DEVCTL_STACK"] = "sea"
 	w.run("scale", "worker", "3").want(t, 1, `the number of workers of stack "sea" is in the spec: devctl:nodes.worker.min`, "next: change it there, then devctl -s sea up")
+}
+
+func TestScaleDataOnDigitalOcean(t *testing.T) {
+	t.Parallel()
+	w := newScaleWorld(t)
+	w.write("stacks/Pulumi.prod.yaml", strings.Replace(exampleSpecs[stacks.ProviderDigitalOcean], "count: 4", "count: 4, max: 5, disk: 20GiB", 1))
+	spec := w.spec("prod")
+	for _, secret := range spec.Secrets() {
+		w.state.secrets[secret.Config] = testTime
+	}
+	w.deps.droplets = func(string) ops.Droplets { return &fakeDroplets{} }
+	w.run("scale", "data", "6", "--yes").want(t, 2, "devctl:nodes.data.max")
+	w.run("scale", "data", "5", "--yes").want(t, 0, "Set devctl:nodes.data.count from 4 to 5")
+	if n := len(w.cluster.deploys); n == 0 || len(w.cluster.deploys[n-1].Deployment.Disks) != 5 {
+		t.Errorf("the deployments are %+v", w.cluster.deploys)
+	}
+	w.env.outputs["nodes"] = engine.Output{Value: map[string]any{"data-4": "10.10.0.4", "data-5": "10.10.0.5"}}
+	w.env.outputs["disks"] = engine.Output{Value: map[string]any{"data-5": map[string]any{"id": "five"}}}
+	w.env.preview = []engine.Event{planned(engine.OpDelete, "index:Droplet", "data-5"), planned(engine.OpDelete, "index:Volume", "disk-data-5")}
+	w.cluster.volumes = map[string]string{"cache_redis": "data-5/five"}
+	w.run("scale", "data", "4", "--yes").want(t, 1, "delete disk-data-5, nothing was changed: it contains volume cache_redis")
 }
