@@ -51,6 +51,8 @@ type Config struct {
 	Ready func()
 	// Idle, unless nil, is called from time to time when the agent has checked everything and has nothing to do.
 	Idle func()
+	// Busy, unless nil, is called when it has work again.
+	Busy func()
 }
 
 // Run runs the agent until ctx ends or the node had to join again. The error says which.
@@ -107,7 +109,7 @@ func Run(outer context.Context, c Config) error {
 	g.Go(func() error {
 		r := &reconciler{
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: unitDir, stateFile: stateFile,
-			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle,
+			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
 			kinds: kinds.All, node: node,
 			checks: &checks{address: c.Identity.Address, restart: sd.restart, log: c.Log},
 		}

@@ -60,7 +60,8 @@ type reconciler struct {
 	report    func(owned map[string]applied, base, assigned []api.UnitStatus, rest *api.Summary)
 	pace      func() time.Duration // time until the next check of the units
 	random    func() float64       // jitter of retries; nil means math/rand
-	idle      func()               // called after a full pass without problems; may be nil
+	idle      func()               // called after a full pass without changes and problems; may be nil
+	busy      func()               // called before a change; may be nil
 	kinds     []kind.Kind          // all of them
 	node      kind.Node            // for them
 	checks    *checks
@@ -123,15 +124,18 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 	var next time.Time // time of the next full pass
 	for {
 		tick.Reset(r.pace())
-		full := false
+		full, changed := false, false
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case set := <-desired:
 			// Follow sends the same assignments again and again, and a full pass has to read secrets. But each message means
 			// that etcd responds. So a pass that failed without etcd can run again now.
-			full = !maps.EqualFunc(r.desired, set.units, func(a, b api.Assignment) bool { return a.Hash == b.Hash }) ||
-				r.desired == nil || len(r.problems) > 0
+			changed = !maps.EqualFunc(r.desired, set.units, func(a, b api.Assignment) bool { return a.Hash == b.Hash })
+			full = changed || r.desired == nil || len(r.problems) > 0
+			if changed && r.busy != nil {
+				r.busy()
+			}
 			r.desired, r.revision = set.units, set.revision
 			r.checks.follow(ctx, set.units)
 		case now := <-tick.C:
@@ -149,7 +153,7 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 		case full:
 			retry.Reset()
 			next = time.Now().Add(resyncInterval)
-			if r.idle != nil {
+			if r.idle != nil && !changed {
 				r.idle()
 			}
 		}
@@ -250,7 +254,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		case start:
 			step(t.Unit, "start it", r.systemd.start(ctx, t.Unit))
 		case remove:
-			reload = true
+			reload = reload || !isInstance(t.Unit) // they come and go too often, and systemd forgets them with the next reload
 			if step(t.Unit, "remove it", r.remove(ctx, t.Unit, owned[t.Unit])) {
 				delete(owned, t.Unit)
 			}
@@ -277,7 +281,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			installs = nil
 		}
 	}
-	for _, unit := range installs {
+	for _, unit := range slices.Concat(slices.DeleteFunc(slices.Clone(installs), isInstance), slices.DeleteFunc(installs, isOwn)) { // instances need the others
 		if !step(unit, "enable it", r.systemd.enable(ctx, unit)) || !step(unit, "restart it", begin[unit](ctx, unit)) {
 			continue
 		}
@@ -467,6 +471,9 @@ func (r *reconciler) message(ctx context.Context, unit string, state unitState) 
 	}
 	return strings.TrimSpace(r.problems[unit] + "\n" + e.text)
 }
+
+func isInstance(unit string) bool { return strings.HasPrefix(unit, api.InstancePrefix) }
+func isOwn(unit string) bool      { return !isInstance(unit) }
 
 func paths(files []api.File) []string {
 	out := make([]string, len(files))

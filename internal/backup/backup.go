@@ -61,7 +61,7 @@ func (i Info) Lacks() string {
 		return ""
 	}
 	first := slices.Min(slices.Collect(maps.Keys(i.Missing)))
-	text := fmt.Sprintf("backup %s lacks Redis server %s (%s)", i.Name, first, i.Missing[first])
+	text := fmt.Sprintf("backup %s lacks the server %s (%s)", i.Name, first, i.Missing[first])
 	if len(i.Missing) > 1 {
 		text += fmt.Sprintf(" and %d more", len(i.Missing)-1)
 	}

@@ -87,7 +87,7 @@ func (s state) left(node string) (out api.DrainResponse) {
 func (c *controller) vacate(ctx context.Context, s state, machines []string) error {
 	var moving []string
 	for _, n := range s.nodes {
-		if !slices.Contains(machines, n.ID) || len(s.deployment.Services) == 0 {
+		if !slices.Contains(machines, n.ID) || !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Instance != nil }) {
 			continue
 		}
 		if err := c.drain(ctx, &s, n); err != nil {

@@ -143,17 +143,14 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas 
 	// The name of the Redis server must fit devctl's rules, and the old server of the same name may still be deleted.
 	one := newServer(api.RedisServerRequest{Name: "mr-" + strings.ToLower(rand.Text()[:10])}, s.now(i.self.Name, time.Now()))
 	one.Instance, one.Open = name, true
-	if err := i.fit(ctx, s, &one, api.RedisServerRequest{Memory: int64(megabytes) << 20, Replicas: &replicas}); err != nil {
-		return false, err
-	}
-	err = i.changeServers(ctx, func(all *servers) error {
+	err = i.storeServer(ctx, s, &one, api.RedisServerRequest{Memory: int64(megabytes) << 20, Replicas: &replicas}, func(all *servers, one *server) error {
 		if _, found := all.instance(name); found {
 			return mrredis.ErrExists
 		}
 		before := len(all.Gone)
 		all.Gone = slices.DeleteFunc(all.Gone, func(old mrredis.Instance) bool { return old.Name == name })
 		again = len(all.Gone) < before
-		return all.add(&one)
+		return all.add(one)
 	})
 	return again, err
 }
@@ -195,10 +192,7 @@ func (i instances) change(ctx context.Context, name string, req api.RedisServerR
 	if !found {
 		return noServer(name)
 	}
-	if err := i.fit(ctx, s, &one, req); err != nil {
-		return err
-	}
-	return i.changeServers(ctx, func(all *servers) error { return all.replace(&one) })
+	return i.storeServer(ctx, s, &one, req, (*servers).replace)
 }
 
 // open serves what needs no certificate: the page on which anybody can get a Redis server, and the interface of mr-redis.

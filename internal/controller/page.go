@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"net"
 	"net/http"
 	"slices"
@@ -72,12 +73,10 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	one.Password = one.Password[:20] // as clients expect
 	one.Hash = hashOf(one.Password)
 	one.Connections, one.Expires, one.Caller = limits.Connections, one.Created.Add(time.Duration(limits.Seconds)*time.Second), caller
-	if err := v.fit(ctx, s, &one, api.RedisServerRequest{}); err != nil {
-		v.log.Warn("cannot create a Redis server for the page", "error", err)
+	err = v.storeServer(ctx, s, &one, api.RedisServerRequest{}, func(all *servers, one *server) error { return all.grant(one, *limits) })
+	if refusal := (*api.Error)(nil); errors.As(err, &refusal) && refusal.Status == http.StatusConflict {
 		return getaredis.Server{}, getaredis.ErrNoRoom
-	}
-	err = v.changeServers(ctx, func(all *servers) error { return all.grant(&one, *limits) })
-	if err != nil {
+	} else if err != nil {
 		return getaredis.Server{}, err
 	}
 	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}); ; {

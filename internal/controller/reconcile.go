@@ -42,6 +42,7 @@ type pass struct {
 // reconcileLoop reconciles after every change and at regular intervals, until ctx ends or another controller leads.
 func (l *leader) reconcileLoop(ctx context.Context) error {
 	for {
+		begun := time.Now()
 		settled, err := l.reconcile(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -65,14 +66,15 @@ func (l *leader) reconcileLoop(ctx context.Context) error {
 		case time.Since(l.shaped) < busyFor:
 			pause = busy
 		}
-		if err := l.rest(ctx, pause); err != nil {
+		// After a slow pass, the processors are better used for the services that start.
+		if err := l.rest(ctx, min(max(debounce, 4*time.Since(begun)), pause, unsettled/2), pause); err != nil {
 			return err
 		}
 	}
 }
 
-// rest waits until the pause is over or something changes. Only a change right after a pass has to wait for more.
-func (l *leader) rest(ctx context.Context, pause time.Duration) error {
+// rest waits until the pause is over or something changes, but at least for the first duration.
+func (l *leader) rest(ctx context.Context, least, pause time.Duration) error {
 	timer, begun := time.NewTimer(pause), time.Now()
 	defer timer.Stop()
 	select {
@@ -82,7 +84,7 @@ func (l *leader) rest(ctx context.Context, pause time.Duration) error {
 		return nil
 	case <-l.wake:
 	}
-	timer.Reset(debounce - time.Since(begun))
+	timer.Reset(least - time.Since(begun))
 	for {
 		select {
 		case <-ctx.Done():

@@ -120,10 +120,7 @@ func (c *controller) beginServer(ctx context.Context, s state, name string, save
 		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken {
 			one.Instance, one.Open = saved.Instance, true
 		}
-		if err := c.fit(ctx, s, &one, req); err != nil {
-			return err
-		}
-		return c.changeServers(ctx, func(all *servers) error { return all.add(&one) })
+		return c.storeServer(ctx, s, &one, req, (*servers).add)
 	case one.Restoring == name:
 		return nil
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -17,6 +18,7 @@ type serverChanges struct {
 
 type serverChange struct {
 	apply func(*servers) error
+	done  bool
 	err   error // its result
 }
 
@@ -30,13 +32,11 @@ func (c *controller) changeServers(ctx context.Context, apply func(*servers) err
 
 	q.storing.Lock()
 	defer q.storing.Unlock()
-	var changes []*serverChange
-	q.mu.Lock()
-	if slices.Contains(q.waiting, own) { // otherwise another request has stored it
-		changes, q.waiting = q.waiting, nil
-	}
-	q.mu.Unlock()
-	if len(changes) > 0 {
+	for !own.done { // another request may have stored it
+		q.mu.Lock()
+		changes := q.waiting[:min(batch, len(q.waiting))]
+		q.waiting = q.waiting[len(changes):]
+		q.mu.Unlock()
 		c.storeServers(context.WithoutCancel(ctx), changes)
 	}
 	return own.err
@@ -55,8 +55,8 @@ func (c *controller) storeServers(ctx context.Context, changes []*serverChange) 
 	})
 	if err != nil {
 		err = c.unavailable(ctx, err)
-		for _, change := range changes {
-			change.err = err
-		}
+	}
+	for _, change := range changes {
+		change.done, change.err = true, cmp.Or(err, change.err)
 	}
 }

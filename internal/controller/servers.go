@@ -59,20 +59,28 @@ func (s state) requested() []api.RedisServer {
 	return out
 }
 
-// readServer reads a request for a Redis server, and what it asks for. It refuses what cannot run in the stack.
-func (c *controller) readServer(r *http.Request, of func(state, api.RedisServerRequest) (server, error)) (one server, err error) {
-	var req api.RedisServerRequest
+// readServer reads a request for a Redis server, and the state.
+func (c *controller) readServer(r *http.Request) (req api.RedisServerRequest, s state, err error) {
 	if err := readJSON(r, &req); err != nil {
-		return one, err
+		return req, s, err
 	}
-	s, err := c.look(r.Context())
-	if err != nil {
-		return one, c.unavailable(r.Context(), err)
+	if s, err = c.look(r.Context()); err != nil {
+		err = c.unavailable(r.Context(), err)
 	}
-	if one, err = of(s, req); err != nil {
-		return one, err
+	return req, s, err
+}
+
+// storeServer changes a server as requested, and lets put add it to the list or replace it there.
+func (c *controller) storeServer(ctx context.Context, s state, one *server, req api.RedisServerRequest, put func(*servers, *server) error) error {
+	if err := c.fit(ctx, s, one, req); err != nil {
+		return err
 	}
-	return one, c.fit(r.Context(), s, &one, req)
+	return c.changeServers(ctx, func(all *servers) error {
+		if err := put(all, one); err != nil {
+			return err
+		}
+		return s.checkRoom(all, one.RedisServer)
+	})
 }
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
@@ -123,13 +131,12 @@ func (c *controller) createSecret(ctx context.Context, name string) error {
 
 // postServer creates a Redis server. The answer says how to reach it, and comes before it runs.
 func (c *controller) postServer(w http.ResponseWriter, r *http.Request) error {
-	one, err := c.readServer(r, func(s state, req api.RedisServerRequest) (server, error) {
-		return newServer(req, s.now(c.self.Name, time.Now())), nil
-	})
+	req, s, err := c.readServer(r)
 	if err != nil {
 		return err
 	}
-	if err := c.changeServers(r.Context(), func(all *servers) error { return all.add(&one) }); err != nil {
+	one := newServer(req, s.now(c.self.Name, time.Now()))
+	if err := c.storeServer(r.Context(), s, &one, req, (*servers).add); err != nil {
 		return err
 	}
 	c.record(r, "Redis server %s created", one.Name)
@@ -137,13 +144,17 @@ func (c *controller) postServer(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// putServer changes the memory or the number of replicas of a Redis server. Copies with another memory restart.
+// putServer changes the memory or the number of replicas of a Redis server.
 func (c *controller) putServer(w http.ResponseWriter, r *http.Request) error {
-	wanted, err := c.readServer(r, func(s state, req api.RedisServerRequest) (server, error) { return s.servers.find(req.Name) })
+	req, s, err := c.readServer(r)
 	if err != nil {
 		return err
 	}
-	if err := c.changeServers(r.Context(), func(all *servers) error { return all.replace(&wanted) }); err != nil {
+	wanted, err := s.servers.find(req.Name)
+	if err != nil {
+		return err
+	}
+	if err := c.storeServer(r.Context(), s, &wanted, req, (*servers).replace); err != nil {
 		return err
 	}
 	c.record(r, "Redis server %s changed", wanted.Name)
@@ -234,9 +245,20 @@ func (s state) checkServer(req api.RedisServer) error {
 	}):
 		return no(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
 	}
-	target, current := plan.Sorted(s.target(), s.assignments)
+	return nil
+}
+
+// checkRoom refuses a new or changed server if the nodes have no room for it. all is the list that is about to be stored, so
+// requests at the same time cannot get the same room.
+func (s state) checkRoom(all *servers, req api.RedisServer) error {
+	s.servers = *all
+	target := s.target()
+	if containers.Roomy(target) {
+		return nil
+	}
+	target, current := plan.Sorted(target, s.assignments)
 	if why := containers.NoRoom(target, current, req); why != "" {
-		return no(http.StatusConflict, target.RoomHint(), "%s", why)
+		return &api.Error{Status: http.StatusConflict, Message: why, Hint: target.RoomHint()}
 	}
 	return nil
 }

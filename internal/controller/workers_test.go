@@ -72,7 +72,7 @@ func TestScaleWorkers(t *testing.T) {
 			worker := api.Identity{Role: api.RoleWorker}
 			s.nodes = append(s.nodes, api.NodeRecord{ID: "i-2", Identity: worker}, api.NodeRecord{ID: "i-3", Identity: worker})
 		}
-		answer, err := scale(t.Context(), group, s, tc.count)
+		answer, err := (&controller{workers: group}).scale(t.Context(), s, tc.count)
 		if tc.fails != "" {
 			if err == nil || err.Error() != tc.fails || slices.Contains(group.asked, "resize 1") {
 				t.Errorf("%s: error is %v, and the group was told to %v", name, err, group.asked)
@@ -88,7 +88,7 @@ func TestScaleWorkers(t *testing.T) {
 		if d := cmp.Diff(tc.answer, answer); d != "" {
 			t.Errorf("%s: answer (-want +got):\n%s", name, d)
 		}
-		if again, err := scale(t.Context(), group, s, tc.count); err != nil || again.Before != tc.count || len(again.Ended) > 0 {
+		if again, err := (&controller{workers: group}).scale(t.Context(), s, tc.count); err != nil || again.Before != tc.count || len(again.Ended) > 0 {
 			t.Errorf("%s: again: %+v %v", name, again, err)
 		}
 	}

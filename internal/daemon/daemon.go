@@ -175,6 +175,7 @@ func runAgent(ctx context.Context, get getter, log *slog.Logger) error {
 		return agent.Run(ctx, agent.Config{
 			Identity: n.Identity, Platform: n.Platform, ID: n.ID, Ignition: n.Ignition, Version: version.Version, Mains: n.Mains, Lifetime: n.Lifetime, Log: log,
 			Ready: func() { notify(log, "registered as "+n.Identity.Name) },
+			Busy:  unsettle,
 			Idle:  func() { shrink(log) },
 		})
 	})

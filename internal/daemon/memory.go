@@ -39,6 +39,9 @@ func settle() error {
 	return nil
 }
 
+// unsettle lets a process work at full speed until it settles again.
+func unsettle() { debug.SetGCPercent(100) }
+
 // mapping is a range of addresses.
 type mapping struct{ start, end uintptr }
 

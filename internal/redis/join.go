@@ -113,7 +113,7 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(min(joinLook+time.Since(begun)/20, slowestLook)):
+		case <-time.After(min(joinLook+time.Since(begun)/5, slowestLook)):
 		}
 	}
 }

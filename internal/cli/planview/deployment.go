@@ -43,6 +43,9 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 		g.Steps = d.steps(successors)
 	}
 	g.Notice, g.Why = deploymentNotice(g.Configs, replicas)
+	if names := d.interrupted(); len(names) > 0 && NoticeReconnect.worse(g.Notice) {
+		g.Notice, g.Why = NoticeReconnect, "clients of "+strings.Join(names, ", ")+" reconnect, and wait while the only instance restarts"
+	}
 	if d.PortBefore != d.PortAfter && d.PortBefore != 0 && d.PortAfter != 0 {
 		g.Notice = NoticeOutage
 		g.Why = fmt.Sprintf("clients need the endpoint's new port %d: the old port %d closes, with all its connections", d.PortAfter, d.PortBefore)

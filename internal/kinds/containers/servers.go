@@ -115,6 +115,18 @@ func room(d api.Deployment, all []instance, worker string) int64 {
 	return free
 }
 
+// Roomy reports whether even the smallest node has room for everything. This is much cheaper than NoRoom.
+func Roomy(d api.Deployment) bool {
+	var sum float64 // requests can have any size
+	for _, s := range d.Servers {
+		sum += float64(s.Memory) * float64(s.Copies())
+	}
+	for _, s := range d.Services {
+		sum += float64(s.Memory) * float64(s.Instances)
+	}
+	return len(d.Sizes) > 0 && sum <= float64(slices.Min(slices.Collect(maps.Values(d.Sizes))))
+}
+
 // NoRoom returns why the nodes have too little memory for a new or changed Redis server, or "" if they have enough. As for
 // Kind.Units, d.Nodes and current are sorted.
 func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) string {
