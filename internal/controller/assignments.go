@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/plan"
 )
 
 // storedAssignment is an assignment with etcd's revisions of it.
@@ -56,6 +59,27 @@ func (c *controller) readAssignments(ctx context.Context, keys []*mvccpb.KeyValu
 	}
 	c.assignments.Store(&now)
 	return out, nil
+}
+
+// lastPlan is a plan with its inputs.
+type lastPlan struct {
+	target  api.Deployment
+	current []api.Assignment
+	ops     []plan.Operation
+}
+
+// operations returns what is left to do. Most passes and requests have the inputs of the last one, so it reuses that plan.
+func (s state) operations() []plan.Operation {
+	if s.planned == nil {
+		return plan.Assignments(s.target(), s.assignments)
+	}
+	last, target := s.planned.Load(), s.target()
+	if last == nil || !reflect.DeepEqual(last.target, target) || !reflect.DeepEqual(last.current, s.assignments) {
+		target.Volumes = maps.Clone(target.Volumes) // the leader changes them
+		last = &lastPlan{target, slices.Clone(s.assignments), plan.Assignments(target, s.assignments)}
+		s.planned.Store(last)
+	}
+	return slices.Clone(last.ops)
 }
 
 // unitsOf returns the state of the units by node and unit, including those that the records only summarize.

@@ -81,6 +81,7 @@ type controller struct {
 	serving   serverChanges
 	seen      lastLook
 
+	planned     atomic.Pointer[lastPlan]
 	assignments atomic.Pointer[map[string]storedAssignment] // by key, as last read
 	log         *slog.Logger
 }

@@ -66,7 +66,7 @@ func (c *controller) drain(ctx context.Context, s *state, n api.NodeRecord) erro
 
 // left returns the services that are still on a node.
 func (s state) left(node string) (out api.DrainResponse) {
-	ops := plan.Assignments(s.target(), s.assignments)
+	ops := s.operations()
 	for _, a := range s.assignments {
 		ends := func(op plan.Operation) bool {
 			return op.Kind == plan.Delete && op.Assignment.Node == node && op.Assignment.Unit == a.Unit

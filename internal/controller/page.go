@@ -80,7 +80,7 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 		return getaredis.Server{}, err
 	}
 	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}); ; {
-		if err = v.reachable(ctx, one); err == nil {
+		if err = v.reachable(ctx, s, one); err == nil {
 			return getaredis.Server{Address: s.deployment.Endpoint.Address, Port: one.Port, Password: one.Password}, nil
 		}
 		if retry.Wait(ctx) != nil {
@@ -96,13 +96,12 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 }
 
 // reachable returns why clients cannot use a new server yet.
-func (v visitors) reachable(ctx context.Context, one server) error {
-	s, err := v.look(ctx)
-	if err != nil {
-		return err
-	}
+func (v visitors) reachable(ctx context.Context, s state, one server) (err error) {
 	address := net.JoinHostPort(s.deployment.Endpoint.Address, strconv.Itoa(one.Port))
 	if s.deployment.Endpoint.Platform.Cloud() { // the proxies got its address before it started
+		if s, err = v.look(ctx); err != nil {
+			return err
+		}
 		if address, err = s.primary(one.RedisServer); err != nil {
 			return err
 		}

@@ -134,7 +134,7 @@ func (l *leader) keepPasswords(ctx context.Context, s *state) ([]api.Event, erro
 		return nil, nil
 	}
 	seen := s.observed()
-	accepted := !slices.ContainsFunc(plan.Assignments(s.target(), s.assignments), func(op plan.Operation) bool { return op.Assignment.Shard > 0 }) &&
+	accepted := !slices.ContainsFunc(s.operations(), func(op plan.Operation) bool { return op.Assignment.Shard > 0 }) &&
 		!slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Shard > 0 && !seen.Done(a) })
 	deaf := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == api.ServiceBalancer && !seen.Live[a.Node] })
 	left, secrets, told := s.passwords.step(l.now(), accepted, deaf)

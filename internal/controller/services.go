@@ -68,7 +68,7 @@ func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, erro
 		l.failing, l.working = nil, time.Time{}
 		return nil, nil
 	}
-	ops := plan.Assignments(s.target(), s.assignments)
+	ops := s.operations()
 	now, awaited := s.observed(), s.awaited(ops)
 	isInstance := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	switch {

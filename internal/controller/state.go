@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -44,9 +45,10 @@ type state struct {
 	backups     api.BackupStatus
 	volumes     map[string]string // as in a deployment
 	servers     servers
-	manager     string            // devctl's password for the servers; empty before the first one
-	drains      map[string]string // IDs of drained machines by node
-	spares      []string          // names of those that should be on
+	manager     string                    // devctl's password for the servers; empty before the first one
+	drains      map[string]string         // IDs of drained machines by node
+	spares      []string                  // names of those that should be on
+	planned     *atomic.Pointer[lastPlan] // the controller's; may be nil
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
@@ -92,7 +94,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	}
 	kvs := func(i int) []*mvccpb.KeyValue { return resp.Responses[i].GetResponseRange().Kvs }
 
-	s := state{revision: resp.Header.Revision, redis: sighting{RedisStatus: api.RedisStatus{State: "none"}}}
+	s := state{revision: resp.Header.Revision, planned: &c.planned, redis: sighting{RedisStatus: api.RedisStatus{State: "none"}}}
 	if err := decodeOne(kvs(0), &s.deployment); err != nil {
 		return state{}, err
 	}

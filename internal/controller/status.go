@@ -63,7 +63,7 @@ func (s state) status(stack string, now time.Time) api.Status {
 	// A machine that is back sends heartbeats before all of its units are active.
 	running := slices.Concat(s.unitProblems(false), s.assignmentProblems(false), s.judge().Problems)
 	problem(running...)
-	ops := plan.Assignments(s.target(), s.assignments)
+	ops := s.operations()
 	awaited := s.awaited(ops)
 	ops = slices.DeleteFunc(ops, func(op plan.Operation) bool { return !awaited(op.Assignment) })
 	if !s.leading && s.told.Settled == s.deployed {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Group is a Redis server with replicas, as its Sentinels must know it.
@@ -49,7 +50,7 @@ func hurry(servers int) command {
 func Watch(ctx context.Context, sentinels []string, password string, groups []Group) (map[string]string, error) {
 	known, errs := askAll(ctx, sentinels, password, hurry(len(groups)), command{"SENTINEL", "MASTERS"})
 	primaries := map[string]string{}
-	orders := make([][]command, len(sentinels))
+	orders := make([][][]command, len(sentinels))
 	for _, g := range groups {
 		views := viewsOf(known, g.Name)
 		if primary := agreed(views, len(sentinels)); primary != "" {
@@ -71,12 +72,12 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 				if err != nil {
 					return nil, err
 				}
-				orders[i] = append(orders[i], order...)
+				orders[i] = append(orders[i], order)
 			case v.quorum != quorum(len(sentinels)):
-				orders[i] = append(orders[i], command{"SENTINEL", "SET", g.Name, "quorum", strconv.Itoa(quorum(len(sentinels)))})
+				orders[i] = append(orders[i], []command{{"SENTINEL", "SET", g.Name, "quorum", strconv.Itoa(quorum(len(sentinels)))}})
 			case whole && (v.replicas > g.Replicas || v.sentinels > len(sentinels)-1):
 				// Only this makes it forget those that are gone. It needs a moment to find the others again.
-				orders[i] = append(orders[i], command{"SENTINEL", "RESET", g.Name})
+				orders[i] = append(orders[i], []command{{"SENTINEL", "RESET", g.Name}})
 				whole = false
 			}
 		}
@@ -84,16 +85,27 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 	for i, masters := range known {
 		for name := range masters {
 			if !slices.ContainsFunc(groups, func(g Group) bool { return g.Name == name }) {
-				orders[i] = append(orders[i], command{"SENTINEL", "REMOVE", name})
+				orders[i] = append(orders[i], []command{{"SENTINEL", "REMOVE", name}})
 			}
 		}
-		if len(orders[i]) > 0 {
-			if _, err := once(ctx, sentinels[i], Manager(password), orders[i]...); err != nil {
-				errs = append(errs, fmt.Errorf("tell the Sentinel at %s what to watch: %w", sentinels[i], err))
-			}
+		if err := instruct(ctx, sentinels[i], password, orders[i]); err != nil {
+			errs = append(errs, fmt.Errorf("tell the Sentinel at %s what to watch: %w", sentinels[i], err))
 		}
 	}
 	return primaries, errors.Join(errs...)
+}
+
+// instruct sends orders to a Sentinel one by one, for at most a second. It writes its file after each command. If this kept it busy
+// for two seconds, it would replace no primary for the next 30.
+func instruct(ctx context.Context, address, password string, orders [][]command) error {
+	c := newClient(address, Manager(password))
+	defer c.Close()
+	for begun := time.Now(); len(orders) > 0 && time.Since(begun) < time.Second; orders = orders[1:] {
+		if _, err := c.do(ctx, orders[0]...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Primaries returns the primaries (host:port) on which most Sentinels agree, by group. It needs no password, and does not wait for

@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"runtime"
 	"strings"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/backoff"
@@ -26,7 +29,7 @@ const (
 func (b *bench) crowd() (section, error) {
 	s := section{
 		title: "Redis servers on request: a full stack",
-		text:  fmt.Sprintf("The stack has %d servers without a replica, and %d with one.", crowdSingle, crowdReplicated),
+		text:  fmt.Sprintf("The stack has %d servers without a replica, and %d with one. One more comes from the page.", crowdSingle, crowdReplicated),
 		head:  []string{"what", "value", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
@@ -42,7 +45,7 @@ func (b *bench) crowd() (section, error) {
 	if err != nil {
 		return s, err
 	}
-	all, err := turns(serverTurns, b.measured("devctl, one more", func() error { return b.request(1, 0) }, func() error { return backoff.Sleep(b.ctx, time.Second) }),
+	all, err := turns(serverTurns, b.measured("devctl, one more", b.visit, func() error { return backoff.Sleep(b.ctx, 3*time.Second) }),
 		b.measured("podman, one more", func() error { return b.podmanRedis(1, 0) }, b.podmanStop))
 	if err != nil {
 		return s, err
@@ -53,6 +56,22 @@ func (b *bench) crowd() (section, error) {
 		append([]string{"one more server in " + seconds(median(all[0])) + ", against `podman run`", spread(each)}, atMost(median(each), maxOne)...),
 	}
 	return s, b.destroy()
+}
+
+// visit gets a server from the page, and writes a key.
+func (b *bench) visit() error {
+	resp, err := http.Post("http://"+prefix+".10:8080/instance", "", nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	var one struct{ IP, Port, Password string }
+	if err := json.NewDecoder(resp.Body).Decode(&one); err != nil {
+		return fmt.Errorf("the page answers %s: %w", resp.Status, err)
+	}
+	c := redis.NewClient(&redis.Options{Addr: one.IP + ":" + one.Port, Password: one.Password})
+	defer c.Close()
+	return c.Set(b.ctx, "key", "value", 0).Err()
 }
 
 // idleLoad returns how many percent of a core some processes of all nodes use, after they have come to rest. pattern matches their

@@ -105,12 +105,12 @@ func (b *bench) serversIdle() (section, error) {
 	return s, nil
 }
 
-// serveOld turns on the interface of mr-redis.
+// serveOld turns on the interface of mr-redis, and the page.
 func (b *bench) serveOld() error {
 	if err := b.stand(); err != nil {
 		return err
 	}
-	if err := b.spec("  devctl:redis:", "  devctl:mrRedis: {port: "+strconv.Itoa(oldPort)+"}\n  devctl:redis:"); err != nil {
+	if err := b.spec("  devctl:redis:", "  devctl:page: {port: 8080}\n  devctl:mrRedis: {port: "+strconv.Itoa(oldPort)+"}\n  devctl:redis:"); err != nil {
 		return err
 	}
 	_, err := b.devctl("deploy")
@@ -240,7 +240,7 @@ func (b *bench) dismiss() error {
 		if b.ctx.Err() != nil {
 			return b.ctx.Err()
 		}
-		time.Sleep(lookPause)
+		time.Sleep(2 * time.Second) // the questions would slow it down
 	}
 }
 
