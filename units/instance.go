@@ -156,9 +156,10 @@ func Discard(volume, user, disk string) Unit {
 	return unit.unit(DiscardName(volume))
 }
 
-// limits returns how much memory and processor time a container of a service may use.
+// limits returns how much memory and processor time a container of a service may use. All share one slice, so devctl's own
+// services get half of a busy node's processors, however many instances it has.
 func limits(s api.Service) []setting {
-	return append([]setting{{"OOMScoreAdjust", oomScore}}, quotas(s)...)
+	return append([]setting{{"OOMScoreAdjust", oomScore}, {"Slice", "app.slice"}}, quotas(s)...)
 }
 
 // oomScore lets devctl's own services stay if the node has no memory left.

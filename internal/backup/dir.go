@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -156,12 +158,13 @@ func (d Dir) Prune(rule Rule, added string) error {
 	if err != nil {
 		return err
 	}
+	last := lastCopies(all)
 	for _, old := range all[min(max(rule.Keep, 1), len(all)):] {
 		stored, err := os.Stat(d.info(old.Name))
 		if err != nil {
 			return fmt.Errorf("remove an old backup: %w", err)
 		}
-		if old.Name == added || time.Since(stored.ModTime()) < rule.Age {
+		if old.Name == added || last[old.Name] || time.Since(stored.ModTime()) < rule.Age {
 			continue
 		}
 		// Remove the description first, because a backup with a description is complete.
@@ -170,6 +173,28 @@ func (d Dir) Prune(rule Rule, added string) error {
 		}
 	}
 	return d.clean()
+}
+
+// lastCopies returns the names of the backups that last had keys of the cluster, and of each server that still exists. An empty or
+// missing part must not replace its data. all are sorted.
+func lastCopies(all []Info) map[string]bool {
+	out := map[string]bool{}
+	keep := func(has func(Info) bool) {
+		if at := slices.IndexFunc(all, has); at >= 0 {
+			out[all[at].Name] = true
+		}
+	}
+	keep(func(i Info) bool { return i.Cluster().Keys() > 0 })
+	for _, latest := range all[:min(1, len(all))] {
+		names := slices.Collect(maps.Keys(latest.Missing))
+		for _, s := range latest.Servers {
+			names = append(names, s.Name)
+		}
+		for _, name := range names {
+			keep(func(i Info) bool { s, _ := i.Server(name); return s.Keys > 0 })
+		}
+	}
+	return out
 }
 
 // List describes all backups, newest first. A folder that does not exist has none.

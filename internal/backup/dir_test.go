@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/internal/api"
 	"devctl/internal/backup"
 )
 
@@ -119,5 +120,42 @@ func TestDir(t *testing.T) {
 	stat, err := os.Stat(string(d))
 	if err != nil || stat.Mode().Perm() != 0o700 {
 		t.Errorf("the folder has mode %v: %v", stat.Mode(), err)
+	}
+}
+
+// TestLastCopiesStay checks that empty and missing parts of new backups do not push out their last data.
+func TestLastCopiesStay(t *testing.T) {
+	t.Parallel()
+	d := backup.Dir(t.TempDir())
+	server := func(name string, keys int64) []backup.Server {
+		return []backup.Server{{SavedServer: api.SavedServer{Name: name}, File: backup.File{Keys: keys, Size: int64(len(noKeys))}}}
+	}
+	var want []backup.Info
+	for n, tc := range []struct {
+		backup.Info
+		stays bool
+	}{
+		{backup.Info{Servers: server("silent", 1)}, false},
+		{backup.Info{Servers: server("silent", 2)}, true},
+		{backup.Info{Servers: server("deleted", 1)}, false},
+		{backup.Info{Servers: server("emptied", 1)}, true},
+		{backup.Info{Shards: []backup.File{server("", 1)[0].File}}, true},
+		{backup.Info{Servers: server("emptied", 0), Missing: map[string]string{"silent": "it does not run"}}, true},
+	} {
+		tc.Time = noon.Add(time.Duration(n) * time.Hour)
+		tc.Name = backup.Name(tc.Time)
+		_, err := d.Write(t.Context(), tc.Name, 0, strings.NewReader(noKeys))
+		if err := errors.Join(err, d.Finish(t.Context(), tc.Info)); err != nil {
+			t.Fatal(err)
+		}
+		if tc.stays {
+			want = append([]backup.Info{tc.Info}, want...)
+		}
+	}
+	if err := d.Prune(backup.Rule{Keep: 1}, ""); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, list(t, d)); diff != "" {
+		t.Errorf("the backups are (-want +got):\n%s", diff)
 	}
 }

@@ -118,7 +118,7 @@ func newBackupRestoreCommand(d *deps) *cobra.Command {
 		Long: `Restores all keys with their expiry times, and all functions. The stack may have a different number of shards than
 the backup. It must have no keys: a restore never replaces data.
 
-It also restores the Redis servers. An existing one must be empty. A missing one is created with a new password,
+It also restores the Redis servers, except those that have keys. A missing one is created with a new password,
 and with its old port if that is free. With --server, it restores nothing else.
 
 If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,

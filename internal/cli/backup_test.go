@@ -138,7 +138,7 @@ func TestBackupSave(t *testing.T) {
 	w.cluster.statuses = []api.Status{testStatus()}
 	w.cluster.shards = []string{redisFile("a", "b"), redisFile(), redisFile("c")}
 	w.run("backup", "save").want(t, 0, "Backup 20261121T120000.000Z of stack local has 3 keys. It is in ")
-	if out := w.run("backup", "list").want(t, 0).out; !strings.Contains(out, "20261121T120000.000Z  0s   3       3 ") {
+	if out := w.run("backup", "list").want(t, 0).out; !strings.Contains(out, "20261121T120000.000Z  0s   3       0        3 ") {
 		t.Errorf("the list is\n%s", out)
 	}
 	w.run("backup", "restore", "--latest").want(t, 0, "Restored backup 20261121T120000.000Z into stack local: 3 keys.")
@@ -175,4 +175,25 @@ func TestBackupSave(t *testing.T) {
 	broken.Redis.State = "fail"
 	w.cluster.statuses = []api.Status{broken}
 	w.run("backup", "save").want(t, 1, "save a backup: the Redis Cluster is not complete: state fail", "next: devctl status shows the state of Redis")
+}
+
+func TestBackupOfServers(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	st := testStatus()
+	st.Endpoint.Port = 0 // there is no Redis Cluster
+	w.cluster.statuses, w.cluster.shards = []api.Status{st}, []string{redisFile("a", "b")}
+	w.cluster.requested = []api.RedisServer{{Name: "cache"}, {Name: "broken"}, {Name: "page", Expires: testTime}, {Name: "gone", Deleted: true}, {Name: "queue"}}
+	const name = "20261121T120000.000Z"
+	w.run("backup", "save").want(t, 1, "has 4 keys", "lacks the server broken (it does not run)")
+	w.run("backup", "restore", name).want(t, 0, "4 keys", "lacks the server broken")
+	w.run("backup", "restore", "--latest", "--server", "queue").want(t, 0, "2 keys")
+	w.run("backup", "restore", "--latest", "--server", "broken").want(t, 1, "there is no backup with keys of broken")
+	if diff := cmp.Diff([]string{name + " cache", name + " queue", name + " queue"}, w.cluster.restored); diff != "" {
+		t.Errorf("restored (-want +got):\n%s", diff)
+	}
+	w.cluster.refuse = &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty"}
+	w.run("backup", "restore", name).want(t, 0, "Skipped Redis server cache", "0 keys")
+	w.cluster.refuse = errors.New("the connection is lost")
+	w.run("backup", "restore", name).want(t, 1, "next: devctl backup restore "+name+" --server cache --server queue continues")
 }

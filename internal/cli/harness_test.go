@@ -196,6 +196,8 @@ func (r result) want(t *testing.T, code int, messages ...string) result {
 
 // fakeCluster returns prepared answers. Each status request gets the next status, and the last one is repeated.
 type fakeCluster struct {
+	requested []api.RedisServer
+
 	mu       sync.Mutex
 	statuses []api.Status
 	failures []error // returned before the statuses
@@ -361,7 +363,7 @@ func (c *fakeCluster) Volume(_ context.Context, req api.VolumeRequest) error {
 func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return api.Assigned{Deployed: "rev1", Deployment: c.desired, Assignments: c.assigned, Volumes: c.volumes}, c.deaf
+	return api.Assigned{Deployed: "rev1", Deployment: c.desired, Assignments: c.assigned, Volumes: c.volumes, Servers: c.requested}, c.deaf
 }
 
 func (c *fakeCluster) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
@@ -505,7 +507,10 @@ func brokenStatus() api.Status {
 	return st
 }
 
-func (c *fakeCluster) ServerData(context.Context, string) (io.ReadCloser, error) {
+func (c *fakeCluster) ServerData(_ context.Context, name string) (io.ReadCloser, error) {
+	if name == "broken" {
+		return nil, errors.New("it does not run")
+	}
 	return io.NopCloser(strings.NewReader(c.shards[0])), c.refuse
 }
 

@@ -128,7 +128,7 @@ func (c *controller) beginServer(ctx context.Context, s state, name string, save
 	case err != nil:
 		return err
 	case redis.HasKeys(info) || info["loading"] != "0" || info["role"] != "master":
-		return &api.Error{Status: http.StatusConflict, Message: "it is not empty, and a restore never replaces data",
+		return &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty, and a restore never replaces data",
 			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", one.Name)}
 	}
 	return c.setRestoring(ctx, one, name)

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -8,11 +9,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/discovery/etcdtest"
 	"devctl/internal/getaredis"
 	"devctl/test/poll"
 )
@@ -207,7 +210,7 @@ func TestCheckServer(t *testing.T) {
 		{"restored", 64 << 20, ""},
 	} {
 		got := ""
-		if err := s.checkServer(api.RedisServer{Name: tc.name, Memory: tc.memory}); err != nil {
+		if err := s.refusal(api.RedisServer{Name: tc.name, Memory: tc.memory}); err != nil {
 			got = err.Error()
 		}
 		if tc.want == "" && got != "" || !strings.Contains(got, tc.want) {
@@ -216,17 +219,17 @@ func TestCheckServer(t *testing.T) {
 	}
 	s.deployment.Endpoint.Platform = api.PlatformAWS
 	var refusal *api.Error
-	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
+	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
 		t.Errorf("on a cloud without disks: %v", err)
 	}
 	s.deployment.Disks = map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}, "data-3": {ID: "vol-3"}}
 	s.deployment.Redis.MaxMemory = 300 << 20
 	s.assignments = []api.Assignment{{Node: "data-1", Shard: 1}, {Node: "data-1", Shard: 2}, {Node: "data-2", Shard: 1}}
 	s.nodes = slices.DeleteFunc(s.nodes, func(n api.NodeRecord) bool { return n.Name == "data-3" })
-	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 212 << 20}); err != nil {
+	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 212 << 20}); err != nil {
 		t.Errorf("next to the Redis Cluster: %v", err)
 	}
-	if err := s.checkServer(api.RedisServer{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
+	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
 		t.Errorf("too large next to the Redis Cluster: %v", err)
 	}
 }
@@ -327,4 +330,42 @@ func TestMrRedis(t *testing.T) {
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"DELETED"`)
 	ask(http.MethodGet, "/v1/STATUS", "[]")
 	ask(http.MethodPost, "/v1/CREATE/Cache_1/32/1/0", "re-creating itRequest Accepted")
+}
+
+// TestRoomIsGivenOnce lets three controllers store many servers at once. Exactly those that fit must be accepted.
+func TestRoomIsGivenOnce(t *testing.T) {
+	t.Parallel()
+	etcd := etcdtest.New(t, "main-1")
+	etcd.Env = []string{"ETCD_INITIAL_CLUSTER=" + etcdtest.InitialCluster(etcd), "ETCD_INITIAL_CLUSTER_STATE=new"}
+	etcd.Start()
+	etcd.WaitHealthy()
+	d := testDeployment(1, 0)
+	s := state{deployment: &d, manager: "secret", nodes: []api.NodeRecord{{Identity: d.Nodes[1], Memory: 20 << 30}}}
+	var requests sync.WaitGroup
+	var accepted atomic.Int32
+	for range 3 {
+		c := &controller{etcd: etcdtest.Dial(t, etcd)}
+		for range 10 {
+			requests.Go(func() {
+				req := api.RedisServerRequest{Name: strings.ToLower(rand.Text()), Memory: 1 << 30}
+				one := newServer(req, time.Now())
+				if err := c.storeServer(t.Context(), s, &one, req, (*servers).add); err == nil {
+					accepted.Add(1)
+				} else if !strings.HasPrefix(err.Error(), "no worker has 1024 MiB free") {
+					t.Error(err)
+				}
+			})
+		}
+	}
+	if requests.Wait(); accepted.Load() != 20 {
+		t.Errorf("%d servers share the room for 20", accepted.Load())
+	}
+}
+
+// refusal makes both checks of a request.
+func (s state) refusal(req api.RedisServer) error {
+	if err := s.checkServer(req); err != nil {
+		return err
+	}
+	return s.checkRoom(&servers{All: append(slices.Clone(s.servers.All), server{RedisServer: req})}, req)
 }

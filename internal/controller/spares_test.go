@@ -64,7 +64,7 @@ func (s *spareStack) pass(when string, after time.Duration, want ...string) {
 func (s *spareStack) request(name string, mib int64, replicas int) api.RedisServer {
 	s.t.Helper()
 	one := server{RedisServer: api.RedisServer{Name: name, Memory: mib << 20, Replicas: replicas}}
-	if err := errors.Join(s.checkServer(one.RedisServer), s.servers.add(&one)); err != nil {
+	if err := errors.Join(s.refusal(one.RedisServer), s.servers.add(&one)); err != nil {
 		s.t.Fatal(err)
 	}
 	return one.RedisServer
@@ -93,7 +93,7 @@ func TestSparesStartAndStop(t *testing.T) {
 			t.Errorf("when the spare runs: %+v", st)
 		}
 		var refusal *api.Error
-		if err := s.checkServer(api.RedisServer{Name: "more", Memory: 600 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, key) {
+		if err := s.refusal(api.RedisServer{Name: "more", Memory: 600 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, key) {
 			t.Errorf("at the limit: %v", err)
 		}
 

@@ -35,7 +35,8 @@ func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTas
 func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, servers []string, timeout time.Duration) (keys int64, err error) {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if len(servers) == 0 {
+	whole := len(servers) == 0
+	if whole {
 		for _, one := range info.Servers {
 			servers = append(servers, one.Name)
 		}
@@ -54,10 +55,15 @@ func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, se
 	again := "backup restore " + info.Name
 	for _, name := range servers {
 		one, file := info.Server(name)
-		if err := s.restoreServer(limited, dir, info, one, file); err != nil {
+		err, refusal := s.restoreServer(limited, dir, info, one, file), &api.Error{}
+		switch {
+		case err == nil:
+			keys += one.Keys
+		case whole && errors.As(err, &refusal) && refusal.Status == http.StatusPreconditionFailed:
+			s.Show.Done("Skipped Redis server " + name + ", which is not empty")
+		default:
 			errs, again = append(errs, err), again+" --server "+name
 		}
-		keys += one.Keys
 	}
 	return keys, WithNext(errors.Join(errs...), "%s continues", again)
 }

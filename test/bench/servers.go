@@ -140,6 +140,7 @@ func (b *bench) old(method, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	req.Close = true // the endpoint may move while the competitor keeps the workers busy
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return "", err

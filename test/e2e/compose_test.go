@@ -267,7 +267,7 @@ func TestCompose(t *testing.T) {
 // limitsScript prints the CPU quota, its period and the memory limit of each `sleep infinity` on a node, with cgroup v1 or v2.
 const limitsScript = `cd /sys/fs/cgroup
 for pid in $(pgrep -xf 'sleep infinity'); do
-	group() { grep -E "^[0-9]+:$1:" /proc/$pid/cgroup | grep -oE 'system.slice/(app-|run-)[^/]+'; }
+	group() { grep -E "^[0-9]+:$1:" /proc/$pid/cgroup | grep -oE '(app.slice/app-|system.slice/run-)[^/]+'; }
 	if [ -e cgroup.controllers ]; then
 		cat $(group)/cpu.max $(group)/memory.max
 	else
