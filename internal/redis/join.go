@@ -113,7 +113,7 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(min(joinLook+time.Since(begun)/5, slowestLook)):
+		case <-time.After(min(joinLook+time.Since(begun)/10, slowestLook)):
 		}
 	}
 }
@@ -134,6 +134,8 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 	switch {
 	case primary == "":
 		return "most Sentinels do not name a primary", errors.Join(errs...)
+	case primary != c.Address && info["role"] == "master" && slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.primary == c.Address }):
+		return "a Sentinel lets it take over", nil
 	case primary != c.Address:
 		host, port, err := net.SplitHostPort(primary)
 		if err != nil {
@@ -147,7 +149,7 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 			return "it copies " + primary, nil
 		}
 	case info["role"] == "master":
-	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late }):
+	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):
 		return "the Sentinels may replace it", nil
 	case !HasKeys(info):
 		holder, err := c.holder(ctx, sentinels)
@@ -164,31 +166,46 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 			return "", err
 		}
 	}
-	_, err = self.do(ctx, command{"CONFIG", "SET", "replica-priority", "100"}) // it may take over
-	return "", err
+	if primary != c.Address && slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
+		waits = "a Sentinel knows no replica yet"
+	}
+	_, err = self.do(ctx, mayTakeOver)
+	return waits, err
 }
 
-// holder returns the address of another copy that has data, or "" if all others are empty.
+// holder returns the address of another copy that has data, or "" if all others are empty. Copies that have just started may not take
+// over, and an empty primary cannot complete them. If there are no others, it lets them.
 func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, error) {
 	others, err := replicasOf(ctx, sentinels, c.Password, c.Server)
 	if err != nil {
 		return "", err
 	}
-	var silent error
-	for _, address := range others {
-		if address == c.Address {
-			continue
-		}
-		info, err := once(ctx, address, Manager(c.Password), command{"INFO", "keyspace"})
-		switch {
+	var started []string
+	var unknown error
+	for _, address := range slices.DeleteFunc(others, func(address string) bool { return address == c.Address }) {
+		switch info, err := Info(ctx, address, Manager(c.Password)); {
 		case err != nil:
-			silent = fmt.Errorf("it has lost its data, and %s, which may have a copy, does not respond: %w", address, err)
-		case HasKeys(parseInfo(info[0])):
+			unknown = fmt.Errorf("it has lost its data, and %s, which may have a copy, does not respond: %w", address, err)
+		case info["loading"] != "0":
+			unknown = fmt.Errorf("it has lost its data, and %s still reads its copy", address)
+		case HasKeys(info) && info["slave_priority"] == "0":
+			started = append(started, address)
+		case HasKeys(info):
 			return address, nil
 		}
 	}
-	return "", silent
+	if unknown != nil || len(started) == 0 {
+		return "", unknown
+	}
+	for _, address := range started {
+		if _, err := once(ctx, address, Manager(c.Password), mayTakeOver); err != nil {
+			return "", err
+		}
+	}
+	return started[0], nil
 }
+
+var mayTakeOver = command{"CONFIG", "SET", "replica-priority", "100"}
 
 // HasKeys reports whether any database has keys, according to INFO.
 func HasKeys(info map[string]string) bool {

@@ -300,3 +300,32 @@ func TestReplicatedRights(t *testing.T) {
 		}
 	}
 }
+
+// TestOnlyCopyTakesOver restarts a replica while its primary loses all data. The replica can never complete its copy, so it must
+// take over with what it has.
+func TestOnlyCopyTakesOver(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1, Durable: true})
+	r.join()
+	client, primary := r.client(), r.whole()
+	poll.Until(t, "it takes a key", func() error { return client.Set(t.Context(), "key", "value", 0).Err() })
+	for _, c := range r.copies {
+		poll.Until(t, c.Address+" has the key", func() error {
+			_, err := once(t.Context(), c.Address, Manager(managerPassword), command{"GET", "key"})
+			return err
+		})
+	}
+	for _, c := range r.copies {
+		c.kill(t)
+	}
+	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range r.copies {
+		c.start(t)
+	}
+	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
+	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
+		t.Errorf("the key has %q: %v", got, err)
+	}
+}

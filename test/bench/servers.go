@@ -345,6 +345,9 @@ podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/d
 			return nil, err
 		}
 		list, err := b.listServers()
+		for err == nil && len(list) == 1 && list[0].Problem != "" { // as `redis create` does
+			list, err = b.listServers()
+		}
 		if err != nil || len(list) != 1 {
 			return nil, fmt.Errorf("find the server in %v: %w", list, err)
 		}
@@ -367,8 +370,8 @@ podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/d
 
 // listed is a server in `devctl redis list`.
 type listed struct {
-	Name, Node, Address string
-	Port                int
+	Name, Node, Address, Problem string
+	Port                         int
 }
 
 func (b *bench) listServers() (all []listed, err error) {
