@@ -224,7 +224,7 @@ func (c *Cloud) serviceImages(ctx context.Context, set *images.Set) ([]string, e
 		repository := s.Ref[:strings.LastIndex(s.Ref, ":")]
 		found, err := c.docker.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("reference", repository+":*"))})
 		if err != nil {
-			return nil, fmt.Errorf("list images of %q: %w", repository, err)
+			return nil, c.explain(ctx, "list images of "+repository, err)
 		}
 		for _, i := range found {
 			refs = append(refs, i.RepoTags...)
