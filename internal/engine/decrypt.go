@@ -3,19 +3,26 @@ package engine
 import (
 	"bytes"
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/pbkdf2"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
+
+	"devctl/internal/atomicfile"
 )
 
 // decrypted returns the resources in a state file with their secrets in plain text. `pulumi stack export --show-secrets`
 // does the same, but starting it takes longer than most commands of devctl.
-func decrypted(ctx context.Context, checkpoint, passphraseFile string) (json.RawMessage, error) {
+func decrypted(ctx context.Context, checkpoint, passphraseFile, keyFile string) (json.RawMessage, error) {
 	data, err := os.ReadFile(checkpoint)
 	if err != nil {
 		return nil, err
@@ -46,11 +53,43 @@ func decrypted(ctx context.Context, checkpoint, passphraseFile string) (json.Raw
 	if err != nil {
 		return nil, err
 	}
-	key := config.NewSymmetricCrypterFromPassphrase(strings.TrimSpace(string(phrase)), raw)
-	if err := decrypt(ctx, key, latest); err != nil {
+	key, err := stateKey(strings.TrimSpace(string(phrase)), raw, keyFile)
+	if err != nil {
+		return nil, err
+	}
+	if err := decrypt(ctx, config.NewSymmetricCrypter(key), latest); err != nil {
 		return nil, err
 	}
 	return json.Marshal(latest)
+}
+
+// keyRounds is how often Pulumi hashes a passphrase, to slow down guessing.
+const keyRounds = 1_000_000
+
+// generatedPhrase matches the passphrases that devctl generates. They have 128 random bits, so nobody can guess them.
+var generatedPhrase = regexp.MustCompile(`^[A-Z2-7]{26,}$`)
+
+// stateKey returns the key of a state's secrets. Deriving it takes longer than the rest of most commands. So it keeps the key of a
+// generated passphrase in the file cache, encrypted with that passphrase.
+func stateKey(phrase string, salt []byte, cache string) ([]byte, error) {
+	outer := sha256.Sum256([]byte(phrase))
+	block, err := aes.NewCipher(outer[:])
+	if err != nil {
+		return nil, err
+	}
+	box, err := cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		return nil, err
+	}
+	sealed, _ := os.ReadFile(cache) // a missing file does not open
+	if key, err := box.Open(nil, nil, sealed, salt); err == nil {
+		return key, nil
+	}
+	key, err := pbkdf2.Key(sha256.New, phrase, salt, keyRounds, config.SymmetricCrypterKeyBytes)
+	if err == nil && generatedPhrase.MatchString(phrase) {
+		_ = atomicfile.Write(cache, box.Seal(nil, nil, key, salt), 0o600) // it only saves time
+	}
+	return key, err
 }
 
 // decrypt replaces the ciphertexts in v with plain texts.

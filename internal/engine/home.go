@@ -47,6 +47,9 @@ func (h home) project(project string) string { return filepath.Join(string(h), "
 func (h home) stack(project, stack string) string {
 	return filepath.Join(h.project(project), stack)
 }
+func (h home) key(project, stack string) string {
+	return filepath.Join(h.stack(project, stack), "key")
+}
 func (h home) runs(stack string) string { return filepath.Join(string(h), "runs", stack) }
 func (h home) lock(project, stack string) string {
 	return filepath.Join(string(h), "locks", project, stack)

@@ -81,7 +81,7 @@ func (s *Stack) plainState(ctx context.Context, stack *auto.Stack) (apitype.Unty
 		return known.state, nil
 	}
 	var state apitype.UntypedDeployment
-	if state.Deployment, err = decrypted(ctx, path, s.home.passphrase()); err != nil {
+	if state.Deployment, err = decrypted(ctx, path, s.home.passphrase(), s.home.key(s.options.Project, s.options.Stack)); err != nil {
 		state, err = stack.Export(ctx) // the key may not be the passphrase; otherwise, this reports the error
 	}
 	if err == nil {

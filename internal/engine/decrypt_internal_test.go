@@ -1,0 +1,42 @@
+package engine
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
+)
+
+func TestStateKey(t *testing.T) {
+	t.Parallel()
+	generated, cache := rand.Text(), filepath.Join(t.TempDir(), "key")
+	secret, err := config.NewSymmetricCrypterFromPassphrase(generated, []byte("salt")).EncryptValue(t.Context(), "secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var before []byte
+	for _, tc := range []struct {
+		name, phrase, salt string
+		opens, stores      bool
+	}{
+		{"a passphrase that a person chose", "correct horse battery staple", "salt", false, false},
+		{"the first time", generated, "salt", true, true},
+		{"the second time", generated, "salt", true, false},
+		{"another passphrase", rand.Text(), "salt", false, true},
+		{"another state", generated, "pepper", false, true},
+		{"the first state again", generated, "salt", true, true},
+	} {
+		key, err := stateKey(tc.phrase, []byte(tc.salt), cache)
+		if err != nil {
+			t.Fatal(err)
+		}
+		plain, _ := config.NewSymmetricCrypter(key).DecryptValue(t.Context(), secret)
+		after, _ := os.ReadFile(cache)
+		if opens, stores := plain == "secret", string(after) != string(before); opens != tc.opens || stores != tc.stores {
+			t.Errorf("%s: opens the secret: %v, stores a key: %v", tc.name, opens, stores)
+		}
+		before = after
+	}
+}
