@@ -69,6 +69,7 @@ type controller struct {
 	authority pki.Pair
 	lifetime  time.Duration // of the certificates that nodes get
 	etcd      *clientv3.Client
+	probes    discovery.Probes
 	clientTLS *tls.Config // for etcd
 	agents    http.RoundTripper
 	snapshots Snapshots
@@ -132,6 +133,7 @@ func run(ctx context.Context, c Config, l, page net.Listener, reconcile reconcil
 		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, redis: reconcile, log: c.Log,
 		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
 	}
+	defer con.probes.Close()
 
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return con.serve(gctx, l, http.HandlerFunc(con.serveHTTP), serverTLS) })
@@ -188,7 +190,7 @@ func (c *controller) members(ctx context.Context) ([]member, error) {
 		g.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 			defer cancel()
-			st, err := c.etcd.Status(ctx, out[i].url)
+			st, err := c.probes.Status(ctx, c.etcd, out[i].url)
 			if err == nil {
 				out[i].answers = true
 				out[i].healthy = !m.IsLearner && st.Leader != 0 && len(st.Errors) == 0

@@ -192,7 +192,7 @@ func (s *settling) run(ctx context.Context, send func(context.Context) (api.Depl
 
 // poll asks for the status until the revision is deployed and settled.
 func (s *settling) poll(ctx context.Context, revision string) error {
-	for {
+	for polls := 0; ; polls++ {
 		st, err := s.Stack.API.Status(ctx)
 		if err != nil {
 			return err
@@ -212,7 +212,7 @@ func (s *settling) poll(ctx context.Context, revision string) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.Stack.After(pollEvery):
+		case <-s.Stack.After(pollEvery * time.Duration(min(1+polls/20, 5))): // a long deployment needs the processors
 		case <-s.wake:
 		}
 	}

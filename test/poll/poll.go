@@ -12,19 +12,19 @@ import (
 const Limit = 4 * time.Minute
 
 // Until calls check until it returns nil. If that takes too long, it fails the test with the last error. Between two
-// calls it rests for as long as a call takes, because what it waits for needs the processor too.
+// calls it rests at least as long as a call takes, because what it waits for needs the processor too.
 func Until(t testing.TB, what string, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(Limit); ; {
+	for first := time.Now(); ; {
 		begun := time.Now()
 		err := check()
 		if err == nil {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(first) > Limit {
 			t.Fatalf("%s: not within %v: %s", what, Limit, Brief(err.Error()))
 		}
-		time.Sleep(max(20*time.Millisecond, time.Since(begun)))
+		time.Sleep(max(20*time.Millisecond, time.Since(begun), min(time.Since(first)/20, 200*time.Millisecond)))
 	}
 }
 
