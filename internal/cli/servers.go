@@ -271,7 +271,7 @@ func writeServer(d *deps, format output.Format, out *stacks.Outputs, status api.
 			g.Row(hostLabel(out), s.Node)
 		}
 		if len(s.Replicas) > 0 {
-			g.Row("replicas", strings.Join(s.Replicas, ", "))
+			g.Row("replicas", tally(s.Replicas))
 		}
 		if s.Problem != "" {
 			g.Row("problem", s.Problem)
@@ -297,7 +297,7 @@ func runRedisList(ctx context.Context, d *deps, format output.Format) error {
 			}
 			g := output.NewGrid("NAME", "STATE", "MEMORY", strings.ToUpper(hostLabel(out)), "REPLICAS", "ADDRESS")
 			for _, s := range all {
-				g.Row(s.Name, s.State, s.Memory.String(), s.Node, strings.Join(s.Replicas, ", "), joinPort(s.Address, s.Port))
+				g.Row(s.Name, s.State, s.Memory.String(), s.Node, tally(s.Replicas), joinPort(s.Address, s.Port))
 			}
 			return g.Write(w)
 		})
@@ -318,4 +318,21 @@ func runRedisDelete(ctx context.Context, d *deps, name string) error {
 		d.say("Deleted Redis server %s.", name)
 		return nil
 	})
+}
+
+// tally lists nodes, and names each only once: "worker-1 (2), worker-2".
+func tally(nodes []string) string {
+	counts := map[string]int{}
+	var names []string
+	for _, n := range nodes {
+		if counts[n]++; counts[n] == 1 {
+			names = append(names, n)
+		}
+	}
+	for i, n := range names {
+		if counts[n] > 1 {
+			names[i] = fmt.Sprintf("%s (%d)", n, counts[n])
+		}
+	}
+	return strings.Join(names, ", ")
 }

@@ -11,15 +11,16 @@ import (
 func TestDeletedServerEndsAtOnce(t *testing.T) {
 	t.Parallel()
 	d := running(2)
-	d.Servers = []api.RedisServer{{Name: "kept"}, {Name: "cache"}}
+	d.Servers = []api.RedisServer{{Name: "kept"}, {Name: "cache", Replicas: 2}}
 	var current []api.Assignment
 	for _, op := range Assignments(d, nil) {
 		current = append(current, op.Assignment)
 	}
 	d.Servers[1].Deleted = true
 	due := Next(Assignments(d, current), current, Observed{Live: map[string]bool{"worker-1": true, "worker-2": true}})
-	if !slices.ContainsFunc(due, func(op Operation) bool { return op.Kind == Delete && op.Assignment.Service == "cache_redis" }) {
-		t.Error("it waits for the proxies")
+	due = slices.DeleteFunc(due, func(op Operation) bool { return op.Kind != Delete || op.Assignment.Service != "cache_redis" })
+	if len(due) != 3 {
+		t.Errorf("%d of its 3 copies end", len(due))
 	}
 }
 

@@ -44,7 +44,7 @@ func (o Observed) down(a api.Assignment) bool {
 //   - An instance of a service from a Compose file changes when all others are ready.
 //   - Any other service changes node by node. The node with the endpoint is the last.
 //   - A singleton is only assigned to a node when no other node has it.
-//   - A service that is no longer wanted ends when all new and changed services are ready.
+//   - A service that is no longer wanted ends when all new and changed services are ready. Instances without clients end at once.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Nothing
 // changes on nodes that do not respond. A copy of a shard is only deleted while another one works.
@@ -62,6 +62,8 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		case units.IsImage(op.Assignment.Unit), yields(op, ops):
 			out = append(out, op)
 		case leaves(op, ops, current) && !api.IsRedisServer(op.Assignment.Service) && !proven(ops, current, now):
+		case leaves(op, ops, current) && !ends(op, now) && !slices.ContainsFunc(ops, op.continued):
+			out = append(out, op)
 		case op.Creates() && !slices.ContainsFunc(ops, func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
 			op.reloads(ops, current) && now.Live[op.Assignment.Node]:
 			out = append(out, op)
@@ -250,6 +252,11 @@ func leaves(op Operation, ops []Operation, current []api.Assignment) bool {
 	return op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == op.Assignment.Service && !slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Delete && refOf(o.Assignment) == refOf(a) })
 	})
+}
+
+// continued reports whether other starts or changes an instance of the same service.
+func (o Operation) continued(other Operation) bool {
+	return other.Kind == Put && other.Assignment.Service == o.Assignment.Service && !other.Assignment.Once()
 }
 
 // ends reports whether the operation ends an instance that clients may still use. A deleted server on request has no clients to
