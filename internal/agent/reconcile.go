@@ -254,14 +254,14 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		case start:
 			step(t.Unit, "start it", r.systemd.start(ctx, t.Unit))
 		case remove:
-			reload = reload || !isInstance(t.Unit) // they come and go too often, and systemd forgets them with the next reload
+			reload = reload || !api.IsInstance(t.Unit) // they come and go too often, and systemd forgets them with the next reload
 			if step(t.Unit, "remove it", r.remove(ctx, t.Unit, owned[t.Unit])) {
 				delete(owned, t.Unit)
 			}
 		case install:
 			o, had := owned[t.Unit]
 			// systemd finds a new unit by itself. A reload would read all others again.
-			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || !r.sameUnit(t.Unit))
+			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || r.unitText(t.Unit) != r.desired[t.Unit].Text)
 			// Own the unit before its first file exists. If it is unassigned during the installation, its files must be found
 			// again.
 			begin[t.Unit], o.Renews = r.way(t.Unit, o)
@@ -281,7 +281,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			installs = nil
 		}
 	}
-	for _, unit := range slices.Concat(slices.DeleteFunc(slices.Clone(installs), isInstance), slices.DeleteFunc(installs, isOwn)) { // instances need the others
+	for _, unit := range slices.Concat(slices.DeleteFunc(slices.Clone(installs), api.IsInstance), slices.DeleteFunc(installs, isOwn)) { // instances need the others
 		if !step(unit, "enable it", r.systemd.enable(ctx, unit)) || !step(unit, "restart it", begin[unit](ctx, unit)) {
 			continue
 		}
@@ -297,14 +297,14 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 // way returns how a unit gets its new files. It restarts only if it has to. o is what the agent created for the unit before. renews is
 // set if the unit gets them while it runs.
 func (r *reconciler) way(unit string, o applied) (begin func(context.Context, string) error, renews bool) {
-	a := r.desired[unit]
+	a, text := r.desired[unit], r.unitText(unit)
 	if o.Hash != "" || o.Renews {
-		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o) })
+		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
 		if i >= 0 {
 			return func(ctx context.Context, unit string) error { return r.renew(ctx, r.kinds[i], unit) }, true
 		}
 	}
-	if !r.sameUnit(unit) {
+	if text != a.Text {
 		return r.systemd.restart, false
 	}
 	if o.Hash != "" && a.Reloads && r.allFiles(a, o, func(f api.File, before string) bool { return f.Live || f.Content == before }) {
@@ -316,9 +316,9 @@ func (r *reconciler) way(unit string, o applied) (begin func(context.Context, st
 	return r.systemd.restart, false
 }
 
-// renewable reports whether a kind of service can give a running unit all of its new files.
-func (r *reconciler) renewable(k kind.Kind, a api.Assignment, o applied) bool {
-	if text := r.unitText(a.Unit); text != a.Text && !k.Renews(a, text, a.Text) {
+// renewable reports whether a kind of service can give a running unit all of its new files. text is its unit file on disk.
+func (r *reconciler) renewable(k kind.Kind, a api.Assignment, o applied, text string) bool {
+	if text != a.Text && !k.Renews(a, text, a.Text) {
 		return false
 	}
 	return r.allFiles(a, o, func(f api.File, before string) bool { return k.Renews(a, before, f.Content) })
@@ -347,9 +347,6 @@ func (r *reconciler) renew(ctx context.Context, k kind.Kind, unit string) error 
 	}
 	return nil
 }
-
-// sameUnit reports whether the assigned unit file is the one on disk.
-func (r *reconciler) sameUnit(unit string) bool { return r.unitText(unit) == r.desired[unit].Text }
 
 // unitText returns the unit file on disk, or "" if it cannot be read.
 func (r *reconciler) unitText(unit string) string {
@@ -472,8 +469,7 @@ func (r *reconciler) message(ctx context.Context, unit string, state unitState) 
 	return strings.TrimSpace(r.problems[unit] + "\n" + e.text)
 }
 
-func isInstance(unit string) bool { return strings.HasPrefix(unit, api.InstancePrefix) }
-func isOwn(unit string) bool      { return !isInstance(unit) }
+func isOwn(unit string) bool { return !api.IsInstance(unit) }
 
 func paths(files []api.File) []string {
 	out := make([]string, len(files))

@@ -77,7 +77,7 @@ func (s *systemd) units(ctx context.Context, names []string) (map[string]unitSta
 		list, err := c.ListUnitsByNamesContext(ctx, unknown)
 		for _, u := range list {
 			out[u.Name] = unitState{Known: u.LoadState != "not-found", Active: u.ActiveState, Sub: u.SubState, Job: u.JobType}
-			if u.ActiveState == "active" && u.JobType == "" && isInstance(u.Name) {
+			if u.ActiveState == "active" && u.JobType == "" && api.IsInstance(u.Name) {
 				s.steady[u.Name] = out[u.Name]
 			}
 		}

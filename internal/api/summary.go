@@ -28,7 +28,10 @@ type Summary struct {
 // outdated takes the place of the hash of an earlier assignment.
 const outdated = "outdated"
 
-func (u UnitStatus) instance() bool { return strings.HasPrefix(u.Name, InstancePrefix) }
+// IsInstance reports whether a unit is an instance or a run of a service.
+func IsInstance(unit string) bool { return strings.HasPrefix(unit, InstancePrefix) }
+
+func (u UnitStatus) instance() bool { return IsInstance(u.Name) }
 
 // Summarize returns what a record contains about the units. assigned are the node's assignments by unit, as of the revision. While
 // they are unknown, it leaves out many instances.
