@@ -196,13 +196,16 @@ func (b *bench) works(address string, replicas int) error {
 	logging.Disable() // refused connections are expected
 	c := redis.NewClient(&redis.Options{Addr: address, MaxRetries: -1, DialTimeout: time.Second, DialerRetries: 1, ReadTimeout: time.Second})
 	defer c.Close()
-	for begun := time.Now(); ; time.Sleep(askPause) {
-		err := c.Set(b.ctx, "key", "value", 0).Err()
-		if err == nil && replicas > 0 {
+	for begun := time.Now(); ; time.Sleep(askPause + time.Since(begun)/100) {
+		var err error
+		if replicas > 0 {
 			var info string
 			if info, err = c.Info(b.ctx, "replication").Result(); err == nil && strings.Count(info, "state=online") < replicas {
 				err = fmt.Errorf("it says %s", info)
 			}
+		}
+		if err == nil { // only now: all replicas would write each attempt to their disks
+			err = c.Set(b.ctx, "key", "value", 0).Err()
 		}
 		switch {
 		case err == nil:
