@@ -124,14 +124,26 @@ func (c *controller) beginServer(ctx context.Context, s state, name string, save
 	case one.Restoring == name:
 		return nil
 	}
-	switch info, err := s.info(ctx, one.RedisServer); {
-	case err != nil:
+	info, err := s.info(ctx, one.RedisServer)
+	if err != nil {
 		return err
-	case redis.HasKeys(info) || info["loading"] != "0" || info["role"] != "master":
-		return &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty, and a restore never replaces data",
-			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", one.Name)}
+	}
+	if err := checkEmpty(one.Name, info); err != nil {
+		return err
 	}
 	return c.setRestoring(ctx, one, name)
+}
+
+// checkEmpty refuses a server that has keys, or may have some. The restore of a whole backup only skips the former.
+func checkEmpty(name string, info map[string]string) error {
+	switch {
+	case redis.HasKeys(info):
+		return &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty, and a restore never replaces data",
+			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", name)}
+	case info["loading"] != "0" || info["role"] != "master":
+		return &api.Error{Status: http.StatusConflict, Message: "it is loading its data or changing its primary", Hint: "Try again in a moment."}
+	}
+	return nil
 }
 
 // fillServer writes the keys of a file into a server, and ends its restore.

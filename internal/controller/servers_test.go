@@ -369,3 +369,21 @@ func (s state) refusal(req api.RedisServer) error {
 	}
 	return s.checkRoom(&servers{All: append(slices.Clone(s.servers.All), server{RedisServer: req})}, req)
 }
+
+func TestCheckEmpty(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		info map[string]string
+		want int
+	}{
+		{map[string]string{"loading": "0", "role": "master"}, 0},
+		{map[string]string{"loading": "0", "role": "master", "db0": "keys=1"}, http.StatusPreconditionFailed},
+		{map[string]string{"loading": "1", "role": "master"}, http.StatusConflict},
+		{map[string]string{"loading": "0", "role": "slave"}, http.StatusConflict},
+	} {
+		refusal := &api.Error{}
+		if err := checkEmpty("cache", tc.info); err != nil && !errors.As(err, &refusal) || refusal.Status != tc.want {
+			t.Errorf("%v: status %d, want %d: %v", tc.info, refusal.Status, tc.want, err)
+		}
+	}
+}
