@@ -315,6 +315,7 @@ func runBackupRestore(ctx context.Context, d *deps, name string, servers []strin
 		lacks := func(server string) bool { one, _ := b.Server(server); return one.Keys == 0 }
 		return (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks)
 	})
+	filled := slices.IndexFunc(all, func(b backupView) bool { return b.Cluster().Keys() > 0 })
 	switch {
 	case len(all) == 0:
 		return ops.WithNext(fmt.Errorf("there is no backup of stack %q", spec.Stack), d.command("backup save")+" takes one")
@@ -323,6 +324,9 @@ func runBackupRestore(ctx context.Context, d *deps, name string, servers []strin
 			d.command("backup list -o json")+" shows the servers in each backup")
 	case i < 0:
 		return ops.WithNext(fmt.Errorf("there is no backup %q of stack %q", name, spec.Stack), d.command("backup list")+" shows the names")
+	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
+		return ops.WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
+			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
 	}
 	c, _, err := d.reach(ctx, spec.Stack)
 	if err != nil {

@@ -197,3 +197,16 @@ func TestBackupOfServers(t *testing.T) {
 	w.cluster.refuse = errors.New("the connection is lost")
 	w.run("backup", "restore", name).want(t, 1, "next: devctl backup restore "+name+" --server cache --server queue continues")
 }
+
+// TestLatestBackupOfEmptyCluster has a backup that was taken for a server, after the Redis Cluster had lost its keys.
+func TestLatestBackupOfEmptyCluster(t *testing.T) {
+	t.Parallel()
+	w, all := newWorld(t), testBackups()
+	all[0].Shards = make([]backup.File, 3)
+	all[0].Servers = []backup.Server{{SavedServer: api.SavedServer{Name: "cache"}, File: backup.File{Keys: 1}}}
+	w.deps.backups = &fakeBackups{all: all}
+	w.run("backup", "restore", "--latest").want(t, 1, "has no keys of the Redis Cluster", "next: devctl backup restore "+all[1].Name)
+	if len(w.cluster.restored) > 0 {
+		t.Errorf("restored %q", w.cluster.restored)
+	}
+}
