@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/discovery"
 	"devctl/internal/snapshot"
 	"devctl/test/poll"
 )
@@ -84,5 +85,14 @@ func TestSnapshots(t *testing.T) {
 	defer cancel()
 	if _, err := cli.Snapshot(ctx, &bytes.Buffer{}); err == nil || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("without etcd a snapshot gives %v", err)
+	}
+}
+
+func TestVolumesOfServers(t *testing.T) {
+	t.Parallel()
+	for volume, want := range map[string]bool{"cache_redis": true, "cache_redis-12": true, "shop_redis_data": false, "my_shop_redis": false} {
+		if got := ofServers.MatchString(discovery.VolumeKey(volume)); got != want {
+			t.Errorf("%s: %v, want %v", volume, got, want)
+		}
 	}
 }

@@ -50,5 +50,5 @@ func VolumeKey(name string) string { return VolumesPrefix + name }
 func SecretKey(name string) string { return SecretsPrefix + name }
 
 // OfServers matches the keys of the Redis servers on request, and of the units that watch them and lead to them.
-const OfServers = `^(` + ServersKey + `|` + SecretsPrefix + api.SecretServers + `|` + VolumesPrefix + `.*_redis.*|` +
+const OfServers = `^(` + ServersKey + `|` + SecretsPrefix + api.SecretServers + `|` + VolumesPrefix + `[a-z0-9-]+_redis(-[0-9]+)?|` +
 	AssignmentsPrefix + `.*(_redis.*|/sentinel|/services-proxy)\.service)$`
