@@ -305,13 +305,17 @@ func (r *runs) add(s state, run api.Run) {
 }
 
 // place chooses a live worker for each run that is next. A run stays at its worker while this is part of the stack, because it
-// may have ended there.
+// may have ended there. A drained worker only gets runs if there is no other one.
 func (r *runs) place(s state) {
 	var live []string
 	for _, n := range s.nodes {
 		if n.Role == api.RoleWorker && !n.Leaving && s.expects(n.Name) && !s.deployment.IsSpare(n.Name) {
 			live = append(live, n.Name)
 		}
+	}
+	drained := s.drained()
+	if others := slices.DeleteFunc(slices.Clone(live), func(name string) bool { return slices.Contains(drained, name) }); len(others) > 0 {
+		live = others
 	}
 	busy := map[string]bool{}
 	for i, run := range r.Due {

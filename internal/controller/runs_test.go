@@ -266,3 +266,18 @@ func TestMarkOfRemovedService(t *testing.T) {
 		t.Errorf("the stored marks (-want +got):\n%s", diff)
 	}
 }
+
+func TestRunsAvoidDrainedWorkers(t *testing.T) {
+	t.Parallel()
+	for want, drains := range map[string]map[string]string{
+		"worker-1": {"worker-2": ""},
+		"worker-2": {"worker-1": "", "worker-2": ""},
+	} {
+		s := newStory(t, api.Service{Name: "migrate", Image: "image", Trigger: &api.Trigger{Attempts: 1}})
+		s.state.drains = drains
+		s.step(0)
+		if due := s.state.runs.Due; len(due) != 1 || due[0].Node != want {
+			t.Errorf("with %v drained, the runs are %+v, want one on %s", drains, due, want)
+		}
+	}
+}
