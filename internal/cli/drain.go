@@ -41,7 +41,9 @@ func runDrain(ctx context.Context, d *deps, node string, undo bool, timeout time
 	}
 	defer c.Close()
 	if undo {
-		if _, err = c.Drain(ctx, api.DrainRequest{Node: node, Undo: true}); err == nil {
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		if _, err = c.Drain(limited, api.DrainRequest{Node: node, Undo: true}); err == nil {
 			d.say("%s takes instances again.", node)
 		}
 		return err

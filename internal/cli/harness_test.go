@@ -519,6 +519,9 @@ func (c *fakeCluster) RestoreServer(_ context.Context, backup string, s api.Save
 	return c.refuse
 }
 
-func (c *fakeCluster) Drain(context.Context, api.DrainRequest) (api.DrainResponse, error) {
+func (c *fakeCluster) Drain(ctx context.Context, _ api.DrainRequest) (api.DrainResponse, error) {
+	if _, limited := ctx.Deadline(); !limited {
+		return api.DrainResponse{}, errors.New("without a time limit, the client may retry forever")
+	}
 	return api.DrainResponse{Staying: []string{"db"}}, c.refuse
 }
