@@ -84,3 +84,6 @@ const (
 	// content of RegistryFounders themselves. No file in it is written twice.
 	RegistryFounding = "founding"
 )
+
+// KeyRoot is the prefix of all keys of devctl in etcd. It contains the version, so that two versions can exist side by side.
+const KeyRoot = "/devctl/v1/"

@@ -6,6 +6,8 @@ package api
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -488,4 +490,10 @@ type Event struct {
 	Node    string    `json:"node,omitempty"`
 	Unit    string    `json:"unit,omitempty"`
 	Message string    `json:"message"`
+}
+
+// HashOf returns the SHA-256 of a text, in hex.
+func HashOf(text string) string {
+	hash := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(hash[:])
 }

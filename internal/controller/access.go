@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 	"devctl/internal/pki"
 )
 
@@ -39,7 +40,7 @@ func (c *controller) accessOf(r *http.Request) (api.AccessRole, error) {
 	if err != nil {
 		return "", err
 	}
-	i := slices.IndexFunc(all, func(p granted) bool { return p.Name == name && p.Certificate == hashOf(string(certificate.Raw)) })
+	i := slices.IndexFunc(all, func(p granted) bool { return p.Name == name && p.Certificate == api.HashOf(string(certificate.Raw)) })
 	if i < 0 {
 		return "", &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the access of %q was revoked or replaced", name),
 			Hint: "Ask an admin of the stack for a new file from `devctl access grant`."}
@@ -89,7 +90,7 @@ func (c *controller) whileAllowed(r *http.Request) (*http.Request, context.Cance
 // postAccess gives a user access, and issues the certificate for it. An older certificate of the user ends.
 func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 	var req api.AccessRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	bad := func(format string, args ...any) error {
@@ -116,7 +117,7 @@ func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 	block, _ := pem.Decode([]byte(certificate)) // Sign has just encoded it
 	p := granted{
 		Access:      api.Access{Name: req.Name, Role: req.Role, Created: now.UTC().Truncate(time.Second), Expires: now.Add(validity).UTC().Truncate(time.Second)},
-		Certificate: hashOf(string(block.Bytes)), Issuer: c.issuer(),
+		Certificate: api.HashOf(string(block.Bytes)), Issuer: c.issuer(),
 	}
 	err = update(r.Context(), c.etcd, discovery.AccessKey, func(all *[]granted) error {
 		*all = append(slices.DeleteFunc(*all, func(old granted) bool { return old.Name == p.Name || !now.Before(old.Expires) }), p)
@@ -126,7 +127,7 @@ func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 		return c.unavailable(r.Context(), err)
 	}
 	c.record(r, "access as %s granted to %s", p.Role, p.Name)
-	writeJSON(w, http.StatusOK, api.AccessResponse{Access: p.Access, Certificate: certificate})
+	httpbody.WriteJSON(w, http.StatusOK, api.AccessResponse{Access: p.Access, Certificate: certificate})
 	return nil
 }
 
@@ -141,7 +142,7 @@ func (c *controller) getAccess(w http.ResponseWriter, r *http.Request) error {
 		out = append(out, p.Access)
 	}
 	slices.SortFunc(out, func(a, b api.Access) int { return strings.Compare(a.Name, b.Name) })
-	writeJSON(w, http.StatusOK, out)
+	httpbody.WriteJSON(w, http.StatusOK, out)
 	return nil
 }
 
@@ -168,6 +169,6 @@ func (c *controller) deleteAccess(w http.ResponseWriter, r *http.Request) error 
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("%q has no access", name), Hint: "`devctl access list` shows who has."}
 	}
 	c.record(r, "access of %s revoked", name)
-	writeJSON(w, http.StatusOK, struct{}{})
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
 	return nil
 }

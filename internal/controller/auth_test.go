@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
@@ -86,7 +87,7 @@ func TestWhoMayDoWhatInEtcd(t *testing.T) {
 		{discovery.EndpointPrefix + "1", [4]string{"rw", "r", "-", "-"}},
 		{eventKey(1), [4]string{"rw", "-", "-", "-"}},
 		{discovery.ToldKey, [4]string{"rw", "-", "-", "-"}},
-		{discovery.RedisKey, [4]string{"rw", "-", "-", "-"}},
+		{rediscluster.Key.String(), [4]string{"rw", "-", "-", "-"}},
 		{discovery.SecretKey(api.SecretRedisAdmin), [4]string{"rw", "-", "r", "-"}},
 		{discovery.SecretKey(api.SecretRedisApp), [4]string{"rw", "-", "r", "-"}},
 		{discovery.SecretKey(api.SecretRedisReplication), [4]string{"rw", "-", "r", "-"}},

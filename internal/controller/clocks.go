@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
 )
 
 const (
-	// clockError is the difference from which on a clock counts as wrong. Heartbeats arrive faster than that.
-	clockError = 5 * time.Second
 	// clocksKnown is the time after its election in which a leader receives two heartbeats from every node.
 	clocksKnown = 7 * time.Second
 )
@@ -58,7 +57,7 @@ func (c *clocks) wrong(nodes []api.NodeRecord, before map[string]time.Duration) 
 	sorted := slices.Sorted(maps.Values(ahead))
 	for name := range ahead {
 		off := (ahead[name] - sorted[(len(sorted)-1)/2]).Round(time.Second)
-		if off.Abs() < clockError {
+		if off.Abs() < kind.ClockError {
 			continue
 		}
 		if out == nil {

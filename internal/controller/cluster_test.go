@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,8 +20,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
+	"devctl/internal/backup"
 	"devctl/internal/discovery"
 	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/pki"
 	"devctl/internal/redis"
@@ -41,7 +44,7 @@ type cluster struct {
 	apis      []string // host:port of the controllers
 	page      string   // URL of the last controller's web page
 	snapshots snapshot.Dir
-	backups   Backups
+	backups   backup.Place
 	workers   Workers
 }
 
@@ -143,7 +146,7 @@ func (c *cluster) admin() *api.Client {
 }
 
 // control starts the controller of a main node (counted from 1) and returns a function that stops it.
-func (c *cluster) control(main int, reconcile reconcileRedis) (stop func()) {
+func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func()) {
 	c.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -157,7 +160,7 @@ func (c *cluster) control(main int, reconcile reconcileRedis) (stop func()) {
 	c.page = "http://" + page.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	backups := func(api.BackupSpec) Backups { return c.backups }
+	backups := func(api.BackupSpec) backup.Place { return c.backups }
 	var kept Snapshots
 	if c.snapshots != "" {
 		kept = c.snapshots
@@ -167,7 +170,11 @@ func (c *cluster) control(main int, reconcile reconcileRedis) (stop func()) {
 			Identity: api.Identity{Stack: testStack, Name: fmt.Sprintf("main-%d", main), Role: api.RoleMain, Zone: "a", Address: "127.0.0.1"},
 			Mains:    c.mains, EtcdEndpoints: c.endpoints, CADir: c.dir, CertDir: c.dir, Snapshots: kept, Backups: backups, Workers: c.workers,
 			Log: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("main", main),
-		}, l, page, reconcile)
+		}, l, page, func(con kind.Controller) []kind.Keeper {
+			all := keepersOf(con)
+			all[slices.IndexFunc(all, func(k kind.Keeper) bool { return k.Key == rediscluster.Key })] = rediscluster.Keeper(reconcile)
+			return all
+		})
 	}()
 	var once sync.Once
 	stop = func() {
@@ -281,7 +288,7 @@ func (c *cluster) join(id api.Identity) (pki.Pair, answer) {
 }
 
 // wholeRedis is a stand-in for Redis. The cluster forms in two steps, and is complete when every member is ready.
-func wholeRedis() reconcileRedis {
+func wholeRedis() rediscluster.Reconcile {
 	var mu sync.Mutex
 	slots := 0
 	return func(_ context.Context, spec api.RedisSpec, members []redis.Member, creds redis.Credentials, _ func(context.Context) error) (api.RedisStatus, []string, error) {

@@ -1,6 +1,6 @@
 // Package controller is the daemon of main nodes. Every controller serves the HTTPS API from the data in etcd. One of
-// them is elected as the leader. It turns the deployment and the reports of the nodes into assignments, keeps the Redis
-// Cluster healthy, and writes events for users.
+// them is elected as the leader. It turns the deployment and the reports of the nodes into assignments, runs the
+// keepers of the kinds, and writes events for users.
 //
 // A controller changes something only after an answer from etcd's quorum. A leader that was replaced cannot write,
 // because every write is conditional on its election.
@@ -26,9 +26,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
+	"devctl/internal/backup"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
-	"devctl/internal/redis"
 )
 
 // Config is what a controller needs to start.
@@ -46,8 +47,8 @@ type Config struct {
 	Lifetime time.Duration
 	// Snapshots is where the leader stores snapshots of etcd; nil for nowhere.
 	Snapshots Snapshots
-	// Backups returns where the leader stores backups of Redis. If Backups or its result is nil, there are none.
-	Backups func(api.BackupSpec) Backups
+	// Backups returns where the leader stores backups. If Backups or its result is nil, there are none.
+	Backups func(api.BackupSpec) backup.Place
 	// Workers is the group of elastic workers; nil if the controllers do not manage their number.
 	Workers Workers
 	// Machines are all machines of the stack; nil if the controllers cannot replace them.
@@ -58,9 +59,6 @@ type Config struct {
 	Ready func()
 	Log   *slog.Logger
 }
-
-// reconcileRedis is the type of Reconcile of a redis.Keeper. Tests replace it.
-type reconcileRedis func(context.Context, api.RedisSpec, []redis.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error)
 
 // controller is what the API and the leader share. Except for seen, its fields do not change after the start.
 type controller struct {
@@ -73,13 +71,12 @@ type controller struct {
 	clientTLS *tls.Config // for etcd
 	agents    http.RoundTripper
 	snapshots Snapshots
-	backups   func(api.BackupSpec) Backups
+	backups   func(api.BackupSpec) backup.Place
 	workers   Workers
 	machines  Machines
 	spares    Spares
-	redis     reconcileRedis
+	keepers   []kind.Keeper
 	leading   atomic.Bool
-	serving   serverChanges
 	seen      lastLook
 
 	planned     atomic.Pointer[lastPlan]
@@ -102,11 +99,11 @@ func Run(ctx context.Context, c Config) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("listen for the web page: %w", err), l.Close())
 	}
-	return run(ctx, c, l, page, new(redis.Keeper).Reconcile)
+	return run(ctx, c, l, page, keepersOf)
 }
 
 // run serves the API on l, and the web page on page.
-func run(ctx context.Context, c Config, l, page net.Listener, reconcile reconcileRedis) error {
+func run(ctx context.Context, c Config, l, page net.Listener, keepers func(kind.Controller) []kind.Keeper) error {
 	authority, err := pki.Load(c.CADir, "ca")
 	if err != nil {
 		return errors.Join(err, l.Close(), page.Close())
@@ -130,14 +127,15 @@ func run(ctx context.Context, c Config, l, page net.Listener, reconcile reconcil
 	defer etcd.Close()
 	con := &controller{
 		self: c.Identity, mains: c.Mains, authority: authority, lifetime: c.Lifetime, etcd: etcd, clientTLS: clientTLS, snapshots: c.Snapshots,
-		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, redis: reconcile, log: c.Log,
+		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, log: c.Log,
 		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
 	}
 	defer con.probes.Close()
+	con.keepers = keepers(con.forKeepers())
 
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return con.serve(gctx, l, http.HandlerFunc(con.serveHTTP), serverTLS) })
-	g.Go(func() error { return con.serve(gctx, page, con.open(), nil) })
+	g.Go(func() error { return con.serve(gctx, page, con.page(), nil) })
 	g.Go(func() error { return con.campaign(gctx) })
 	g.Go(func() error { return con.enroll(gctx) })
 	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })

@@ -2,8 +2,6 @@ package controller
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,20 +16,21 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/plan"
 )
 
 // revisionOf returns the revision of a deployment: the first 12 hex digits of the SHA-256 of its JSON as stored.
 // Another version of devctl could write the same deployment differently.
 func revisionOf(text []byte) string {
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:])[:12]
+	return api.HashOf(string(text))[:12]
 }
 
 // putDeployment sets the deployment that should run. It changes the deployment and its secrets together or not at all.
 func (c *controller) putDeployment(w http.ResponseWriter, r *http.Request) error {
 	var req api.DeployRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	if err := c.checkDeployment(req); err != nil {
@@ -50,7 +49,8 @@ func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req
 	if err := checkCertificates(req, s.deployment); err != nil {
 		return err
 	}
-	req.Deployment.Volumes, req.Deployment.Servers = s.volumes, s.requested()
+	req.Deployment = kind.Complete(req.Deployment, s.values)
+	req.Deployment.Volumes = s.volumes
 	if s.deployment != nil {
 		req.Deployment.Sizes = s.target().Sizes
 	}
@@ -89,7 +89,7 @@ func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req
 			c.log.Warn("cannot delete old secrets, trying again after the next deployment", "error", err)
 		}
 	}
-	writeJSON(w, http.StatusOK, api.DeployResponse{Revision: revision, Changed: changed, Seq: s.told.Seq})
+	httpbody.WriteJSON(w, http.StatusOK, api.DeployResponse{Revision: revision, Changed: changed, Seq: s.told.Seq})
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 	"devctl/internal/plan"
 )
 
@@ -24,7 +25,7 @@ func (s state) drained() []string {
 // putDrain starts or ends the drain of a worker.
 func (c *controller) putDrain(w http.ResponseWriter, r *http.Request) error {
 	var req api.DrainRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	s, err := c.read(r.Context())
@@ -44,7 +45,7 @@ func (c *controller) putDrain(w http.ResponseWriter, r *http.Request) error {
 		}
 		c.record(r, "drain of %s %s", n.Name, map[bool]string{false: "started", true: "ended"}[req.Undo])
 	}
-	writeJSON(w, http.StatusOK, s.left(n.Name))
+	httpbody.WriteJSON(w, http.StatusOK, s.left(n.Name))
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 )
 
 const (
@@ -87,9 +88,6 @@ func (t told) normal() told {
 	return t
 }
 
-// writeTimeout is the time limit for writing one line to a client of a stream.
-const writeTimeout = 10 * time.Second
-
 // getEvents streams events as lines of JSON: those after ?after=N, then new ones as they come. An empty line means that
 // the server is alive.
 func (c *controller) getEvents(w http.ResponseWriter, r *http.Request) error {
@@ -156,7 +154,7 @@ func (l *lineWriter) line(kv *mvccpb.KeyValue) {
 	if kv != nil {
 		text = append(kv.Value[:len(kv.Value):len(kv.Value)], '\n')
 	}
-	if l.err = l.control.SetWriteDeadline(time.Now().Add(writeTimeout)); l.err != nil {
+	if l.err = l.control.SetWriteDeadline(time.Now().Add(httpbody.WriteTimeout)); l.err != nil {
 		return
 	}
 	if _, l.err = l.w.Write(text); l.err == nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/httpbody"
 	"devctl/internal/pki"
 	"devctl/internal/plan"
 )
@@ -18,7 +19,7 @@ import (
 // postJoin issues a certificate to a new node and creates its etcd user.
 func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	var req api.JoinRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	bootstrap, _ := holderOf(r)
@@ -49,7 +50,7 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 		return c.unavailable(r.Context(), err)
 	}
 	c.log.Info("node has a certificate", "node", req.Name, "address", req.Address)
-	writeJSON(w, http.StatusOK, api.JoinResponse{Certificate: certificate})
+	httpbody.WriteJSON(w, http.StatusOK, api.JoinResponse{Certificate: certificate})
 	return nil
 }
 

@@ -31,16 +31,14 @@ type leader struct {
 	elected clientv3.Cmp
 	clocks  clocks
 	wake    chan struct{}        // holds one value when something changed
-	save    chan struct{}        // holds one value when a backup is to be taken or restored
 	beats   map[string]time.Time // the last heartbeat of every node seen
 	lastRun pass
 	settled atomic.Bool  // of the last pass
 	ahead   atomic.Int64 // how wrong this machine's clock is, in nanoseconds
-	stuck   stuck        // the backup or restore that fails
 	writes  *meter
-	shaped  time.Time            // when the leader last changed the Redis Cluster
+	hurried time.Time            // when a keeper last asked for short pauses
 	failing map[string]time.Time // when new versions of services first failed, by node, unit and hash
-	saved   map[string]string    // what saveServers has last seen
+	saved   map[string]string    // what saveLatest has last seen
 	working time.Time            // since when all services work
 
 	since    time.Time            // when it was elected
@@ -99,7 +97,6 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 		lease:      lease.ID,
 		elected:    clientv3.Compare(clientv3.CreateRevision(election.Key()), "=", election.Rev()),
 		wake:       make(chan struct{}, 1),
-		save:       make(chan struct{}, 1),
 		beats:      map[string]time.Time{},
 		writes:     newMeter(time.Now()),
 		since:      time.Now(),
@@ -116,9 +113,13 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 	g.Go(func() error { return l.watch(ctx) })
 	g.Go(func() error { return l.reconcileLoop(ctx) })
 	g.Go(func() error { return l.keepSnapshots(ctx) })
-	g.Go(func() error { return l.keepBackups(ctx) })
 	g.Go(func() error { return l.keepUsers(ctx) })
 	g.Go(func() error { return l.reapMembers(ctx) })
+	for _, k := range l.keepers {
+		if k.Work != nil {
+			g.Go(func() error { return k.Work(ctx, l.forKeepers()) })
+		}
+	}
 	if l.spares != nil {
 		g.Go(func() error { return l.runSpares(ctx) })
 	}

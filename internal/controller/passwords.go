@@ -54,7 +54,7 @@ func replacePasswords(now, want map[string]string, keep time.Duration, at time.T
 			one = replacement{Until: at.Add(keep)}
 		case wanted != one.Next:
 			for _, password := range []string{old, wanted} {
-				if hash := hashOf(password); !slices.Contains(one.Valid, hash) {
+				if hash := api.HashOf(password); !slices.Contains(one.Valid, hash) {
 					one.Valid = append(one.Valid, hash)
 				}
 			}

@@ -64,8 +64,8 @@ func TestPasswordsOverlap(t *testing.T) {
 		t.Errorf("the stats page accepts %q", got)
 	}
 	want := map[string][]string{
-		api.SecretRedisApp:   {hashOf("app"), hashOf("new app")},
-		api.SecretRedisAdmin: {hashOf("geheim"), hashOf("new admin")},
+		api.SecretRedisApp:   {api.HashOf("app"), api.HashOf("new app")},
+		api.SecretRedisAdmin: {api.HashOf("geheim"), api.HashOf("new admin")},
 	}
 	if diff := cmp.Diff(want, valid()); diff != "" {
 		t.Errorf("valid passwords (-want +got):\n%s", diff)
@@ -137,7 +137,7 @@ func TestReplacePasswords(t *testing.T) {
 		got := set(step.password)[api.SecretRedisApp]
 		var hashes []string
 		for _, password := range step.valid {
-			hashes = append(hashes, hashOf(password))
+			hashes = append(hashes, api.HashOf(password))
 		}
 		if now[app] != "one" || got.Next != step.password || !slices.Equal(got.Valid, hashes) || got.Keep != time.Hour {
 			t.Errorf("after %q, %q is in use and %+v waits", step.password, now[app], got)

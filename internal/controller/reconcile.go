@@ -1,15 +1,12 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,16 +17,14 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/discovery"
 	"devctl/internal/plan"
-	"devctl/internal/redis"
 )
 
 const (
 	debounce     = 100 * time.Millisecond // changes come in bursts
 	settledPause = 5 * time.Second        // between two passes when there is nothing to do
 	unsettled    = time.Second            // between two passes otherwise
-	busy         = 150 * time.Millisecond // between two passes while the Redis Cluster changes: its members do not notify us
-	busyFor      = 5 * time.Second        // how long the leader stays busy after the last step for Redis
-	redisTimeout = 8 * time.Second        // for one step of the Redis Cluster
+	busy         = 150 * time.Millisecond // between two passes while a keeper is in a hurry
+	busyFor      = 5 * time.Second        // how long the leader stays busy after that
 	batch        = 32                     // assignments in one transaction
 )
 
@@ -63,7 +58,7 @@ func (l *leader) reconcileLoop(ctx context.Context) error {
 		switch {
 		case settled:
 			pause = settledPause
-		case time.Since(l.shaped) < busyFor:
+		case time.Since(l.hurried) < busyFor:
 			pause = busy
 		}
 		// After a slow pass, the processors are better used for the services that start.
@@ -112,32 +107,24 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 		if s.deployed != s.told.Deployed {
 			news = append(news, deploymentEvent(s.deployed))
 		}
-		// Look after Redis first. Whether the next member may change depends on the cluster as it is now, and not as it was
-		// one pass ago.
-		told, err := l.keepRedis(ctx, &s)
-		if len(told) > 0 {
-			l.shaped = time.Now()
+		// Keepers come first. Whether the next unit may change depends on its service as it is now, and not as it was one pass ago.
+		for _, k := range l.keepers {
+			if k.Pass != nil {
+				told, err := k.Pass(ctx, l.forKeepers(), s.forKeepers(l.now()))
+				news, errs = append(news, told...), append(errs, err)
+			}
 		}
-		news, errs = append(news, told...), append(errs, err)
-		told, err = l.judgeServices(ctx, &s)
+		told, err := l.judgeServices(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
 		told, err = l.keepRuns(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
-		errs = append(errs, l.keepServers(ctx, &s), l.keepCertificate(ctx, s))
-		told, err = l.keepReplicas(ctx, &s)
-		news, errs = append(news, told...), append(errs, err)
+		errs = append(errs, l.keepCertificate(ctx, s))
 		told, err = l.keepSpares(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
 		told, err = l.assign(ctx, &s)
-		news, errs = append(news, told...), append(errs, err, l.publishPlacement(ctx, s), l.saveServers(s))
+		news, errs = append(news, told...), append(errs, err, l.publishPlacement(ctx, s), l.saveLatest(s))
 		told, err = l.keepPasswords(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
-	}
-	if l.place(s) != nil && s.backupWork(l.now()) != nothing {
-		select {
-		case l.save <- struct{}{}:
-		default:
-		}
 	}
 	st := s.status(l.self.Stack, s.now(l.self.Name, time.Now()))
 	if err := l.tell(ctx, s, st, news); err != nil {
@@ -220,96 +207,17 @@ func (s *state) apply(op plan.Operation) {
 	}
 }
 
-// keepRedis takes the next step for the Redis Cluster. It updates s, and stores the new status for all controllers.
-func (l *leader) keepRedis(ctx context.Context, s *state) ([]api.Event, error) {
-	members := s.redisMembers()
-	if len(members) == 0 {
-		s.redis = sighting{RedisStatus: api.RedisStatus{State: "none"}}
-		return nil, nil
-	}
-	s.redis = sighting{
-		RedisStatus: api.RedisStatus{State: "fail", Problems: []string{"the controller cannot read the status of the Redis Cluster"}},
-		Machines:    map[string]string{},
-	}
-	for _, n := range s.nodes {
-		s.redis.Machines[n.Name] = n.ID
-	}
-	credentials, err := l.redisAs(ctx, api.RedisUserAdmin, api.SecretRedisAdmin)
-	if err != nil {
-		return nil, fmt.Errorf("manage the Redis Cluster: %w", err)
-	}
-	workCtx, cancel := context.WithTimeout(ctx, redisTimeout)
-	defer cancel()
-	status, done, err := l.redis(workCtx, s.deployment.Redis, members, credentials, l.confirm)
-	var news []api.Event
-	for _, what := range done {
-		news = append(news, api.Event{Level: levelInfo, Message: "Redis: " + what})
-	}
-	if err != nil {
-		err = fmt.Errorf("manage the Redis Cluster: %w", err)
-	}
-	if status.State == "" { // it could not even observe the cluster
-		return news, err
-	}
-	s.redis.RedisStatus = status
-	text, encodeErr := json.Marshal(s.redis)
-	if encodeErr != nil {
-		return news, errors.Join(err, fmt.Errorf("encode the Redis status: %w", encodeErr))
-	}
-	// Store it with the lease. Without a leader, an old status would look like a current one.
-	if writeErr := l.write(ctx, clientv3.OpPut(discovery.RedisKey, string(text), clientv3.WithLease(l.lease))); writeErr != nil {
-		err = errors.Join(err, fmt.Errorf("store the Redis status: %w", writeErr))
-	}
-	return news, err
-}
-
-// redisMembers returns the assigned Redis members on nodes that are part of the stack, or that are live while their
-// data moves to other nodes.
-func (s state) redisMembers() []redis.Member {
-	nodes := map[string]api.Identity{}
-	for _, n := range s.nodes {
-		nodes[n.Name] = n.Identity
-	}
-	for _, n := range s.deployment.Nodes {
-		nodes[n.Name] = n
-	}
-	var out []redis.Member
-	for _, a := range s.assignments {
-		n, known := nodes[a.Node]
-		if a.Shard == 0 || !known {
-			continue
-		}
-		where, looked := s.copyOf(a)
-		out = append(out, redis.Member{
-			Node: n.Name, Zone: n.Zone, Shard: a.Shard,
-			Address: net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(a.Shard))),
-			Ready:   s.units[a.Node][a.Unit].Ready(),
-			Reduced: where == api.CopyNone,
-			Unseen:  looked && where == "",
-		})
-	}
-	slices.SortFunc(out, func(a, b redis.Member) int {
-		return cmp.Or(cmp.Compare(a.Shard, b.Shard), plan.CompareNames(a.Node, b.Node))
-	})
-	return out
-}
-
-// copyOf returns where a Redis member has its copy, according to its node. known is false if the node does not report
-// the member.
-func (s state) copyOf(a api.Assignment) (where string, known bool) {
-	n, _ := s.node(a.Node)
-	i := slices.IndexFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
-	if i < 0 {
-		return "", false
-	}
-	return n.Redis[i].Copy, true
-}
-
 // watch wakes the loop when something changes that may need action. It is only a trigger: the loop reads everything
 // again, and also runs without it. If a watch misses something, the loop finds it a little later.
 func (l *leader) watch(ctx context.Context) error {
+	prefixes := []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.RunsKey, discovery.DrainedKey, discovery.ChangesPrefix}
+	for _, k := range l.keepers {
+		if k.Wakes {
+			prefixes = append(prefixes, k.Key.String())
+		}
+	}
 	var g errgroup.Group
-	for _, prefix := range []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.BackupsKey, discovery.RunsKey, discovery.ServersKey, discovery.DrainedKey, discovery.ChangesPrefix} {
+	for _, prefix := range prefixes {
 		g.Go(func() error { return l.watchPrefix(ctx, prefix) })
 	}
 	return g.Wait()

@@ -13,6 +13,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 )
 
 // revocation says which certificates of a node are no longer valid.
@@ -105,7 +106,7 @@ func (c *controller) revokeNode(w http.ResponseWriter, r *http.Request, name str
 		return c.unavailable(r.Context(), err)
 	}
 	c.record(r, "certificates of %s revoked", name)
-	writeJSON(w, http.StatusOK, struct{}{})
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 	"devctl/internal/kinds/containers"
 )
 
@@ -329,7 +330,7 @@ func (r *runs) place(s state) {
 // postRun lets a service run once, now. It responds with the run.
 func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 	var req api.RunRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	s, err := c.read(r.Context())
@@ -354,14 +355,14 @@ func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 		return c.unavailable(r.Context(), err)
 	}
 	c.record(r, "run of %s requested", req.Service)
-	writeJSON(w, http.StatusOK, run)
+	httpbody.WriteJSON(w, http.StatusOK, run)
 	return nil
 }
 
 // putMark sets the state of a service that its watchers get.
 func (c *controller) putMark(w http.ResponseWriter, r *http.Request) error {
 	var req api.MarkRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	s, err := c.read(r.Context())
@@ -387,7 +388,7 @@ func (c *controller) putMark(w http.ResponseWriter, r *http.Request) error {
 		return c.unavailable(r.Context(), err)
 	}
 	c.record(r, "%s marked as %s", req.Service, req.State)
-	writeJSON(w, http.StatusOK, struct{}{})
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
 	return nil
 }
 

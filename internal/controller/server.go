@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"mime"
 	"net"
@@ -19,6 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
+	"devctl/internal/httpbody"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/plan"
 	"devctl/internal/version"
 )
@@ -36,46 +36,32 @@ const (
 	orgUser      = "devctl:user" // see granted
 )
 
-// route is one method of one path. If handle returns nil, it has sent the response.
-type route struct {
-	method, path string
-	role         api.AccessRole // the lowest role that may use it; empty for machines that join
-	stream       bool           // the request is a file of any size, not JSON
-	handle       func(http.ResponseWriter, *http.Request) error
-}
-
-func (c *controller) routes() []route {
-	return []route{
-		{method: http.MethodPost, path: api.PathJoin, handle: c.postJoin},
-		{method: http.MethodPut, path: api.PathDeployment, role: api.Admin, handle: c.putDeployment},
-		{method: http.MethodPut, path: api.PathServices, role: api.Operator, handle: c.putServices},
-		{method: http.MethodGet, path: api.PathServices, role: api.Operator, handle: c.getServices},
-		{method: http.MethodPost, path: api.PathHash, role: api.Operator, handle: c.postHash},
-		{method: http.MethodPut, path: api.PathWorkers, role: api.Admin, handle: c.putWorkers},
-		{method: http.MethodPut, path: api.PathDrain, role: api.Admin, handle: c.putDrain},
-		{method: http.MethodPut, path: api.PathVolume, role: api.Admin, handle: c.putVolume},
-		{method: http.MethodPost, path: api.PathRun, role: api.Operator, handle: c.postRun},
-		{method: http.MethodPut, path: api.PathMark, role: api.Operator, handle: c.putMark},
-		{method: http.MethodPost, path: api.PathRedis, role: api.Operator, handle: c.postServer},
-		{method: http.MethodPut, path: api.PathRedis, role: api.Operator, handle: c.putServer},
-		{method: http.MethodGet, path: api.PathRedis, role: api.Operator, handle: c.getServers},
-		{method: http.MethodDelete, path: api.PathRedis, role: api.Operator, handle: c.deleteServer},
-		{method: http.MethodGet, path: api.PathAssignments, role: api.Admin, handle: c.getAssignments},
-		{method: http.MethodGet, path: api.PathStatus, role: api.Viewer, handle: c.getStatus},
-		{method: http.MethodGet, path: api.PathEvents, role: api.Viewer, handle: c.getEvents},
-		{method: http.MethodGet, path: api.PathSnapshot, role: api.Admin, handle: c.getSnapshot},
-		{method: http.MethodPost, path: api.PathBackup, role: api.Admin, handle: c.postBackup},
-		{method: http.MethodPost, path: api.PathRestore, role: api.Admin, handle: c.postRestore},
-		{method: http.MethodGet, path: api.PathShard, role: api.Admin, handle: c.getShard},
-		{method: http.MethodPost, path: api.PathKeys, role: api.Admin, stream: true, handle: c.postKeys},
-		{method: http.MethodGet, path: api.PathRedisData, role: api.Admin, handle: c.getServerData},
-		{method: http.MethodPost, path: api.PathRedisData, role: api.Admin, stream: true, handle: c.postServerData},
-		{method: http.MethodPost, path: api.PathAccess, role: api.Admin, handle: c.postAccess},
-		{method: http.MethodGet, path: api.PathAccess, role: api.Admin, handle: c.getAccess},
-		{method: http.MethodDelete, path: api.PathAccess, role: api.Admin, handle: c.deleteAccess},
-		{method: http.MethodGet, path: api.PathLogs, role: api.Viewer, handle: c.getLogs},
-		{method: http.MethodGet, path: api.PathHealth, role: api.Viewer, handle: c.getHealth},
+func (c *controller) routes() []kind.Route {
+	out := []kind.Route{
+		{Method: http.MethodPost, Path: api.PathJoin, Handle: c.postJoin},
+		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: c.putDeployment},
+		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: c.putServices},
+		{Method: http.MethodGet, Path: api.PathServices, Role: api.Operator, Handle: c.getServices},
+		{Method: http.MethodPost, Path: api.PathHash, Role: api.Operator, Handle: c.postHash},
+		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Handle: c.putWorkers},
+		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Handle: c.putDrain},
+		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Handle: c.putVolume},
+		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Handle: c.postRun},
+		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Handle: c.putMark},
+		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: c.getAssignments},
+		{Method: http.MethodGet, Path: api.PathStatus, Role: api.Viewer, Handle: c.getStatus},
+		{Method: http.MethodGet, Path: api.PathEvents, Role: api.Viewer, Handle: c.getEvents},
+		{Method: http.MethodGet, Path: api.PathSnapshot, Role: api.Admin, Handle: c.getSnapshot},
+		{Method: http.MethodPost, Path: api.PathAccess, Role: api.Admin, Handle: c.postAccess},
+		{Method: http.MethodGet, Path: api.PathAccess, Role: api.Admin, Handle: c.getAccess},
+		{Method: http.MethodDelete, Path: api.PathAccess, Role: api.Admin, Handle: c.deleteAccess},
+		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: c.getLogs},
+		{Method: http.MethodGet, Path: api.PathHealth, Role: api.Viewer, Handle: c.getHealth},
 	}
+	for _, k := range c.keepers {
+		out = append(out, k.Routes...)
+	}
+	return out
 }
 
 // serve answers requests on l until ctx ends, and lets current ones finish. Without a TLS config, it serves plain HTTP.
@@ -124,7 +110,7 @@ func (c *controller) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		c.log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 		refusal = &api.Error{Status: http.StatusInternalServerError, Message: err.Error()}
 	}
-	writeJSON(w, refusal.Status, refusal)
+	httpbody.WriteJSON(w, refusal.Status, refusal)
 }
 
 // dispatch makes the checks that all requests need, and calls the handler.
@@ -136,13 +122,13 @@ func (c *controller) dispatch(w http.ResponseWriter, r *http.Request) error {
 	if err := api.CheckVersion("the controller", version.Version, "devctl", r.Header.Get(api.VersionHeader)); err != nil {
 		return err
 	}
-	routes := slices.DeleteFunc(c.routes(), func(rt route) bool { return rt.path != r.URL.Path })
+	routes := slices.DeleteFunc(c.routes(), func(rt kind.Route) bool { return rt.Path != r.URL.Path })
 	if len(routes) == 0 {
 		return &api.Error{Status: http.StatusNotFound, Message: "there is no " + r.URL.Path}
 	}
 	var methods []string
 	for _, rt := range routes {
-		methods = append(methods, rt.method)
+		methods = append(methods, rt.Method)
 	}
 	at := slices.Index(methods, r.Method)
 	rt := routes[max(at, 0)]
@@ -156,24 +142,24 @@ func (c *controller) dispatch(w http.ResponseWriter, r *http.Request) error {
 		r, end = c.whileAllowed(r)
 		defer end()
 	}
-	if (org == orgBootstrap) != (rt.role == "") {
-		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use %s", holder, rt.path)}
+	if (org == orgBootstrap) != (rt.Role == "") {
+		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use %s", holder, rt.Path)}
 	}
-	if rt.role != "" && !role.Includes(rt.role) {
-		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("%s has the role %s, but this needs the role %s", strings.TrimPrefix(holder, api.UserPrefix), role, rt.role),
+	if rt.Role != "" && !role.Includes(rt.Role) {
+		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("%s has the role %s, but this needs the role %s", strings.TrimPrefix(holder, api.UserPrefix), role, rt.Role),
 			Hint: "Ask an admin of the stack for another role."}
 	}
 	if at < 0 {
 		w.Header().Set("Allow", strings.Join(methods, ", "))
-		return &api.Error{Status: http.StatusMethodNotAllowed, Message: fmt.Sprintf("%s takes %s, not %s", rt.path, strings.Join(methods, " or "), r.Method)}
+		return &api.Error{Status: http.StatusMethodNotAllowed, Message: fmt.Sprintf("%s takes %s, not %s", rt.Path, strings.Join(methods, " or "), r.Method)}
 	}
-	if rt.method != http.MethodGet && !rt.stream {
-		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
-			return &api.Error{Status: http.StatusUnsupportedMediaType, Message: fmt.Sprintf("%s takes application/json, not %q", rt.path, r.Header.Get("Content-Type"))}
+	if rt.Method != http.MethodGet && !rt.Stream {
+		if media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || media != "application/json" {
+			return &api.Error{Status: http.StatusUnsupportedMediaType, Message: fmt.Sprintf("%s takes application/json, not %q", rt.Path, r.Header.Get("Content-Type"))}
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}
-	return rt.handle(w, r)
+	return rt.Handle(w, r)
 }
 
 // holderOf returns who the client is, according to its certificate. TLS has verified the certificate.
@@ -185,33 +171,8 @@ func holderOf(r *http.Request) (commonName, organization string) {
 	return subject.CommonName, strings.Join(subject.Organization, ",")
 }
 
-// readJSON decodes a request's body into v. It rejects what this version does not know, so that nothing is lost
-// silently.
-func readJSON(r *http.Request, v any) error {
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	err := d.Decode(v)
-	if err == nil {
-		if _, err = d.Token(); errors.Is(err, io.EOF) {
-			return nil
-		}
-		err = errors.New("unexpected data after the JSON value")
-	}
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		return &api.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("the request has more than %d bytes", tooLarge.Limit)}
-	}
-	return &api.Error{Status: http.StatusBadRequest, Message: "cannot read the request: " + err.Error()}
-}
-
-// writeJSON sends a response. It ignores errors, because they mean that the client is gone.
-func writeJSON(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v)
-}
-
 func (c *controller) getHealth(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, api.Health{Node: c.self.Name, Version: version.Version, Leader: c.leading.Load()})
+	httpbody.WriteJSON(w, http.StatusOK, api.Health{Node: c.self.Name, Version: version.Version, Leader: c.leading.Load()})
 	return nil
 }
 
@@ -221,7 +182,7 @@ func (c *controller) getAssignments(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, out)
+	httpbody.WriteJSON(w, http.StatusOK, out)
 	return nil
 }
 
@@ -236,7 +197,7 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 	live, silent := s.around()
 	out := api.Assigned{
 		Deployed: s.deployed, Deployment: s.deployment, Assignments: append([]api.Assignment{}, assigned...),
-		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.volumes, Servers: s.requested(),
+		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.volumes, Servers: kind.Complete(api.Deployment{}, s.values).Servers,
 		Passwords: s.passwords.valid(), Spares: s.expectedSpares(),
 	}
 	if s.deployment != nil {
@@ -266,8 +227,8 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 	st.Certificate = certificates[0]
 	// Add these last, because they do not make the stack unhealthy. No roll waits for somebody's service, for a backup, for
 	// more memory, or for a certificate.
-	st.Problems = slices.Concat(st.Problems, s.serviceProblems(), s.judge().Warnings, s.backupProblems(now), certificateProblems(certificates, now))
-	writeJSON(w, http.StatusOK, st)
+	st.Problems = slices.Concat(st.Problems, s.serviceProblems(), s.judge().Warnings, c.warnings(s, now), certificateProblems(certificates, now))
+	httpbody.WriteJSON(w, http.StatusOK, st)
 	return nil
 }
 

@@ -1,11 +1,17 @@
 package controller
 
 import (
+	"bytes"
+	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -14,9 +20,9 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
 	"devctl/internal/discovery/etcdtest"
-	"devctl/internal/getaredis"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redisservers"
 	"devctl/test/poll"
 )
 
@@ -166,9 +172,14 @@ func TestRedisServers(t *testing.T) {
 		t.Errorf("deleted twice: %v", err)
 	}
 	// The time of a server is over.
-	late := newServer(api.RedisServerRequest{Name: "cache", Memory: 64 << 20}, time.Now())
-	late.Expires = time.Now().Add(time.Second)
-	if err := update(t.Context(), c.etcd(c.load("controller")), discovery.ServersKey, func(all *servers) error { return all.add(&late) }); err != nil {
+	if _, err := cli.CreateRedis(t.Context(), api.RedisServerRequest{Name: "cache", Memory: 64 << 20}); err != nil {
+		t.Fatal(err)
+	}
+	err = redisservers.Key.Update(t.Context(), storeIn(c.etcd(c.load("controller"))), func(all *redisservers.List) error {
+		all.All[len(all.All)-1].Expires = time.Now().Add(time.Second)
+		return nil
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	poll.Until(t, "it is gone", func() error {
@@ -179,7 +190,7 @@ func TestRedisServers(t *testing.T) {
 		return err
 	})
 	// The passwords are only for controllers.
-	if _, err := c.etcd(cert).Get(t.Context(), discovery.ServersKey); err == nil {
+	if _, err := c.etcd(cert).Get(t.Context(), redisservers.Key.String()); err == nil {
 		t.Error("a worker can read the passwords")
 	}
 }
@@ -210,7 +221,7 @@ func TestCheckServer(t *testing.T) {
 		{"restored", 64 << 20, ""},
 	} {
 		got := ""
-		if err := s.refusal(api.RedisServer{Name: tc.name, Memory: tc.memory}); err != nil {
+		if err := s.refusal(api.RedisServerRequest{Name: tc.name, Memory: tc.memory}); err != nil {
 			got = err.Error()
 		}
 		if tc.want == "" && got != "" || !strings.Contains(got, tc.want) {
@@ -219,44 +230,18 @@ func TestCheckServer(t *testing.T) {
 	}
 	s.deployment.Endpoint.Platform = api.PlatformAWS
 	var refusal *api.Error
-	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
+	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
 		t.Errorf("on a cloud without disks: %v", err)
 	}
 	s.deployment.Disks = map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}, "data-3": {ID: "vol-3"}}
 	s.deployment.Redis.MaxMemory = 300 << 20
 	s.assignments = []api.Assignment{{Node: "data-1", Shard: 1}, {Node: "data-1", Shard: 2}, {Node: "data-2", Shard: 1}}
 	s.nodes = slices.DeleteFunc(s.nodes, func(n api.NodeRecord) bool { return n.Name == "data-3" })
-	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 212 << 20}); err != nil {
+	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 212 << 20}); err != nil {
 		t.Errorf("next to the Redis Cluster: %v", err)
 	}
-	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
+	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
 		t.Errorf("too large next to the Redis Cluster: %v", err)
-	}
-}
-
-func TestPageLimits(t *testing.T) {
-	t.Parallel()
-	limits := api.PageSpec{PerCaller: 2, Total: 3}
-	var all servers
-	for i, tc := range []struct {
-		caller string
-		want   error
-	}{
-		{"198.18.0.1", nil}, {"198.18.0.1", nil}, {"198.18.0.1", getaredis.ErrCallerLimit}, {"198.18.0.2", nil}, {"198.18.0.3", getaredis.ErrNoRoom},
-	} {
-		one := newServer(api.RedisServerRequest{Name: fmt.Sprintf("page-%d", i)}, time.Now())
-		one.Caller = tc.caller
-		if err := all.grant(&one, limits); !errors.Is(err, tc.want) {
-			t.Errorf("request %d of %s: %v, want %v", i+1, tc.caller, err, tc.want)
-		}
-	}
-	if err := all.discard("page-0"); err != nil {
-		t.Fatal(err)
-	}
-	one := newServer(api.RedisServerRequest{Name: "page-9"}, time.Now())
-	one.Caller = "198.18.0.1"
-	if err := all.grant(&one, limits); err != nil || all.Started != 4 {
-		t.Errorf("after one has ended: %v, and %d were started", err, all.Started)
 	}
 }
 
@@ -340,16 +325,15 @@ func TestRoomIsGivenOnce(t *testing.T) {
 	etcd.Start()
 	etcd.WaitHealthy()
 	d := testDeployment(1, 0)
-	s := state{deployment: &d, manager: "secret", nodes: []api.NodeRecord{{Identity: d.Nodes[1], Memory: 20 << 30}}}
+	s := state{deployment: &d, nodes: []api.NodeRecord{{Identity: d.Nodes[1], Memory: 20 << 30}}}
 	var requests sync.WaitGroup
 	var accepted atomic.Int32
 	for range 3 {
-		c := &controller{etcd: etcdtest.Dial(t, etcd)}
+		k := s.serversKeeper(storeIn(etcdtest.Dial(t, etcd)))
 		for range 10 {
 			requests.Go(func() {
 				req := api.RedisServerRequest{Name: strings.ToLower(rand.Text()), Memory: 1 << 30}
-				one := newServer(req, time.Now())
-				if err := c.storeServer(t.Context(), s, &one, req, (*servers).add); err == nil {
+				if err := askKeeper(k, http.MethodPost, req, new(any)); err == nil {
 					accepted.Add(1)
 				} else if !strings.HasPrefix(err.Error(), "no worker has 1024 MiB free") {
 					t.Error(err)
@@ -362,28 +346,39 @@ func TestRoomIsGivenOnce(t *testing.T) {
 	}
 }
 
-// refusal makes both checks of a request.
-func (s state) refusal(req api.RedisServer) error {
-	if err := s.checkServer(req); err != nil {
-		return err
-	}
-	return s.checkRoom(&servers{All: append(slices.Clone(s.servers.All), server{RedisServer: req})}, req)
+// serversKeeper returns the keeper of the servers, on a controller that always sees this state.
+func (s state) serversKeeper(store kind.Store) kind.Keeper {
+	s.secrets = map[string]string{api.SecretServers: "secret"}
+	return redisservers.Kind.Keeper(kind.Controller{
+		Store:       store,
+		Look:        func(context.Context) (kind.State, error) { return s.forKeepers(noon), nil },
+		Record:      func(*http.Request, string, ...any) {},
+		Unavailable: func(_ context.Context, err error) error { return err },
+	})
 }
 
-func TestCheckEmpty(t *testing.T) {
-	t.Parallel()
-	for _, tc := range []struct {
-		info map[string]string
-		want int
-	}{
-		{map[string]string{"loading": "0", "role": "master"}, 0},
-		{map[string]string{"loading": "0", "role": "master", "db0": "keys=1"}, http.StatusPreconditionFailed},
-		{map[string]string{"loading": "1", "role": "master"}, http.StatusConflict},
-		{map[string]string{"loading": "0", "role": "slave"}, http.StatusConflict},
-	} {
-		refusal := &api.Error{}
-		if err := checkEmpty("cache", tc.info); err != nil && !errors.As(err, &refusal) || refusal.Status != tc.want {
-			t.Errorf("%v: status %d, want %d: %v", tc.info, refusal.Status, tc.want, err)
-		}
+// askKeeper sends it a request about one server.
+func askKeeper(k kind.Keeper, method string, req api.RedisServerRequest, answer any) error {
+	at := slices.IndexFunc(k.Routes, func(rt kind.Route) bool { return rt.Method == method && rt.Path == api.PathRedis })
+	text, _ := json.Marshal(req) // it is plain data
+	w := httptest.NewRecorder()
+	if err := k.Routes[at].Handle(w, httptest.NewRequest(method, "/?name="+url.QueryEscape(req.Name), bytes.NewReader(text))); err != nil {
+		return err
 	}
+	return json.NewDecoder(w.Body).Decode(answer)
+}
+
+// create adds a server to the state.
+func (s state) create(req api.RedisServerRequest) error {
+	return askKeeper(s.serversKeeper(func(_ context.Context, key string, change func([]byte) ([]byte, error)) error {
+		old, _ := json.Marshal(s.values[key]) // it is plain data
+		text, err := change(old)
+		return errors.Join(err, redisservers.Key.Decode(s.values, text))
+	}), http.MethodPost, req, new(any))
+}
+
+// refusal returns why a server cannot be created.
+func (s state) refusal(req api.RedisServerRequest) error {
+	s.values = maps.Clone(s.values)
+	return s.create(req)
 }

@@ -12,12 +12,15 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/snapshot"
 )
 
@@ -70,49 +73,71 @@ func (l *leader) keepSnapshots(ctx context.Context) error {
 		}
 		if !noted {
 			// If etcd does not take it, the next check tries again.
-			noted = l.note(ctx, func(b *api.BackupStatus) {
+			noted = kind.Backups.Update(ctx, storeIn(l.etcd, l.elected), func(b *api.BackupStatus) error {
 				if b.SnapshotProblem = failure; taken > 0 {
 					b.Snapshot = last
 				}
+				return nil
 			}) == nil
 		}
 	}
 }
 
-// latestKeeper is a place for snapshots from which devctl can restore etcd.
-type latestKeeper interface {
+// restorable is a place for snapshots from which devctl can restore etcd.
+type restorable interface {
 	SetLatest(snapshot.Latest) error
 }
 
-var ofServers = regexp.MustCompile(discovery.OfServers)
+// latestPattern returns a regular expression for the keys that a restore must not take from a snapshot. See kind.Latest.
+func latestPattern(keepers []kind.Keeper) string {
+	var keys []string
+	for _, k := range keepers {
+		keys = append(keys, k.Key.String(), discovery.VolumeKey("("+k.Latest.Volumes+")"), discovery.AssignmentKey(".*", "("+k.Latest.Units+")"))
+		for _, name := range k.Secrets {
+			keys = append(keys, discovery.SecretKey(name))
+		}
+	}
+	return "^(" + strings.Join(keys, "|") + ")$"
+}
 
-// saveServers stores the keys of the Redis servers next to the snapshots, if they have changed. Unlike the deployment, they are in
-// nobody's files.
-func (l *leader) saveServers(s state) error {
-	place, restorable := l.snapshots.(latestKeeper)
-	if !restorable || s.manager == "" {
+// saveLatest stores these keys next to the snapshots, if they have changed.
+func (l *leader) saveLatest(s state) error {
+	keepers := slices.DeleteFunc(slices.Clone(l.keepers), func(k kind.Keeper) bool {
+		return k.Latest == nil || slices.ContainsFunc(k.Secrets, func(name string) bool { return s.secrets[name] == "" })
+	})
+	place, is := l.snapshots.(restorable)
+	if !is || len(keepers) == 0 {
 		return nil
 	}
-	list, err := json.Marshal(s.servers)
-	version := map[string]string{discovery.ServersKey: string(list), discovery.SecretKey(api.SecretServers): s.manager}
+	version := map[string]string{}
+	for _, k := range keepers {
+		text, _ := json.Marshal(s.values[k.Key.String()]) // it was stored as JSON
+		version[k.Key.String()] = string(text)
+		for _, name := range k.Secrets {
+			version[discovery.SecretKey(name)] = s.secrets[name]
+		}
+	}
 	for name, location := range s.volumes {
 		version[discovery.VolumeKey(name)] = location
 	}
 	for _, a := range s.assignments {
 		version[discovery.AssignmentKey(a.Node, a.Unit)] = a.Hash
 	}
-	if err != nil || maps.Equal(version, l.saved) {
-		return err
+	if maps.Equal(version, l.saved) {
+		return nil
 	}
-	keys := maps.Clone(version)
+	pattern, keys := regexp.MustCompile(latestPattern(keepers)), maps.Clone(version)
+	maps.DeleteFunc(keys, func(key, _ string) bool { return !pattern.MatchString(key) })
 	for _, a := range s.assignments {
-		a.Summaries = true
-		text, _ := json.Marshal(a) // it is plain data
-		keys[discovery.AssignmentKey(a.Node, a.Unit)] = string(text)
+		key := discovery.AssignmentKey(a.Node, a.Unit)
+		if _, wanted := keys[key]; wanted {
+			a.Summaries = true
+			text, _ := json.Marshal(a) // it is plain data
+			keys[key] = string(text)
+		}
 	}
-	maps.DeleteFunc(keys, func(key, _ string) bool { return !ofServers.MatchString(key) })
-	if err := place.SetLatest(snapshot.Latest{Pattern: discovery.OfServers, Values: keys}); err != nil {
-		return fmt.Errorf("store the Redis servers next to the snapshots: %w", err)
+	if err := place.SetLatest(snapshot.Latest{Pattern: pattern.String(), Values: keys}); err != nil {
+		return fmt.Errorf("store the latest keys next to the snapshots: %w", err)
 	}
 	l.saved = version
 	return nil
@@ -230,7 +255,7 @@ func (c *controller) getSnapshot(w http.ResponseWriter, r *http.Request) error {
 		begun = true
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set(api.SnapshotRevisionHeader, strconv.FormatInt(revision, 10))
-		_, err := io.Copy(&patientWriter{w: w, control: http.NewResponseController(w)}, r)
+		_, err := io.Copy(httpbody.Writer(w), r)
 		return err
 	})
 	switch {
@@ -242,17 +267,4 @@ func (c *controller) getSnapshot(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return c.unavailable(r.Context(), err)
 	}
-}
-
-// patientWriter gives every piece of a long response its own deadline.
-type patientWriter struct {
-	w       http.ResponseWriter
-	control *http.ResponseController
-}
-
-func (p *patientWriter) Write(piece []byte) (int, error) {
-	if err := p.control.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return 0, err
-	}
-	return p.w.Write(piece)
 }

@@ -3,13 +3,18 @@ package controller
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/snapshot"
 	"devctl/test/poll"
 )
@@ -88,11 +93,45 @@ func TestSnapshots(t *testing.T) {
 	}
 }
 
-func TestVolumesOfServers(t *testing.T) {
+// lastKeys remembers the keys that are stored next to the snapshots.
+type lastKeys struct {
+	Snapshots
+	snapshot.Latest
+}
+
+func (l *lastKeys) SetLatest(keys snapshot.Latest) error {
+	l.Latest = keys
+	return nil
+}
+
+func TestLatestKeys(t *testing.T) {
 	t.Parallel()
-	for volume, want := range map[string]bool{"cache_redis": true, "cache_redis-12": true, "shop_redis_data": false, "my_shop_redis": false} {
-		if got := ofServers.MatchString(discovery.VolumeKey(volume)); got != want {
-			t.Errorf("%s: %v, want %v", volume, got, want)
-		}
+	s, place := wholeState(), &lastKeys{}
+	l := &leader{controller: &controller{snapshots: place, keepers: keepersOf(kind.Controller{})}}
+	if err := l.saveLatest(s); err != nil || place.Pattern != "" {
+		t.Errorf("before the first server it stores %+v: %v", place.Latest, err)
+	}
+	s.secrets = map[string]string{api.SecretServers: "secret"}
+	s.volumes = map[string]string{"cache_redis": "w", "cache_redis-12": "w", "shop_redis_data": "w", "my_shop_redis": "w"}
+	for _, unit := range []string{"app-cache_redis-1", "sentinel", "services-proxy", "app-web-1"} {
+		s.assignments = append(s.assignments, api.Assignment{Node: "w", Unit: unit + ".service"})
+	}
+	if err := l.saveLatest(s); err != nil {
+		t.Fatal(err)
+	}
+	got := strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(place.Values)), " "), "/devctl/v1/", "")
+	want := "assignments/w/app-cache_redis-1.service assignments/w/sentinel.service assignments/w/services-proxy.service " +
+		"secrets/app-_redis servers volumes/cache_redis volumes/cache_redis-12"
+	if got != want || !json.Valid([]byte(place.Values[discovery.AssignmentKey("w", "sentinel.service")])) {
+		t.Errorf("it stores %v, want %s", place.Values, want)
+	}
+}
+
+func TestSnapshotProblem(t *testing.T) {
+	t.Parallel()
+	s := wholeState()
+	kind.Backups.Set(s.values, api.BackupStatus{SnapshotProblem: "no room"})
+	if got := new(controller).warnings(s, noon); !slices.Equal(got, []string{"etcd's last snapshot failed: no room"}) {
+		t.Errorf("the problems are %q", got)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -155,16 +154,4 @@ func (l *leader) setSpares(ctx context.Context, on map[string]bool) error {
 		return err
 	}
 	return l.spares.Set(ctx, on)
-}
-
-// startingSpares returns the end of a sentence about a server that lacks copies, or "" if no spare is starting.
-func (s state) startingSpares() string {
-	names := slices.DeleteFunc(slices.Clone(s.spares), func(name string) bool {
-		_, live := s.node(name)
-		return live
-	})
-	if len(names) == 0 {
-		return ""
-	}
-	return "; waiting for " + strings.Join(names, ", ") + " to start"
 }

@@ -3,12 +3,14 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/plan"
 )
 
@@ -30,7 +32,7 @@ func newSpareStack(t *testing.T, platform api.Platform) *spareStack {
 			d.Disks[fmt.Sprint("data-", n+1)] = api.Disk{ID: fmt.Sprint("vol-", n+1)}
 		}
 	}
-	s := &spareStack{state: state{deployment: &d, volumes: map[string]string{}}, t: t, needed: map[string]time.Time{}, clock: noon}
+	s := &spareStack{state: state{deployment: &d, values: kind.Values{}, volumes: map[string]string{}}, t: t, needed: map[string]time.Time{}, clock: noon}
 	s.boot(d.Nodes...)
 	s.pass("without servers", 0)
 	return s
@@ -61,13 +63,22 @@ func (s *spareStack) pass(when string, after time.Duration, want ...string) {
 	}
 }
 
-func (s *spareStack) request(name string, mib int64, replicas int) api.RedisServer {
+func (s *spareStack) request(name string, mib int64, replicas int) api.RedisServerRequest {
 	s.t.Helper()
-	one := server{RedisServer: api.RedisServer{Name: name, Memory: mib << 20, Replicas: replicas}}
-	if err := errors.Join(s.refusal(one.RedisServer), s.servers.add(&one)); err != nil {
+	req := api.RedisServerRequest{Name: name, Memory: mib << 20, Replicas: &replicas}
+	if err := s.create(req); err != nil {
 		s.t.Fatal(err)
 	}
-	return one.RedisServer
+	return req
+}
+
+func (s *spareStack) serverStatus(req api.RedisServerRequest) api.RedisServerStatus {
+	s.t.Helper()
+	var found []api.RedisServerStatus
+	if err := askKeeper(s.serversKeeper(nil), http.MethodGet, req, &found); err != nil {
+		s.t.Fatal(err)
+	}
+	return found[0]
 }
 
 func TestSparesStartAndStop(t *testing.T) {
@@ -93,11 +104,11 @@ func TestSparesStartAndStop(t *testing.T) {
 			t.Errorf("when the spare runs: %+v", st)
 		}
 		var refusal *api.Error
-		if err := s.refusal(api.RedisServer{Name: "more", Memory: 600 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, key) {
+		if err := s.refusal(api.RedisServerRequest{Name: "more", Memory: 600 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, key) {
 			t.Errorf("at the limit: %v", err)
 		}
 
-		s.servers.All, s.volumes["left"] = nil, api.Location(second.Name, s.deployment.Disks[second.Name].ID)
+		s.values, s.volumes["left"] = nil, api.Location(second.Name, s.deployment.Disks[second.Name].ID)
 		s.pass("while servers stop", time.Hour, first.Name, second.Name)
 		s.pass("just empty", time.Second, first.Name, second.Name)
 		clear(s.needed)

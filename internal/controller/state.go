@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 	"devctl/internal/plan"
 )
@@ -37,15 +39,13 @@ type state struct {
 	placement   api.Placement
 	assignments []api.Assignment
 	units       map[string]map[string]api.UnitStatus // by node, then unit
-	redis       sighting
 	told        told
-	leading     bool                     // this controller leads, and decides what is left to do
-	floods      []string                 // nodes that write too much to etcd; only the leader knows
-	clocks      map[string]time.Duration // how wrong the nodes' clocks are; only the leader knows
-	backups     api.BackupStatus
-	volumes     map[string]string // as in a deployment
-	servers     servers
-	manager     string                    // devctl's password for the servers; empty before the first one
+	leading     bool                      // this controller leads, and decides what is left to do
+	floods      []string                  // nodes that write too much to etcd; only the leader knows
+	clocks      map[string]time.Duration  // how wrong the nodes' clocks are; only the leader knows
+	volumes     map[string]string         // as in a deployment
+	values      kind.Values               // of the keepers
+	secrets     map[string]string         // likewise
 	drains      map[string]string         // IDs of drained machines by node
 	spares      []string                  // names of those that should be on
 	planned     *atomic.Pointer[lastPlan] // the controller's; may be nil
@@ -56,45 +56,34 @@ type state struct {
 	changes     []*mvccpb.KeyValue // by users, without an event yet
 }
 
-// sighting is the Redis Cluster as the leader last saw it.
-type sighting struct {
-	api.RedisStatus
-	// Machines are the IDs of the machines that were live when the check started, by node. It leaves out machines that
-	// came later, even if they replace another one.
-	Machines map[string]string `json:"machines,omitempty"`
-}
-
 // read reads the whole state from etcd, with a quorum. An error means that nothing is known, and so that nothing may be
 // changed.
 func (c *controller) read(ctx context.Context) (state, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	resp, err := c.etcd.Txn(ctx).Then(
+	own := []clientv3.Op{
 		clientv3.OpGet(discovery.DeploymentKey),
 		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.RedisKey),
 		clientv3.OpGet(discovery.ToldKey),
-		clientv3.OpGet(discovery.BackupsKey),
 		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.ServicesKey),
 		clientv3.OpGet(discovery.RunsKey),
-		clientv3.OpGet(discovery.ServersKey),
 		clientv3.OpGet(discovery.PlacementKey),
 		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.PasswordsKey),
 		clientv3.OpGet(discovery.RevokedKey),
 		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
-		clientv3.OpGet(discovery.SecretKey(api.SecretServers)),
 		clientv3.OpGet(discovery.DrainedKey),
 		clientv3.OpGet(discovery.SparesKey),
-	).Commit()
+	}
+	resp, err := c.etcd.Txn(ctx).Then(append(own, c.keeperReads()...)...).Commit()
 	if err != nil {
 		return state{}, fmt.Errorf("read the cluster's state: %w", err)
 	}
 	kvs := func(i int) []*mvccpb.KeyValue { return resp.Responses[i].GetResponseRange().Kvs }
 
-	s := state{revision: resp.Header.Revision, planned: &c.planned, redis: sighting{RedisStatus: api.RedisStatus{State: "none"}}}
+	s := state{revision: resp.Header.Revision, planned: &c.planned}
 	if err := decodeOne(kvs(0), &s.deployment); err != nil {
 		return state{}, err
 	}
@@ -114,51 +103,42 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	for _, a := range assigned {
 		s.assignments = append(s.assignments, a.Assignment)
 	}
-	if err := decodeOne(kvs(3), &s.redis); err != nil {
+	if err := decodeOne(kvs(3), &s.told); err != nil {
 		return state{}, err
 	}
-	if err := decodeOne(kvs(4), &s.told); err != nil {
-		return state{}, err
-	}
-	if err := decodeOne(kvs(5), &s.backups); err != nil {
-		return state{}, err
-	}
-	s.changes = kvs(11)
+	s.changes = kvs(8)
 	s.volumes = map[string]string{}
-	for _, kv := range kvs(6) {
+	for _, kv := range kvs(4) {
 		s.volumes[strings.TrimPrefix(string(kv.Key), discovery.VolumesPrefix)] = string(kv.Value)
 	}
-	if err := decodeOne(kvs(7), &s.worked); err != nil {
+	if err := decodeOne(kvs(5), &s.worked); err != nil {
 		return state{}, err
 	}
-	if err := decodeOne(kvs(8), &s.runs); err != nil {
+	if err := decodeOne(kvs(6), &s.runs); err != nil {
 		return state{}, err
 	}
-	if err := decodeOne(kvs(9), &s.servers); err != nil {
+	if err := decodeOne(kvs(7), &s.placement); err != nil {
 		return state{}, err
 	}
-	if err := decodeOne(kvs(10), &s.placement); err != nil {
+	if err := decodeOne(kvs(9), &s.passwords); err != nil {
 		return state{}, err
 	}
-	if err := decodeOne(kvs(12), &s.passwords); err != nil {
+	if len(kvs(9)) > 0 {
+		s.replacing = kvs(9)[0].ModRevision
+	}
+	if err := decodeOne(kvs(10), &s.revoked); err != nil {
 		return state{}, err
 	}
-	if len(kvs(12)) > 0 {
-		s.replacing = kvs(12)[0].ModRevision
+	if len(kvs(11)) > 0 {
+		s.endpoint.Cert = string(kvs(11)[0].Value) // followed by its key
 	}
-	if err := decodeOne(kvs(13), &s.revoked); err != nil {
+	if err := decodeOne(kvs(12), &s.drains); err != nil {
 		return state{}, err
 	}
-	if len(kvs(14)) > 0 {
-		s.endpoint.Cert = string(kvs(14)[0].Value) // followed by its key
-	}
-	if len(kvs(15)) > 0 {
-		s.manager = string(kvs(15)[0].Value)
-	}
-	if err := decodeOne(kvs(16), &s.drains); err != nil {
+	if err := decodeOne(kvs(13), &s.spares); err != nil {
 		return state{}, err
 	}
-	if err := decodeOne(kvs(17), &s.spares); err != nil {
+	if err := c.decodeKept(&s, resp.Responses[len(own):]); err != nil {
 		return state{}, err
 	}
 	s.correct()
@@ -202,42 +182,38 @@ func (c *controller) refresh(ctx context.Context, s state) (state, error) {
 	return c.read(ctx)
 }
 
-// update changes a value in etcd, which is stored as JSON, if the conditions hold. Others may change it at the same time, so
-// change may be called more than once. An error from change ends the attempt.
+// update changes a value in etcd, which is stored as JSON, if the conditions hold. See kind.Store.
 func update[T any](ctx context.Context, etcd *clientv3.Client, key string, change func(*T) error, conditions ...clientv3.Cmp) error {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
-	defer cancel()
-	// Each conflict means that another change has succeeded. A failed condition may stay.
-	for attempt := 0; attempt < storeAttempts || len(conditions) == 0; attempt++ {
-		resp, err := etcd.Get(ctx, key)
-		if err != nil {
-			return err
+	return kind.Key[T](key).Update(ctx, storeIn(etcd, conditions...), change)
+}
+
+// storeIn returns a store that only writes while the conditions hold.
+func storeIn(etcd *clientv3.Client, conditions ...clientv3.Cmp) kind.Store {
+	return func(ctx context.Context, key string, change func([]byte) ([]byte, error)) error {
+		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		// Each conflict means that another change has succeeded. A failed condition may stay.
+		for attempt := 0; attempt < storeAttempts || len(conditions) == 0; attempt++ {
+			resp, err := etcd.Get(ctx, key)
+			if err != nil {
+				return err
+			}
+			old := &mvccpb.KeyValue{}
+			if len(resp.Kvs) > 0 {
+				old = resp.Kvs[0]
+			}
+			text, err := change(old.Value)
+			if err != nil || bytes.Equal(text, old.Value) {
+				return err
+			}
+			unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)
+			done, err := etcd.Txn(ctx).If(append(conditions, unchanged)...).Then(clientv3.OpPut(key, string(text))).Commit()
+			if err != nil || done.Succeeded {
+				return err
+			}
 		}
-		var value T
-		revision := int64(0)
-		if len(resp.Kvs) > 0 {
-			revision = resp.Kvs[0].ModRevision
-		}
-		if err := decodeOne(resp.Kvs, &value); err != nil {
-			return err
-		}
-		if err := change(&value); err != nil {
-			return err
-		}
-		text, err := json.Marshal(value)
-		if err != nil {
-			return fmt.Errorf("encode %s: %w", key, err)
-		}
-		if len(resp.Kvs) > 0 && string(resp.Kvs[0].Value) == string(text) {
-			return nil
-		}
-		unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", revision)
-		done, err := etcd.Txn(ctx).If(append(conditions, unchanged)...).Then(clientv3.OpPut(key, string(text))).Commit()
-		if err != nil || done.Succeeded {
-			return err
-		}
+		return errors.New("too many concurrent changes, or another controller leads")
 	}
-	return errors.New("too many concurrent changes, or another controller leads")
 }
 
 func decodeOne(kvs []*mvccpb.KeyValue, into any) error {
@@ -251,14 +227,7 @@ func decodeOne(kvs []*mvccpb.KeyValue, into any) error {
 }
 
 // node returns the record of a live node.
-func (s state) node(name string) (api.NodeRecord, bool) {
-	for _, n := range s.nodes {
-		if n.Name == name {
-			return n, true
-		}
-	}
-	return api.NodeRecord{}, false
-}
+func (s state) node(name string) (api.NodeRecord, bool) { return kind.Nodes(s.nodes).Node(name) }
 
 // missedBeat is how much older than another node's record one is when its node has missed a heartbeat. Heartbeats come
 // every 3 s.
@@ -267,8 +236,8 @@ const missedBeat = 4 * time.Second
 // target returns what should run, with every expected node. The stored deployment does not name elastic workers.
 func (s state) target() api.Deployment {
 	live, silent := s.around()
-	d := plan.Expected(s.deployment.WithSpares(s.expectedSpares()), live, silent, s.assignments)
-	d.Volumes, d.Runs, d.Servers, d.Redis.Passwords = s.volumes, s.runs.Due, s.requested(), s.passwords.valid()
+	d := kind.Complete(plan.Expected(s.deployment.WithSpares(s.expectedSpares()), live, silent, s.assignments), s.values)
+	d.Volumes, d.Runs, d.Redis.Passwords = s.volumes, s.runs.Due, s.passwords.valid()
 	d.Sizes, d.Drained = map[string]int64{}, s.drained()
 	for _, n := range d.Nodes {
 		record, responds := s.node(n.Name)

@@ -22,7 +22,8 @@ import (
 // status evaluates the state: which nodes are live, what is wrong, and whether everything in the deployment runs. It
 // does not cover etcd's members.
 func (s state) status(stack string, now time.Time) api.Status {
-	st := api.Status{Stack: stack, Deployed: s.deployed, Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Redis: s.redis.RedisStatus, Backups: s.backups}
+	st := api.Status{Stack: stack, Deployed: s.deployed, Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Backups: kind.Backups.In(s.values)}
+	st = kind.Complete(st, s.values)
 	for _, n := range s.nodes {
 		one := nodeStatus(n, s.units[n.Name])
 		one.Spare = s.deployment.IsSpare(n.Name)
@@ -246,7 +247,7 @@ func (s state) judge() kind.Status {
 	if s.deployment == nil {
 		return out
 	}
-	v := kind.View{Nodes: s.nodes, Holders: s.holders(), Cluster: s.redis.RedisStatus, Machines: s.redis.Machines}
+	v := kind.View{Nodes: s.nodes, Holders: s.holders(), Values: s.values}
 	v.Deployment, v.Assignments = plan.Sorted(*s.deployment, s.assignments)
 	for _, k := range kinds.All {
 		if k.Status == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/plan"
 )
@@ -32,16 +33,22 @@ func wholeState() state {
 	for _, a := range s.assignments {
 		s.units[a.Node][a.Unit] = api.UnitStatus{Name: a.Unit, Active: "active", Sub: "running", Hash: a.Hash}
 	}
-	s.redis = sighting{
+	seen := rediscluster.Sighting{
 		RedisStatus: api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 3},
 		Machines:    map[string]string{},
 	}
 	for _, n := range s.nodes {
-		s.redis.Machines[n.Name] = n.ID
+		seen.Machines[n.Name] = n.ID
 	}
+	s.values = kind.Values{rediscluster.Key.String(): seen}
 	_, s.told = narrate(s, s.status(testStack, noon), nil, noon)
 	s.told.Deployed = s.deployed
 	return s
+}
+
+// see sets the status of the Redis Cluster.
+func (s *state) see(st api.RedisStatus) {
+	rediscluster.Key.Set(s.values, rediscluster.Sighting{RedisStatus: st, Machines: rediscluster.Key.In(s.values).Machines})
 }
 
 func (s *state) record(name string) *api.NodeRecord {
@@ -102,7 +109,7 @@ func TestWhatIsWrongAndWhatIsTold(t *testing.T) {
 			settled: true,
 		},
 		"a node is another machine": {
-			breaks:  func(s *state) { s.record("data-2").ID, s.redis.Machines["data-2"] = "new", "new" },
+			breaks:  func(s *state) { s.record("data-2").ID, rediscluster.Key.In(s.values).Machines["data-2"] = "new", "new" },
 			events:  []string{"info: data-2 joined again, on another machine (data, zone b, 127.0.0.102)"},
 			settled: true,
 		},
@@ -158,13 +165,15 @@ func TestWhatIsWrongAndWhatIsTold(t *testing.T) {
 			problems: []string{"redis-1.service on data-1 has not applied the last change yet"},
 		},
 		"a replica lags": {
-			breaks:   func(s *state) { s.redis.Replicas = 2 },
+			breaks: func(s *state) {
+				s.see(api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 2})
+			},
 			problems: []string{"Redis has 3 of 3 primaries, and 2 of 3 replicas in sync"},
 			events:   []string{"info: Redis: all slots are served, 2 of 3 replicas are in sync"},
 		},
 		"Redis is down": {
 			breaks: func(s *state) {
-				s.redis.RedisStatus = api.RedisStatus{State: "fail", SlotsAssigned: 10923, Primaries: 2, Problems: []string{"shard 2 has no primary"}}
+				s.see(api.RedisStatus{State: "fail", SlotsAssigned: 10923, Primaries: 2, Problems: []string{"shard 2 has no primary"}})
 			},
 			problems: []string{"shard 2 has no primary"},
 			events:   []string{"error: Redis: incomplete, 10923 of 16384 slots served: shard 2 has no primary"},
@@ -330,7 +339,7 @@ func TestObserved(t *testing.T) {
 	if got := s.observed(); !got.InSync || got.Holder != "worker-1" || !got.Live["data-3"] {
 		t.Errorf("observed %+v", got)
 	}
-	s.redis.Replicas = 2
+	s.see(api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 2})
 	if s.observed().InSync {
 		t.Error("a cluster with a replica that lags passes for healthy")
 	}

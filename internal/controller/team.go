@@ -9,6 +9,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 	"devctl/internal/kinds/containers"
 )
 
@@ -20,7 +21,7 @@ var errNotDeployed = &api.Error{Status: http.StatusConflict, Message: "an admin 
 // send.
 func (c *controller) putServices(w http.ResponseWriter, r *http.Request) error {
 	var req api.ServicesRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	s, err := c.read(r.Context())
@@ -55,21 +56,21 @@ func (c *controller) getServices(w http.ResponseWriter, r *http.Request) error {
 	}
 	out.Passwords = nil
 	out.Assignments = slices.DeleteFunc(out.Assignments, func(a api.Assignment) bool { return a.Shard > 0 })
-	writeJSON(w, http.StatusOK, out)
+	httpbody.WriteJSON(w, http.StatusOK, out)
 	return nil
 }
 
 // postHash returns the hash of a text with the key that only admins have.
 func (c *controller) postHash(w http.ResponseWriter, r *http.Request) error {
 	var req api.HashRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	key, err := c.serviceKey(r.Context())
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, api.HashResponse{Hash: api.ServiceHash(key, req.Text)})
+	httpbody.WriteJSON(w, http.StatusOK, api.HashResponse{Hash: api.ServiceHash(key, req.Text)})
 	return nil
 }
 

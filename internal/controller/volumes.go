@@ -11,13 +11,14 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 	"devctl/internal/kinds/containers"
 )
 
 // putVolume stores that a node has a volume, or that no node has it any longer.
 func (c *controller) putVolume(w http.ResponseWriter, r *http.Request) error {
 	var req api.VolumeRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	s, err := c.read(r.Context())
@@ -31,7 +32,7 @@ func (c *controller) putVolume(w http.ResponseWriter, r *http.Request) error {
 		return c.unavailable(r.Context(), err)
 	}
 	c.record(r, "volume %s changed", req.Name)
-	writeJSON(w, http.StatusOK, struct{}{})
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
 	return nil
 }
 

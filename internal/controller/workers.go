@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
+	"devctl/internal/httpbody"
 	"devctl/internal/plan"
 )
 
@@ -30,7 +31,7 @@ const parallelEnds = 8
 // know what they do.
 func (c *controller) putWorkers(w http.ResponseWriter, r *http.Request) error {
 	var req api.WorkersRequest
-	if err := readJSON(r, &req); err != nil {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
 	s, err := c.read(r.Context())
@@ -47,7 +48,7 @@ func (c *controller) putWorkers(w http.ResponseWriter, r *http.Request) error {
 		return &api.Error{Status: http.StatusBadGateway, Message: "the cloud refused the request: " + err.Error(), Hint: "Changes made so far are kept. Fix the cause, then try again."}
 	}
 	c.record(r, "number of workers changed from %d to %d", answer.Before, req.Count)
-	writeJSON(w, http.StatusOK, answer)
+	httpbody.WriteJSON(w, http.StatusOK, answer)
 	return nil
 }
 

@@ -17,15 +17,14 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/backup"
-	"devctl/internal/controller"
 	"devctl/internal/metadata"
 )
 
 // backupsOf returns where the leader of a stack stores backups of Redis. It returns nil if main nodes have no place
 // that outlives the stack.
-func backupsOf(get getter) func(api.BackupSpec) controller.Backups {
+func backupsOf(get getter) func(api.BackupSpec) backup.Place {
 	platform := api.Platform(get(keyPlatform))
-	return func(spec api.BackupSpec) controller.Backups {
+	return func(spec api.BackupSpec) backup.Place {
 		switch {
 		case platform == "" || platform == api.PlatformLocal:
 			return backup.Socket(api.BackupsSocket)

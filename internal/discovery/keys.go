@@ -4,10 +4,10 @@ package discovery
 
 import "devctl/internal/api"
 
-// root is the prefix of all keys of devctl. It contains the version, so that two versions can exist side by side.
-const root = "/devctl/v1/"
+const root = api.KeyRoot
 
-// These are prefixes and single keys. Their values are JSON of the named type, unless stated otherwise.
+// These are prefixes and single keys. Their values are JSON of the named type, unless stated otherwise. Kinds of services
+// have more: see kind.Key.
 const (
 	NodesPrefix       = root + "nodes/"       // <name>: api.NodeRecord, leased
 	AssignmentsPrefix = root + "assignments/" // <node>/<unit>: api.Assignment
@@ -20,7 +20,6 @@ const (
 	ServicesKey       = root + "services"     // which services from Compose files worked last
 	RunsKey           = root + "runs"         // services that run once; only for controllers
 	AccessKey         = root + "access"       // who may use the controllers, only for them
-	ServersKey        = root + "servers"      // Redis servers on request, with passwords; only for controllers
 	PasswordsKey      = root + "passwords"    // passwords that are being replaced; only for controllers
 	RevokedKey        = root + "revoked"      // nodes whose certificates were revoked; only for main nodes
 	DrainedKey        = root + "drained"      // IDs of drained machines by node; only for controllers
@@ -29,8 +28,6 @@ const (
 	ElectionKey       = root + "election/controller"
 	EndpointPrefix    = root + "election/endpoint/" // empty while no node holds the endpoint
 	EndpointKey       = EndpointPrefix + "holder"   // its holder, if keepalived does not choose it
-	RedisKey          = root + "redis"              // status of Redis, leased by the leading controller
-	BackupsKey        = root + "backups"            // api.BackupStatus; only for controllers
 	ToldKey           = root + "told"               // what events have reported so far; only for controllers
 )
 
@@ -48,7 +45,3 @@ func VolumeKey(name string) string { return VolumesPrefix + name }
 
 // SecretKey returns the key of a secret of the deployment.
 func SecretKey(name string) string { return SecretsPrefix + name }
-
-// OfServers matches the keys of the Redis servers on request, and of the units that watch them and lead to them.
-const OfServers = `^(` + ServersKey + `|` + SecretsPrefix + api.SecretServers + `|` + VolumesPrefix + `[a-z0-9-]+_redis(-[0-9]+)?|` +
-	AssignmentsPrefix + `.*(_redis.*|/sentinel|/services-proxy)\.service)$`

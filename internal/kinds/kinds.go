@@ -5,8 +5,10 @@ import (
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redisbackups"
 	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redisservers"
 )
 
 // All contains each kind, in the order in which new services start.
-var All = []kind.Kind{rediscluster.Kind, balancer.Kind, containers.Kind}
+var All = []kind.Kind{rediscluster.Kind, balancer.Kind, containers.Kind, redisservers.Kind, redisbackups.Kind}

@@ -102,6 +102,9 @@ func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 	d, current = Sorted(d, current)
 	var out []kind.Unit
 	for _, k := range kinds.All {
+		if k.Units == nil {
+			continue
+		}
 		for _, u := range k.Units(d, current) {
 			if u.Hash == "" && u.Image != "" && d.Images.Source != "" {
 				image := imageOf(u, d)

@@ -22,6 +22,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/pki"
 	"devctl/internal/version"
 	"devctl/test/poll"
@@ -226,7 +227,7 @@ func tryEtcd(t *testing.T, cli, root *clientv3.Client, self, other, granted, wit
 	for _, key := range []string{
 		discovery.NodeKey(other), discovery.NodeKey(self + "0"), own + "/more", discovery.DeploymentKey,
 		discovery.AssignmentKey(self, "e2e.service"), discovery.AssignmentKey(other, "e2e.service"), discovery.SecretKey(granted),
-		discovery.SecretKey(withheld), discovery.ElectionKey + "/1", discovery.EventsPrefix + "1", discovery.RedisKey, discovery.PlacementKey, "/elsewhere",
+		discovery.SecretKey(withheld), discovery.ElectionKey + "/1", discovery.EventsPrefix + "1", rediscluster.Key.String(), discovery.PlacementKey, "/elsewhere",
 	} {
 		_, err := cli.Put(ctx, key, "{}")
 		refused("write "+key, err)

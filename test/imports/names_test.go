@@ -19,12 +19,13 @@ var names = []struct {
 		pattern: product,
 		homes: []string{
 			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/rediscluster",
+			"internal/kinds/redisservers", "internal/kinds/redisbackups",
 			"internal/redis", "internal/rdb", "internal/haproxy", "internal/keepalived", "internal/getaredis", "internal/mrredis",
 		},
 		exceptions: []string{
 			"components", "components/aws", "ignition", "internal/api", "internal/cli", "internal/cli/planview", "internal/clouds",
-			"internal/compose", "internal/controller", "internal/daemon", "internal/discovery", "internal/endpoint",
-			"internal/engine", "internal/kinds/containers", "internal/kinds/kind", "internal/ops", "internal/plan", "units",
+			"internal/compose", "internal/controller", "internal/daemon", "internal/endpoint",
+			"internal/engine", "internal/kinds/containers", "internal/ops", "internal/plan", "units",
 		},
 	},
 	{

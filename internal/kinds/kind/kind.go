@@ -11,8 +11,8 @@ import (
 	"devctl/internal/api"
 )
 
-// Kind is a kind of service. Only Units is necessary. All functions except Attend and Renew are pure. They get sorted nodes and
-// assignments.
+// Kind is a kind of service. Any field may be missing. All functions except Attend, Renew and Keeper are pure. They get sorted
+// nodes and assignments.
 type Kind struct {
 	// Role is the role of the nodes that may read Secrets and run Attend.
 	Role    api.Role
@@ -30,6 +30,8 @@ type Kind struct {
 	// gives it its new files. It returns ErrRefused if only a restart helps.
 	Renews func(a api.Assignment, before, after string) bool
 	Renew  func(ctx context.Context, n Node, a api.Assignment, files []api.File) error
+	// Keeper is called once by each controller.
+	Keeper func(c Controller) Keeper
 }
 
 // ErrRefused means that a running unit does not accept its new files.
@@ -46,15 +48,17 @@ type Unit struct {
 type View struct {
 	Deployment  api.Deployment
 	Assignments []api.Assignment
-	Nodes       []api.NodeRecord  // those that send heartbeats
-	Holders     []string          // the nodes that have the endpoint's address
-	Cluster     api.RedisStatus   // as the leader last saw it
-	Machines    map[string]string // the machines that it knew then: IDs by node
+	Nodes
+	Holders []string // the nodes that have the endpoint's address
+	Values  Values
 }
 
+// Nodes are the nodes that send heartbeats.
+type Nodes []api.NodeRecord
+
 // Node returns the record of a node that sends heartbeats.
-func (v View) Node(name string) (record api.NodeRecord, live bool) {
-	for _, n := range v.Nodes {
+func (all Nodes) Node(name string) (record api.NodeRecord, live bool) {
+	for _, n := range all {
 		if n.Name == name {
 			return n, true
 		}

@@ -1,5 +1,5 @@
-// Package rediscluster places the members of the Redis Cluster on the data nodes, and looks after them there. The leading
-// controller forms the cluster.
+// Package rediscluster places the members of the Redis Cluster on the data nodes, and looks after them there. Its keeper
+// forms the cluster.
 package rediscluster
 
 import (
@@ -25,7 +25,8 @@ var Kind = kind.Kind{
 	Renews: func(a api.Assignment, before, after string) bool {
 		return a.Shard > 0 && redis.Renews(before, after)
 	},
-	Renew: renew,
+	Renew:  renew,
+	Keeper: func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
 }
 
 // renew gives a running member its new files.

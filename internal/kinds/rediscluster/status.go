@@ -87,7 +87,7 @@ func lagging(v kind.View) []string {
 		members++
 		n, live := v.Node(a.Node)
 		// A machine that was replaced within seconds has lost its members, and the leader may not have noticed yet.
-		if live && v.Machines[a.Node] != n.ID {
+		if live && Key.In(v.Values).Machines[a.Node] != n.ID {
 			unseen = a.Node
 		}
 		if slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard && r.Copy == api.CopyMemory }) {
@@ -95,7 +95,7 @@ func lagging(v kind.View) []string {
 		}
 	}
 	shards := v.Deployment.Redis.Shards
-	switch r := v.Cluster; {
+	switch r := Key.In(v.Values).Status(); {
 	case len(r.Problems) > 0:
 		return r.Problems
 	case r.State == "none" && members == 0:
@@ -120,7 +120,7 @@ func line(v kind.View, lags bool) kind.Line {
 		}
 	}
 	level, text := kind.Info, ""
-	switch r := v.Cluster; {
+	switch r := Key.In(v.Values).Status(); {
 	case r.State == "none":
 		text = "waiting for its members"
 	case r.State == "ok" && !lags:

@@ -22,7 +22,7 @@ func TestMembersThatBypassTheEndpoint(t *testing.T) {
 		got := status(kind.View{
 			Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1, Endpoint: tc.endpoint}},
 			Nodes:      []api.NodeRecord{{Identity: api.Identity{Name: "data-1"}, Redis: []api.RedisInstance{{Shard: 1, Direct: tc.direct}}}},
-			Cluster:    api.RedisStatus{State: "ok", Primaries: 1},
+			Values:     kind.Values{Key.String(): Sighting{RedisStatus: api.RedisStatus{State: "ok", Primaries: 1}}},
 		})
 		// The member waits for the others to change, so it must not hold them up.
 		if !slices.Equal(got.Problems, tc.want) || got.Lags {

@@ -1,11 +1,9 @@
-package controller
+package redisservers
 
 import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"net"
@@ -16,13 +14,11 @@ import (
 	"strings"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/httpbody"
 	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/mrredis"
-	"devctl/internal/plan"
 	"devctl/internal/redis"
 	"devctl/units"
 )
@@ -34,8 +30,8 @@ type server struct {
 	Caller   string `json:"caller,omitempty"` // address of the page's visitor who got it
 }
 
-// servers are all Redis servers on request, as stored in etcd.
-type servers struct {
+// List contains all Redis servers on request, as stored in etcd.
+type List struct {
 	Started int64    `json:"started"` // from the page, so far
 	All     []server `json:"all"`
 	// Gone are the instances that clients of mr-redis have deleted. They expect to see them.
@@ -50,32 +46,35 @@ const (
 	maxReplicas     = 50
 )
 
-// requested returns the Redis servers without their passwords.
-func (s state) requested() []api.RedisServer {
+// Requested returns the Redis servers without their passwords.
+func (all List) Requested() []api.RedisServer {
 	var out []api.RedisServer
-	for _, one := range s.servers.All {
+	for _, one := range all.All {
 		out = append(out, one.RedisServer)
 	}
 	return out
 }
 
+// AddTo implements kind.Part.
+func (all List) AddTo(d *api.Deployment) { d.Servers = all.Requested() }
+
 // readServer reads a request for a Redis server, and the state.
-func (c *controller) readServer(r *http.Request) (req api.RedisServerRequest, s state, err error) {
-	if err := readJSON(r, &req); err != nil {
+func (k *keeper) readServer(r *http.Request) (req api.RedisServerRequest, s state, err error) {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return req, s, err
 	}
-	if s, err = c.look(r.Context()); err != nil {
-		err = c.unavailable(r.Context(), err)
+	if s, err = look(r.Context(), k.Controller); err != nil {
+		err = k.Unavailable(r.Context(), err)
 	}
 	return req, s, err
 }
 
 // storeServer changes a server as requested, and lets put add it to the list or replace it there.
-func (c *controller) storeServer(ctx context.Context, s state, one *server, req api.RedisServerRequest, put func(*servers, *server) error) error {
-	if err := c.fit(ctx, s, one, req); err != nil {
+func (k *keeper) storeServer(ctx context.Context, s state, one *server, req api.RedisServerRequest, put func(*List, *server) error) error {
+	if err := k.fit(ctx, s, one, req); err != nil {
 		return err
 	}
-	return c.changeServers(ctx, func(all *servers) error {
+	return k.changeServers(ctx, func(all *List) error {
 		if err := put(all, one); err != nil {
 			return err
 		}
@@ -84,7 +83,7 @@ func (c *controller) storeServer(ctx context.Context, s state, one *server, req 
 }
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
-func (c *controller) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
+func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
 	if req.Memory != 0 && req.Memory < one.Memory {
 		info, _ := s.info(ctx, one.RedisServer) // without an answer, nothing speaks against it
 		if used, _ := strconv.ParseInt(info["used_memory"], 10, 64); used > req.Memory {
@@ -102,51 +101,42 @@ func (c *controller) fit(ctx context.Context, s state, one *server, req api.Redi
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
 	}
-	if one.Manager, err = c.manager(ctx, s); err != nil {
-		return c.unavailable(ctx, err)
+	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
+		return k.Unavailable(ctx, err)
 	}
 	return nil
 }
 
 // manager returns the hash of the password with which devctl manages the servers. It creates the password for the first of them.
-func (c *controller) manager(ctx context.Context, s state) (hash string, err error) {
+func manager(ctx context.Context, c kind.Controller, s state) (hash string, err error) {
 	if s.manager != "" {
-		return hashOf(s.manager), nil
+		return api.HashOf(s.manager), nil
 	}
-	if err := c.createSecret(ctx, api.SecretServers); err != nil {
+	if err := c.CreateSecret(ctx, api.SecretServers); err != nil {
 		return "", err
 	}
-	creds, err := c.redisAs(ctx, "", api.SecretServers)
-	return hashOf(creds.Password), err
-}
-
-// createSecret creates a random secret, unless it exists.
-func (c *controller) createSecret(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
-	defer cancel()
-	key := discovery.SecretKey(name)
-	_, err := c.etcd.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).Then(clientv3.OpPut(key, rand.Text())).Commit()
-	return err
+	password, err := c.Secret(ctx, api.SecretServers)
+	return api.HashOf(password), err
 }
 
 // postServer creates a Redis server. The answer says how to reach it, and comes before it runs.
-func (c *controller) postServer(w http.ResponseWriter, r *http.Request) error {
-	req, s, err := c.readServer(r)
+func (k *keeper) postServer(w http.ResponseWriter, r *http.Request) error {
+	req, s, err := k.readServer(r)
 	if err != nil {
 		return err
 	}
-	one := newServer(req, s.now(c.self.Name, time.Now()))
-	if err := c.storeServer(r.Context(), s, &one, req, (*servers).add); err != nil {
+	one := newServer(req, s.Time)
+	if err := k.storeServer(r.Context(), s, &one, req, (*List).add); err != nil {
 		return err
 	}
-	c.record(r, "Redis server %s created", one.Name)
-	writeJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: one.RedisServer, State: api.ServerStarting, Password: one.Password})
+	k.Record(r, "Redis server %s created", one.Name)
+	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: one.RedisServer, State: api.ServerStarting, Password: one.Password})
 	return nil
 }
 
 // putServer changes the memory or the number of replicas of a Redis server.
-func (c *controller) putServer(w http.ResponseWriter, r *http.Request) error {
-	req, s, err := c.readServer(r)
+func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
+	req, s, err := k.readServer(r)
 	if err != nil {
 		return err
 	}
@@ -154,16 +144,16 @@ func (c *controller) putServer(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := c.storeServer(r.Context(), s, &wanted, req, (*servers).replace); err != nil {
+	if err := k.storeServer(r.Context(), s, &wanted, req, (*List).replace); err != nil {
 		return err
 	}
-	c.record(r, "Redis server %s changed", wanted.Name)
-	writeJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: wanted.RedisServer, State: api.ServerStarting, Password: wanted.Password})
+	k.Record(r, "Redis server %s changed", wanted.Name)
+	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: wanted.RedisServer, State: api.ServerStarting, Password: wanted.Password})
 	return nil
 }
 
 // replace gives a server the memory and the replicas of wanted, which it completes.
-func (all servers) replace(wanted *server) error {
+func (all List) replace(wanted *server) error {
 	now, err := all.find(wanted.Name)
 	if err != nil {
 		return err
@@ -175,7 +165,7 @@ func (all servers) replace(wanted *server) error {
 }
 
 // find returns the server with the given name, unless it is deleted.
-func (all servers) find(name string) (server, error) {
+func (all List) find(name string) (server, error) {
 	i := slices.IndexFunc(all.All, func(one server) bool { return one.Name == name && !one.Deleted })
 	if i < 0 {
 		return server{}, noServer(name)
@@ -187,18 +177,13 @@ func (all servers) find(name string) (server, error) {
 func newServer(req api.RedisServerRequest, now time.Time) server {
 	password := strings.ToLower(rand.Text())
 	return server{
-		RedisServer: api.RedisServer{Name: req.Name, Memory: req.Memory, Durable: req.Durable, Hash: hashOf(password), Created: now.UTC().Truncate(time.Second)},
+		RedisServer: api.RedisServer{Name: req.Name, Memory: req.Memory, Durable: req.Durable, Hash: api.HashOf(password), Created: now.UTC().Truncate(time.Second)},
 		Password:    password,
 	}
 }
 
-func hashOf(password string) string {
-	hash := sha256.Sum256([]byte(password))
-	return hex.EncodeToString(hash[:])
-}
-
 // add gives the server a port, unless it has a free one, and adds it.
-func (all *servers) add(one *server) error {
+func (all *List) add(one *server) error {
 	no := func(hint, format string, args ...any) error {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...), Hint: hint}
 	}
@@ -234,13 +219,13 @@ func (s state) checkServer(req api.RedisServer) error {
 		return no(http.StatusBadRequest, "", "%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
 	case req.Replicas < 0 || req.Replicas > maxReplicas:
 		return no(http.StatusBadRequest, "", "a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
-	case s.deployment == nil:
+	case s.Deployment == nil:
 		return no(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
-	case s.deployment.Endpoint.Platform.Cloud() && len(s.deployment.Disks) == 0:
+	case s.Deployment.Endpoint.Platform.Cloud() && len(s.Deployment.Disks) == 0:
 		return no(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
-	case strings.HasPrefix(s.deployment.Endpoint.Address, "198.19."):
+	case strings.HasPrefix(s.Deployment.Endpoint.Address, "198.19."):
 		return no(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
-	case slices.ContainsFunc(s.deployment.Services, func(o api.Service) bool {
+	case slices.ContainsFunc(s.Deployment.Services, func(o api.Service) bool {
 		return slices.ContainsFunc(o.Volumes, func(v api.Volume) bool { return v.Name == volume })
 	}):
 		return no(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
@@ -250,13 +235,13 @@ func (s state) checkServer(req api.RedisServer) error {
 
 // checkRoom refuses a new or changed server if the nodes have no room for it. all is the list that is about to be stored, so
 // requests at the same time cannot get the same room.
-func (s state) checkRoom(all *servers, req api.RedisServer) error {
-	s.servers = *all
-	target := s.target()
-	if containers.Roomy(target) {
+func (s state) checkRoom(all *List, req api.RedisServer) error {
+	target := s.Target()
+	if all.AddTo(&target); containers.Roomy(target) {
 		return nil
 	}
-	target, current := plan.Sorted(target, s.assignments)
+	target, current := s.Sorted()
+	all.AddTo(&target)
 	if why := containers.NoRoom(target, current, req); why != "" {
 		return &api.Error{Status: http.StatusConflict, Message: why, Hint: target.RoomHint()}
 	}
@@ -264,18 +249,18 @@ func (s state) checkRoom(all *servers, req api.RedisServer) error {
 }
 
 // deleteServer marks a Redis server as deleted. The leader then deletes its data.
-func (c *controller) deleteServer(w http.ResponseWriter, r *http.Request) error {
+func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request) error {
 	name := r.URL.Query().Get("name")
-	if err := c.changeServers(r.Context(), func(all *servers) error { return all.discard(name) }); err != nil {
+	if err := k.changeServers(r.Context(), func(all *List) error { return all.discard(name) }); err != nil {
 		return err
 	}
-	c.record(r, "Redis server %s deleted", name)
-	writeJSON(w, http.StatusOK, struct{}{})
+	k.Record(r, "Redis server %s deleted", name)
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
 	return nil
 }
 
 // discard marks a server as deleted.
-func (all *servers) discard(name string) error {
+func (all *List) discard(name string) error {
 	i := slices.IndexFunc(all.All, func(one server) bool { return one.Name == name })
 	if i < 0 {
 		return noServer(name)
@@ -289,10 +274,10 @@ func noServer(name string) error {
 }
 
 // getServers describes one Redis server with its password, or all without.
-func (c *controller) getServers(w http.ResponseWriter, r *http.Request) error {
-	s, err := c.look(r.Context())
+func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
+	s, err := look(r.Context(), k.Controller)
 	if err != nil {
-		return c.unavailable(r.Context(), err)
+		return k.Unavailable(r.Context(), err)
 	}
 	name := r.URL.Query().Get("name")
 	out := []api.RedisServerStatus{}
@@ -309,18 +294,18 @@ func (c *controller) getServers(w http.ResponseWriter, r *http.Request) error {
 	if name != "" && len(out) == 0 {
 		return noServer(name)
 	}
-	writeJSON(w, http.StatusOK, out)
+	httpbody.WriteJSON(w, http.StatusOK, out)
 	return nil
 }
 
 func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
-	if s.deployment != nil {
-		st.TLS = one.TLSWith(s.deployment.Balancer)
+	if s.Deployment != nil {
+		st.TLS = one.TLSWith(s.Deployment.Balancer)
 	}
 	config := redis.Server(one, "").Files[0].Content
 	service, copies := one.Service(), 0
-	for _, a := range s.assignments {
+	for _, a := range s.Assignments {
 		if a.Service != service || a.Once() {
 			continue
 		}
@@ -331,14 +316,14 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 		} else {
 			st.ReplicaNodes = append(st.ReplicaNodes, a.Node)
 		}
-		u := s.units[a.Node][a.Unit]
-		_, live := s.node(a.Node)
+		u := s.Units[a.Node][a.Unit]
+		_, live := s.Node(a.Node)
 		// After a change, the old configuration is still assigned for a moment.
 		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
 		switch {
 		case !live:
 			st.Problem = a.Node + " does not respond"
-		case u.Ready() && u.Hash == a.Hash && latest:
+		case s.Done(a) && latest:
 			if primary {
 				st.State = api.ServerRunning
 			}
@@ -350,7 +335,7 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	case one.Deleted:
 		st.State = api.ServerDeleting
 	case st.Node == "":
-		st.Problem = "no " + s.deployment.VolumeHost() + " runs it yet" + s.startingSpares()
+		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.startingSpares()
 	case copies != 1+one.Replicas:
 		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.startingSpares()
 	}
@@ -360,11 +345,11 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 // copies returns the addresses (host:port) of a server's copies on nodes that respond, by their numbers.
 func (s state) copies(one api.RedisServer) map[int]string {
 	out, service := map[int]string{}, one.Service()
-	for _, a := range s.assignments {
+	for _, a := range s.Assignments {
 		if a.Service != service || a.Once() {
 			continue
 		}
-		if n, live := s.node(a.Node); live {
+		if n, live := s.Node(a.Node); live {
 			out[a.Instance.Number] = net.JoinHostPort(n.Address, strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
 		}
 	}
@@ -390,56 +375,65 @@ func (s state) info(ctx context.Context, one api.RedisServer) (map[string]string
 
 // keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
 // servers. It also forgets a copy's data on a lost disk, so that the copy starts on the new one.
-func (l *leader) keepServers(ctx context.Context, s *state) error {
-	now, clock := s.observed(), l.now()
+func keepServers(ctx context.Context, l kind.Leader, s *state) error {
+	clock := l.Now()
 	discarded := map[string]bool{} // units that have deleted their volume
-	for _, a := range s.assignments {
-		discarded[a.Unit] = discarded[a.Unit] || a.Once() && now.Done(a)
+	for _, a := range s.Assignments {
+		discarded[a.Unit] = discarded[a.Unit] || a.Once() && s.Done(a)
 	}
-	var target api.Deployment
-	if s.deployment != nil {
-		target = s.target()
-	}
-	for _, volume := range slices.Sorted(maps.Keys(s.volumes)) {
+	target := s.Target()
+	for _, volume := range slices.Sorted(maps.Keys(s.Volumes)) {
 		ours := func(one server) bool { return one.CopyOf(volume) > 0 }
 		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, ours)
 		if !deleted && !containers.Refillable(target, volume) {
 			continue
 		}
-		if err := l.write(ctx, clientv3.OpDelete(discovery.VolumeKey(volume))); err != nil {
+		if err := l.ForgetVolume(ctx, volume); err != nil {
 			return fmt.Errorf("forget volume %s: %w", volume, err)
 		}
-		delete(s.volumes, volume)
+		delete(s.Volumes, volume)
 	}
 	gone := func(one server) bool {
 		if !one.Deleted {
 			return false
 		}
-		runs := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
-		keeps := slices.ContainsFunc(slices.Collect(maps.Keys(s.volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
+		runs := slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
+		keeps := slices.ContainsFunc(slices.Collect(maps.Keys(s.Volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
 		return !runs && !keeps
 	}
 	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
 	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
 		return nil
 	}
-	manager, err := l.manager(ctx, *s) // for the servers of an older devctl
+	hash, err := manager(ctx, l.Controller, *s) // for the servers of an older devctl
 	if err != nil {
 		return fmt.Errorf("update the Redis servers: %w", err)
 	}
-	err = update(ctx, l.etcd, discovery.ServersKey, func(all *servers) error {
+	err = Key.Update(ctx, l.Store, func(all *List) error {
 		all.All = slices.DeleteFunc(all.All, func(one server) bool {
 			// One that was requested in the meantime has not run yet.
 			return slices.Contains(s.servers.All, one) && gone(one)
 		})
 		for i := range all.All {
-			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), manager
+			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), hash
 		}
 		s.servers = *all
 		return nil
-	}, l.elected)
+	})
 	if err != nil {
 		return fmt.Errorf("update the Redis servers: %w", err)
 	}
 	return nil
+}
+
+// startingSpares returns the end of a sentence about a server that lacks copies, or "" if no spare is starting.
+func (s state) startingSpares() string {
+	names := slices.DeleteFunc(slices.Clone(s.Spares), func(name string) bool {
+		_, live := s.Node(name)
+		return live
+	})
+	if len(names) == 0 {
+		return ""
+	}
+	return "; waiting for " + strings.Join(names, ", ") + " to start"
 }

@@ -1,4 +1,4 @@
-package controller
+package redisservers
 
 import (
 	"context"
@@ -12,16 +12,23 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
+	"devctl/internal/httpbody"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
 
-func (r shardSource) Servers(ctx context.Context) ([]api.SavedServer, error) {
-	s, err := r.look(ctx)
-	return api.Saved(s.requested()), err
+// Source is the part of a backup.Source that reads the servers.
+type Source struct{ kind.Controller }
+
+// Servers returns the servers that belong into a backup.
+func (r Source) Servers(ctx context.Context) ([]api.SavedServer, error) {
+	s, err := look(ctx, r.Controller)
+	return api.Saved(s.servers.Requested()), err
 }
 
-func (r shardSource) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
-	s, one, err := r.findServer(ctx, name)
+// OpenServer returns the data of one of them.
+func (r Source) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
+	s, one, err := findServer(ctx, r.Controller, name)
 	if err != nil {
 		return nil, err
 	}
@@ -36,26 +43,26 @@ func (r shardSource) OpenServer(ctx context.Context, name string) (io.ReadCloser
 }
 
 // findServer returns the latest state, and a server in it.
-func (c *controller) findServer(ctx context.Context, name string) (state, server, error) {
-	s, err := c.look(ctx)
+func findServer(ctx context.Context, c kind.Controller, name string) (state, server, error) {
+	s, err := look(ctx, c)
 	if err != nil {
-		return s, server{}, c.unavailable(ctx, err)
+		return s, server{}, c.Unavailable(ctx, err)
 	}
 	one, err := s.servers.find(name)
 	return s, one, err
 }
 
 // getServerData streams the data of a Redis server.
-func (c *controller) getServerData(w http.ResponseWriter, r *http.Request) error {
-	data, err := shardSource{c}.OpenServer(r.Context(), r.URL.Query().Get("name"))
+func (k *keeper) getServerData(w http.ResponseWriter, r *http.Request) error {
+	data, err := Source{k.Controller}.OpenServer(r.Context(), r.URL.Query().Get("name"))
 	if err == nil {
-		c.sendFile(w, r, data)
+		httpbody.SendFile(w, r, data, k.Log)
 	}
 	return err
 }
 
 // postServerData restores a Redis server, from the request or from a stored backup.
-func (c *controller) postServerData(w http.ResponseWriter, r *http.Request) error {
+func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 	ctx, query := r.Context(), r.URL.Query()
 	var saved api.SavedServer
 	name := query.Get("backup")
@@ -66,32 +73,32 @@ func (c *controller) postServerData(w http.ResponseWriter, r *http.Request) erro
 	if err := errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})); err != nil { // a check takes long
 		return err
 	}
-	s, err := c.read(ctx)
+	s, err := look(ctx, k.Controller)
 	if err != nil {
-		return c.unavailable(ctx, err)
+		return k.Unavailable(ctx, err)
 	}
 	file := r.Body
 	if query.Get("stored") == "true" {
-		if file, err = openSaved(ctx, c.place(s), name, saved.Name); err != nil {
+		if file, err = openSaved(ctx, k.Backups(s.Deployment), name, saved.Name); err != nil {
 			return err
 		}
 		defer file.Close()
 	}
-	if err := c.beginServer(ctx, s, name, saved); err != nil {
+	if err := k.beginServer(ctx, s, name, saved); err != nil {
 		return err
 	}
-	c.record(r, "restore of Redis server %s requested", saved.Name)
-	if err := c.fillServer(ctx, saved.Name, patientReader{file, control}); err != nil {
+	k.Record(r, "restore of Redis server %s requested", saved.Name)
+	if err := k.fillServer(ctx, saved.Name, httpbody.Reader(w, file)); err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, struct{}{})
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
 	return nil
 }
 
 // openSaved checks the file of a server in a stored backup, and opens it.
-func openSaved(ctx context.Context, store Backups, name, server string) (io.ReadCloser, error) {
+func openSaved(ctx context.Context, store backup.Place, name, server string) (io.ReadCloser, error) {
 	if store == nil {
-		return nil, errNoBackups
+		return nil, backup.ErrNoPlace
 	}
 	info, err := store.Find(ctx, name)
 	if err != nil {
@@ -110,17 +117,17 @@ func openSaved(ctx context.Context, store Backups, name, server string) (io.Read
 
 // beginServer records that a server gets the keys of a backup. It creates a missing server. An existing one must be empty, unless
 // the same restore has started before.
-func (c *controller) beginServer(ctx context.Context, s state, name string, saved api.SavedServer) error {
+func (k *keeper) beginServer(ctx context.Context, s state, name string, saved api.SavedServer) error {
 	one, err := s.servers.find(saved.Name)
 	switch {
 	case err != nil:
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
-		one = newServer(req, s.now(c.self.Name, time.Now()))
+		one = newServer(req, s.Time)
 		one.Port, one.Restoring = saved.Port, name
 		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken {
 			one.Instance, one.Open = saved.Instance, true
 		}
-		return c.storeServer(ctx, s, &one, req, (*servers).add)
+		return k.storeServer(ctx, s, &one, req, (*List).add)
 	case one.Restoring == name:
 		return nil
 	}
@@ -131,7 +138,7 @@ func (c *controller) beginServer(ctx context.Context, s state, name string, save
 	if err := checkEmpty(one.Name, info); err != nil {
 		return err
 	}
-	return c.setRestoring(ctx, one, name)
+	return k.setRestoring(ctx, one, name)
 }
 
 // checkEmpty refuses a server that has keys, or may have some. The restore of a whole backup only skips the former.
@@ -147,14 +154,14 @@ func checkEmpty(name string, info map[string]string) error {
 }
 
 // fillServer writes the keys of a file into a server, and ends its restore.
-func (c *controller) fillServer(ctx context.Context, name string, file io.Reader) error {
-	s, one, err := c.findServer(ctx, name)
+func (k *keeper) fillServer(ctx context.Context, name string, file io.Reader) error {
+	s, one, err := findServer(ctx, k.Controller, name)
 	if err != nil {
 		return err
 	}
 	restorer := redis.Restorer{Creds: redis.Manager(s.manager), Replicas: one.Replicas > 0, Restored: func(int) {}}
 	restorer.Primary = func(ctx context.Context) (string, error) {
-		s, now, err := c.findServer(ctx, name)
+		s, now, err := findServer(ctx, k.Controller, name)
 		if err == nil && now.Hash != one.Hash {
 			err = errors.New("another server has its name now")
 		}
@@ -166,11 +173,11 @@ func (c *controller) fillServer(ctx context.Context, name string, file io.Reader
 	if err := restorer.Restore(ctx, file); err != nil {
 		return err
 	}
-	return c.setRestoring(ctx, one, "")
+	return k.setRestoring(ctx, one, "")
 }
 
-func (c *controller) setRestoring(ctx context.Context, one server, name string) error {
-	return c.changeServers(ctx, func(all *servers) error {
+func (k *keeper) setRestoring(ctx context.Context, one server, name string) error {
+	return k.changeServers(ctx, func(all *List) error {
 		at := slices.IndexFunc(all.All, func(other server) bool { return other.Hash == one.Hash })
 		if at < 0 {
 			return noServer(one.Name)

@@ -1,4 +1,4 @@
-package controller
+package redisservers
 
 import (
 	"cmp"
@@ -10,25 +10,25 @@ import (
 	"strconv"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
 
 // keepReplicas lets the Sentinels watch the Redis servers with replicas, and stores which copies they name as primaries. A failover
 // does not need it.
-func (l *leader) keepReplicas(ctx context.Context, s *state) ([]api.Event, error) {
+func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, error) {
 	var sentinels []string
 	answering := false
 	addresses := map[string]string{}
-	for _, n := range s.target().Nodes {
+	for _, n := range s.Target().Nodes {
 		addresses[n.Name] = n.Address
 	}
 	copies := map[string]map[int]string{} // addresses by service and number
-	for _, a := range s.assignments {
+	for _, a := range s.Assignments {
 		switch {
 		case a.Service == api.ServiceSentinel:
-			_, live := s.node(a.Node)
-			if !live || !s.units[a.Node][a.Unit].Ready() {
+			_, live := s.Node(a.Node)
+			if !live || !s.Units[a.Node][a.Unit].Ready() {
 				sentinels = append(sentinels, "")
 				continue
 			}
@@ -65,7 +65,7 @@ func (l *leader) keepReplicas(ctx context.Context, s *state) ([]api.Event, error
 			}
 			moved[one.Hash] = number
 			if one.Primary > 0 {
-				news = append(news, api.Event{Level: levelInfo, Message: fmt.Sprintf("Redis server %s has another primary: copy %d", one.Name, number)})
+				news = append(news, api.Event{Level: kind.Info, Message: fmt.Sprintf("Redis server %s has another primary: copy %d", one.Name, number)})
 			}
 		}
 		if primary := primaries[one.Group]; slices.Contains(leaving, primary) {
@@ -75,13 +75,13 @@ func (l *leader) keepReplicas(ctx context.Context, s *state) ([]api.Event, error
 	if len(moved) == 0 {
 		return news, errors.Join(errs...)
 	}
-	err = update(ctx, l.etcd, discovery.ServersKey, func(all *servers) error {
+	err = Key.Update(ctx, l.Store, func(all *List) error {
 		for i := range all.All {
 			all.All[i].Primary = cmp.Or(moved[all.All[i].Hash], all.All[i].Primary)
 		}
 		s.servers = *all
 		return nil
-	}, l.elected)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("store the primaries of the Redis servers: %w", err)
 	}

@@ -1,4 +1,4 @@
-package controller
+package redisservers
 
 import (
 	"context"
@@ -22,11 +22,11 @@ import (
 const pageTimeout = 2 * time.Minute
 
 // visitors gives Redis servers to the visitors of the page.
-type visitors struct{ *controller }
+type visitors struct{ *keeper }
 
 // page returns the handler of the page and its API. It needs no certificate, so it only does what visitors may do.
-func (c *controller) page() http.Handler {
-	pages := getaredis.Handler(visitors{c}, c.callerOf)
+func (k *keeper) page() http.Handler {
+	pages := getaredis.Handler(visitors{k}, k.callerOf)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(2 * pageTimeout)) // net/http supports it
 		pages.ServeHTTP(w, r)
@@ -34,26 +34,26 @@ func (c *controller) page() http.Handler {
 }
 
 // callerOf returns the address of a visitor. Only the load balancers say for whom they ask.
-func (c *controller) callerOf(r *http.Request) string {
+func (k *keeper) callerOf(r *http.Request) string {
 	peer, _, _ := net.SplitHostPort(r.RemoteAddr) // the server has set it
-	s, err := c.look(r.Context())
-	if err == nil && s.deployment != nil && slices.ContainsFunc(s.target().Nodes, func(n api.Identity) bool { return n.Role == api.RoleWorker && n.Address == peer }) {
+	s, err := look(r.Context(), k.Controller)
+	if err == nil && s.Deployment != nil && slices.ContainsFunc(s.Target().Nodes, func(n api.Identity) bool { return n.Role == api.RoleWorker && n.Address == peer }) {
 		return r.Header.Get("X-Forwarded-For")
 	}
 	return peer
 }
 
 func (v visitors) Limits(ctx context.Context) (*getaredis.Limits, error) {
-	s, err := v.look(ctx)
-	if err != nil || s.deployment == nil || s.deployment.Page == nil {
+	s, err := look(ctx, v.Controller)
+	if err != nil || s.Deployment == nil || s.Deployment.Page == nil {
 		return nil, err
 	}
-	p := s.deployment.Page
+	p := s.Deployment.Page
 	return &getaredis.Limits{Memory: p.Memory, Connections: p.Connections, Time: time.Duration(p.Seconds) * time.Second, PerCaller: p.PerCaller}, nil
 }
 
 func (v visitors) Started(ctx context.Context) (int64, error) {
-	s, err := v.look(ctx)
+	s, err := look(ctx, v.Controller)
 	return s.servers.Started, err
 }
 
@@ -61,19 +61,19 @@ func (v visitors) Started(ctx context.Context) (int64, error) {
 func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageTimeout)
 	defer cancel()
-	s, err := v.look(ctx)
+	s, err := look(ctx, v.Controller)
 	if err != nil {
 		return getaredis.Server{}, err
 	}
-	if s.deployment == nil || s.deployment.Page == nil {
+	if s.Deployment == nil || s.Deployment.Page == nil {
 		return getaredis.Server{}, getaredis.ErrNoRoom
 	}
-	limits, now := s.deployment.Page, s.now(v.self.Name, time.Now())
+	limits, now := s.Deployment.Page, s.Time
 	one := newServer(api.RedisServerRequest{Name: "page-" + strings.ToLower(rand.Text()[:10]), Memory: limits.Memory}, now)
 	one.Password = one.Password[:20] // as clients expect
-	one.Hash = hashOf(one.Password)
+	one.Hash = api.HashOf(one.Password)
 	one.Connections, one.Expires, one.Caller = limits.Connections, one.Created.Add(time.Duration(limits.Seconds)*time.Second), caller
-	err = v.storeServer(ctx, s, &one, api.RedisServerRequest{}, func(all *servers, one *server) error { return all.grant(one, *limits) })
+	err = v.storeServer(ctx, s, &one, api.RedisServerRequest{}, func(all *List, one *server) error { return all.grant(one, *limits) })
 	if refusal := (*api.Error)(nil); errors.As(err, &refusal) && refusal.Status == http.StatusConflict {
 		return getaredis.Server{}, getaredis.ErrNoRoom
 	} else if err != nil {
@@ -81,25 +81,25 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	}
 	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}); ; {
 		if err = v.reachable(ctx, s, one); err == nil {
-			return getaredis.Server{Address: s.deployment.Endpoint.Address, Port: one.Port, Password: one.Password}, nil
+			return getaredis.Server{Address: s.Deployment.Endpoint.Address, Port: one.Port, Password: one.Password}, nil
 		}
 		if retry.Wait(ctx) != nil {
 			break
 		}
 	}
-	v.log.Warn("a Redis server for the page does not answer, deleting it", "name", one.Name, "error", err)
-	err = v.changeServers(context.WithoutCancel(ctx), func(all *servers) error { return all.discard(one.Name) })
+	v.Log.Warn("a Redis server for the page does not answer, deleting it", "name", one.Name, "error", err)
+	err = v.changeServers(context.WithoutCancel(ctx), func(all *List) error { return all.discard(one.Name) })
 	if err != nil {
-		v.log.Warn("cannot delete a Redis server for the page; it ends when its time is over", "name", one.Name, "error", err)
+		v.Log.Warn("cannot delete a Redis server for the page; it ends when its time is over", "name", one.Name, "error", err)
 	}
 	return getaredis.Server{}, getaredis.ErrNoRoom
 }
 
 // reachable returns why clients cannot use a new server yet.
 func (v visitors) reachable(ctx context.Context, s state, one server) (err error) {
-	address := net.JoinHostPort(s.deployment.Endpoint.Address, strconv.Itoa(one.Port))
-	if s.deployment.Endpoint.Platform.Cloud() { // the proxies got its address before it started
-		if s, err = v.look(ctx); err != nil {
+	address := net.JoinHostPort(s.Deployment.Endpoint.Address, strconv.Itoa(one.Port))
+	if s.Deployment.Endpoint.Platform.Cloud() { // the proxies got its address before it started
+		if s, err = look(ctx, v.Controller); err != nil {
 			return err
 		}
 		if address, err = s.primary(one.RedisServer); err != nil {
@@ -111,7 +111,7 @@ func (v visitors) reachable(ctx context.Context, s state, one server) (err error
 }
 
 // grant adds a server for a visitor, if the limits allow it.
-func (all *servers) grant(one *server, limits api.PageSpec) error {
+func (all *List) grant(one *server, limits api.PageSpec) error {
 	total, own := 0, 0
 	for _, other := range all.All {
 		if other.Caller != "" && !other.Deleted {
@@ -132,7 +132,7 @@ func (all *servers) grant(one *server, limits api.PageSpec) error {
 }
 
 func (v visitors) Usage(ctx context.Context, port int, password string) (*getaredis.Usage, error) {
-	s, err := v.look(ctx)
+	s, err := look(ctx, v.Controller)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package controller
+package redisbackups
 
 import (
 	"context"
@@ -8,24 +8,13 @@ import (
 	"net/http"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"devctl/internal/api"
 	"devctl/internal/backup"
-	"devctl/internal/discovery"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redisservers"
 	"devctl/internal/redis"
 )
-
-// Backups is where backups of Redis are stored. This place outlives the stack. Main nodes only add to it, and a rule
-// removes old backups.
-type Backups interface {
-	backup.Store
-	// Find describes a backup. The error is fs.ErrNotExist if there is no backup of that name.
-	Find(ctx context.Context, name string) (backup.Info, error)
-	// Open opens the file of one shard.
-	Open(ctx context.Context, info backup.Info, shard int) (io.ReadCloser, error)
-}
 
 const (
 	backupPatience = 2 * time.Minute  // how long a backup or restore may fail without progress before it counts as failed
@@ -47,7 +36,7 @@ const (
 func (s state) backupWork(now time.Time) work {
 	b := s.backups
 	switch {
-	case s.deployment == nil:
+	case s.Deployment == nil:
 		return nothing
 	case b.Restore.Running():
 		return restoreBackup
@@ -62,7 +51,7 @@ func (s state) backupWork(now time.Time) work {
 // backupDue reports whether the schedule requires a backup now. It returns false while a restore is incomplete, because
 // a partial copy would replace a complete one.
 func (s state) backupDue(now time.Time) bool {
-	b, every := s.backups, s.deployment.Backups.Every()
+	b, every := s.backups, s.Deployment.Backups.Every()
 	if _, err := s.wholeShards(); err != nil || every == 0 || halfRestored(b.Restore) {
 		return false
 	}
@@ -76,7 +65,7 @@ func (s state) backupDue(now time.Time) bool {
 // ago.
 func past(now, t time.Time, ago time.Duration) bool {
 	age := now.Sub(t)
-	return age >= ago || age < -clockError
+	return age >= ago || age < -kind.ClockError
 }
 
 // halfRestored reports whether a restore has started to write and is not complete.
@@ -95,10 +84,10 @@ func onlyPart(restored *api.BackupTask, so string) error {
 func (s state) backupProblems(now time.Time) []string {
 	var out []string
 	b := s.backups
-	if s.deployment == nil {
+	if s.Deployment == nil {
 		return nil
 	}
-	every := s.deployment.Backups.Every()
+	every := s.Deployment.Backups.Every()
 	switch {
 	case b.BackupProblem != "":
 		out = append(out, b.BackupProblem+"; `devctl backup create` tries again")
@@ -113,20 +102,17 @@ func (s state) backupProblems(now time.Time) []string {
 		out = append(out, fmt.Sprintf("only %d of %d keys of backup %s are restored: %s; `devctl backup restore %s` continues",
 			t.Keys, t.Of, t.Backup, t.Problem, t.Backup))
 	}
-	for _, one := range s.servers.All {
+	for _, one := range s.servers {
 		if one.Restoring != "" && !one.Deleted {
 			out = append(out, fmt.Sprintf("Redis server %s only has a part of backup %s; `devctl backup restore %[2]s --server %[1]s` continues", one.Name, one.Restoring))
 		}
 	}
-	if b.SnapshotProblem != "" {
-		out = append(out, "etcd's last snapshot failed: "+b.SnapshotProblem)
-	}
 	return out
 }
 
-// noteBackups changes the backup status in etcd. See update.
-func (c *controller) noteBackups(ctx context.Context, change func(*api.BackupStatus) error, conditions ...clientv3.Cmp) error {
-	if err := update(ctx, c.etcd, discovery.BackupsKey, change, conditions...); err != nil {
+// noteBackups changes the backup status in etcd. See kind.Store.
+func noteBackups(ctx context.Context, store kind.Store, change func(*api.BackupStatus) error) error {
+	if err := kind.Backups.Update(ctx, store, change); err != nil {
 		return fmt.Errorf("store the backup status: %w", err)
 	}
 	return nil
@@ -134,22 +120,23 @@ func (c *controller) noteBackups(ctx context.Context, change func(*api.BackupSta
 
 // note is like noteBackups, but only works while this controller leads.
 func (l *leader) note(ctx context.Context, change func(*api.BackupStatus)) error {
-	return l.noteBackups(ctx, func(b *api.BackupStatus) error {
+	return noteBackups(ctx, l.Store, func(b *api.BackupStatus) error {
 		change(b)
 		return nil
-	}, l.elected)
+	})
 }
 
 // keepBackups takes and restores backups, one at a time, until ctx ends.
-func (l *leader) keepBackups(ctx context.Context) error {
+func (k keeper) keepBackups(ctx context.Context, elected kind.Leader) error {
+	l := &leader{Leader: elected}
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-l.save:
+		case <-k.due:
 		}
 		if err := l.saveOrRestore(ctx); err != nil && ctx.Err() == nil {
-			l.log.Warn("cannot work on backups, retrying", "error", err)
+			l.Log.Warn("cannot work on backups, retrying", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -161,11 +148,11 @@ func (l *leader) keepBackups(ctx context.Context) error {
 
 // saveOrRestore does what is due now. It returns an error only if it cannot read or write etcd.
 func (l *leader) saveOrRestore(ctx context.Context) error {
-	s, err := l.read(ctx) // the requested work may already be done
+	s, err := look(ctx, l.Controller) // the requested work may already be done
 	if err != nil {
 		return err
 	}
-	now := l.now()
+	now := l.Now()
 	switch s.backupWork(now) {
 	case scheduleBackup:
 		return l.note(ctx, func(b *api.BackupStatus) {
@@ -180,7 +167,7 @@ func (l *leader) saveOrRestore(ctx context.Context) error {
 			return context.Cause(ctx) // the next leader starts again
 		}
 		if err == nil {
-			l.log.Info("backup is complete", "name", task.Backup, "keys", info.Keys(), "bytes", info.Size())
+			l.Log.Info("backup is complete", "name", task.Backup, "keys", info.Keys(), "bytes", info.Size())
 		}
 		return l.note(ctx, func(b *api.BackupStatus) { l.concludeBackup(b, info, now, err) })
 	case restoreBackup:
@@ -190,7 +177,7 @@ func (l *leader) saveOrRestore(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		if err == nil {
-			l.log.Info("restore is complete", "name", task.Backup)
+			l.Log.Info("restore is complete", "name", task.Backup)
 		}
 		return l.note(ctx, func(b *api.BackupStatus) { l.conclude(b.Restore, err) })
 	}
@@ -243,7 +230,7 @@ func (l *leader) conclude(t *api.BackupTask, err error) {
 		t.Problem = err.Error()
 	}
 	if err == nil || errors.As(err, new(final)) && !errors.As(err, new(unread)) || l.stuck.fail(*t, time.Now()) {
-		t.Ended = l.now()
+		t.Ended = l.Now()
 	}
 }
 
@@ -265,13 +252,13 @@ func (l *leader) concludeBackup(b *api.BackupStatus, info backup.Info, now time.
 // partial.
 func (s state) wholeShards() ([]api.ShardStatus, error) {
 	r := s.redis
-	if s.deployment == nil {
+	if s.Deployment == nil {
 		return nil, errors.New("nothing is deployed yet")
 	}
-	if s.deployment.Redis.Shards == 0 {
+	if s.Deployment.Redis.Shards == 0 {
 		return nil, nil
 	}
-	if r.State != "ok" || len(r.Shards) != s.deployment.Redis.Shards || r.SlotsAssigned != rediscluster.Slots {
+	if r.State != "ok" || len(r.Shards) != s.Deployment.Redis.Shards || r.SlotsAssigned != rediscluster.Slots {
 		return nil, fmt.Errorf("the Redis Cluster is incomplete: state %s, %d of %d slots served", r.State, r.SlotsAssigned, rediscluster.Slots)
 	}
 	return r.Shards, nil
@@ -286,22 +273,13 @@ func primaries(shards []api.ShardStatus) []string {
 	return out
 }
 
-// redisAs returns the credentials of one of the Redis users.
-func (c *controller) redisAs(ctx context.Context, user, secret string) (redis.Credentials, error) {
-	password, _, found, err := discovery.GetRaw(ctx, c.etcd, discovery.SecretKey(secret))
-	if err == nil && !found {
-		err = fmt.Errorf("the deployment has no secret %q", secret)
-	}
-	return redis.Credentials{User: user, Password: string(password)}, err
-}
-
 // countKeys counts the keys of a Redis Cluster that serves all slots.
-func (c *controller) countKeys(ctx context.Context, s state) (int64, error) {
+func countKeys(ctx context.Context, c kind.Controller, s state) (int64, error) {
 	shards, err := s.wholeShards()
 	if len(shards) == 0 {
 		return 0, err
 	}
-	admin, err := c.redisAs(ctx, api.RedisUserAdmin, api.SecretRedisAdmin)
+	admin, err := rediscluster.Admin(ctx, c)
 	if err != nil {
 		return 0, err
 	}
@@ -310,18 +288,18 @@ func (c *controller) countKeys(ctx context.Context, s state) (int64, error) {
 
 // backUp takes a backup. If Redis has no keys, it takes none and returns an empty description.
 func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (backup.Info, error) {
-	store := l.place(s)
+	store := l.Backups(s.Deployment)
 	if store == nil {
-		return backup.Info{}, final{errNoBackups}
+		return backup.Info{}, final{backup.ErrNoPlace}
 	}
 	if info, err := store.Find(ctx, task.Backup); err == nil {
 		return info, nil // complete, but the last leader could not record it
 	}
-	keys, err := l.countKeys(ctx, s)
-	if err != nil || keys == 0 && len(s.servers.All) == 0 {
+	keys, err := countKeys(ctx, l.Controller, s)
+	if err != nil || keys == 0 && len(s.servers) == 0 {
 		return backup.Info{}, err
 	}
-	info, err := backup.Take(ctx, shardSource{l.controller}, store, task.Backup, func(done int64) error {
+	info, err := backup.Take(ctx, sourceOf(l.Controller), store, task.Backup, func(done int64) error {
 		return l.note(ctx, func(b *api.BackupStatus) { b.Backup.Keys, b.Backup.Of = done, keys })
 	})
 	if errors.Is(err, backup.ErrEmpty) {
@@ -330,11 +308,13 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 	return info, err
 }
 
-// shardSource is the stack's Redis Cluster, as last reported by the leader.
-type shardSource struct{ *controller }
+// shardSource is the stack's Redis Cluster, as last reported by the leader, and its servers.
+type shardSource struct{ redisservers.Source }
+
+func sourceOf(c kind.Controller) shardSource { return shardSource{redisservers.Source{Controller: c}} }
 
 func (r shardSource) Slots(ctx context.Context) ([]string, error) {
-	s, err := r.read(ctx)
+	s, err := look(ctx, r.Controller)
 	if err != nil {
 		return nil, err
 	}
@@ -347,7 +327,7 @@ func (r shardSource) Slots(ctx context.Context) ([]string, error) {
 }
 
 func (r shardSource) Open(ctx context.Context, shard int) (io.ReadCloser, error) {
-	s, err := r.read(ctx)
+	s, err := look(ctx, r.Controller)
 	if err != nil {
 		return nil, err
 	}
@@ -361,11 +341,11 @@ func (r shardSource) Open(ctx context.Context, shard int) (io.ReadCloser, error)
 	if shard < 0 || shard >= len(shards) {
 		return nil, &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("shard %d does not exist: the stack has %d", shard+1, len(shards))}
 	}
-	creds, err := r.redisAs(ctx, api.RedisUserReplication, api.SecretRedisReplication)
+	password, err := r.Secret(ctx, api.SecretRedisReplication)
 	if err != nil {
 		return nil, err
 	}
-	return redis.Copy(ctx, source(shards[shard]), creds)
+	return redis.Copy(ctx, source(shards[shard]), redis.Credentials{User: api.RedisUserReplication, Password: password})
 }
 
 // source returns the address of the member to copy a shard from. It prefers a replica in sync, so that the primary does
@@ -385,13 +365,13 @@ func (l *leader) restore(ctx context.Context, s state, task api.BackupTask) erro
 	if err != nil {
 		return err
 	}
-	admin, err := l.redisAs(ctx, api.RedisUserAdmin, api.SecretRedisAdmin)
+	admin, err := rediscluster.Admin(ctx, l.Controller)
 	if err != nil {
 		return err
 	}
-	store := l.place(s)
+	store := l.Backups(s.Deployment)
 	if store == nil {
-		return final{errNoBackups}
+		return final{backup.ErrNoPlace}
 	}
 	info, err := store.Find(ctx, task.Backup)
 	if err != nil {
@@ -430,8 +410,8 @@ func notEmpty(keys int64) string {
 
 // restorer returns a Restorer for the stack's Redis Cluster.
 func (s state) restorer(admin redis.Credentials, restored func(keys int)) *redis.Restorer {
-	r := &redis.Restorer{Creds: admin, Replicas: s.deployment.Redis.Replicas > 0, Restored: restored}
-	for _, m := range s.redisMembers() {
+	r := &redis.Restorer{Creds: admin, Replicas: s.Deployment.Redis.Replicas > 0, Restored: restored}
+	for _, m := range rediscluster.Members(s.State) {
 		r.Members = append(r.Members, m.Address)
 	}
 	return r
@@ -447,7 +427,7 @@ func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open 
 		done += int64(keys)
 		if time.Since(noted) > backupPause {
 			if err := progress(); err != nil {
-				l.log.Warn("cannot save the progress of a restore", "error", err)
+				l.Log.Warn("cannot save the progress of a restore", "error", err)
 			}
 		}
 	})
@@ -461,12 +441,4 @@ func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open 
 		}
 	}
 	return progress()
-}
-
-// place returns where the stack stores backups, or nil for nowhere.
-func (c *controller) place(s state) Backups {
-	if c.backups == nil || s.deployment == nil {
-		return nil
-	}
-	return c.backups(s.deployment.Backups)
 }

@@ -1,13 +1,14 @@
-package controller
+package redisservers
 
 import (
 	"cmp"
 	"context"
 	"slices"
 	"sync"
-
-	"devctl/internal/discovery"
 )
+
+// batch is how many changes share one write.
+const batch = 32
 
 // serverChanges are the changes of the Redis servers that a controller has not stored yet.
 type serverChanges struct {
@@ -17,15 +18,15 @@ type serverChanges struct {
 }
 
 type serverChange struct {
-	apply func(*servers) error
+	apply func(*List) error
 	done  bool
 	err   error // its result
 }
 
 // changeServers changes the Redis servers. All of them are in one key, so requests that wait at the same time share one write. An
 // error from apply refuses only this change.
-func (c *controller) changeServers(ctx context.Context, apply func(*servers) error) error {
-	q, own := &c.serving, &serverChange{apply: apply}
+func (k *keeper) changeServers(ctx context.Context, apply func(*List) error) error {
+	q, own := &k.serving, &serverChange{apply: apply}
 	q.mu.Lock()
 	q.waiting = append(q.waiting, own)
 	q.mu.Unlock()
@@ -37,13 +38,13 @@ func (c *controller) changeServers(ctx context.Context, apply func(*servers) err
 		changes := q.waiting[:min(batch, len(q.waiting))]
 		q.waiting = q.waiting[len(changes):]
 		q.mu.Unlock()
-		c.storeServers(context.WithoutCancel(ctx), changes)
+		k.storeServers(context.WithoutCancel(ctx), changes)
 	}
 	return own.err
 }
 
-func (c *controller) storeServers(ctx context.Context, changes []*serverChange) {
-	err := update(ctx, c.etcd, discovery.ServersKey, func(all *servers) error {
+func (k *keeper) storeServers(ctx context.Context, changes []*serverChange) {
+	err := Key.Update(ctx, k.Store, func(all *List) error {
 		for _, change := range changes {
 			changed := *all
 			changed.All, changed.Gone = slices.Clone(all.All), slices.Clone(all.Gone)
@@ -54,7 +55,7 @@ func (c *controller) storeServers(ctx context.Context, changes []*serverChange) 
 		return nil
 	})
 	if err != nil {
-		err = c.unavailable(ctx, err)
+		err = k.Unavailable(ctx, err)
 	}
 	for _, change := range changes {
 		change.done, change.err = true, cmp.Or(err, change.err)

@@ -1,4 +1,4 @@
-package controller
+package redisservers
 
 import (
 	"context"
@@ -28,15 +28,15 @@ const (
 )
 
 // instances are the Redis servers that clients of mr-redis have requested. These clients choose the name, and have no password.
-type instances struct{ *controller }
+type instances struct{ *keeper }
 
 func (i instances) On(ctx context.Context) (bool, error) {
-	s, err := i.look(ctx)
-	return err == nil && s.deployment != nil && s.deployment.MrRedis > 0, err
+	s, err := look(ctx, i.Controller)
+	return err == nil && s.Deployment != nil && s.Deployment.MrRedis > 0, err
 }
 
 // instance returns the server that a client knows by this name, unless it is deleted.
-func (all servers) instance(name string) (server, bool) {
+func (all List) instance(name string) (server, bool) {
 	i := slices.IndexFunc(all.All, func(one server) bool { return one.Instance == name && !one.Deleted })
 	if i < 0 {
 		return server{}, false
@@ -45,7 +45,7 @@ func (all servers) instance(name string) (server, bool) {
 }
 
 func (i instances) Find(ctx context.Context, name string) (*mrredis.Instance, error) {
-	s, err := i.look(ctx)
+	s, err := look(ctx, i.Controller)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (i instances) Find(ctx context.Context, name string) (*mrredis.Instance, er
 }
 
 func (i instances) All(ctx context.Context) ([]mrredis.Instance, error) {
-	s, err := i.look(ctx)
+	s, err := look(ctx, i.Controller)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (i instances) describe(ctx context.Context, s state, one server) mrredis.In
 			out.Slaves = append(out.Slaves, found)
 		}
 	}
-	out.Master.IP, out.Master.Port = s.deployment.Endpoint.Address, strconv.Itoa(one.Port)
+	out.Master.IP, out.Master.Port = s.Deployment.Endpoint.Address, strconv.Itoa(one.Port)
 	return out
 }
 
@@ -133,7 +133,7 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas 
 	if !instanceName(name) {
 		return false, errors.New("use a name of up to 100 characters, without spaces")
 	}
-	s, err := i.look(ctx)
+	s, err := look(ctx, i.Controller)
 	if err != nil {
 		return false, err
 	}
@@ -141,9 +141,9 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas 
 		return false, mrredis.ErrExists
 	}
 	// The name of the Redis server must fit devctl's rules, and the old server of the same name may still be deleted.
-	one := newServer(api.RedisServerRequest{Name: "mr-" + strings.ToLower(rand.Text()[:10])}, s.now(i.self.Name, time.Now()))
+	one := newServer(api.RedisServerRequest{Name: "mr-" + strings.ToLower(rand.Text()[:10])}, s.Time)
 	one.Instance, one.Open = name, true
-	err = i.storeServer(ctx, s, &one, api.RedisServerRequest{Memory: int64(megabytes) << 20, Replicas: &replicas}, func(all *servers, one *server) error {
+	err = i.storeServer(ctx, s, &one, api.RedisServerRequest{Memory: int64(megabytes) << 20, Replicas: &replicas}, func(all *List, one *server) error {
 		if _, found := all.instance(name); found {
 			return mrredis.ErrExists
 		}
@@ -162,7 +162,7 @@ func instanceName(name string) bool {
 }
 
 func (i instances) Delete(ctx context.Context, name string) error {
-	return i.changeServers(ctx, func(all *servers) error {
+	return i.changeServers(ctx, func(all *List) error {
 		one, found := all.instance(name)
 		if !found {
 			return nil // another request was faster
@@ -184,7 +184,7 @@ func (i instances) Replicate(ctx context.Context, name string, replicas int) err
 }
 
 func (i instances) change(ctx context.Context, name string, req api.RedisServerRequest) error {
-	s, err := i.look(ctx)
+	s, err := look(ctx, i.Controller)
 	if err != nil {
 		return err
 	}
@@ -192,12 +192,12 @@ func (i instances) change(ctx context.Context, name string, req api.RedisServerR
 	if !found {
 		return noServer(name)
 	}
-	return i.storeServer(ctx, s, &one, req, (*servers).replace)
+	return i.storeServer(ctx, s, &one, req, (*List).replace)
 }
 
 // open serves what needs no certificate: the page on which anybody can get a Redis server, and the interface of mr-redis.
-func (c *controller) open() http.Handler {
-	page, old := c.page(), mrredis.Handler(instances{c})
+func (k *keeper) open() http.Handler {
+	page, old := k.page(), mrredis.Handler(instances{k})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/v1") {
 			old.ServeHTTP(w, r)

@@ -1,0 +1,23 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"devctl/internal/api"
+)
+
+// Place is where the controllers store backups. It outlives the stack. Main nodes only add to it, and a rule
+// removes old backups.
+type Place interface {
+	Store
+	// Find describes a backup. The error is fs.ErrNotExist if there is no backup of that name.
+	Find(ctx context.Context, name string) (Info, error)
+	// Open opens the file of one shard.
+	Open(ctx context.Context, info Info, shard int) (io.ReadCloser, error)
+}
+
+// ErrNoPlace refuses a request that needs a Place, in a stack without one.
+var ErrNoPlace = &api.Error{Status: http.StatusNotImplemented, Message: "this stack has no persistent storage for backups",
+	Hint: "`devctl backup save` saves one to your machine."}

@@ -1,0 +1,90 @@
+// Package httpbody reads and writes the bodies of the controllers' API: JSON, and files of any size.
+package httpbody
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"devctl/internal/api"
+)
+
+// ReadJSON decodes a request's body into v. It rejects what this version does not know, so that nothing is lost
+// silently.
+func ReadJSON(r *http.Request, v any) error {
+	d := json.NewDecoder(r.Body)
+	d.DisallowUnknownFields()
+	err := d.Decode(v)
+	if err == nil {
+		if _, err = d.Token(); errors.Is(err, io.EOF) {
+			return nil
+		}
+		err = errors.New("unexpected data after the JSON value")
+	}
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		return &api.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("the request has more than %d bytes", tooLarge.Limit)}
+	}
+	return &api.Error{Status: http.StatusBadRequest, Message: "cannot read the request: " + err.Error()}
+}
+
+// WriteJSON sends a response. It ignores errors, because they mean that the client is gone.
+func WriteJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v)
+}
+
+// SendFile responds with a file, and closes it.
+func SendFile(w http.ResponseWriter, r *http.Request, data io.ReadCloser, log *slog.Logger) {
+	defer func() { _ = data.Close() }()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if _, err := io.Copy(Writer(w), data); err != nil {
+		log.Warn("transfer failed", "url", r.URL.String(), "error", err)
+		panic(http.ErrAbortHandler) // the response has started, and must not look complete
+	}
+}
+
+const (
+	// WriteTimeout is the time limit for writing one piece of a long response.
+	WriteTimeout = 10 * time.Second
+	// transferTimeout is the time limit for reading and using one piece of a long request.
+	transferTimeout = 5 * time.Minute
+)
+
+// Writer gives every piece of a long response its own deadline.
+func Writer(w http.ResponseWriter) io.Writer { return &patientWriter{w, http.NewResponseController(w)} }
+
+type patientWriter struct {
+	w       http.ResponseWriter
+	control *http.ResponseController
+}
+
+func (p *patientWriter) Write(piece []byte) (int, error) {
+	if err := p.control.SetWriteDeadline(time.Now().Add(WriteTimeout)); err != nil {
+		return 0, err
+	}
+	return p.w.Write(piece)
+}
+
+// Reader extends the deadlines of a long request for every piece that is read from in.
+func Reader(w http.ResponseWriter, in io.Reader) io.Reader {
+	return patientReader{in, http.NewResponseController(w)}
+}
+
+type patientReader struct {
+	in      io.Reader
+	control *http.ResponseController
+}
+
+func (p patientReader) Read(piece []byte) (int, error) {
+	now := time.Now()
+	// The response comes after the last piece. Until then the server keeps reading, to notice when the client disconnects.
+	if err := errors.Join(p.control.SetReadDeadline(now.Add(transferTimeout)), p.control.SetWriteDeadline(now.Add(transferTimeout))); err != nil {
+		return 0, err
+	}
+	return p.in.Read(piece)
+}

@@ -1,0 +1,101 @@
+package kind
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/backup"
+)
+
+// Keeper is the part of a kind that runs in each controller. Only Key is necessary.
+type Keeper struct {
+	// Key and Secrets are read from etcd together with the rest of the State.
+	Key     Decoder
+	Secrets []string
+	// Wakes lets the leader start a pass when the value of Key changes.
+	Wakes bool
+	// Routes are added to the controllers' API.
+	Routes []Route
+	// Page serves the web page, which needs no certificate. Only one kind can have it.
+	Page http.Handler
+	// Pass runs at the start of each pass of the leader, if something is deployed. It sets the values that it stores in s.
+	Pass func(ctx context.Context, l Leader, s State) ([]api.Event, error)
+	// Work does what takes too long for a pass. It runs on the leader until ctx ends, and returns the cause.
+	Work func(ctx context.Context, l Leader) error
+	// Warnings returns problems that do not make the stack unhealthy, one sentence each.
+	Warnings func(s State) []string
+	// Latest is set if users create the services through Routes, so that no file describes them.
+	Latest *Latest
+}
+
+// Latest selects volumes and units by regular expressions for their names. A restore of etcd uses their latest keys instead of the
+// snapshot's. It does the same for the keeper's Key and Secrets, from the time when these secrets exist.
+type Latest struct{ Volumes, Units string }
+
+// Route is one method of one path. If Handle returns nil, it has sent the response.
+type Route struct {
+	Method, Path string
+	Role         api.AccessRole // the lowest role that may use it; empty for machines that join
+	Stream       bool           // the request is a file of any size, not JSON
+	Handle       func(http.ResponseWriter, *http.Request) error
+}
+
+// Controller is what a keeper can use on any controller.
+type Controller struct {
+	Log *slog.Logger
+	// Look returns the latest state. Callers share it, and must not change it.
+	Look   func(ctx context.Context) (State, error)
+	Store  Store
+	Secret func(ctx context.Context, name string) (string, error)
+	// CreateSecret creates a random secret, unless it exists.
+	CreateSecret func(ctx context.Context, name string) error
+	// Backups returns where a deployment stores backups, or nil for nowhere.
+	Backups func(*api.Deployment) backup.Place
+	// Record tells users who has changed something.
+	Record func(r *http.Request, format string, args ...any)
+	// Unavailable turns an error of etcd into the answer for a client.
+	Unavailable func(ctx context.Context, cause error) error
+}
+
+// Leader is what a keeper can use on the leading controller. Store, Publish and ForgetVolume fail once another one leads.
+type Leader struct {
+	Controller
+	// Now returns the time on most clocks.
+	Now func() time.Time
+	// Confirm fails unless a quorum confirms that this controller still leads.
+	Confirm func(ctx context.Context) error
+	// Publish stores a value for as long as this controller leads.
+	Publish func(ctx context.Context, key string, value any) error
+	// ForgetVolume deletes the location of a volume.
+	ForgetVolume func(ctx context.Context, name string) error
+	// Hurry shortens the pauses between passes for a few seconds. Only Pass may call it.
+	Hurry func()
+}
+
+// ClockError is the difference from which on a clock counts as wrong. Heartbeats arrive faster than that.
+const ClockError = 5 * time.Second
+
+// State is what a controller has read from etcd, at one revision.
+type State struct {
+	Time       time.Time       // when the keeper got it, on most clocks
+	Deployment *api.Deployment // nil before the first one
+	Nodes
+	Assignments []api.Assignment
+	Units       map[string]map[string]api.UnitStatus // by live node, then unit
+	Volumes     map[string]string                    // as in a deployment
+	Spares      []string                             // names of those that should be on
+	Values      Values
+	Secrets     map[string]string // of keepers, if they exist
+	// Target returns what should run, with every expected node. Sorted returns it as Kind.Units gets it. Both need a deployment.
+	Target func() api.Deployment
+	Sorted func() (api.Deployment, []api.Assignment)
+}
+
+// Done reports whether the current version of the assignment runs and is ready.
+func (s State) Done(a api.Assignment) bool {
+	u := s.Units[a.Node][a.Unit]
+	return u.Ready() && u.Hash == a.Hash
+}

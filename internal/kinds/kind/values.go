@@ -1,0 +1,84 @@
+package kind
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"devctl/internal/api"
+)
+
+// Key is a key in etcd that only controllers may use. Its value is a T, as JSON.
+type Key[T any] string
+
+// Backups contains the status of backups, and of the controllers' snapshots of etcd.
+const Backups Key[api.BackupStatus] = api.KeyRoot + "backups"
+
+// Decoder is a Key of any type.
+type Decoder interface {
+	fmt.Stringer
+	// Decode sets the key's value in v. Without a text, it sets the zero value.
+	Decode(v Values, text []byte) error
+}
+
+// Store changes the text of a key, which is nil if the key is missing. Others may change it at the same time, so change may be called
+// more than once. An error from change ends the attempt.
+type Store func(ctx context.Context, key string, change func(text []byte) ([]byte, error)) error
+
+func (k Key[T]) String() string { return string(k) }
+
+// In returns the key's value, or the zero value if there is none.
+func (k Key[T]) In(v Values) T {
+	value, _ := v[string(k)].(T)
+	return value
+}
+
+// Set sets the key's value. It does not store it.
+func (k Key[T]) Set(v Values, value T) { v[string(k)] = value }
+
+// Decode implements Decoder.
+func (k Key[T]) Decode(v Values, text []byte) error {
+	value, err := k.parse(text)
+	k.Set(v, value)
+	return err
+}
+
+// Update changes the stored value. See Store.
+func (k Key[T]) Update(ctx context.Context, store Store, change func(*T) error) error {
+	return store(ctx, string(k), func(text []byte) ([]byte, error) {
+		value, err := k.parse(text)
+		if err != nil {
+			return nil, err
+		}
+		if err := change(&value); err != nil {
+			return nil, err
+		}
+		return json.Marshal(value)
+	})
+}
+
+func (k Key[T]) parse(text []byte) (value T, err error) {
+	if text == nil {
+		return value, nil
+	}
+	if err := json.Unmarshal(text, &value); err != nil {
+		return value, fmt.Errorf("decode %s: %w", k, err)
+	}
+	return value, nil
+}
+
+// Values are the decoded values of the keepers' keys.
+type Values map[string]any
+
+// Part is a value that belongs into a larger one. The controllers look for parts of api.Deployment and api.Status.
+type Part[Whole any] interface{ AddTo(*Whole) }
+
+// Complete returns whole with its parts among the values.
+func Complete[Whole any](whole Whole, v Values) Whole {
+	for _, value := range v {
+		if part, is := value.(Part[Whole]); is {
+			part.AddTo(&whole)
+		}
+	}
+	return whole
+}

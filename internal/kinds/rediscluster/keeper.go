@@ -1,0 +1,132 @@
+package rediscluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/redis"
+)
+
+// stepTimeout is the time limit for one step of the Redis Cluster.
+const stepTimeout = 8 * time.Second
+
+// Key ends with the leader's election. Without a leader, an old status would look like a current one.
+const Key kind.Key[Sighting] = api.KeyRoot + "redis"
+
+// Sighting is the Redis Cluster as the leader last saw it.
+type Sighting struct {
+	api.RedisStatus
+	// Machines are the IDs of the machines that were live when the check started, by node. It leaves out machines that
+	// came later, even if they replace another one.
+	Machines map[string]string `json:"machines,omitempty"`
+}
+
+// Status returns the status of the cluster, also if the leader has seen none.
+func (s Sighting) Status() api.RedisStatus {
+	s.State = cmp.Or(s.State, "none")
+	return s.RedisStatus
+}
+
+// AddTo implements kind.Part.
+func (s Sighting) AddTo(st *api.Status) { st.Redis = s.Status() }
+
+// Reconcile is the type of Reconcile of a redis.Keeper. Tests replace it.
+type Reconcile func(context.Context, api.RedisSpec, []redis.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error)
+
+// Keeper returns the keeper that forms the cluster and keeps it healthy.
+func Keeper(reconcile Reconcile) kind.Keeper { return kind.Keeper{Key: Key, Pass: reconcile.pass} }
+
+// pass takes the next step, and stores the new status for all controllers.
+func (reconcile Reconcile) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
+	members := Members(s)
+	if len(members) == 0 {
+		Key.Set(s.Values, Sighting{})
+		return nil, nil
+	}
+	seen := Sighting{
+		RedisStatus: api.RedisStatus{State: "fail", Problems: []string{"the controller cannot read the status of the Redis Cluster"}},
+		Machines:    map[string]string{},
+	}
+	for _, n := range s.Nodes {
+		seen.Machines[n.Name] = n.ID
+	}
+	Key.Set(s.Values, seen)
+	admin, err := Admin(ctx, l.Controller)
+	if err != nil {
+		return nil, fmt.Errorf("manage the Redis Cluster: %w", err)
+	}
+	workCtx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	status, done, err := reconcile(workCtx, s.Deployment.Redis, members, admin, l.Confirm)
+	var news []api.Event
+	for _, what := range done {
+		news = append(news, api.Event{Level: kind.Info, Message: "Redis: " + what})
+		l.Hurry() // the members do not notify the leader
+	}
+	if err != nil {
+		err = fmt.Errorf("manage the Redis Cluster: %w", err)
+	}
+	if status.State == "" { // it could not even observe the cluster
+		return news, err
+	}
+	seen.RedisStatus = status
+	Key.Set(s.Values, seen)
+	if writeErr := l.Publish(ctx, Key.String(), seen); writeErr != nil {
+		err = errors.Join(err, fmt.Errorf("store the Redis status: %w", writeErr))
+	}
+	return news, err
+}
+
+// Admin returns the credentials with which controllers manage the cluster.
+func Admin(ctx context.Context, c kind.Controller) (redis.Credentials, error) {
+	password, err := c.Secret(ctx, api.SecretRedisAdmin)
+	return redis.Credentials{User: api.RedisUserAdmin, Password: password}, err
+}
+
+// Members returns the assigned Redis members on nodes that are part of the stack, or that are live while their
+// data moves to other nodes.
+func Members(s kind.State) []redis.Member {
+	nodes := map[string]api.Identity{}
+	for _, n := range s.Nodes {
+		nodes[n.Name] = n.Identity
+	}
+	for _, n := range s.Deployment.Nodes {
+		nodes[n.Name] = n
+	}
+	var out []redis.Member
+	_, assignments := s.Sorted()
+	for _, a := range assignments {
+		n, known := nodes[a.Node]
+		if a.Shard == 0 || !known {
+			continue
+		}
+		where, looked := copyOf(s, a)
+		out = append(out, redis.Member{
+			Node: n.Name, Zone: n.Zone, Shard: a.Shard,
+			Address: net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(a.Shard))),
+			Ready:   s.Units[a.Node][a.Unit].Ready(),
+			Reduced: where == api.CopyNone,
+			Unseen:  looked && where == "",
+		})
+	}
+	return out
+}
+
+// copyOf returns where a Redis member has its copy, according to its node. known is false if the node does not report
+// the member.
+func copyOf(s kind.State, a api.Assignment) (where string, known bool) {
+	n, _ := s.Node(a.Node)
+	i := slices.IndexFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
+	if i < 0 {
+		return "", false
+	}
+	return n.Redis[i].Copy, true
+}

@@ -1,0 +1,63 @@
+// Package redisservers creates, changes and deletes Redis servers on request: for the API, for the web page, and for clients of
+// mr-redis. Package containers places them, because they share the nodes' memory with other services.
+package redisservers
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
+)
+
+// Kind is the Redis servers on request.
+var Kind = kind.Kind{Keeper: newKeeper}
+
+// Key contains the servers, with their passwords.
+const Key kind.Key[List] = api.KeyRoot + "servers"
+
+// keeper answers the requests to one controller.
+type keeper struct {
+	kind.Controller
+	serving serverChanges
+}
+
+func newKeeper(c kind.Controller) kind.Keeper {
+	k := &keeper{Controller: c}
+	return kind.Keeper{
+		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Page: k.open(), Pass: pass,
+		Latest: &kind.Latest{Volumes: `[a-z0-9-]+_redis(-[0-9]+)?`, Units: `(.*_redis.*|sentinel|services-proxy)\.service`},
+		Routes: []kind.Route{
+			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
+			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Handle: k.putServer},
+			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.getServers},
+			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.deleteServer},
+			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Admin, Handle: k.getServerData},
+			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Handle: k.postServerData},
+		},
+	}
+}
+
+func pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.Event, error) {
+	s := stateOf(now)
+	failed := keepServers(ctx, l, &s)
+	news, err := keepReplicas(ctx, l, &s)
+	Key.Set(s.Values, s.servers)
+	return news, errors.Join(failed, err)
+}
+
+// state is a kind.State with the values that this package uses.
+type state struct {
+	kind.State
+	servers List
+	manager string // devctl's password for the servers; empty before the first one
+}
+
+func stateOf(s kind.State) state { return state{s, Key.In(s.Values), s.Secrets[api.SecretServers]} }
+
+// look returns the latest state.
+func look(ctx context.Context, c kind.Controller) (state, error) {
+	s, err := c.Look(ctx)
+	return stateOf(s), err
+}
