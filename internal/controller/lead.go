@@ -12,7 +12,6 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
 	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 )
@@ -106,8 +105,13 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 	if err := l.bootstrapAuth(ctx); err != nil {
 		return err
 	}
-	if err := l.createSecret(ctx, api.SecretFormerStats); err != nil { // load balancers need one, even if it is nobody's
-		return fmt.Errorf("create a secret for load balancers: %w", err)
+	for _, p := range passwordRules() {
+		if p.Former == "" {
+			continue
+		}
+		if err := l.createSecret(ctx, p.Former); err != nil { // units need it, even before there is an old value
+			return fmt.Errorf("create the secret %s: %w", p.Former, err)
+		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.watch(ctx) })

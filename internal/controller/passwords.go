@@ -14,14 +14,16 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/plan"
 )
 
-// replacement is how a password changes while clients use it. A new password of a Redis user is valid on all members before
+// replacement is how a password changes while clients use it. A new password is valid on all copies of the shards before
 // anything uses it. The others end some time later.
 type replacement struct {
-	Next  string        `json:"next,omitempty"`  // the new password, until it is valid on all members of the Redis Cluster
-	Valid []string      `json:"valid,omitempty"` // SHA-256 of each valid password of a Redis user
+	Next  string        `json:"next,omitempty"`  // the new password, until it is valid on all copies of the shards
+	Valid []string      `json:"valid,omitempty"` // SHA-256 of each valid password
 	Keep  time.Duration `json:"keep"`            // how long the others stay valid after that
 	Until time.Time     `json:"until,omitzero"`  // when they end; unknown while there is a next one
 }
@@ -31,6 +33,17 @@ type passwords map[string]replacement
 
 // ownGrace is how long the other passwords of the stack's own users stay valid at least. Nodes read new ones twice a minute.
 const ownGrace = 2 * time.Minute
+
+// passwordRules returns the passwords of all kinds, by secret.
+func passwordRules() map[string]kind.Password {
+	out := map[string]kind.Password{}
+	for _, k := range kinds.All {
+		for _, p := range k.Passwords {
+			out[p.Secret] = p
+		}
+	}
+	return out
+}
 
 // replacePasswords returns what to write to etcd instead of want, so that no password ends before its successor is in use. Both maps are by
 // key. now has the current values.
@@ -43,14 +56,14 @@ func replacePasswords(now, want map[string]string, keep time.Duration, at time.T
 	}
 	want = maps.Clone(want)
 	changed := false
-	for _, name := range []string{api.SecretRedisAdmin, api.SecretRedisApp, api.SecretRedisCheck, api.SecretRedisReplication, api.SecretStats} {
+	for name, rule := range passwordRules() {
 		key := discovery.SecretKey(name)
 		old, wanted, one := now[key], want[key], all[name]
 		switch {
 		case old == "" || wanted == "" || wanted == old && one.Next == "":
 			continue // it is new, or stays
-		case name == api.SecretStats:
-			want[discovery.SecretKey(api.SecretFormerStats)] = old
+		case rule.Former != "":
+			want[discovery.SecretKey(rule.Former)] = old
 			one = replacement{Until: at.Add(keep)}
 		case wanted != one.Next:
 			for _, password := range []string{old, wanted} {
@@ -59,12 +72,12 @@ func replacePasswords(now, want map[string]string, keep time.Duration, at time.T
 				}
 			}
 			one = replacement{Next: wanted, Valid: one.Valid, Keep: keep}
-			if name != api.SecretRedisApp {
+			if rule.Nodes {
 				one.Keep = max(keep, ownGrace)
 			}
 			fallthrough
 		default:
-			delete(want, key) // until the members accept it
+			delete(want, key) // until the copies accept it
 		}
 		all[name], changed = one, true
 	}
@@ -78,7 +91,7 @@ func replacePasswords(now, want map[string]string, keep time.Duration, at time.T
 	return want, nil
 }
 
-// valid returns the hashes of all valid passwords of Redis' users that are being replaced.
+// valid returns the hashes of all valid passwords that are being replaced.
 func (all passwords) valid() map[string][]string {
 	out := map[string][]string{}
 	for name, one := range all {
@@ -101,12 +114,12 @@ func (all passwords) waiting() bool {
 
 // step does what is possible now. It returns the passwords that are left to replace, new values of secrets, and what to tell users.
 //
-// accepted is set if all members of the Redis Cluster accept the new passwords. deaf is set if the node of a load balancer does not
+// accepted is set if all copies of the shards accept the new passwords. deaf is set if the node of a load balancer does not
 // respond.
 func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, secrets map[string]string, news []string) {
 	left, secrets = maps.Clone(all), map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		one := all[name]
+		one, rule := all[name], passwordRules()[name]
 		switch {
 		case one.Next != "" && accepted:
 			secrets[name] = one.Next
@@ -114,12 +127,12 @@ func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, s
 			left[name] = one
 			news = append(news, fmt.Sprintf("the new password %s is in use, and the old one ends at %s", name, one.Until.UTC().Format(time.DateTime+" UTC")))
 		case one.Next != "" || now.Before(one.Until):
-		case name == api.SecretRedisCheck && deaf: // its HAProxy still uses the old one, and would take all primaries for dead
+		case rule.Balancers && deaf:
 			one.Until = now.Add(ownGrace)
 			left[name] = one
 		default:
-			if name == api.SecretStats {
-				secrets[api.SecretFormerStats] = rand.Text()
+			if rule.Former != "" {
+				secrets[rule.Former] = rand.Text()
 			}
 			delete(left, name)
 			news = append(news, fmt.Sprintf("the old password %s has ended", name))
@@ -128,7 +141,7 @@ func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, s
 	return left, secrets, news
 }
 
-// keepPasswords puts new passwords into use when all members of the Redis Cluster accept them, and ends old ones when their time is over.
+// keepPasswords puts new passwords into use when all copies of the shards accept them, and ends old ones when their time is over.
 func (l *leader) keepPasswords(ctx context.Context, s *state) ([]api.Event, error) {
 	if len(s.passwords) == 0 {
 		return nil, nil

@@ -250,26 +250,3 @@ func (l *leader) watchPrefix(ctx context.Context, prefix string) error {
 		}
 	}
 }
-
-// matters reports whether an event is more than another heartbeat of an unchanged node.
-func matters(beats map[string]string, e *clientv3.Event) bool {
-	key := string(e.Kv.Key)
-	if e.Type == mvccpb.DELETE {
-		delete(beats, key)
-		return true
-	}
-	var r api.NodeRecord
-	if json.Unmarshal(e.Kv.Value, &r) != nil || r.Name == "" || key != discovery.NodeKey(r.Name) {
-		return true
-	}
-	r.LastHeartbeat = time.Time{}
-	for i := range r.Redis {
-		r.Redis[i].Offset = 0
-	}
-	text, err := json.Marshal(r)
-	if err != nil || beats[key] == string(text) {
-		return err != nil
-	}
-	beats[key] = string(text)
-	return true
-}

@@ -9,8 +9,10 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
@@ -123,4 +125,27 @@ func (l *leader) publishPlacement(ctx context.Context, s state) error {
 		return fmt.Errorf("store where Redis is: %w", err)
 	}
 	return nil
+}
+
+// matters reports whether an event is more than another heartbeat of an unchanged node.
+func matters(beats map[string]string, e *clientv3.Event) bool {
+	key := string(e.Kv.Key)
+	if e.Type == mvccpb.DELETE {
+		delete(beats, key)
+		return true
+	}
+	var r api.NodeRecord
+	if json.Unmarshal(e.Kv.Value, &r) != nil || r.Name == "" || key != discovery.NodeKey(r.Name) {
+		return true
+	}
+	r.LastHeartbeat = time.Time{}
+	for i := range r.Redis {
+		r.Redis[i].Offset = 0
+	}
+	text, err := json.Marshal(r)
+	if err != nil || beats[key] == string(text) {
+		return err != nil
+	}
+	beats[key] = string(text)
+	return true
 }

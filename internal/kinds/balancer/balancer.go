@@ -21,6 +21,8 @@ var Kind = kind.Kind{
 	Units:   place,
 	Status:  status,
 	Attend:  attend,
+
+	Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
 }
 
 // unitName is the unit that makes a node a load balancer.

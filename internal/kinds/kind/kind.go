@@ -17,6 +17,8 @@ type Kind struct {
 	// Role is the role of the nodes that may read Secrets and run Attend.
 	Role    api.Role
 	Secrets []string
+	// Passwords are the secrets that are replaced while clients use them.
+	Passwords []Password
 	// Units returns what runs where, in the order in which it should start. current are the assignments of all services. What
 	// they have placed should stay where it is, even if its node does not respond.
 	Units func(d api.Deployment, current []api.Assignment) []Unit
@@ -32,6 +34,16 @@ type Kind struct {
 	Renew  func(ctx context.Context, n Node, a api.Assignment, files []api.File) error
 	// Keeper is called once by each controller.
 	Keeper func(c Controller) Keeper
+}
+
+// Password is a secret whose old value stays valid for a while. Without Former, the new value is only used once all copies of the
+// shards accept it.
+type Password struct {
+	Secret string
+	Former string // the secret that contains the old value, or a random one
+	Nodes  bool   // nodes use it, and need time to read the new value
+	// Balancers is set if load balancers fail without it. The old value then stays while one of them does not respond.
+	Balancers bool
 }
 
 // ErrRefused means that a running unit does not accept its new files.

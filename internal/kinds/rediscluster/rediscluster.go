@@ -16,8 +16,14 @@ import (
 
 // Kind is the Redis Cluster.
 var Kind = kind.Kind{
-	Role:      api.RoleData,
-	Secrets:   []string{api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp},
+	Role:    api.RoleData,
+	Secrets: []string{api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp},
+	Passwords: []kind.Password{
+		{Secret: api.SecretRedisApp},
+		{Secret: api.SecretRedisAdmin, Nodes: true},
+		{Secret: api.SecretRedisReplication, Nodes: true},
+		{Secret: api.SecretRedisCheck, Nodes: true, Balancers: true}, // HAProxy would take all primaries for dead
+	},
 	Units:     place,
 	Obstacles: obstacles,
 	Status:    status,
