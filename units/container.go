@@ -8,32 +8,32 @@ import (
 	"devctl/internal/api"
 )
 
-// container is the podman container of one of devctl's own services. It uses the node's network. Paths inside and
+// Container is the podman container of one of devctl's own services. It uses the node's network. Paths inside and
 // outside the container are equal, so a path in a config file always has the same meaning.
-type container struct {
-	image      string   // reference of a local image; units never pull images
-	entrypoint string   // program in the image
-	args       []string // its arguments
-	envFile    string   // file with its environment, written before each start, or ""
-	reads      []string // paths mounted read-only
-	writes     []string // paths mounted writable
-	volumes    []string // other mounts, as podman expects them
-	// capabilities are the only capabilities that it keeps. The root file system is read-only.
-	capabilities []string
-	// notifies is set if the program itself sends READY=1 when it serves. Otherwise the unit is active as soon as the
+type Container struct {
+	Image      string   // reference of a local image; units never pull images
+	Entrypoint string   // program in the image
+	Args       []string // its arguments
+	EnvFile    string   // file with its environment, written before each start, or ""
+	Reads      []string // paths mounted read-only
+	Writes     []string // paths mounted writable
+	Volumes    []string // other mounts, as podman expects them
+	// Capabilities are the only capabilities that it keeps. The root file system is read-only.
+	Capabilities []string
+	// Notifies is set if the program itself sends READY=1 when it serves. Otherwise the unit is active as soon as the
 	// program runs.
-	notifies bool
-	// grace is how many seconds the program has to stop before it is killed.
-	grace int
+	Notifies bool
+	// Grace is how many seconds the program has to stop before it is killed.
+	Grace int
 }
 
-// podman has the same path on Debian and Fedora CoreOS.
-const podman = "/usr/bin/podman"
+// Podman has the same path on Debian and Fedora CoreOS.
+const Podman = "/usr/bin/podman"
 
-// service returns the service that runs the container. The caller adds the specific settings.
-func (c container) service() service {
+// Service returns the service that runs the container. The caller adds the specific settings.
+func (c Container) Service() Service {
 	sdnotify := "conmon"
-	if c.notifies {
+	if c.Notifies {
 		// With podman 4.3, conmon forwards READY=1 and podman does not wait for it. `podman ps` and `podman exec`
 		// therefore work even on a node whose etcd has no quorum yet.
 		sdnotify = "container"
@@ -51,24 +51,24 @@ func (c container) service() service {
 		"--security-opt=label=disable",
 		"--cap-drop=all",
 	}
-	for _, name := range c.capabilities {
+	for _, name := range c.Capabilities {
 		options = append(options, "--cap-add="+name)
 	}
-	options = append(options, "--stop-signal=SIGTERM", "--stop-timeout="+strconv.Itoa(c.grace))
-	if c.envFile != "" {
-		options = append(options, "--env-file="+c.envFile)
+	options = append(options, "--stop-signal=SIGTERM", "--stop-timeout="+strconv.Itoa(c.Grace))
+	if c.EnvFile != "" {
+		options = append(options, "--env-file="+c.EnvFile)
 	}
-	for _, path := range c.reads {
+	for _, path := range c.Reads {
 		options = append(options, "--volume="+path+":"+path+":ro")
 	}
-	for _, path := range c.writes {
+	for _, path := range c.Writes {
 		options = append(options, "--volume="+path+":"+path)
 	}
-	for _, volume := range c.volumes {
+	for _, volume := range c.Volumes {
 		options = append(options, "--volume="+volume)
 	}
-	options = append(options, "--entrypoint="+c.entrypoint)
-	return run(options, c.image, c.args, c.grace)
+	options = append(options, "--entrypoint="+c.Entrypoint)
+	return run(options, c.Image, c.Args, c.Grace)
 }
 
 // cgroups is podman's cgroup mode: "split" on cgroup v2. On v1, a nested podman cannot create cgroups, so the program
@@ -79,24 +79,24 @@ const cgroups = "${PODMAN_CGROUPS}"
 //
 // The main process is conmon, not podman. To save memory, podman exits after it has started the container (--detach).
 // If the container stops, systemd notices it and restarts the container. The journal gets the container's output.
-func run(options []string, image string, args []string, grace int) service {
-	return service{
+func run(options []string, image string, args []string, grace int) Service {
+	return Service{
 		wants:            []string{"network-online.target", setupUnit},
 		kind:             "notify",
 		notifyAccess:     "all", // conmon or the program in it
 		delegate:         true,
 		killMode:         "mixed",
 		environmentFiles: []string{api.PlatformEnvFile},
-		start:            podmanRun(append([]string{"--detach", "--pull=never"}, options...), image, args),
-		stop:             command{podman, "stop", "--ignore", "%N"},
+		Start:            podmanRun(append([]string{"--detach", "--pull=never"}, options...), image, args),
+		stop:             Command{Podman, "stop", "--ignore", "%N"},
 		// After a kill -9 of conmon, the container's mounts still exist.
-		stopPost:    command{podman, "rm", "--force", "--ignore", "%N"},
+		stopPost:    Command{Podman, "rm", "--force", "--ignore", "%N"},
 		restart:     "always",
 		stopTimeout: fmt.Sprint(grace + 15),
 	}
 }
 
 // podmanRun returns the command that starts the unit's container.
-func podmanRun(options []string, image string, args []string) command {
-	return slices.Concat(command{podman, "run", "--name=%N", "--replace", "--rm"}, options, []string{image}, args)
+func podmanRun(options []string, image string, args []string) Command {
+	return slices.Concat(Command{Podman, "run", "--name=%N", "--replace", "--rm"}, options, []string{image}, args)
 }

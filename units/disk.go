@@ -22,13 +22,13 @@ func DiskName(id string) string { return "devctl-disk-" + id + ".service" }
 // Disk returns the unit that mounts a disk at api.VolumesDir. The disk stays mounted if the unit stops or changes.
 func Disk(d api.Disk, unused bool) Unit {
 	s := daemon("disk") // without hardening, which would hide its mount from other units
-	s.description = "Disk for the volumes of services"
-	s.documentation = "https://docs.podman.io/en/latest/markdown/podman-volume.1.html"
-	s.kind, s.remainAfterExit, s.restart, s.startTimeout = "oneshot", true, "on-failure", "1h"
-	s.environment = []string{
+	s.Description = "Disk for the volumes of services"
+	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-volume.1.html"
+	s.kind, s.remainAfterExit, s.restart, s.StartTimeout = "oneshot", true, "on-failure", "1h"
+	s.Environment = []string{
 		KeyDisk + "=" + d.ID, KeyDiskDevice + "=" + d.Device, KeyDiskGiB + "=" + strconv.Itoa(d.GiB), KeyDiskUnused + "=" + strconv.FormatBool(unused),
 	}
-	return s.unit(DiskName(d.ID))
+	return s.Unit(DiskName(d.ID))
 }
 
 // RequireDisk returns the start of a shell script. It ends the script unless the disk with this ID is mounted, because podman
@@ -43,7 +43,7 @@ func RequireDisk(id string) string {
 // prerequisites returns the units for which a container of a service waits at boot.
 func prerequisites(s api.Service) []string {
 	if s.Disk == "" {
-		return []string{servicesReachable}
+		return []string{ServicesReachable}
 	}
-	return []string{servicesReachable, DiskName(s.Disk)}
+	return []string{ServicesReachable, DiskName(s.Disk)}
 }

@@ -64,7 +64,7 @@ add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]d-%[
 
 // loadFirewall returns the shell command that loads the rules of a unit.
 func loadFirewall(s api.Service, unit string) string {
-	load := nft + " -f " + config(unit, FirewallFile)
+	load := nft + " -f " + Config(unit, FirewallFile)
 	if s.Egress == nil { // it also starts on the machines of an older devctl, which lack nft
 		load = "[ ! -e " + nft + " ] || " + load
 	}

@@ -153,7 +153,7 @@ ip route add fd00:1::/64 via fd00:2::1`)
 		name    string
 		service api.Service
 		unit    string // whose firewall applies
-		podman  string // what starts the container
+		Podman  string // what starts the container
 	}{
 		{"free", free, "app-free-1.service", Instance(free, 1, "198.18.0.21", nil).Text},
 		{"some", some, unit.Name, unit.Text},
@@ -161,7 +161,7 @@ ip route add fd00:1::/64 via fd00:2::1`)
 		{"none", none, RunName("none", "1"), Run(none, 2).Text}, // each run has the same address, or the table would grow
 	} {
 		mac := ""
-		if option := macOption.FindStringSubmatch(container.podman); option != nil {
+		if option := macOption.FindStringSubmatch(container.Podman); option != nil {
 			mac = "address " + option[1]
 		}
 		c := newNamespace(t, fmt.Sprintf(`ip link set lo up

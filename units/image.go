@@ -25,20 +25,20 @@ const (
 // because the URL is a secret.
 func Image(service, ref, folder string, before ...string) Unit {
 	s := daemon("image")
-	s.description = "Container image of " + service
-	s.documentation = "https://docs.podman.io/en/latest/markdown/podman-load.1.html"
+	s.Description = "Container image of " + service
+	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-load.1.html"
 	s.wants = []string{"network-online.target"}
-	s.before = before
+	s.Before = before
 	s.kind = "oneshot"
 	s.remainAfterExit = true
 	s.restart = "on-failure"
-	s.startTimeout = "1h" // it retries by itself; this limit is only for unexpected errors
-	s.environment, s.environmentFiles = []string{KeyImage + "=" + ref, KeyImages + "=" + folder}, nil
+	s.StartTimeout = "1h" // it retries by itself; this limit is only for unexpected errors
+	s.Environment, s.environmentFiles = []string{KeyImage + "=" + ref, KeyImages + "=" + folder}, nil
 	name := imagePrefix + service + ".service"
 	if folder == "" {
-		s.environment, s.environmentFiles = s.environment[:1], []string{config(name, EnvironmentFile)}
+		s.Environment, s.environmentFiles = s.Environment[:1], []string{Config(name, EnvironmentFile)}
 	}
-	return s.unit(name)
+	return s.Unit(name)
 }
 
 // IsImage reports whether a unit downloads an image.

@@ -59,31 +59,31 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 	options = append(options, "--stop-timeout="+strconv.Itoa(s.StopGrace))
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(s.Health)...))...)
 	unit := run(options, s.Image, quotedAll(s.Command), s.StopGrace)
-	unit.description = fmt.Sprintf("Instance %d of the service %s", number, s.Name)
-	unit.documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
+	unit.Description = fmt.Sprintf("Instance %d of the service %s", number, s.Name)
+	unit.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	// podman prints the container's ID and name.
 	unit.hardening = append([]setting{{"StandardOutput", "null"}, {"StandardError", "journal"}}, limits(s)...)
 	unit.wants = append(unit.wants, prerequisites(s)...)
-	unit.startTimeout = "infinity" // until it is healthy
+	unit.StartTimeout = "infinity" // until it is healthy
 	before := loadFirewall(s, name)
 	if len(ports) > 0 {
 		// If podman is killed while it cleans up, its rules still lead the ports to the address of the old container.
 		before = `iptables -w -t nat -S | grep -E -- "--dport (` + strings.Join(published, "|") + `) " | sed "s/^-A/iptables -w -t nat -D/" | sh; ` + before
 	}
-	unit.startPre = command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + before + "'"}
+	unit.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + before + "'"}
 	if s.Singleton {
 		unit = fenced(unit)
 	} else if len(ports) > 0 {
-		unit.yield = command{api.Daemon, "drain", "%N"}
+		unit.Yield = Command{api.Daemon, "drain", "%N"}
 	}
 	if s.Health != nil {
 		// podman's own checks may be far apart, and each failure of them counts. systemd waits for this command even if the
 		// container has ended.
-		unit.startPost = command{"/bin/sh", "-c", `'until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done'`, "sh",
-			"timeout", fmt.Sprint(s.Health.Timeout.Seconds()), podman, "exec", "%N"}
-		unit.startPost = append(unit.startPost, quotedAll(s.Health.Command)...)
+		unit.StartPost = Command{"/bin/sh", "-c", `'until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done'`, "sh",
+			"timeout", fmt.Sprint(s.Health.Timeout.Seconds()), Podman, "exec", "%N"}
+		unit.StartPost = append(unit.StartPost, quotedAll(s.Health.Command)...)
 	}
-	return unit.unit(name)
+	return unit.Unit(name)
 }
 
 // FenceTimeout is how long a singleton may run without a proof that it is still assigned to its node.
@@ -96,10 +96,10 @@ func MonitorFile(unit string) string {
 
 // fenced lets systemd kill everything in a singleton's unit if `devctld fence` does not report a proof in time. While the unit
 // starts or stops, the proofs extend systemd's time limit. While it runs, they are its watchdog.
-func fenced(s service) service {
+func fenced(s Service) Service {
 	limit := fmt.Sprint(FenceTimeout.Seconds())
-	s.start = slices.Concat(command{api.Daemon, "fence", "%n"}, s.start[:2], command{"--env=" + FenceVariable, "--conmon-pidfile=" + MonitorFile("%N")}, s.start[2:])
-	s.killMode, s.startTimeout, s.stopTimeout = "control-group", limit, limit
+	s.Start = slices.Concat(Command{api.Daemon, "fence", "%n"}, s.Start[:2], Command{"--env=" + FenceVariable, "--conmon-pidfile=" + MonitorFile("%N")}, s.Start[2:])
+	s.killMode, s.StartTimeout, s.stopTimeout = "control-group", limit, limit
 	s.hardening = append(s.hardening, setting{"WatchdogSec", limit}, setting{"WatchdogSignal", "SIGKILL"},
 		setting{"TimeoutStartFailureMode", "kill"}, setting{"TimeoutStopFailureMode", "kill"})
 	return s
@@ -125,18 +125,18 @@ func Run(s api.Service, number int64) Unit {
 	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", "--hostname=" + s.Name, "--stop-timeout=" + strconv.Itoa(s.StopGrace)}
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(nil)...))...)
 	unit := run(nil, s.Image, nil, s.StopGrace)
-	unit.description = fmt.Sprintf("Run %d of the service %s", number, s.Name)
-	unit.documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
+	unit.Description = fmt.Sprintf("Run %d of the service %s", number, s.Name)
+	unit.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	unit.kind, unit.notifyAccess, unit.remainAfterExit, unit.restart = "oneshot", "", true, "on-failure"
 	unit.killMode, unit.stop = "control-group", nil // podman passes the signal on
 	unit.attempts = s.Trigger.Attempts
-	unit.startTimeout = strconv.Itoa(s.Trigger.Timeout)
-	unit.startPre = command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + loadFirewall(s, name) + "'"}
-	unit.start = append(command{"/bin/sh", "-c", `'[ -s "$$0" ] || { "$$@" && echo ended >"$$0"; }'`, config(name, EndedFile)},
+	unit.StartTimeout = strconv.Itoa(s.Trigger.Timeout)
+	unit.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + loadFirewall(s, name) + "'"}
+	unit.Start = append(Command{"/bin/sh", "-c", `'[ -s "$$0" ] || { "$$@" && echo ended >"$$0"; }'`, Config(name, EndedFile)},
 		podmanRun(options, s.Image, quotedAll(s.Command))...)
 	unit.hardening = limits(s)
 	unit.wants = append(unit.wants, prerequisites(s)...)
-	return unit.unit(name)
+	return unit.Unit(name)
 }
 
 // DiscardName returns the name of the unit that Discard returns.
@@ -145,15 +145,15 @@ func DiscardName(volume string) string { return RunName(volume, "discard") }
 // Discard returns the unit that deletes a service's volume of the same name, after the unit that uses it has stopped. It is
 // active when the volume is gone. disk is as for RequireDisk.
 func Discard(volume, user, disk string) Unit {
-	unit := service{
-		description: "Deletes the data of " + volume, documentation: "https://docs.podman.io/en/latest/markdown/podman-volume-rm.1.html",
-		after: []string{user},
-		kind:  "oneshot", remainAfterExit: true, restart: "on-failure", startTimeout: "1min",
+	unit := Service{
+		Description: "Deletes the data of " + volume, Documentation: "https://docs.podman.io/en/latest/markdown/podman-volume-rm.1.html",
+		After: []string{user},
+		kind:  "oneshot", remainAfterExit: true, restart: "on-failure", StartTimeout: "1min",
 		// A new machine has the data, but podman only knows the volume after it was created there.
-		start: command{"/bin/sh", "-c",
-			fmt.Sprintf("'%[3]suntil %[1]s volume rm %[2]s; do %[1]s volume create %[2]s; sleep 0.2; done'", podman, volume, RequireDisk(disk))},
+		Start: Command{"/bin/sh", "-c",
+			fmt.Sprintf("'%[3]suntil %[1]s volume rm %[2]s; do %[1]s volume create %[2]s; sleep 0.2; done'", Podman, volume, RequireDisk(disk))},
 	}
-	return unit.unit(DiscardName(volume))
+	return unit.Unit(DiscardName(volume))
 }
 
 // limits returns how much memory and processor time a container of a service may use. All share one slice, so devctl's own
@@ -181,8 +181,8 @@ func quotas(s api.Service) (out []setting) {
 func containerOptions(s api.Service, unit string, number uint16) []string {
 	out := []string{
 		"--security-opt=label=disable",
-		"--env-file=" + config(unit, EnvironmentFile),
-		"--volume=" + config(ServicesProxyName, HostsFile) + ":/etc/hosts:ro",
+		"--env-file=" + Config(unit, EnvironmentFile),
+		"--volume=" + Config(ServicesProxyName, HostsFile) + ":/etc/hosts:ro",
 	}
 	add := func(option string, values ...string) {
 		for _, value := range values {
@@ -197,7 +197,7 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 		add("--volume", v.Name+":"+v.Target+mode)
 	}
 	for i, f := range s.Files {
-		add("--volume", config(unit, InstanceFile(i))+":"+f.Path+":ro")
+		add("--volume", Config(unit, InstanceFile(i))+":"+f.Path+":ro")
 	}
 	if add("--ulimit", s.Ulimits...); len(s.Ulimits) == 0 {
 		add("--ulimit", "host") // as in container.service
@@ -246,7 +246,7 @@ func healthOptions(h *api.HealthCheck) []string {
 // Once returns the command that runs a program in a new container of a service, on a node with one of its units. The
 // container is deleted when the program ends. number is not 0, and differs for containers that run at the same time.
 func Once(s api.Service, unit string, number uint16, terminal bool, argv []string) []string {
-	out := []string{podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run",
+	out := []string{Podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run",
 		"--oom-score-adj=" + oomScore}
 	if terminal {
 		out = append(out, "--tty")
@@ -300,9 +300,9 @@ func quoted(word string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\t", `\t`, "\r", `\r`, "%", "%%", "$", "$$", "\x00", "").Replace(word) + `"`
 }
 
-// servicesReachable is a target of systemd. At boot, instances wait for it, and it waits for the proxy. If they waited for the
+// ServicesReachable is a target of systemd. At boot, instances wait for it, and it waits for the proxy. If they waited for the
 // proxy itself, systemd would start none of them during a reload.
-const servicesReachable = "nss-lookup.target"
+const ServicesReachable = "nss-lookup.target"
 
 // ServicesProxyName is the name of the unit that ServicesProxy returns.
 const ServicesProxyName = "services-proxy.service"
@@ -314,28 +314,3 @@ const (
 	// ContainerNetwork contains the addresses of the containers. The node's containers.conf names it too.
 	ContainerNetwork = "198.19.128.0/17"
 )
-
-// ServicesProxy returns the unit of the HAProxy in front of the services from Compose files. It runs on every worker, and
-// makes all addresses in ServiceNetwork lead to itself, and also the endpoint's address if this is not in the stack's network.
-// Its haproxy.cfg is in api.ServicesDir. After a reload, open connections continue.
-func ServicesProxy(image, endpoint string) Unit {
-	own := "ip route replace local " + ServiceNetwork + " dev lo"
-	if endpoint != "" {
-		own += " && ip route replace local " + endpoint + " dev lo"
-	}
-	sockets := path.Dir(api.ServicesProxySocket)
-	s := haproxy(ServicesProxyName, image, sockets)
-	s.description = "HAProxy in front of the stack's own services"
-	s.directory = strings.TrimPrefix(sockets, "/run/")
-	s.start = append(s.start, "-S", api.ServicesProxySocket+",mode,600")
-	s.before = []string{servicesReachable}
-	// HAProxy ignores the signal while it starts. systemd ends the loop after 90 s, and the old configuration stays.
-	s.reload = command{"/bin/sh", "-c", "'until " + s.reload.String() + " && " + api.Daemon + " loaded; do sleep 1; done'"}
-	// While no container runs, podman's bridge and its route do not exist. Without the second route, packets for a
-	// container that has just ended would leave the node.
-	//
-	// The bridge has the hardware address of one of its containers. When this one ends, the address changes, and the others
-	// would send to the old one for half a minute. With arp_notify, the kernel tells them.
-	s.startPre = command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + ContainerNetwork + " metric 4096'"}
-	return s.unit(ServicesProxyName)
-}

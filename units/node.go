@@ -35,21 +35,21 @@ func Node(role api.Role, a NodeArgs) []Unit {
 // a main node.
 func (a NodeArgs) setup() Unit {
 	s := daemon("setup")
-	s.description = "Prepare this node for devctl"
-	s.documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
+	s.Description = "Prepare this node for devctl"
+	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	s.wants = nil
 	s.kind = "oneshot"
 	s.remainAfterExit = true
 	s.restart = "on-failure" // systemd does not allow "always" for a oneshot unit
-	s.startTimeout = ""      // a oneshot unit has none by default
-	s.before = []string{"etcd.service", "devctl-controller.service", "devctl-agent.service"}
+	s.StartTimeout = ""      // a oneshot unit has none by default
+	s.Before = []string{"etcd.service", "devctl-controller.service", "devctl-agent.service"}
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile} // it writes the platform's file itself
-	s.directory = "devctl"
+	s.Directory = "devctl"
 	s.hardening = hardening([]string{api.NodePKIDir}, nil)
 	if a.Platform.Cloud() {
 		s.wants = []string{"network-online.target"} // it asks the cloud for the machine's identity
 	}
-	return s.unit(setupUnit)
+	return s.Unit(setupUnit)
 }
 
 // idle are settings for processes that are mostly idle. They collect garbage early to leave more memory for services.
@@ -58,16 +58,16 @@ var idle = []string{"GOGC=25", "GOMAXPROCS=1", "GOMEMLIMIT=24MiB"}
 // agent returns the unit of the agent, which runs on all nodes.
 func (a NodeArgs) agent() Unit {
 	s := daemon("agent")
-	s.description = "devctl node agent"
-	s.documentation = "https://www.freedesktop.org/software/systemd/man/latest/org.freedesktop.systemd1.html"
-	s.environment = idle
+	s.Description = "devctl node agent"
+	s.Documentation = "https://www.freedesktop.org/software/systemd/man/latest/org.freedesktop.systemd1.html"
+	s.Environment = idle
 	s.hardening = append(hardening(
 		// It installs the units assigned to the node, with their files, data folders and its own key.
 		[]string{"/etc/systemd/system", api.ServicesDir, "/var/lib/devctl", "/run/devctl"},
 		// The files and folders of a service belong to the service's user.
 		[]string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER"},
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory
-	return s.unit("devctl-agent.service")
+	return s.Unit("devctl-agent.service")
 }
 
 // etcdGate returns the unit between etcd and its clients on a main node. It stops a single node from filling etcd. The
@@ -75,36 +75,36 @@ func (a NodeArgs) agent() Unit {
 // separate unit.
 func (a NodeArgs) etcdGate() Unit {
 	s := daemon("etcd-gate")
-	s.description = "Limit what each node sends to etcd"
-	s.documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
-	s.environment = idle
+	s.Description = "Limit what each node sends to etcd"
+	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
+	s.Environment = idle
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
-	return s.unit("devctl-etcd-gate.service")
+	return s.Unit("devctl-etcd-gate.service")
 }
 
 // controller returns the unit of the controller, which runs on main nodes. One of the controllers leads.
 func (a NodeArgs) controller() Unit {
 	s := daemon("controller")
-	s.description = "devctl controller"
-	s.documentation = "https://etcd.io/docs/v3.7/dev-guide/api_concurrency_reference_v3/"
+	s.Description = "devctl controller"
+	s.Documentation = "https://etcd.io/docs/v3.7/dev-guide/api_concurrency_reference_v3/"
 	// Do not add After=etcd.service. Without a quorum, the controller still serves and reports that there is none.
 	var writable []string
 	if !a.Platform.Cloud() {
 		writable = []string{api.SnapshotsDir} // a separate volume that exists before systemd starts
 	}
 	s.hardening = hardening(writable, nil)
-	return s.unit("devctl-controller.service")
+	return s.Unit("devctl-controller.service")
 }
 
 // daemon returns a service that runs a subcommand of devctld.
-func daemon(subcommand string) service {
-	return service{
+func daemon(subcommand string) Service {
+	return Service{
 		wants:            []string{"network-online.target", setupUnit},
 		kind:             "notify",
 		environmentFiles: []string{api.NodeEnvFile, api.ClusterEnvFile, api.PlatformEnvFile},
-		start:            command{api.Daemon, subcommand},
+		Start:            Command{api.Daemon, subcommand},
 		restart:          "always",
-		startTimeout:     "infinity", // READY=1 may have to wait for a quorum
+		StartTimeout:     "infinity", // READY=1 may have to wait for a quorum
 		stopTimeout:      "15",
 	}
 }
@@ -143,10 +143,10 @@ func (a NodeArgs) etcd() Unit {
 	client, peer := fmt.Sprintf(":%d", api.EtcdClientPort), fmt.Sprintf(":%d", api.EtcdPeerPort)
 	own := api.NodePKIDir + "/" + api.EtcdPKIFolder
 	ca, cert, key := api.PKIDir+"/ca.crt", own+"/etcd.crt", own+"/etcd.key"
-	s := container{
-		image:      a.EtcdImage,
-		entrypoint: "/usr/local/bin/etcd",
-		args: []string{
+	s := Container{
+		Image:      a.EtcdImage,
+		Entrypoint: "/usr/local/bin/etcd",
+		Args: []string{
 			"--name=${DEVCTL_NODE}",
 			"--data-dir=" + api.EtcdDataDir,
 			"--initial-cluster-token=devctl-${DEVCTL_STACK}",
@@ -169,18 +169,18 @@ func (a NodeArgs) etcd() Unit {
 			// keys.
 			"--auto-compaction-mode=periodic", "--auto-compaction-retention=5m",
 		},
-		envFile: EtcdEnvFile,
+		EnvFile: EtcdEnvFile,
 		// etcd reads its certificate again for every connection. The container sees a renewed one only in a mounted folder.
 		// The CA's certificate is mounted as a file, because its folder also contains the key.
-		reads:    []string{ca, own},
-		writes:   []string{api.EtcdDataDir},
-		notifies: true,
-		grace:    10,
-	}.service()
-	s.description = "etcd member"
-	s.documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
+		Reads:    []string{ca, own},
+		Writes:   []string{api.EtcdDataDir},
+		Notifies: true,
+		Grace:    10,
+	}.Service()
+	s.Description = "etcd member"
+	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile, api.PlatformEnvFile}
-	s.startPre = command{api.Daemon, "etcd-prepare"}
-	s.startTimeout = "infinity" // finding a quorum may take long
-	return s.unit("etcd.service")
+	s.StartPre = Command{api.Daemon, "etcd-prepare"}
+	s.StartTimeout = "infinity" // finding a quorum may take long
+	return s.Unit("etcd.service")
 }

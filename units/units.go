@@ -1,5 +1,5 @@
 // Package units defines the systemd units of a node as typed values and renders them as text. Some come with a machine
-// (Node), others are deployed to it (Redis, HAProxy, Keepalived).
+// (Node), others are deployed to it. The packages of products build their units from a Container.
 //
 // It is pure: the same arguments always give the same bytes. The text works with systemd 252 and podman 4.3 (Debian 12,
 // local nodes) and with the newer versions of Fedora CoreOS.
@@ -24,47 +24,47 @@ type Unit struct {
 	Text string // content; ends with a newline
 }
 
-// service is a .service unit before rendering. It contains the keys that devctl's units use, in the order of the text.
+// Service is a .service unit before rendering. It contains the keys that devctl's units use, in the order of the text.
 // Keys without a value are omitted.
-type service struct {
-	description   string
-	documentation string   // location of the documentation
+type Service struct {
+	Description   string
+	Documentation string   // location of the documentation
 	wants         []string // units to start before this one, even if nothing else starts them
-	after         []string // units to start before this one, if they are started at all
-	before        []string // units to start after this one
+	After         []string // units to start before this one, if they are started at all
+	Before        []string // units to start after this one
 
 	kind             string   // Type=
 	notifyAccess     string   // which processes may send READY=1
 	delegate         bool     // the service manages its own cgroup subtree
 	killMode         string   // KillMode=
-	environment      []string // KEY=VALUE
+	Environment      []string // KEY=VALUE
 	environmentFiles []string // a leading - means that the file may be missing
-	startPre         command
-	start            command
-	startPost        command // the unit is active when this has ended
-	reload           command
-	yield            command // runs before stop; may fail
-	mend             command // runs after stop, to make the next start possible; may fail
-	stop             command
-	stopPost         command
+	StartPre         Command
+	Start            Command
+	StartPost        Command // the unit is active when this has ended
+	Reload           Command
+	Yield            Command // runs before stop; may fail
+	Mend             Command // runs after stop, to make the next start possible; may fail
+	stop             Command
+	stopPost         Command
 	remainAfterExit  bool
 	restart          string
 	attempts         int // starts until systemd gives up; 0: it never does
-	startTimeout     string
+	StartTimeout     string
 	stopTimeout      string
-	directory        string // in /run, created for the unit and kept when it stops
+	Directory        string // in /run, created for the unit and kept when it stops
 	hardening        []setting
 }
 
 // setting is one line of a section.
 type setting struct{ name, value string }
 
-// command is an argument list. systemd expands %N and ${VARIABLE} in it.
-type command []string
+// Command is an argument list. systemd expands %N and ${VARIABLE} in it.
+type Command []string
 
 // String returns the command in systemd's format. A long command has one option per line, so that a diff of two units
 // only shows the changed options.
-func (c command) String() string {
+func (c Command) String() string {
 	if len(c) <= 5 {
 		return strings.Join(c, " ")
 	}
@@ -89,22 +89,22 @@ const FirstRestart = 100 * time.Millisecond
 // setupUnit is the unit that nearly all others wait for.
 const setupUnit = "devctl-setup.service"
 
-// unit renders the service as a unit file with the given name.
-func (s service) unit(name string) Unit {
-	after := slices.Concat(s.wants, s.after)
+// Unit renders the service as a unit file with the given name.
+func (s Service) Unit(name string) Unit {
+	after := slices.Concat(s.wants, s.After)
 	// By default, systemd stops after 5 starts in 10 s, and nothing would start the unit again.
 	interval, burst := "0", ""
 	if s.attempts > 0 {
 		interval, burst = "infinity", strconv.Itoa(s.attempts)
 	}
 	head := []setting{
-		{"Description", s.description},
-		{"Documentation", s.documentation},
+		{"Description", s.Description},
+		{"Documentation", s.Documentation},
 		// Use Wants, not Requires: systemd 252 does not retry a unit after its requirement failed once. A unit that
 		// starts too early has no environment file and is restarted until the file exists.
 		{"Wants", strings.Join(s.wants, " ")},
 		{"After", strings.Join(after, " ")},
-		{"Before", strings.Join(s.before, " ")},
+		{"Before", strings.Join(s.Before, " ")},
 		{"StartLimitIntervalSec", interval},
 		{"StartLimitBurst", burst},
 	}
@@ -114,33 +114,33 @@ func (s service) unit(name string) Unit {
 		{"Delegate", yes(s.delegate)},
 		{"KillMode", s.killMode},
 	}
-	for _, e := range s.environment {
+	for _, e := range s.Environment {
 		body = append(body, setting{"Environment", e})
 	}
 	for _, f := range s.environmentFiles {
 		body = append(body, setting{"EnvironmentFile", f})
 	}
 	body = append(body,
-		setting{"ExecStartPre", s.startPre.String()},
-		setting{"ExecStart", s.start.String()},
-		setting{"ExecStartPost", s.startPost.String()},
-		setting{"ExecReload", s.reload.String()},
-		setting{"ExecStop", tolerant(s.yield)},
+		setting{"ExecStartPre", s.StartPre.String()},
+		setting{"ExecStart", s.Start.String()},
+		setting{"ExecStartPost", s.StartPost.String()},
+		setting{"ExecReload", s.Reload.String()},
+		setting{"ExecStop", tolerant(s.Yield)},
 		setting{"ExecStop", s.stop.String()},
 		// Run it with all rights (+) and ignore its failure (-), because otherwise the next commands would not run.
-		setting{"ExecStopPost", command{"-+" + api.Daemon, "ended", "%n"}.String()},
-		setting{"ExecStopPost", tolerant(s.mend)},
+		setting{"ExecStopPost", Command{"-+" + api.Daemon, "ended", "%n"}.String()},
+		setting{"ExecStopPost", tolerant(s.Mend)},
 		setting{"ExecStopPost", s.stopPost.String()},
 		setting{"RemainAfterExit", yes(s.remainAfterExit)},
 		setting{"Restart", s.restart},
 		setting{"RestartSec", fmt.Sprintf("%dms", FirstRestart.Milliseconds())},
-		setting{"TimeoutStartSec", s.startTimeout},
+		setting{"TimeoutStartSec", s.StartTimeout},
 		setting{"TimeoutStopSec", s.stopTimeout},
 		// The output of containers is passed through, so it is logged under the unit's name too.
 		setting{"SyslogIdentifier", "%N"},
 	)
-	if s.directory != "" {
-		body = append(body, setting{"RuntimeDirectory", s.directory}, setting{"RuntimeDirectoryPreserve", "yes"})
+	if s.Directory != "" {
+		body = append(body, setting{"RuntimeDirectory", s.Directory}, setting{"RuntimeDirectoryPreserve", "yes"})
 	}
 
 	var options []*unit.UnitOption
@@ -164,7 +164,7 @@ func (s service) unit(name string) Unit {
 }
 
 // tolerant returns a command whose failure is ignored.
-func tolerant(c command) string {
+func tolerant(c Command) string {
 	if len(c) == 0 {
 		return ""
 	}

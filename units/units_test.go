@@ -1,4 +1,4 @@
-package units
+package units_test
 
 import (
 	"bytes"
@@ -15,6 +15,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/haproxy"
+	"devctl/internal/keepalived"
+	"devctl/internal/redis"
+	. "devctl/units"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -37,16 +41,16 @@ func rendered() map[string]Unit {
 		add(filepath.Join("cloud", string(role)), Node(role, cloud)...)
 	}
 	add("services",
-		Redis(1, "localhost/devctl/redis:0123456789ab"),
-		HAProxy("localhost/devctl/haproxy:0123456789ab"),
-		Keepalived("localhost/devctl/keepalived:0123456789ab"),
-		Sentinel("localhost/devctl/redis:0123456789ab"),
-		Server(api.Service{
+		redis.MemberUnit(1, "localhost/devctl/redis:0123456789ab"),
+		haproxy.Unit("localhost/devctl/haproxy:0123456789ab"),
+		keepalived.Unit("localhost/devctl/keepalived:0123456789ab"),
+		redis.SentinelUnit("localhost/devctl/redis:0123456789ab"),
+		redis.ServerUnit(api.Service{
 			Name: "cache_redis", Image: "localhost/devctl/redis:0123456789ab", StopGrace: 10, Instances: 3, Memory: 1 << 27,
 			Files: []api.File{{Path: "/etc/server.conf"}}, Volumes: []api.Volume{{Name: "cache_redis-2", Target: "/var/lib/redis"}},
 		}, 2),
-		Endpoint(),
-		ServicesProxy("localhost/devctl/haproxy:0123456789ab", ""),
+		Endpoint("haproxy.service"),
+		haproxy.ServicesUnit("localhost/devctl/haproxy:0123456789ab", ""),
 		Run(api.Service{
 			Name: "clean", Image: "localhost/devctl-services/clean:0123456789ab", StopGrace: 10, Command: []string{"tidy", "--all of it"},
 			Memory: 1 << 20, Trigger: &api.Trigger{Schedule: "0 3 * * *", Timeout: 600, Attempts: 3},
@@ -79,7 +83,7 @@ func TestGolden(t *testing.T) {
 	for name, u := range all {
 		file := filepath.Join("testdata", name)
 		if *update {
-			write(t, file, u.Text)
+			Write(t, file, u.Text)
 		}
 		want, err := os.ReadFile(file)
 		if err != nil {
@@ -130,11 +134,11 @@ func TestVerifyFindsMistakes(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, want string }{
 		"unknown key":     {"KillMode=", "KillModus=", "Unknown key 'KillModus' in section [Service]"},
 		"bad value":       {"Restart=always", "Restart=sometimes", "Failed to parse service restart specifier"},
-		"missing program": {podman, "/usr/bin/podmann", "Command /usr/bin/podmann is not executable"},
+		"missing program": {Podman, "/usr/bin/podmann", "Command /usr/bin/podmann is not executable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := HAProxy("localhost/devctl/haproxy:0123456789ab")
+			u := haproxy.Unit("localhost/devctl/haproxy:0123456789ab")
 			u.Text = strings.ReplaceAll(u.Text, c.old, c.new)
 			if out := verify(t, u); !strings.Contains(out, c.want) {
 				t.Errorf("verify says %q, want %q in it", out, c.want)
@@ -147,9 +151,9 @@ func TestVerifyFindsMistakes(t *testing.T) {
 func verify(t *testing.T, u Unit) string {
 	t.Helper()
 	root := t.TempDir()
-	for _, program := range []string{podman, nft, api.Daemon, "/bin/sh"} {
+	for _, program := range []string{Podman, NFT, api.Daemon, "/bin/sh"} {
 		file := filepath.Join(root, program)
-		write(t, file, "#!/bin/sh\n")
+		Write(t, file, "#!/bin/sh\n")
 		if err := os.Chmod(file, 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +163,7 @@ func verify(t *testing.T, u Unit) string {
 	if err := os.CopyFS(filepath.Join(root, own), os.DirFS(own)); err != nil {
 		t.Fatalf("copy systemd's units: %v", err)
 	}
-	write(t, filepath.Join(root, "etc/systemd/system", u.Name), u.Text)
+	Write(t, filepath.Join(root, "etc/systemd/system", u.Name), u.Text)
 
 	cmd := exec.Command("systemd-analyze", "verify", "--man=no", "--root="+root, u.Name)
 	var out bytes.Buffer
@@ -200,7 +204,7 @@ func TestEveryUnitIsDocumentedAndComesBack(t *testing.T) {
 
 func TestRedisShards(t *testing.T) {
 	t.Parallel()
-	u := Redis(12, "localhost/devctl/redis:x")
+	u := redis.MemberUnit(12, "localhost/devctl/redis:x")
 	if u.Name != "redis-12.service" {
 		t.Errorf("Name = %q, want redis-12.service", u.Name)
 	}
@@ -214,27 +218,6 @@ func TestRedisShards(t *testing.T) {
 		if !strings.Contains(u.Text, want) {
 			t.Errorf("no %q in:\n%s", want, u.Text)
 		}
-	}
-}
-
-// TestEtcdSeesOnlyItsKeys checks that a vulnerability in etcd does not expose the CA's key or the controller's.
-func TestEtcdSeesOnlyItsKeys(t *testing.T) {
-	t.Parallel()
-	text := NodeArgs{EtcdImage: "localhost/devctl/etcd:x"}.etcd().Text
-	for _, secret := range []string{"ca.key", "controller.", "node.key", "=" + api.PKIDir + ":", "=" + api.NodePKIDir + ":"} {
-		if strings.Contains(text, secret) {
-			t.Errorf("etcd's unit names %q", secret)
-		}
-	}
-}
-
-func write(t *testing.T, file, content string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-		t.Fatal(err)
 	}
 }
 

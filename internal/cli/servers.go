@@ -14,8 +14,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
+	"devctl/internal/redis"
 	"devctl/stacks"
-	"devctl/units"
 )
 
 const serverTimeout = 2 * time.Minute
@@ -183,7 +183,7 @@ runs on the server's node.`,
 					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.command("redis show "+s.Name)+" shows its state")
 				}
 				enter := enterContainer(d, fmt.Sprintf("%s%s-%d", api.InstancePrefix, s.Service(), max(1, s.Primary)), "--env=REDISCLI_AUTH")
-				return runOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", units.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
+				return runOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", redis.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
 			})
 		},
 	}

@@ -11,7 +11,6 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/redis"
-	"devctl/units"
 )
 
 // yieldTimeout is how long a Redis that has to stop may look for a replica that takes over. After that it stops anyway,
@@ -45,9 +44,9 @@ func yield(ctx context.Context, get getter, log *slog.Logger) error {
 
 // shardOf reads from the environment of a Redis member which shard it belongs to.
 func shardOf(get getter) (int, error) {
-	shard, err := strconv.Atoi(get(units.KeyShard))
+	shard, err := strconv.Atoi(get(redis.KeyShard))
 	if err != nil {
-		return 0, fmt.Errorf("%s is not a shard number: %w", units.KeyShard, err)
+		return 0, fmt.Errorf("%s is not a shard number: %w", redis.KeyShard, err)
 	}
 	return shard, nil
 }

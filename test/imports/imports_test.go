@@ -98,6 +98,8 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/rediscluster/status.go", "the same state is the same status"},
 	{"internal/keepalived", "renders configuration"},
 	{"internal/haproxy/config.go", "renders configuration"},
+	{"internal/haproxy/units.go", "renders units"},
+	{"internal/redis/units.go", "renders units"},
 	{"internal/redis/config.go", "renders configuration"},
 	{"internal/redis/plan.go", "decides from a picture of the cluster"},
 	{"internal/redis/placement.go", "decides from a picture of the cluster"},

@@ -26,7 +26,7 @@ var Kind = kind.Kind{
 }
 
 // unitName is the unit that makes a node a load balancer.
-var unitName = units.HAProxy("").Name
+var unitName = haproxy.Unit("").Name
 
 // Runs reports whether an assignment makes its node a load balancer.
 func Runs(a api.Assignment) bool { return a.Unit == unitName }
@@ -36,7 +36,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	balancers := Nodes(d, current)
 	var out []kind.Unit
 	for _, b := range balancers {
-		unit := units.HAProxy(d.Images.HAProxy)
+		unit := haproxy.Unit(d.Images.HAProxy)
 		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: haproxy.Files(d.Balancer, b), Dirs: haproxy.Dirs(), Service: api.ServiceBalancer, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: fmt.Sprintf("one of %d load balancers", len(balancers))})
 	}
@@ -84,7 +84,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 	reason := "keeps " + d.Endpoint.Address + " available"
 	for i, b := range balancers {
 		if d.Endpoint.Platform.Cloud() {
-			unit := units.Endpoint()
+			unit := units.Endpoint(unitName)
 			files := endpoint.Files(d.Endpoint, d.Balancer.StatsPort)
 			a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Endpoint: d.Endpoint.Address, Service: api.ServiceBalancer}
 			out = append(out, kind.Unit{Assignment: a, Reason: reason})
@@ -92,7 +92,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 		if d.Endpoint.Platform == api.PlatformDigitalOcean {
 			continue
 		}
-		unit := units.Keepalived(d.Images.Keepalived)
+		unit := keepalived.Unit(d.Images.Keepalived)
 		peers := slices.DeleteFunc(slices.Clone(balancers), func(p api.Identity) bool { return p.Name == b.Name })
 		files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, b, peers, priority(i))
 		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Service: api.ServiceBalancer}

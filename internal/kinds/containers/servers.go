@@ -61,7 +61,7 @@ func (i instance) address() netip.AddrPort {
 
 // copyUnit returns the unit of a copy of a Redis server.
 func (i instance) copyUnit() kind.Unit {
-	unit, address := units.Server(i.service, i.number), i.address().String()
+	unit, address := redis.ServerUnit(i.service, i.number), i.address().String()
 	files := []api.File{redis.At(i.service.Files[0], address)}
 	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
 	files = append(files, redis.JoinFile(unit.Name, i.server.Group, address))
@@ -196,7 +196,7 @@ func bit(b bool) int {
 // sentinels returns the units of the Redis Sentinels, and their addresses (host:port).
 func sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, addresses []string) {
 	for _, n := range sentinelNodes(d, current) {
-		unit := units.Sentinel(d.Images.Redis)
+		unit := redis.SentinelUnit(d.Images.Redis)
 		at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 })
 		files, dirs := redis.SentinelFiles(d.Servers[at].Manager)
 		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Service: api.ServiceSentinel}

@@ -62,7 +62,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		public = d.Endpoint.Address
 	}
 	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
-		unit := units.ServicesProxy(d.Images.HAProxy, public)
+		unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
 		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Service: api.ServiceProxy, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}

@@ -10,7 +10,6 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
-	"devctl/units"
 )
 
 // place returns the unit of each member.
@@ -18,7 +17,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
 	for _, m := range p.place(current) {
-		unit := units.Redis(m.shard, d.Images.Redis)
+		unit := redis.MemberUnit(m.shard, d.Images.Redis)
 		files, dirs := redis.Files(d.Redis, m.shard, p.node(m.node))
 		a := api.Assignment{Node: m.node, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Shard: m.shard, Service: api.ServiceRedis}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Redis, Reason: m.reason})

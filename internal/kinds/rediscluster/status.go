@@ -8,7 +8,6 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
-	"devctl/units"
 )
 
 // Slots is the number of hash slots of any Redis Cluster.
@@ -33,7 +32,7 @@ func fullDisks(v kind.View) []string {
 		for _, r := range n.Redis {
 			if r.DiskFull {
 				out = append(out, fmt.Sprintf("the disk of %s on %s is full; free space for %s there, and Redis continues by itself",
-					units.Redis(r.Shard, "").Name, n.Name, redis.DataFolder(r.Shard)))
+					redis.MemberUnit(r.Shard, "").Name, n.Name, redis.DataFolder(r.Shard)))
 			}
 		}
 	}
@@ -46,7 +45,7 @@ func bypassing(v kind.View) []string {
 	for _, n := range v.Nodes {
 		for _, r := range n.Redis {
 			if r.Direct && v.Deployment.Redis.Endpoint != "" {
-				return []string{fmt.Sprintf("%s on %s does not send clients to the endpoint yet", units.Redis(r.Shard, "").Name, n.Name)}
+				return []string{fmt.Sprintf("%s on %s does not send clients to the endpoint yet", redis.MemberUnit(r.Shard, "").Name, n.Name)}
 			}
 		}
 	}

@@ -1,0 +1,64 @@
+package haproxy
+
+import (
+	"path"
+	"strings"
+
+	"devctl/internal/api"
+	"devctl/units"
+)
+
+// Unit returns the unit of the load balancer on a worker. Its haproxy.cfg is in api.ServicesDir, its runtime API at
+// api.HAProxySocket. A reload starts new workers and drops no connections.
+func Unit(image string) units.Unit {
+	const name = "haproxy.service"
+	sockets := path.Dir(api.HAProxySocket)
+	s := container(name, image, sockets)
+	s.Description = "HAProxy in front of the Redis primaries"
+	s.Directory = strings.TrimPrefix(sockets, "/run/") // on a tmpfs, so a reboot deletes it
+	return s.Unit(name)
+}
+
+// ServicesUnit returns the unit of the HAProxy in front of the services from Compose files. It runs on every worker, and
+// makes all addresses in ServiceNetwork lead to itself, and also the endpoint's address if this is not in the stack's network.
+// Its haproxy.cfg is in api.ServicesDir. After a reload, open connections continue.
+func ServicesUnit(image, endpoint string) units.Unit {
+	own := "ip route replace local " + units.ServiceNetwork + " dev lo"
+	if endpoint != "" {
+		own += " && ip route replace local " + endpoint + " dev lo"
+	}
+	sockets := path.Dir(api.ServicesProxySocket)
+	s := container(units.ServicesProxyName, image, sockets)
+	s.Description = "HAProxy in front of the stack's own services"
+	s.Directory = strings.TrimPrefix(sockets, "/run/")
+	s.Start = append(s.Start, "-S", api.ServicesProxySocket+",mode,600")
+	s.Before = []string{units.ServicesReachable}
+	// HAProxy ignores the signal while it starts. systemd ends the loop after 90 s, and the old configuration stays.
+	s.Reload = units.Command{"/bin/sh", "-c", "'until " + s.Reload.String() + " && " + api.Daemon + " loaded; do sleep 1; done'"}
+	// While no container runs, podman's bridge and its route do not exist. Without the second route, packets for a
+	// container that has just ended would leave the node.
+	//
+	// The bridge has the hardware address of one of its containers. When this one ends, the address changes, and the others
+	// would send to the old one for half a minute. With arp_notify, the kernel tells them.
+	s.StartPre = units.Command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096'"}
+	return s.Unit(units.ServicesProxyName)
+}
+
+// container returns a service that runs HAProxy with the haproxy.cfg of the unit.
+func container(name, image string, writes ...string) units.Service {
+	s := units.Container{
+		Image:      image,
+		Entrypoint: "haproxy",
+		Args:       []string{"-Ws", "-f", units.Config(name, "haproxy.cfg")}, // master and workers; READY=1 when they listen
+		Reads:      []string{units.Config(name)},
+		Writes:     writes,
+		// It starts as root and binds its ports. Then it continues as its own user in an empty root folder. The master
+		// sends signals to the workers.
+		Capabilities: []string{"KILL", "NET_BIND_SERVICE", "SETGID", "SETUID", "SYS_CHROOT"},
+		Notifies:     true,
+		Grace:        10,
+	}.Service()
+	s.Documentation = "https://docs.haproxy.org/2.6/management.html"
+	s.Reload = units.Command{units.Podman, "kill", "--signal=USR2", "%N"}
+	return s
+}

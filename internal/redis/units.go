@@ -1,0 +1,82 @@
+package redis
+
+import (
+	"fmt"
+	"path"
+	"strconv"
+
+	"devctl/internal/api"
+	"devctl/units"
+)
+
+// KeyShard is the environment variable with the shard of a Redis member.
+const KeyShard = "DEVCTL_SHARD"
+
+// MemberUnit returns the unit of a shard's member on a data node. Shards start at 1. Its redis.conf and users.acl are in
+// api.ServicesDir, its append-only file and nodes.conf in api.DataDir. Before a clean stop, a replica takes over.
+func MemberUnit(shard int, image string) units.Unit {
+	name := fmt.Sprintf("redis-%d.service", shard)
+	s := units.Container{
+		Image:      image,
+		Entrypoint: "redis-server",
+		// Redis sends READY=1 when it has loaded its data, but only with the option --supervised.
+		Args:     []string{units.Config(name, "redis.conf"), "--supervised", "systemd", "--daemonize", "no"},
+		Reads:    []string{units.Config(name)},
+		Writes:   []string{units.Data(name)},
+		Notifies: true,
+		Grace:    30, // waits up to 10 s for its replicas, then flushes the append-only file
+	}.Service()
+	s.Description = fmt.Sprintf("Redis Cluster member of shard %d", shard)
+	s.Documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/scaling/"
+	s.Environment = []string{fmt.Sprintf("%s=%d", KeyShard, shard)}
+	s.Yield = units.Command{api.Daemon, "yield"}
+	s.Mend = units.Command{api.Daemon, "mend"}
+	s.StartTimeout = "infinity" // loading the data may take long
+	return s.Unit(name)
+}
+
+// ServerSocket is where a Redis server on request also listens, inside its container.
+const ServerSocket = "/tmp/redis.sock"
+
+// ServerUnit returns the unit of one copy of a Redis server on request. It uses the node's network: a network of its own would take
+// longer to create than the container.
+func ServerUnit(server api.Service, number int) units.Unit {
+	name := units.InstanceName(server, number)
+	file, volume := server.Files[0].Path, server.Volumes[0]
+	s := units.Container{
+		Image:      server.Image,
+		Entrypoint: "redis-server",
+		Args:       []string{file, "--unixsocket", ServerSocket, "--supervised", "systemd"},
+		Volumes:    []string{units.Config(name, units.InstanceFile(0)) + ":" + file + ":ro", volume.Name + ":" + volume.Target},
+		Notifies:   true,
+		Grace:      server.StopGrace,
+	}.Service()
+	s.Description = fmt.Sprintf("Copy %d of the Redis server %s", number, server.Name)
+	s.Documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/replication/"
+	s.Host(server)
+	s.StartTimeout = "infinity" // loading the data may take long
+	if server.Instances > 1 {
+		s.StartPost = units.Command{api.Daemon, "join", "%n"}
+	}
+	return s.Unit(name)
+}
+
+// SentinelUnit returns the unit of a Redis Sentinel, which replaces the primaries of Redis servers on request. It writes what it knows
+// to a file with its data. Its users.acl is in api.ServicesDir.
+func SentinelUnit(image string) units.Unit {
+	const name = "sentinel.service"
+	s := units.Container{
+		Image:      image,
+		Entrypoint: "/bin/sh",
+		// It rewrites this file, which must exist.
+		Args: []string{"-c", `'touch "$$0" && exec redis-server "$$0" --sentinel "$$@"'`, path.Join(units.Data(name), "sentinel.conf"),
+			"--port", strconv.Itoa(api.SentinelPort), "--aclfile", units.Config(name, "users.acl"), "--dir", units.Data(name), "--supervised", "systemd", "--daemonize", "no"},
+		Reads:    []string{units.Config(name)},
+		Writes:   []string{units.Data(name)},
+		Notifies: true,
+		Grace:    5,
+	}.Service()
+	s.Description = "Redis Sentinel for the Redis servers with replicas"
+	s.Documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/"
+	return s.Unit(name)
+}
