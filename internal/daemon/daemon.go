@@ -10,8 +10,8 @@ import (
 	"log/slog"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
-	"time"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/sync/errgroup"
@@ -20,13 +20,11 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/controller"
 	"devctl/internal/etcdmember"
-	"devctl/internal/haproxy"
-	"devctl/internal/redis"
 	"devctl/internal/version"
 	"devctl/units"
 )
 
-const usage = `usage: devctld COMMAND
+var usage = `usage: devctld COMMAND
 
 Runs on the nodes of a stack, as systemd units that come with the machine:
 
@@ -36,22 +34,13 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   disk          mount the disk for volumes (data nodes on clouds)
   etcd-prepare  decide how etcd starts (main nodes)
   etcd-gate     pass clients on to etcd, and limit what each node sends (main nodes)
-  yield         let a replica take over from a Redis that stops (data nodes)
-  mend          let a Redis start again that has failed (data nodes)
   controller    serve the API, and lead if elected (main nodes)
   endpoint      keep the stack's address at this node while it should be here (clouds)
   fence UNIT COMMAND...
                 start a singleton, and confirm that no other node may run it (workers)
-  loaded        wait until the proxy of the services has loaded its configuration (workers)
-  join UNIT     make a copy of a Redis server on request its primary or a replica (workers)
-  drain NAME    let the clients of a container finish before it stops (workers)
-  leave         let clients finish before the endpoint moves away (workers)
-  ended UNIT    decide when systemd starts a unit again that has just ended
+` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
   version       print the version
 `
-
-// loadedTimeout is the time in which a busy machine starts the proxy's new workers. After it, the proxy gets another signal.
-const loadedTimeout = 10 * time.Second
 
 // Exit codes.
 const (
@@ -62,9 +51,12 @@ const (
 
 // Main runs one subcommand until it is done or gets SIGTERM or SIGINT. It returns the exit code.
 func Main(args []string, stdout, stderr io.Writer) int {
+	command, ofKind := commandOfKinds(args)
 	wanted := 1
 	switch {
-	case len(args) > 0 && (args[0] == "ended" || args[0] == "join" || args[0] == "drain"):
+	case ofKind:
+		wanted = len(strings.Fields(command.Use))
+	case len(args) > 0 && args[0] == "ended":
 		wanted = 2
 	case len(args) > 2 && args[0] == "fence":
 		wanted = len(args)
@@ -87,10 +79,6 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = prepareEtcd
 	case "etcd-gate":
 		run = gateEtcd
-	case "yield":
-		run = yield
-	case "mend":
-		run = mend
 	case "controller":
 		run = runController
 	case "endpoint":
@@ -99,26 +87,19 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = func(ctx context.Context, get getter, log *slog.Logger) error {
 			return fence(ctx, args[1], args[2:], get, log)
 		}
-	case "loaded":
-		run = func(ctx context.Context, _ getter, _ *slog.Logger) error {
-			ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
-			defer cancel()
-			return haproxy.Loaded(ctx)
-		}
-	case "join":
-		run = func(ctx context.Context, _ getter, log *slog.Logger) error { return redis.JoinUnit(ctx, args[1], log) }
-	case "drain":
-		run = func(ctx context.Context, _ getter, _ *slog.Logger) error { return drain(ctx, args[1]) }
-	case "leave":
-		run = leave
 	case "ended":
 		run = func(ctx context.Context, get getter, log *slog.Logger) error { return ended(ctx, args[1], get, log) }
 	case "version":
 		_, _ = fmt.Fprintln(stdout, version.Version)
 		return exitOK
 	default:
-		_, _ = fmt.Fprintf(stderr, "devctld: unknown command %q\n\n%s", args[0], usage)
-		return exitUsage
+		if !ofKind {
+			_, _ = fmt.Fprintf(stderr, "devctld: unknown command %q\n\n%s", args[0], usage)
+			return exitUsage
+		}
+		run = func(ctx context.Context, get getter, log *slog.Logger) error {
+			return command.Run(ctx, newCall(args[1:], get, log))
+		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()

@@ -71,6 +71,9 @@ func TestMainUsage(t *testing.T) {
 	}{
 		{nil, 2, "", usage},
 		{[]string{"agent", "controller"}, 2, "", usage},
+		{[]string{"join"}, 2, "", usage},
+		{[]string{"yield", "now"}, 2, "", usage},
+		{[]string{"mend"}, 0, "", ""},
 		{[]string{"ended"}, 2, "", usage},
 		{[]string{"agnet"}, 2, "", "devctld: unknown command \"agnet\"\n\n" + usage},
 		{[]string{"version"}, 0, version.Version + "\n", ""},

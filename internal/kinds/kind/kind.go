@@ -11,8 +11,8 @@ import (
 	"devctl/internal/api"
 )
 
-// Kind is a kind of service. Any field may be missing. All functions except Attend, Renew and Keeper are pure. They get sorted
-// nodes and assignments.
+// Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. They get
+// sorted nodes and assignments.
 type Kind struct {
 	// Role is the role of the nodes that may read Secrets and run Attend.
 	Role    api.Role
@@ -33,7 +33,8 @@ type Kind struct {
 	Renews func(a api.Assignment, before, after string) bool
 	Renew  func(ctx context.Context, n Node, a api.Assignment, files []api.File) error
 	// Keeper is called once by each controller.
-	Keeper func(c Controller) Keeper
+	Keeper   func(c Controller) Keeper
+	Commands []Command
 }
 
 // Password is a secret whose old value stays valid for a while. Without Former, the new value is only used once all copies of the

@@ -31,8 +31,9 @@ var Kind = kind.Kind{
 	Renews: func(a api.Assignment, before, after string) bool {
 		return a.Shard > 0 && redis.Renews(before, after)
 	},
-	Renew:  renew,
-	Keeper: func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
+	Renew:    renew,
+	Commands: commands,
+	Keeper:   func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
 }
 
 // renew gives a running member its new files.

@@ -1,10 +1,9 @@
-package daemon
+package containers
 
 import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"log/slog"
 	"net/netip"
 	"os"
 	"slices"
@@ -14,24 +13,44 @@ import (
 
 	"devctl/internal/backoff"
 	"devctl/internal/haproxy"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/redis"
 	"devctl/units"
 )
+
+var commands = []kind.Command{
+	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
+	{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
+	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
+	{Use: "leave", Help: "let clients finish before the endpoint moves away (workers)", Run: leave},
+}
+
+// loadedTimeout is the time in which a busy machine starts the proxy's new workers. After it, the proxy gets another signal.
+const loadedTimeout = 10 * time.Second
+
+func loaded(ctx context.Context, _ kind.Call) error {
+	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
+	defer cancel()
+	return haproxy.Loaded(ctx)
+}
+
+func join(ctx context.Context, c kind.Call) error { return redis.JoinUnit(ctx, c.Args[0], c.Log) }
 
 // drainTime is how long open connections can delay a stop. In this time, the proxies have noticed that an instance refuses new ones.
 const drainTime = 3 * time.Second
 
 // drain runs before a container is stopped. It refuses new connections, so the proxies give them to another instance, and lets the
 // open ones finish. The rule ends with the container's network.
-func drain(ctx context.Context, container string) error {
+func drain(ctx context.Context, c kind.Call) error {
 	if crashed() {
 		return nil
 	}
-	pid, err := output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", container)
+	pid, err := c.Output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", c.Args[0])
 	if err != nil {
 		return err
 	}
 	const rules = "table inet drain { chain input { type filter hook input priority 0; iif != lo " + newConnection + " reject with tcp reset; }; }"
-	if _, err := output(ctx, "nsenter", "--net", "--target="+pid, "nft", rules); err != nil {
+	if _, err := c.Output(ctx, "nsenter", "--net", "--target="+pid, "nft", rules); err != nil {
 		return err
 	}
 	return waitIdle(ctx, pid, func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
@@ -44,24 +63,24 @@ const newConnection = "tcp flags & (syn | ack) == syn"
 
 // leave runs before keepalived gives up the endpoint's address, which breaks all connections to it. Clients of the stack's own
 // services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
-func leave(ctx context.Context, get getter, _ *slog.Logger) error {
-	n, err := parseNode(get)
+func leave(ctx context.Context, c kind.Call) error {
+	n, err := c.Node()
 	config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no ports
 	ports := haproxy.Published(string(config))
 	if err != nil || len(ports) == 0 || crashed() {
 		return err
 	}
 	rules := fmt.Sprintf("table inet leave { set ports { type inet_service; timeout %s; elements = { %s }; }; chain input { type filter hook input priority 0; "+
-		"ip daddr != { %s, %s } tcp dport @ports %s drop; }; }", 2*drainTime, strings.Join(ports, ", "), n.Identity.Address, units.ServiceNetwork, newConnection)
-	if _, err := output(ctx, "nft", "table inet leave; delete table inet leave; "+rules); err != nil {
+		"ip daddr != { %s, %s } tcp dport @ports %s drop; }; }", 2*drainTime, strings.Join(ports, ", "), n.Address, units.ServiceNetwork, newConnection)
+	if _, err := c.Output(ctx, "nft", "table inet leave; delete table inet leave; "+rules); err != nil {
 		return err
 	}
 	// After a reload, HAProxy closes each HTTP connection when it is between two requests.
-	if _, err := output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
+	if _, err := c.Output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
 		return err
 	}
 	return waitIdle(ctx, "self", func(local netip.AddrPort) bool {
-		inside := local.Addr().String() == n.Identity.Address || netip.MustParsePrefix(units.ServiceNetwork).Contains(local.Addr())
+		inside := local.Addr().String() == n.Address || netip.MustParsePrefix(units.ServiceNetwork).Contains(local.Addr())
 		return !inside && slices.Contains(ports, fmt.Sprint(local.Port()))
 	})
 }

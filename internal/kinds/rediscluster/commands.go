@@ -1,17 +1,22 @@
-package daemon
+package rediscluster
 
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"strconv"
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
+
+var commands = []kind.Command{
+	{Use: "yield", Help: "let a replica take over from a Redis that stops (data nodes)", Run: yield},
+	{Use: "mend", Help: "let a Redis start again that has failed (data nodes)", Run: mend},
+}
 
 // yieldTimeout is how long a Redis that has to stop may look for a replica that takes over. After that it stops anyway,
 // and the others detect its failure.
@@ -19,12 +24,12 @@ const yieldTimeout = 5 * time.Second
 
 // yield runs before a Redis of this node is stopped normally. The reason may be a shutdown, a new configuration, or
 // another node that now has its work. If it is a primary, a replica takes over first.
-func yield(ctx context.Context, get getter, log *slog.Logger) error {
-	n, err := parseNode(get)
+func yield(ctx context.Context, c kind.Call) error {
+	n, err := c.Node()
 	if err != nil {
 		return err
 	}
-	shard, err := shardOf(get)
+	shard, err := shardOf(c)
 	if err != nil {
 		return err
 	}
@@ -34,19 +39,36 @@ func yield(ctx context.Context, get getter, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("read the password of Redis' admin: %w", err)
 	}
-	address := net.JoinHostPort(n.Identity.Address, strconv.Itoa(api.RedisPort(shard)))
+	address := net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(shard)))
 	heir, err := redis.Yield(ctx, address, redis.Credentials{User: api.RedisUserAdmin, Password: string(password)})
 	if err == nil && heir != "" {
-		log.Info("handed over", "shard", shard, "to", heir)
+		c.Log.Info("handed over", "shard", shard, "to", heir)
 	}
 	return err
 }
 
 // shardOf reads from the environment of a Redis member which shard it belongs to.
-func shardOf(get getter) (int, error) {
-	shard, err := strconv.Atoi(get(redis.KeyShard))
+func shardOf(c kind.Call) (int, error) {
+	shard, err := strconv.Atoi(c.Getenv(redis.KeyShard))
 	if err != nil {
 		return 0, fmt.Errorf("%s is not a shard number: %w", redis.KeyShard, err)
 	}
 	return shard, nil
+}
+
+// mend runs after a Redis member of this node has exited. Redis exits with 1 if it cannot read its log, and the next start
+// would fail as well. After a crash there is no need to read the whole log, which would only delay the restart.
+func mend(_ context.Context, c kind.Call) error {
+	if c.Getenv("EXIT_STATUS") != "1" {
+		return nil
+	}
+	shard, err := shardOf(c)
+	if err != nil {
+		return err
+	}
+	holes, err := redis.MendLog(redis.DataFolder(shard))
+	if holes > 0 && err == nil {
+		c.Log.Info("repaired Redis' log, which had holes from a full disk", "holes", holes)
+	}
+	return err
 }

@@ -1,0 +1,40 @@
+package daemon
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"devctl/internal/api"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+)
+
+// usageOfKinds returns a line for each command of the kinds of services.
+func usageOfKinds() (text string) {
+	for _, k := range kinds.All {
+		for _, c := range k.Commands {
+			text += fmt.Sprintf("  %-13s %s\n", c.Use, c.Help)
+		}
+	}
+	return text
+}
+
+// commandOfKinds returns the one that the first argument names.
+func commandOfKinds(args []string) (kind.Command, bool) {
+	for _, k := range kinds.All {
+		for _, c := range k.Commands {
+			if len(args) > 0 && args[0] == strings.Fields(c.Use)[0] {
+				return c, true
+			}
+		}
+	}
+	return kind.Command{}, false
+}
+
+func newCall(args []string, get getter, log *slog.Logger) kind.Call {
+	return kind.Call{Args: args, Log: log, Getenv: get, Output: output, Node: func() (api.Identity, error) {
+		n, err := parseNode(get)
+		return n.Identity, err
+	}}
+}

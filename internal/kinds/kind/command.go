@@ -1,0 +1,26 @@
+package kind
+
+import (
+	"context"
+	"log/slog"
+
+	"devctl/internal/api"
+)
+
+// Command is a subcommand of devctld that the units of a kind run, for example before they stop.
+type Command struct {
+	Use  string // its name, and a word for each argument
+	Help string
+	Run  func(ctx context.Context, c Call) error
+}
+
+// Call is what a command can use on its node.
+type Call struct {
+	Args []string
+	Log  *slog.Logger
+	// Getenv returns a value of the unit's or the node's environment, or "".
+	Getenv func(key string) string
+	Node   func() (api.Identity, error)
+	// Output runs a program and returns what it prints.
+	Output func(ctx context.Context, name string, args ...string) (string, error)
+}
