@@ -13,6 +13,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/plan"
 	"devctl/units"
 )
@@ -58,7 +59,9 @@ func (s state) awaited(ops []plan.Operation) func(api.Assignment) bool {
 	for _, op := range ops { // after a rollback, for example
 		broken[op.Assignment.Service] = false
 	}
-	return func(a api.Assignment) bool { return !a.Once() && !api.IsRedisServer(a.Service) && !broken[a.Service] }
+	return func(a api.Assignment) bool {
+		return !a.Once() && !kinds.RolloutOf(a.Service).Independent && !broken[a.Service]
+	}
 }
 
 // judgeServices remembers the services once all of them work. If a new version of one keeps failing, it deploys the

@@ -14,8 +14,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 )
 
-// unknownSentinel is the engine's placeholder for a value that is not known before the update.
-const unknownSentinel = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
+// unknownPlaceholder is the engine's placeholder for a value that is not known before the update.
+const unknownPlaceholder = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 
 // translator converts the engine's events of one run into Events.
 type translator struct {
@@ -256,7 +256,7 @@ const internal = "__"
 func masked(v any) any {
 	switch v := v.(type) {
 	case string:
-		if v == unknownSentinel {
+		if v == unknownPlaceholder {
 			return "[unknown]"
 		}
 	case []any:

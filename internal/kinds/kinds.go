@@ -2,6 +2,8 @@
 package kinds
 
 import (
+	"cmp"
+
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
@@ -12,3 +14,13 @@ import (
 
 // All contains each kind, in the order in which new services start.
 var All = []kind.Kind{rediscluster.Kind, balancer.Kind, containers.Kind, redisservers.Kind, redisbackups.Kind}
+
+// RolloutOf returns how a service changes.
+func RolloutOf(service string) (out kind.Rollout) {
+	for i := range All {
+		if rollout := All[i].Rollout; rollout != nil {
+			out = cmp.Or(out, rollout(service))
+		}
+	}
+	return out
+}

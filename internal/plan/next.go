@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds"
 	"devctl/units"
 )
 
@@ -61,7 +62,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		case waits(op, ops, current, now), ends(op, now) && !routed(ops, current, now):
 		case units.IsImage(op.Assignment.Unit), yields(op, ops):
 			out = append(out, op)
-		case leaves(op, ops, current) && !api.IsRedisServer(op.Assignment.Service) && !proven(ops, current, now):
+		case leaves(op, ops, current) && !kinds.RolloutOf(op.Assignment.Service).Independent && !proven(ops, current, now):
 		case leaves(op, ops, current) && !ends(op, now) && !slices.ContainsFunc(ops, op.continued):
 			out = append(out, op)
 		case op.Creates() && !slices.ContainsFunc(ops, func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
@@ -208,7 +209,7 @@ func nextInstances(ops, all []Operation, starting bool, current []api.Assignment
 		return serviceOf(a) == service && !leaves && !now.Done(a)
 	})
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
-	if api.IsRedisServer(service) {                                                             // a durable primary refuses writes if its last replica goes before it knows
+	if kinds.RolloutOf(service).DeletesLast {
 		slices.Reverse(ops)
 	}
 	var out []Operation
@@ -263,7 +264,7 @@ func (o Operation) continued(other Operation) bool {
 // spare. It must not wait for the proxies: while servers come and go, these may never be up to date.
 func ends(op Operation, now Observed) bool {
 	a := op.Assignment
-	return op.Kind == Delete && a.Instance != nil && !a.Once() && !api.IsRedisServer(a.Service) && now.Live[a.Node]
+	return op.Kind == Delete && a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent && now.Live[a.Node]
 }
 
 // routed reports whether the proxies of all services know where the instances are now. A proxy that has failed does not count.

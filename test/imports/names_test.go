@@ -25,7 +25,7 @@ var names = []struct {
 		exceptions: []string{
 			"components", "components/aws", "ignition", "internal/api", "internal/cli", "internal/cli/planview", "internal/clouds",
 			"internal/compose", "internal/controller", "internal/daemon", "internal/endpoint",
-			"internal/engine", "internal/kinds/containers", "internal/ops", "internal/plan", "units",
+			"internal/kinds/containers", "internal/ops", "internal/plan", "units",
 		},
 	},
 	{

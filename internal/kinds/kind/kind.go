@@ -24,6 +24,8 @@ type Kind struct {
 	Units func(d api.Deployment, current []api.Assignment) []Unit
 	// Obstacles returns why d cannot be deployed without losing data, one sentence each.
 	Obstacles func(d api.Deployment, current []api.Assignment) []string
+	// Rollout returns how a service changes. It returns the zero value for the services of other kinds.
+	Rollout func(service string) Rollout
 	// Status returns what the state of the units does not say.
 	Status func(v View) Status
 	// Attend looks after the service on a node until ctx ends, and returns the cause.
@@ -35,6 +37,15 @@ type Kind struct {
 	// Keeper is called once by each controller.
 	Keeper   func(c Controller) Keeper
 	Commands []Command
+}
+
+// Rollout is how the changes of a service differ from those of a service from a Compose file.
+type Rollout struct {
+	// Independent is set if no deployment contains the service. Deployments do not wait for it, and its instances end without waiting
+	// for other services or for the proxies.
+	Independent bool
+	// DeletesLast is set if the instances that stay must change before others end.
+	DeletesLast bool
 }
 
 // Password is a secret whose old value stays valid for a while. Without Former, the new value is only used once all copies of the

@@ -12,7 +12,13 @@ import (
 )
 
 // Kind is the Redis servers on request.
-var Kind = kind.Kind{Keeper: newKeeper}
+var Kind = kind.Kind{Keeper: newKeeper, Rollout: rollout}
+
+// rollout deletes replicas last. A durable primary refuses writes if its last replica goes before it knows.
+func rollout(service string) kind.Rollout {
+	ours := api.IsRedisServer(service)
+	return kind.Rollout{Independent: ours, DeletesLast: ours}
+}
 
 // Key contains the servers, with their passwords.
 const Key kind.Key[List] = api.KeyRoot + "servers"
