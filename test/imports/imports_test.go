@@ -116,7 +116,7 @@ var (
 var general = []string{"internal/plan", "internal/agent", "internal/controller/auth.go", "internal/controller/narrate.go"}
 
 var (
-	product  = regexp.MustCompile(`(?i)haproxy|keepalived|redis|sentinel`)
+	product  = regexp.MustCompile(`(?i:haproxy|keepalived|sentinel)|[Rr]edis|REDIS`) // not RequireDisk
 	wireType = regexp.MustCompile(`\bapi\.\w+`)
 )
 
