@@ -91,7 +91,7 @@ func (p addressPlan) endpoints() []string {
 // zones returns the network's zones for a cloud: those in the spec, and others that nodes have not left yet.
 func (s *Spec) zones() []components.Zone {
 	names := slices.Clone(s.Network.Zones)
-	for _, node := range slices.Concat(s.Identities(), s.Spares()) {
+	for _, node := range s.AllNodes() {
 		if !slices.Contains(names, node.Zone) {
 			names = append(names, node.Zone)
 		}

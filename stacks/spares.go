@@ -23,6 +23,9 @@ func (s *Spec) Spares() []api.Identity {
 	return nil
 }
 
+// AllNodes returns the Identities, followed by the Spares.
+func (s *Spec) AllNodes() []api.Identity { return slices.Concat(s.Identities(), s.Spares()) }
+
 // Slots returns the Group of a role, followed by its Spares.
 func (s *Spec) Slots(role api.Role) []api.Identity {
 	return append(s.Group(role), slices.DeleteFunc(s.Spares(), func(n api.Identity) bool { return n.Role != role })...)

@@ -39,7 +39,7 @@ func completeNodes(d *deps) cobra.CompletionFunc {
 			return nil
 		}
 		var offers []string
-		for _, id := range slices.Concat(spec.Identities(), spec.Spares()) {
+		for _, id := range spec.AllNodes() {
 			offers = append(offers, cobra.CompletionWithDesc(id.Name, string(id.Role)+" in zone "+id.Zone))
 		}
 		return offers

@@ -312,7 +312,7 @@ func (d *deps) nodeNames(ctx context.Context, spec *stacks.Spec) ([]string, erro
 
 func nodeNames(spec *stacks.Spec) []string {
 	var names []string
-	for _, id := range slices.Concat(spec.Identities(), spec.Spares()) {
+	for _, id := range spec.AllNodes() {
 		names = append(names, id.Name)
 	}
 	return names

@@ -118,7 +118,7 @@ func (o *renderOptions) complete(cmd *cobra.Command, spec *stacks.Spec) error {
 }
 
 func roleOf(spec *stacks.Spec, node string) api.Role {
-	all := slices.Concat(spec.Identities(), spec.Spares())
+	all := spec.AllNodes()
 	return all[slices.IndexFunc(all, func(id api.Identity) bool { return id.Name == node })].Role
 }
 
@@ -130,7 +130,7 @@ func (o *renderOptions) roles() []api.Role {
 }
 
 func (o *renderOptions) identities(spec *stacks.Spec) []api.Identity {
-	return slices.DeleteFunc(slices.Concat(spec.Identities(), spec.Spares()), func(id api.Identity) bool {
+	return slices.DeleteFunc(spec.AllNodes(), func(id api.Identity) bool {
 		return o.node != "" && id.Name != o.node || o.role != "" && id.Role != api.Role(o.role)
 	})
 }
