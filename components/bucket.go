@@ -17,14 +17,6 @@ const TypeIgnition = "application/vnd.coreos.ignition+json"
 // HashLength is the number of hash characters in a name.
 const HashLength = 12
 
-// BucketURL returns the URL that machines use for a bucket, without a slash at the end.
-func BucketURL(platform api.Platform, region, bucket string) string {
-	if platform == api.PlatformDigitalOcean {
-		return "https://" + bucket + "." + region + ".digitaloceanspaces.com"
-	}
-	return "s3://" + bucket
-}
-
 // Registry returns the bucket folder where the machines of a network find what their config cannot contain. Another
 // network has its own folder, because its machines are new and must found their own cluster.
 func Registry(cidr string) string { return "registry/" + Hyphens(cidr) }

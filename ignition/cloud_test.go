@@ -11,11 +11,12 @@ import (
 
 	"devctl/ignition/ignitiontest"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 const exampleSum = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
 
-var clouds = []api.Platform{api.PlatformAWS, api.PlatformDigitalOcean}
+var clouds = []api.Platform{facts.AWS, facts.DigitalOcean}
 
 func cloudConfig(p api.Platform, role api.Role) RoleConfig {
 	c := roleConfig(role)
@@ -24,7 +25,7 @@ func cloudConfig(p api.Platform, role api.Role) RoleConfig {
 		c.Mains[i].Address = fmt.Sprintf("10.10.%d.11", i*16)
 	}
 	bucket := "s3://devctl-aws-example-com"
-	if p == api.PlatformDigitalOcean {
+	if p == facts.DigitalOcean {
 		bucket = "https://devctl-do-example-com.fra1.digitaloceanspaces.com"
 	}
 	c.Images, c.Registry = bucket+"/images", bucket+"/registry/10-10-0-0-16"
@@ -44,12 +45,12 @@ func cloudMachine(t *testing.T, p api.Platform, role api.Role) (public Rendered,
 	id := api.Identity{Stack: string(p), Role: role}
 	if role != api.RoleWorker {
 		id.Name = string(role) + "-1"
-		if p == api.PlatformAWS {
+		if p == facts.AWS {
 			id.Zone, id.Address = "eu-central-1a", "10.10.0.11"
 		}
 	}
 	secrets := Source{URL: "s3://devctl-aws-example-com/secrets/" + string(role) + ".ign"}
-	if p == api.PlatformDigitalOcean {
+	if p == facts.DigitalOcean {
 		secrets.URL = "https://devctl-do-example-com.fra1.digitaloceanspaces.com/secrets/0123/" + string(role) + ".ign"
 	}
 	machine, err = CloudMachine(public.Ignition, secrets, id)
@@ -131,13 +132,13 @@ func TestCloudEnvironment(t *testing.T) {
 		role          api.Role
 		cluster, node string
 	}{
-		{api.PlatformAWS, api.RoleMain,
+		{facts.AWS, api.RoleMain,
 			"DEVCTL_MAINS=main-1=10.10.0.11,main-2=10.10.16.11,main-3=10.10.32.11\nDEVCTL_PLATFORM=aws\nDEVCTL_REGISTRY=s3://devctl-aws-example-com/registry/10-10-0-0-16\n",
 			"DEVCTL_STACK=aws\nDEVCTL_ROLE=main\nDEVCTL_CONFIG=%s\nDEVCTL_NODE=main-1\nDEVCTL_ZONE=eu-central-1a\nDEVCTL_ADDRESS=10.10.0.11\n"},
-		{api.PlatformAWS, api.RoleWorker,
+		{facts.AWS, api.RoleWorker,
 			"DEVCTL_MAINS=main-1=10.10.0.11,main-2=10.10.16.11,main-3=10.10.32.11\nDEVCTL_PLATFORM=aws\nDEVCTL_REGISTRY=s3://devctl-aws-example-com/registry/10-10-0-0-16\n",
 			"DEVCTL_STACK=aws\nDEVCTL_ROLE=worker\nDEVCTL_CONFIG=%s\n"},
-		{api.PlatformDigitalOcean, api.RoleMain,
+		{facts.DigitalOcean, api.RoleMain,
 			"DEVCTL_MAIN_NAMES=main-1,main-2,main-3\nDEVCTL_PLATFORM=digitalocean\nDEVCTL_REGISTRY=https://devctl-do-example-com.fra1.digitaloceanspaces.com/registry/10-10-0-0-16\n",
 			"DEVCTL_STACK=digitalocean\nDEVCTL_ROLE=main\nDEVCTL_CONFIG=%s\nDEVCTL_NODE=main-1\n"},
 	} {
@@ -182,7 +183,7 @@ func TestCloudErrors(t *testing.T) {
 	t.Parallel()
 	role := func(change func(*RoleConfig)) func() error {
 		return func() error {
-			c := cloudConfig(api.PlatformAWS, api.RoleData)
+			c := cloudConfig(facts.AWS, api.RoleData)
 			change(&c)
 			_, err := Role(c)
 			return err
@@ -190,7 +191,7 @@ func TestCloudErrors(t *testing.T) {
 	}
 	machine := func(secrets string, id api.Identity) func() error {
 		return func() error {
-			public, err := Role(cloudConfig(api.PlatformAWS, id.Role))
+			public, err := Role(cloudConfig(facts.AWS, id.Role))
 			if err != nil {
 				return err
 			}
@@ -200,7 +201,7 @@ func TestCloudErrors(t *testing.T) {
 	}
 	for want, call := range map[string]func() error{
 		"render role main: no folder for image archives": func() error {
-			c := cloudConfig(api.PlatformAWS, api.RoleMain)
+			c := cloudConfig(facts.AWS, api.RoleMain)
 			c.Images = ""
 			_, err := Role(c)
 			return err
@@ -232,15 +233,15 @@ func TestSizes(t *testing.T) {
 	for _, p := range clouds {
 		for _, role := range api.Roles() {
 			_, machine := cloudMachine(t, p, role)
-			got, err := UserData(machine, Limit(p), Source{})
+			got, err := UserData(machine, facts.Of(p).UserData, Source{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Logf("%s %s: %s, %d of %d bytes, room for %d", p, role, got.Form, len(got.Data), Limit(p), got.Room)
+			t.Logf("%s %s: %s, %d of %d bytes, room for %d", p, role, got.Form, len(got.Data), facts.Of(p).UserData, got.Room)
 			if got.Form != Plain {
 				t.Errorf("%s %s: user data is %s: a person who looks at the machine cannot read it", p, role, got.Form)
 			}
-			if got.Room < room(Limit(p)) || got.Room != Limit(p)-len(got.Data) {
+			if got.Room < room(facts.Of(p).UserData) || got.Room != facts.Of(p).UserData-len(got.Data) {
 				t.Errorf("%s %s: room for %d bytes", p, role, got.Room)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/units"
 )
 
@@ -205,14 +206,13 @@ func clusterEnv(c RoleConfig) (string, error) {
 		peers = append(peers, m.Name+"="+m.Address)
 	}
 	mains := []string{"DEVCTL_MAINS", strings.Join(peers, ",")}
-	switch c.Platform {
-	case "", api.PlatformLocal:
+	switch {
+	case c.Platform == "" || c.Platform == api.PlatformLocal:
 		return env(mains...)
-	case api.PlatformAWS:
-	case api.PlatformDigitalOcean:
+	case !c.Platform.Cloud():
+		return "", fmt.Errorf("unknown platform %q: must be %s, %s", c.Platform, api.PlatformLocal, strings.Join(facts.Names(), " or "))
+	case !facts.Of(c.Platform).FixedMains:
 		mains = []string{"DEVCTL_MAIN_NAMES", strings.Join(names, ",")}
-	default:
-		return "", fmt.Errorf("unknown platform %q: must be %s, %s or %s", c.Platform, api.PlatformLocal, api.PlatformAWS, api.PlatformDigitalOcean)
 	}
 	return env(append(mains, "DEVCTL_PLATFORM", string(c.Platform), "DEVCTL_REGISTRY", c.Registry)...)
 }

@@ -10,6 +10,7 @@ import (
 
 	"devctl/ignition/ignitiontest"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // sourceOfRole returns the location of a role's config on DigitalOcean.
@@ -20,7 +21,7 @@ func sourceOfRole(config []byte) Source {
 
 func TestCloudPointer(t *testing.T) {
 	t.Parallel()
-	role, err := Role(cloudConfig(api.PlatformDigitalOcean, api.RoleMain))
+	role, err := Role(cloudConfig(facts.DigitalOcean, api.RoleMain))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,23 +12,7 @@ import (
 	v33 "github.com/coreos/ignition/v2/config/v3_3"
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 	"github.com/vincent-petithory/dataurl"
-
-	"devctl/internal/api"
 )
-
-// Limits of user data in bytes, before any base64 encoding for an API.
-const (
-	LimitAWS          = 16384
-	LimitDigitalOcean = 64 << 10
-)
-
-// Limit returns the maximum size of user data on the platform.
-func Limit(p api.Platform) int {
-	if p == api.PlatformAWS {
-		return LimitAWS
-	}
-	return LimitDigitalOcean
-}
 
 // room returns how much UserData reserves below a limit: a sixteenth, which is 1 KiB on AWS. If a config then grows by
 // one or two SSH keys, it keeps its form.

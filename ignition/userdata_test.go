@@ -15,13 +15,14 @@ import (
 
 	"devctl/ignition/ignitiontest"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // bigConfig returns the config of an AWS main node with an additional file of n bytes. Random bytes cannot be
 // compressed.
 func bigConfig(t *testing.T, n int, random bool) []byte {
 	t.Helper()
-	_, machine := cloudMachine(t, api.PlatformAWS, api.RoleMain)
+	_, machine := cloudMachine(t, facts.AWS, api.RoleMain)
 	parsed, err := parse(machine)
 	if err != nil {
 		t.Fatal(err)
@@ -49,18 +50,18 @@ func bigConfig(t *testing.T, n int, random bool) []byte {
 
 func TestUserData(t *testing.T) {
 	t.Parallel()
-	_, small := cloudMachine(t, api.PlatformAWS, api.RoleMain)
+	_, small := cloudMachine(t, facts.AWS, api.RoleMain)
 	for _, tc := range []struct {
 		name   string
 		config []byte
 		limit  int
 		want   Form
 	}{
-		{"fits", small, LimitAWS, Plain},
-		{"more than AWS takes", bigConfig(t, 16<<10, false), LimitAWS, Gzip},
-		{"the same on DigitalOcean", bigConfig(t, 16<<10, false), LimitDigitalOcean, Plain},
-		{"nor compressed", bigConfig(t, 32<<10, true), LimitAWS, Pointer},
-		{"below the limit, but without room", bigConfig(t, LimitAWS-len(bigConfig(t, 0, false)), false), LimitAWS, Gzip},
+		{"fits", small, facts.Of(facts.AWS).UserData, Plain},
+		{"more than AWS takes", bigConfig(t, 16<<10, false), facts.Of(facts.AWS).UserData, Gzip},
+		{"the same on DigitalOcean", bigConfig(t, 16<<10, false), facts.Of(facts.DigitalOcean).UserData, Plain},
+		{"nor compressed", bigConfig(t, 32<<10, true), facts.Of(facts.AWS).UserData, Pointer},
+		{"below the limit, but without room", bigConfig(t, facts.Of(facts.AWS).UserData-len(bigConfig(t, 0, false)), false), facts.Of(facts.AWS).UserData, Gzip},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -127,7 +128,7 @@ func TestUserDataNeedsAPlaceToPointTo(t *testing.T) {
 		`source "" is neither s3:// nor https://`: {},
 		`source "s3://b/k" has no SHA-256`:        {URL: "s3://b/k"},
 	} {
-		_, err := UserData(config, LimitAWS, elsewhere)
+		_, err := UserData(config, facts.Of(facts.AWS).UserData, elsewhere)
 		if err == nil || !strings.Contains(err.Error(), "is above the limit of 16384 and must be downloaded: "+want) {
 			t.Errorf("error = %v, want %s", err, want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // The address plan: offsets from the first address of the network. The gateway is at 1. Offsets are part of the
@@ -196,7 +197,7 @@ func (s *Spec) Bucket() (region, name string) {
 // BucketURL returns the URL that nodes use for the stack's own bucket.
 func (s *Spec) BucketURL() string {
 	region, name := s.Bucket()
-	return components.BucketURL(api.Platform(s.Provider), region, name)
+	return facts.Of(s.Provider).BucketURL(region, name)
 }
 
 // Deployment returns what the nodes run, with the given images. out contains the values that only a cloud knows. If it
@@ -297,11 +298,14 @@ func (s *Spec) BackupSchedule() api.BackupSpec {
 	return api.BackupSpec{Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Folder: s.BackupFolder()}
 }
 
+// SnapshotFolder returns the URL where the controllers of a cloud stack store snapshots, if they can.
+func (s *Spec) SnapshotFolder() string { return s.BucketURL() + "/" + api.BucketSnapshots }
+
 // BackupFolder returns the location of backups on AWS, as s3://bucket/folder. It is empty if there are none, and for
 // other providers.
 func (s *Spec) BackupFolder() string {
 	if s.Backups.Bucket == "" {
 		return ""
 	}
-	return components.BucketURL(api.PlatformAWS, s.AWS.Region, s.Backups.Bucket) + "/" + s.Stack
+	return facts.Of(facts.AWS).BucketURL(s.AWS.Region, s.Backups.Bucket) + "/" + s.Stack
 }

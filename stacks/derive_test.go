@@ -8,6 +8,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 func parse(t *testing.T, file string) *Spec {
@@ -200,8 +201,8 @@ func TestCloudDeployment(t *testing.T) {
 		ProviderDigitalOcean: "https://devctl-local-local-devctl-test.fra1.digitaloceanspaces.com/images",
 	}
 	for file, want := range map[string]api.EndpointSpec{
-		awsSpec:          {Address: "203.0.113.7", Prefix: 16, RouterID: 10, Platform: api.PlatformAWS, Allocation: "the-id"},
-		digitaloceanSpec: {Address: "203.0.113.7", Prefix: 16, RouterID: 10, Platform: api.PlatformDigitalOcean},
+		awsSpec:          {Address: "203.0.113.7", Prefix: 16, RouterID: 10, Platform: facts.AWS, Allocation: "the-id"},
+		digitaloceanSpec: {Address: "203.0.113.7", Prefix: 16, RouterID: 10, Platform: facts.DigitalOcean},
 	} {
 		s := parse(t, file)
 		got := s.Deployment(api.ServiceImages{}, out)

@@ -15,10 +15,11 @@ import (
 	"devctl"
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // Providers returns the providers with an example stack.
-func Providers() []string { return []string{ProviderLocal, ProviderAWS, ProviderDigitalOcean} }
+func Providers() []string { return append([]string{ProviderLocal}, facts.Names()...) }
 
 // Created is a stack file that Create wrote.
 type Created struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi/config"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // SecretNamespace is the namespace of imported passwords in Pulumi's configuration.
@@ -65,7 +66,7 @@ func Secrets() []Secret {
 		digitalocean("DIGITALOCEAN_TOKEN", "digitalocean:token", "API token that creates and deletes the stack's resources.", "DIGITALOCEAN_TOKEN"),
 		digitalocean("SPACES_ACCESS_KEY_ID", "digitalocean:spacesAccessId", "Access key of Spaces, which stores the files that machines download.", "SPACES_ACCESS_KEY_ID"),
 		digitalocean("SPACES_SECRET_ACCESS_KEY", "digitalocean:spacesSecretKey", "Secret key for SPACES_ACCESS_KEY_ID.", "SPACES_SECRET_ACCESS_KEY"),
-		digitalocean(api.SecretDigitalOcean, SecretNamespace+":"+api.SecretDigitalOcean,
+		digitalocean(facts.DigitalOceanToken, SecretNamespace+":"+facts.DigitalOceanToken,
 			"API token with which the load balancers move the reserved IP. Give it only the scope reserved_ip:update."),
 	}
 }

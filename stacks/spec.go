@@ -13,13 +13,14 @@ import (
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // The providers that a spec can name.
 const (
 	ProviderLocal        = "local"
-	ProviderAWS          = "aws"
-	ProviderDigitalOcean = "digitalocean"
+	ProviderAWS          = facts.AWS
+	ProviderDigitalOcean = facts.DigitalOcean
 )
 
 // Spec describes one environment. Parse returns it with all defaults, and all values are valid.

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -32,7 +33,7 @@ func rendered() map[string]Unit {
 		local := NodeArgs{EtcdImage: "localhost/devctl/etcd:0123456789ab"}
 		add(string(role), Node(role, local)...)
 		cloud := local
-		cloud.Platform = api.PlatformAWS
+		cloud.Platform = facts.AWS
 		cloud.Images = folder
 		add(filepath.Join("cloud", string(role)), Node(role, cloud)...)
 	}

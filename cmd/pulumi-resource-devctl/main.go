@@ -5,7 +5,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,9 +14,9 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/aws"
 	"devctl/internal/bundle"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/localcloud"
 	"devctl/internal/provider"
 	"devctl/stacks"
@@ -55,8 +54,8 @@ func serve(ctx context.Context) error {
 	defer func() { _ = docker.Close() }()
 	return provider.Main(ctx, provider.Options{Images: set, Bundles: &bundle.Store{
 		Dir: filepath.Join(cache, "devctl", "bundles"), Images: refs,
-		Buckets: func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error) {
-			return clouds.Buckets(ctx, cloud, region, spacesKey)
+		Buckets: func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
+			return clouds.Buckets(ctx, cloud, region, accessKey)
 		},
 		Save: func(ctx context.Context, image string, w io.Writer, log func(string)) error {
 			return docker.SaveService(ctx, sets[image], image, w, log)
@@ -87,11 +86,11 @@ func ofProject(set *images.Set) (sets map[string]*images.Set, refs []string, err
 	return sets, slices.Sorted(maps.Keys(sets)), nil
 }
 
-// spacesKey returns the access key for Spaces from the same variables as Pulumi's provider for DigitalOcean.
-func spacesKey(context.Context) (id, secret string, err error) {
-	id, secret = os.Getenv("SPACES_ACCESS_KEY_ID"), os.Getenv("SPACES_SECRET_ACCESS_KEY")
+// accessKey returns the value of a key from the same variables as Pulumi's providers.
+func accessKey(_ context.Context, key driver.Key) (id, secret string, err error) {
+	id, secret = os.Getenv(key.ID.Env), os.Getenv(key.Secret.Env)
 	if id == "" || secret == "" {
-		return "", "", errors.New("set SPACES_ACCESS_KEY_ID and SPACES_SECRET_ACCESS_KEY")
+		return "", "", fmt.Errorf("set %s and %s", key.ID.Env, key.Secret.Env)
 	}
 	return id, secret, nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // folderConfig is a bucket folder with one folder for each role. These contain the role's key files, and configs that
@@ -12,7 +13,7 @@ import (
 const folderConfig = "config"
 
 func (c *Cloud) url(key string) string {
-	return components.BucketURL(api.PlatformAWS, c.options.Region, c.options.Bucket) + "/" + key
+	return facts.Of(facts.AWS).BucketURL(c.options.Region, c.options.Bucket) + "/" + key
 }
 
 // Artifacts creates the bucket with the files that machines download, and looks up their machine image.
@@ -30,7 +31,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		return components.Artifacts{}, err
 	}
 	images, err := components.NewBundles(ctx, components.BundleArgs{
-		Platform: api.PlatformAWS, Region: c.options.Region, Bucket: c.bucket, Images: c.options.Images,
+		Platform: facts.AWS, Region: c.options.Region, Bucket: c.bucket, Images: c.options.Images,
 	}, pulumi.DependsOn(guards))
 	if err != nil {
 		return components.Artifacts{}, err

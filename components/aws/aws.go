@@ -23,6 +23,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // Options are a stack's settings for AWS.
@@ -68,8 +69,8 @@ func New(o Options) *Cloud {
 
 // Boot returns what machines download from the bucket.
 func (c *Cloud) Boot() components.Boot {
-	url := components.BucketURL(api.PlatformAWS, c.options.Region, c.options.Bucket)
-	return components.BucketBoot(api.PlatformAWS, url, c.options.CIDR, c.options.Daemon)
+	url := facts.Of(facts.AWS).BucketURL(c.options.Region, c.options.Bucket)
+	return components.BucketBoot(facts.AWS, url, c.options.CIDR, c.options.Daemon)
 }
 
 // cloudResource is a resource of any type, with all outputs that the program uses. Each type has some of them.

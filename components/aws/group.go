@@ -15,6 +15,7 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // group contains what the machines of a role have in common.
@@ -300,7 +301,7 @@ func (c *Cloud) userData(ctx *pulumi.Context, g *group, id api.Identity, name st
 	digest := sha256.Sum256(config)
 	sum := hex.EncodeToString(digest[:])
 	key := fmt.Sprintf("%s/%s/%s-%s.ign", folderConfig, g.Role, name, sum[:components.HashLength])
-	data, err := ignition.UserData(config, ignition.LimitAWS, ignition.Source{URL: c.url(key), SHA256: sum})
+	data, err := ignition.UserData(config, facts.Of(facts.AWS).UserData, ignition.Source{URL: c.url(key), SHA256: sum})
 	if err != nil || data.Form != ignition.Pointer {
 		return data.Data, err
 	}

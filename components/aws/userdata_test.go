@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/ignition"
 	"devctl/ignition/ignitiontest"
+	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 
@@ -32,8 +32,8 @@ func TestUserData(t *testing.T) {
 	}
 	for _, name := range names {
 		data := decode(t, r.resources["LaunchTemplate "+name].Inputs["userData"].(string))
-		t.Logf("%s: %d of %d bytes", name, len(data), ignition.LimitAWS)
-		if room := ignition.LimitAWS - len(data); room < 1024 {
+		t.Logf("%s: %d of %d bytes", name, len(data), facts.Of(facts.AWS).UserData)
+		if room := facts.Of(facts.AWS).UserData - len(data); room < 1024 {
 			t.Errorf("%s: user data has %d bytes, which leaves room for %d", name, len(data), room)
 		}
 		if err := ignitiontest.Validate(t, data); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // Options are a stack's settings for DigitalOcean.
@@ -55,7 +56,7 @@ func New(o Options) *Cloud { return &Cloud{options: o} }
 
 // Boot returns what machines download from the bucket.
 func (c *Cloud) Boot() components.Boot {
-	return components.BucketBoot(api.PlatformDigitalOcean, c.bucketURL(), c.options.CIDR, c.options.Daemon)
+	return components.BucketBoot(facts.DigitalOcean, c.bucketURL(), c.options.CIDR, c.options.Daemon)
 }
 
 // cloudResource is a resource of any type, with all outputs that the program uses. Each type has some of them.

@@ -21,6 +21,7 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 var update = flag.Bool("update", false, "write golden files")
@@ -347,14 +348,14 @@ func TestUserDataFits(t *testing.T) {
 		if role != api.RoleWorker {
 			id.Name = string(role) + "-999"
 		}
-		data, err := cloud.pointer(string(config.Ignition), components.SignedURL(cloud.bucketURL(), folderSecrets+"/"+string(role)+".ign", "AKIAIOSFODNN7EXAMPLE", signer), id)
+		data, err := cloud.pointer(string(config.Ignition), SignedURL(cloud.bucketURL(), folderSecrets+"/"+string(role)+".ign", "AKIAIOSFODNN7EXAMPLE", signer), id)
 		if err != nil {
 			t.Fatal(err)
 		}
 		const most = 4 << 10
-		t.Logf("%s: user data of %d bytes for a config of %d, limit %d", role, len(data), len(config.Ignition), ignition.LimitDigitalOcean)
+		t.Logf("%s: user data of %d bytes for a config of %d, limit %d", role, len(data), len(config.Ignition), facts.Of(facts.DigitalOcean).UserData)
 		if len(data) > most {
-			t.Errorf("user data of %s nodes is %d bytes, want at most %d of the %d that DigitalOcean takes", role, len(data), most, ignition.LimitDigitalOcean)
+			t.Errorf("user data of %s nodes is %d bytes, want at most %d of the %d that DigitalOcean takes", role, len(data), most, facts.Of(facts.DigitalOcean).UserData)
 		}
 		if bytes.Contains([]byte(data), []byte("PRIVATE KEY")) {
 			t.Errorf("a private key is in the user data of %s nodes", role)

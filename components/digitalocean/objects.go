@@ -9,6 +9,7 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // Machines have no credentials for Spaces, so they download objects without them. Nobody can list the bucket.
@@ -39,7 +40,7 @@ const (
 )
 
 func (c *Cloud) bucketURL() string {
-	return components.BucketURL(api.PlatformDigitalOcean, c.options.Region, c.options.Bucket)
+	return facts.Of(facts.DigitalOcean).BucketURL(c.options.Region, c.options.Bucket)
 }
 
 func (c *Cloud) object(ctx *pulumi.Context, name string, inputs pulumi.Map, opts ...pulumi.ResourceOption) (*cloudResource, error) {
@@ -86,7 +87,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		return components.Artifacts{}, err
 	}
 	images, err := components.NewBundles(ctx, components.BundleArgs{
-		Platform: api.PlatformDigitalOcean, Region: c.options.Region, Bucket: c.bucket.Name, Images: c.options.Images,
+		Platform: facts.DigitalOcean, Region: c.options.Region, Bucket: c.bucket.Name, Images: c.options.Images,
 	})
 	if err != nil {
 		return components.Artifacts{}, err
@@ -149,7 +150,7 @@ func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (rea
 		return nil, secrets, err
 	}
 	signed := pulumi.All(c.reader.AccessKey, c.reader.SecretKey).ApplyT(func(v []any) string {
-		return components.SignedURL(c.bucketURL(), key, v[0].(string), v[1].(string))
+		return SignedURL(c.bucketURL(), key, v[0].(string), v[1].(string))
 	})
 	return []pulumi.Resource{public, secret}, pulumi.ToSecret(signed).(pulumi.StringOutput), nil
 }

@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"slices"
+
+	"devctl/internal/clouds/facts"
 )
 
 // SparesFile tells the supervisor of a local stack which spares should run, as JSON: true or false by name. It is relative to
@@ -37,10 +39,10 @@ func (d *Deployment) AllNodes() []Identity { return append(d.Regular(d.Nodes), d
 // RoomHint says how to get room for a Redis server.
 func (d *Deployment) RoomHint() string {
 	more := "raise devctl:nodes.worker.max in the spec and run `devctl up`"
-	switch d.Endpoint.Platform {
-	case PlatformAWS:
+	switch cloud := facts.Of(d.Endpoint.Platform); {
+	case cloud.Slots:
 		more = "raise devctl:nodes.data.max in the spec and run `devctl up`"
-	case PlatformDigitalOcean:
+	case cloud.Anonymous:
 		more = fmt.Sprintf("run `devctl scale data %d`", len(d.VolumeNodes())+1)
 	}
 	return "Ask for less memory, or delete a server. To add a node for new copies, " + more + "."

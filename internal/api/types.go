@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"devctl/internal/clouds/facts"
 )
 
 // Role is the purpose of a node.
@@ -29,15 +31,11 @@ func Roles() []Role { return []Role{RoleMain, RoleWorker, RoleData} }
 // Platform is where the machines run. It determines how they get what their configuration does not contain.
 type Platform string
 
-// The platforms. The spec of a stack uses the same names.
-const (
-	PlatformLocal        Platform = "local"
-	PlatformAWS          Platform = "aws"
-	PlatformDigitalOcean Platform = "digitalocean"
-)
+// PlatformLocal is Docker on this machine. The other platforms are the clouds in package facts.
+const PlatformLocal Platform = "local"
 
 // Cloud reports whether the machines run Fedora CoreOS in a cloud.
-func (p Platform) Cloud() bool { return p == PlatformAWS || p == PlatformDigitalOcean }
+func (p Platform) Cloud() bool { return facts.Of(p).Name != "" }
 
 // ResourceName returns the name of a resource in a cloud or in Docker: devctl-<stack>, followed by the parts.
 func ResourceName(stack string, part ...string) string {
@@ -333,9 +331,6 @@ const (
 	SecretFormerStats = InstancePrefix + "_stats"
 	// SecretEndpoint is the certificate of the load balancers for clients, and its key. The controllers create it, too.
 	SecretEndpoint = InstancePrefix + "_endpoint"
-	// SecretDigitalOcean is a DigitalOcean API token that can only move reserved IPs. Only stacks on DigitalOcean have
-	// it.
-	SecretDigitalOcean = "digitalocean-token"
 )
 
 // SecretServiceKey is the key of ServiceHash. No node needs it, and no user sets it.

@@ -22,8 +22,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-
-	"devctl/internal/metadata"
 )
 
 const (
@@ -33,7 +31,7 @@ const (
 
 // Client makes calls with the permissions of the machine's role, or with Credentials.
 type Client struct {
-	Metadata    metadata.AWS            // of the machine that it runs on
+	Metadata    Metadata                // of the machine that it runs on
 	Credentials aws.CredentialsProvider // nil: the role's
 	Region      string
 	// Endpoint returns the URL of a service (ec2, s3), without a slash at its end; nil for AWS's own.

@@ -21,7 +21,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/aws"
-	"devctl/internal/metadata"
 )
 
 const (
@@ -49,7 +48,7 @@ func newCloud(t *testing.T) *cloud {
 }
 
 func (c *cloud) client() aws.Client {
-	return aws.Client{Metadata: metadata.AWS{Base: c.URL}, Region: region, Endpoint: func(service string) string { return c.URL + "/service-" + service }}
+	return aws.Client{Metadata: aws.Metadata{Base: c.URL}, Region: region, Endpoint: func(service string) string { return c.URL + "/service-" + service }}
 }
 
 func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {

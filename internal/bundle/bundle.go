@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
+	"devctl/internal/clouds/facts"
 )
 
 // uploadTimeout is for about fifty megabytes, maybe over a slow line.
@@ -40,6 +40,13 @@ func (l Location) String() string { return l.Bucket + "/" + l.Key }
 
 func (l Location) url() string { return "s3://" + l.String() }
 
+// Client reads and writes objects with the protocol of S3. Their URLs are s3://bucket/key.
+type Client interface {
+	Exists(ctx context.Context, object string) (bool, error)
+	Open(ctx context.Context, object string) (*http.Response, error)
+	Put(ctx context.Context, object string, header http.Header, body io.Reader, size int64, hash string) error
+}
+
 // Store creates and finds bundles.
 type Store struct {
 	Dir    string   // for archives until they are uploaded
@@ -47,7 +54,7 @@ type Store struct {
 	// Save writes the archive of an image and reports its progress. It builds what is missing.
 	Save func(ctx context.Context, image string, w io.Writer, log func(string)) error
 	// Buckets returns the client for the buckets in a region of a cloud.
-	Buckets func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error)
+	Buckets func(ctx context.Context, cloud api.Platform, region string) (Client, error)
 	// Sign, if set, returns the query of a URL with which nodes can read an object.
 	Sign func(key string) string
 }
@@ -131,8 +138,8 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log f
 	sum := hex.EncodeToString(hash.Sum(nil))
 	// Machines compare the checksum with what they have fetched.
 	header := http.Header{"Content-Type": {"application/gzip"}, "X-Amz-Meta-Sha256": {sum}}
-	if at.Platform == api.PlatformDigitalOcean && strings.HasPrefix(at.Key, api.BucketImages+"/") {
-		header.Set("X-Amz-Acl", "public-read") // droplets have no identity in Spaces: see components/digitalocean
+	if facts.Of(at.Platform).Anonymous && strings.HasPrefix(at.Key, api.BucketImages+"/") {
+		header.Set("X-Amz-Acl", "public-read")
 	}
 	return client.Put(ctx, at.url(), header, io.NewSectionReader(archive, 0, size), size, sum)
 }

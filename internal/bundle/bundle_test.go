@@ -22,6 +22,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
+	"devctl/internal/clouds/facts"
 )
 
 const (
@@ -103,7 +104,7 @@ func (b *buckets) store(t *testing.T) (s *Store, saved *int) {
 			_, err := w.Write(archive)
 			return err
 		},
-		Buckets: func(_ context.Context, _ api.Platform, region string) (aws.Client, error) {
+		Buckets: func(_ context.Context, _ api.Platform, region string) (Client, error) {
 			return aws.Client{
 				Region: region, Endpoint: func(string) string { return b.url },
 				Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
@@ -115,7 +116,7 @@ func (b *buckets) store(t *testing.T) (s *Store, saved *int) {
 }
 
 func at(key string) Location {
-	return Location{Platform: api.PlatformDigitalOcean, Region: "fra1", Bucket: "machines", Key: key}
+	return Location{Platform: facts.DigitalOcean, Region: "fra1", Bucket: "machines", Key: key}
 }
 
 func left(t *testing.T, s *Store) []string {
@@ -184,7 +185,7 @@ func TestUploadOnAWS(t *testing.T) {
 	t.Parallel()
 	b := serve(t)
 	s, _ := b.store(t)
-	where := Location{Platform: api.PlatformAWS, Region: "eu-central-1", Bucket: "machines", Key: name}
+	where := Location{Platform: facts.AWS, Region: "eu-central-1", Bucket: "machines", Key: name}
 	if err := s.Upload(t.Context(), where, image, quiet); err != nil {
 		t.Fatal(err)
 	}
@@ -247,7 +248,7 @@ func TestErrors(t *testing.T) {
 		t.Errorf("error = %v, want %s", err, want)
 	}
 	open := s.Buckets
-	s.Buckets = func(context.Context, api.Platform, string) (aws.Client, error) {
+	s.Buckets = func(context.Context, api.Platform, string) (Client, error) {
 		return aws.Client{}, errors.New("there is no key to Spaces")
 	}
 	if err := s.Upload(t.Context(), at(name), image, quiet); err == nil || err.Error() != "there is no key to Spaces" {

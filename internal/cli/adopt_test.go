@@ -9,39 +9,38 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
 // fakeAccount has resources that are in no state.
 type fakeAccount struct {
 	t     *testing.T
-	found []clouds.Resource
+	found []driver.Resource
 	err   error
 }
 
-func (f fakeAccount) Unsaved(_ context.Context, _ *stacks.Spec, id string, saved []clouds.Resource) ([]clouds.Resource, error) {
-	if want := []clouds.Resource{{Type: "devctl:pki:Authority", Name: "authority", ID: "aws"}}; id != components.StackID("PEM") || !cmp.Equal(want, saved) {
+func (f fakeAccount) Unsaved(_ context.Context, _ *stacks.Spec, id string, saved []driver.Resource) ([]driver.Resource, error) {
+	if want := []driver.Resource{{Type: "devctl:pki:Authority", Name: "authority", ID: "aws", Properties: map[string]any{"id": "aws", "caCert": "PEM"}}}; id != components.StackID("PEM") || !cmp.Equal(want, saved) {
 		f.t.Errorf("asked for %s with %v in the state", id, saved)
 	}
 	return f.found, f.err
 }
 
-func (fakeAccount) Unmarked(context.Context, *stacks.Spec, []clouds.Resource, bool) ([]string, error) {
+func (fakeAccount) Unmarked(context.Context, *stacks.Spec, []driver.Resource, bool) ([]string, error) {
 	return []string{"the empty bucket b"}, nil
 }
 
 // TestAdopt checks what up and destroy do with resources that an interrupted update has created but not saved.
 func TestAdopt(t *testing.T) {
 	t.Parallel()
-	group := clouds.Resource{Type: "aws:autoscaling/group:Group", Name: "data-1", ID: "devctl-aws-data-1"}
-	second := clouds.Resource{Type: "aws:ec2/vpc:Vpc", Name: "network-vpc-1", ID: "vpc-1"}
-	existing := func(r clouds.Resource) engine.Existing { return engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID} }
+	group := driver.Resource{Type: "aws:autoscaling/group:Group", Name: "data-1", ID: "devctl-aws-data-1"}
+	second := driver.Resource{Type: "aws:ec2/vpc:Vpc", Name: "network-vpc-1", ID: "vpc-1"}
+	existing := func(r driver.Resource) engine.Existing { return engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID} }
 	for name, tc := range map[string]struct {
 		command string
-		found   []clouds.Resource
+		found   []driver.Resource
 		err     error
 		code    int
 		says    []string
@@ -49,9 +48,9 @@ func TestAdopt(t *testing.T) {
 	}{
 		"nothing":    {"up", nil, nil, 0, []string{"may have left behind the empty bucket b. ", "delete it in the cloud's console"}, nil},
 		"what stays": {"destroy", nil, nil, 0, []string{"stay, because their owner is not known: the empty bucket b."}, nil},
-		"up": {"up", []clouds.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "},
+		"up": {"up", []driver.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "},
 			[]engine.Existing{existing(group)}},
-		"destroy":   {"destroy", []clouds.Resource{group, second}, nil, 0, nil, []engine.Existing{existing(group), existing(second)}},
+		"destroy":   {"destroy", []driver.Resource{group, second}, nil, 0, nil, []engine.Existing{existing(group), existing(second)}},
 		"no answer": {"up", nil, errors.New("timeout"), 1, []string{"nothing was changed: timeout"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +61,7 @@ func TestAdopt(t *testing.T) {
 			for _, secret := range w.spec("aws").Secrets() {
 				w.state.secrets[secret.Config] = testTime
 			}
-			w.deps.account = func(context.Context, *stacks.Spec, string) (ops.Account, error) {
+			w.deps.account = func(context.Context, *stacks.Spec, string) (driver.Account, error) {
 				return fakeAccount{t, tc.found, tc.err}, nil
 			}
 			w.env.basis = engine.Basis{Resources: []engine.BasisResource{{

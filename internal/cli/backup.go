@@ -14,6 +14,7 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/output"
+	"devctl/internal/clouds"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -162,7 +163,7 @@ func savedBackups(d *deps, stack string) (backup.Dir, error) {
 
 // keptIn returns where the controllers store backups.
 func keptIn(spec *stacks.Spec) string {
-	if spec.Provider == stacks.ProviderAWS {
+	if spec.Provider != stacks.ProviderLocal {
 		return spec.BackupFolder()
 	}
 	return "volume " + localcloud.BackupVolume(spec.Stack)
@@ -186,11 +187,11 @@ func allBackups(ctx context.Context, d *deps, spec *stacks.Spec) ([]backupView, 
 	}
 	add(saved, string(dir), true)
 	var kept []backup.Info
-	switch spec.Provider {
-	case stacks.ProviderLocal:
+	switch list := clouds.Driver(spec.Provider).Backups; {
+	case spec.Provider == stacks.ProviderLocal:
 		kept, err = d.backups.List(ctx, spec.Stack)
-	case stacks.ProviderAWS:
-		kept, err = d.bucketBackups(ctx, spec)
+	case list != nil:
+		kept, err = list(ctx, spec)
 	}
 	if err != nil {
 		return nil, err

@@ -98,7 +98,7 @@ func runCARotate(ctx context.Context, d *deps, opts caOptions) error {
 			if err != nil {
 				return err
 			}
-			return rollNodes(ctx, d, machines, out, nodes, opts.timeout)
+			return rollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
 		},
 	}
 	if err := rotation.Check(trusted); err != nil {

@@ -70,7 +70,7 @@ func checkCredentials(ctx context.Context, d *deps, spec *stacks.Spec) finding {
 	if err := errors.Join(missingSecrets(ctx, d, spec), d.credentials(ctx, spec)); err != nil {
 		return fail(strings.ReplaceAll(err.Error(), "\n", " "), "solve these problems, then run "+d.command("doctor")+" again")
 	}
-	return ok("all credentials for " + providerNames[spec.Provider] + " are set")
+	return ok("all credentials for " + providerTitle(spec.Provider) + " are set")
 }
 
 // checkState looks for runs that were killed or are still in progress.

@@ -10,6 +10,7 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/planview"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -23,33 +24,29 @@ func (d *deps) cloudOf(spec *stacks.Spec, set *images.Set, allowed []string) com
 
 // leftoversOf returns what handles the resources of a cloud stack that are not in its state.
 func (d *deps) leftoversOf(stack string, spec *stacks.Spec, state ops.State) ops.Leftovers {
-	return ops.Leftovers{
-		Stack: stack, Spec: spec, State: state, Token: d.getenv("DIGITALOCEAN_TOKEN"),
-		Account: d.account, Droplets: d.droplets, Say: d.say, Noun: planview.Noun,
+	left := ops.Leftovers{Stack: stack, Spec: spec, State: state, Account: d.account, Sweeper: d.sweeper, Say: d.say, Noun: planview.Noun}
+	if spec != nil {
+		left.Token = d.getenv(clouds.Driver(spec.Provider).Token.Env)
 	}
+	return left
 }
 
-// openSlots implements deps.slots.
-func openSlots(ctx context.Context, spec *stacks.Spec) (ops.Machines, error) {
-	return clouds.OpenSlots(ctx, spec)
-}
-
-// spacesKeys returns the access key for Spaces: the one imported for the selected stack, or else the one in the environment.
-// Pulumi's provider for DigitalOcean does the same.
-func (d *deps) spacesKeys(ctx context.Context) (id, secret string, err error) {
+// accessKey returns the value of a key: the one imported for the selected stack, or else the one in the environment.
+// Pulumi's providers do the same.
+func (d *deps) accessKey(ctx context.Context, key driver.Key) (id, secret string, err error) {
 	stack, err := d.engine(ctx, engine.Options{Stack: d.global.stack})
 	if err != nil {
 		return "", "", err
 	}
-	if id, err = stack.Secret(ctx, "digitalocean:spacesAccessId"); err != nil {
+	if id, err = stack.Secret(ctx, key.ID.Config); err != nil {
 		return "", "", err
 	}
-	if secret, err = stack.Secret(ctx, "digitalocean:spacesSecretKey"); err != nil {
+	if secret, err = stack.Secret(ctx, key.Secret.Config); err != nil {
 		return "", "", err
 	}
-	id, secret = cmp.Or(id, d.getenv("SPACES_ACCESS_KEY_ID")), cmp.Or(secret, d.getenv("SPACES_SECRET_ACCESS_KEY"))
+	id, secret = cmp.Or(id, d.getenv(key.ID.Env)), cmp.Or(secret, d.getenv(key.Secret.Env))
 	if id == "" || secret == "" {
-		return "", "", ops.WithNext(errors.New("there is no access key to Spaces"), d.command("secrets ls")+" shows what is missing")
+		return "", "", ops.WithNext(errors.New("there is no access key to "+key.Service), d.command("secrets ls")+" shows what is missing")
 	}
 	return id, secret, nil
 }

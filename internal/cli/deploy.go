@@ -17,9 +17,7 @@ import (
 
 const (
 	deployTimeout = 5 * time.Minute
-	// poolTimeout is longer, because DigitalOcean waits ten minutes between two changes of a pool's size.
-	poolTimeout = 15 * time.Minute
-	pollEvery   = 100 * time.Millisecond
+	pollEvery     = 100 * time.Millisecond
 )
 
 type deployOptions struct {

@@ -13,14 +13,13 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/aws"
-	"devctl/internal/backup"
+	"devctl/internal/bundle"
 	"devctl/internal/cli/progress"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/remote"
-	"devctl/internal/snapshot"
 	"devctl/stacks"
 )
 
@@ -54,10 +53,6 @@ type deps struct {
 	rotate    func(ctx context.Context, spec *stacks.Spec, resourceType string) (environment, error)
 	snapshots snapshots
 	backups   ops.Backups
-	// bucketSnapshots lists the snapshots in the bucket of a stack on AWS.
-	bucketSnapshots func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error)
-	// bucketBackups lists the backups of a stack on AWS.
-	bucketBackups func(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error)
 	// read returns the outputs of a stack: engine.ErrNoStack when there is none, empty when it has no resources.
 	read   func(ctx context.Context, stack string) (map[string]engine.Output, error)
 	exists func(stack string) bool // in the state
@@ -65,18 +60,18 @@ type deps struct {
 	state      func(ctx context.Context, stack string, moved bool) (stateStore, error)
 	list       func(ctx context.Context) ([]engine.StackInfo, error)
 	dial       func(*stacks.Outputs) (cluster, error)
-	slots      func(ctx context.Context, spec *stacks.Spec) (ops.Machines, error)
+	slots      func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
 	exec       func(ctx context.Context, stack, node string, o localcloud.ExecOptions) (exit int, err error)
 	ssh        func(ctx context.Context, s remote.Session, argv []string) (exit int, err error) // on cloud machines
 	preflight  func(ctx context.Context, args localcloud.PreflightArgs) []error
 	imageStore func(provider string) (ops.ImageStore, error) // of this machine, with images for the provider's nodes
 	newest     ops.Releases                                  // of what machines run
 	// buckets returns the client for the buckets in a region of a cloud.
-	buckets func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error)
-	// droplets returns DigitalOcean's API for a token.
-	droplets func(token string) ops.Droplets
-	// account opens the account of the stack's cloud. token is for DigitalOcean.
-	account func(ctx context.Context, spec *stacks.Spec, token string) (ops.Account, error)
+	buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
+	// sweeper returns the driver.Sweeper of a cloud that has one.
+	sweeper func(cloud, token string) driver.Sweeper
+	// account opens the account of the stack's cloud.
+	account func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
 	// credentials checks this machine's credentials for the stack's cloud.
 	credentials func(ctx context.Context, spec *stacks.Spec) error
 	leftovers   func(ctx context.Context, stack string) ([]string, error) // on this machine

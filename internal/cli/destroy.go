@@ -71,6 +71,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	}
 	defer env.Close()
 	var tags, unchecked, unmarked []string // what stays
+	var own ops.Tags
 	if env.Exists() {
 		left := d.leftoversOf(stack, spec, env)
 		if unmarked, err = left.Adopt(ctx, true); err != nil {
@@ -80,7 +81,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		if err != nil {
 			return err
 		}
-		own := left.Tags(ctx)
+		own = left.Tags(ctx)
 		work.Forget = env.Remove
 		work.Resources = func(ctx context.Context) error {
 			show := d.display()
@@ -105,8 +106,8 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	case len(tags) > 0:
 		d.say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(tags, ", "))
 	case len(unchecked) > 0:
-		d.say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in DigitalOcean's control panel.",
-			stack, strings.Join(unchecked, ", "))
+		d.say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
+			stack, strings.Join(unchecked, ", "), own.Console)
 	case len(unmarked) > 0:
 		d.say("Removed stack %s. These resources stay, because their owner is not known: %s.", stack, strings.Join(unmarked, ", "))
 	case found:

@@ -141,8 +141,8 @@ func allSnapshots(ctx context.Context, d *deps, spec *stacks.Spec) ([]snapshotVi
 		file := filepath.Join(string(dir), snapshot.Data(s.Name))
 		all = append(all, snapshotView{Info: s, Where: file, file: file})
 	}
-	switch spec.Provider {
-	case stacks.ProviderLocal:
+	switch list := clouds.Driver(spec.Provider).Snapshots; {
+	case spec.Provider == stacks.ProviderLocal:
 		kept, err := d.snapshots.List(ctx, spec.Stack)
 		if err != nil {
 			return nil, err
@@ -150,13 +150,13 @@ func allSnapshots(ctx context.Context, d *deps, spec *stacks.Spec) ([]snapshotVi
 		for _, s := range kept {
 			all = append(all, snapshotView{Info: s, Where: "volume " + localcloud.SnapshotVolume(spec.Stack)})
 		}
-	case stacks.ProviderAWS:
-		kept, err := d.bucketSnapshots(ctx, spec)
+	case list != nil:
+		kept, err := list(ctx, spec)
 		if err != nil {
 			return nil, err
 		}
 		for _, s := range kept {
-			all = append(all, snapshotView{Info: s, Where: clouds.SnapshotFolder(spec) + "/" + s.Object()})
+			all = append(all, snapshotView{Info: s, Where: spec.SnapshotFolder() + "/" + s.Object()})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b snapshotView) int { return strings.Compare(b.Name, a.Name) })

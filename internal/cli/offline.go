@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,9 @@ import (
 	"strings"
 
 	"devctl/images"
+	"devctl/internal/api"
 	"devctl/internal/cli/planview"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
@@ -18,11 +21,8 @@ import (
 	"devctl/stacks"
 )
 
-// standIns are the Pulumi packages that need a stand-in, by the spec's provider. devctl's own package is always served.
-var standIns = map[string][]string{stacks.ProviderAWS: {"aws"}, stacks.ProviderDigitalOcean: {"digitalocean"}}
-
-// providerNames are the names of the providers in messages.
-var providerNames = map[string]string{stacks.ProviderLocal: "Docker", stacks.ProviderAWS: "AWS", stacks.ProviderDigitalOcean: "DigitalOcean"}
+// providerTitle returns the name of a provider in messages.
+func providerTitle(provider string) string { return cmp.Or(facts.Of(provider).Title, "Docker") }
 
 // offlineStack is a stack that can be previewed without credentials, plugins, Docker or a network.
 type offlineStack struct {
@@ -130,7 +130,10 @@ func (s *offlineStack) serve(ctx, serving context.Context, o engine.Options, set
 	if err != nil {
 		return nil, err
 	}
-	options := standin.Options{Packages: standIns[s.input.Provider], Known: known}
+	options := standin.Options{Known: known}
+	if api.Platform(s.input.Provider).Cloud() {
+		options.Packages = []string{s.input.Provider}
+	}
 	if world {
 		options.World = standin.NewWorld()
 	}
@@ -218,17 +221,17 @@ func unknownOf(name, missing string) string {
 	if missing != "" {
 		return fmt.Sprintf("What exists: %s, so everything looks new.", missing)
 	}
-	return fmt.Sprintf("Changes made without devctl since the last up: %s was not asked.", providerNames[name])
+	return fmt.Sprintf("Changes made without devctl since the last up: %s was not asked.", providerTitle(name))
 }
 
 // unknowns returns what an offline preview could not find out. The preview must have run.
 func (s *offlineStack) unknowns() []string {
 	var all []string
 	for _, question := range s.served.Unknown() {
-		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerNames[s.input.Provider], standin.Placeholder(question)))
+		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.input.Provider), standin.Placeholder(question)))
 	}
 	if s.input.Provider != stacks.ProviderLocal {
-		all = append(all, fmt.Sprintf("Errors that only %s can find: quotas, permissions, names that are taken.", providerNames[s.input.Provider]))
+		all = append(all, fmt.Sprintf("Errors that only %s can find: quotas, permissions, names that are taken.", providerTitle(s.input.Provider)))
 	}
 	return all
 }

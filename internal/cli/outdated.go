@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/ops"
-	"devctl/stacks"
 )
 
 // configWatch is a cluster whose status marks outdated nodes: those with an older machine configuration than the
@@ -54,17 +54,17 @@ func renewal(d *deps, provider string, nodes []api.NodeStatus) []string {
 		}
 	}
 	var lines []string
-	switch provider {
-	case stacks.ProviderAWS:
+	switch cloud := facts.Of(provider); {
+	case cloud.Slots:
 		if len(workers) > 0 {
-			lines = append(lines, strings.Join(workers, ", ")+": AWS's instance refresh replaces them now, new ones first")
+			lines = append(lines, strings.Join(workers, ", ")+": "+cloud.Replacer+" replaces them now, new ones first")
 		}
 		if len(slots) > 0 {
-			lines = append(lines, strings.Join(slots, ", ")+": "+d.command("roll")+" replaces them one by one; AWS never does by itself")
+			lines = append(lines, strings.Join(slots, ", ")+": "+d.command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
 		}
-	case stacks.ProviderDigitalOcean:
+	case api.Platform(provider).Cloud():
 		if len(workers) > 0 {
-			lines = append(lines, strings.Join(workers, ", ")+": DigitalOcean's pool replaces them now")
+			lines = append(lines, strings.Join(workers, ", ")+": "+cloud.Replacer+" replaces them now")
 		}
 		if len(slots) > 0 {
 			lines = append(lines, strings.Join(slots, ", ")+": "+d.command("up --allow-replace "+slots[0])+" replaces one; continue with the next when "+d.command("status")+" says healthy")

@@ -14,6 +14,8 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -113,11 +115,11 @@ func runRoll(ctx context.Context, d *deps, opts rollOptions) error {
 	if err := confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
 		return err
 	}
-	return rollNodes(ctx, d, machines, out, nodes, opts.timeout)
+	return rollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
 }
 
 // rollNodes replaces the machines of nodes, and shows the progress.
-func rollNodes(ctx context.Context, d *deps, machines ops.Machines, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
+func rollNodes(ctx context.Context, d *deps, spec *stacks.Spec, machines driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
 	show := d.display()
 	defer show.Close()
 	stack, err := d.connected(out)
@@ -129,6 +131,7 @@ func rollNodes(ctx context.Context, d *deps, machines ops.Machines, out *stacks.
 	show.Start("Rolling " + what)
 	began := d.now()
 	roll := ops.Roll{
+		Cloud: facts.Of(spec.Provider).Title,
 		Stack: stack, Machines: machines, Configs: out.Configs, Timeout: timeout, Hard: d.hard,
 		Replaced: func(node api.Identity, id string) {
 			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.now().Sub(began))))
@@ -140,7 +143,7 @@ func rollNodes(ctx context.Context, d *deps, machines ops.Machines, out *stacks.
 	}
 	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
 		show.Close()
-		return rollError(d, nodes, done, stopped, err)
+		return rollError(d, roll.Cloud, nodes, done, stopped, err)
 	}
 	show.Done("Rolled " + what)
 	return nil
@@ -153,9 +156,11 @@ func rollable(spec *stacks.Spec, names []string) error {
 		switch {
 		case slices.Contains(known, name):
 		case strings.HasPrefix(name, string(api.RoleWorker)+"-"):
-			return &usageError{command: "devctl roll", err: fmt.Errorf("%s is a worker: %s", name, map[string]string{
-				stacks.ProviderLocal: "up replaces it when its configuration changes", stacks.ProviderAWS: "AWS's instance refresh replaces workers by itself",
-				stacks.ProviderDigitalOcean: "DigitalOcean's pool replaces workers by itself"}[spec.Provider])}
+			how := "up replaces it when its configuration changes"
+			if by := facts.Of(spec.Provider).Replacer; by != "" {
+				how = by + " replaces workers by itself"
+			}
+			return &usageError{command: "devctl roll", err: fmt.Errorf("%s is a worker: %s", name, how)}
 		default:
 			return &usageError{command: "devctl roll", err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, didYouMean(name, known), strings.Join(known, ", "))}
 		}
@@ -182,7 +187,7 @@ func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string 
 
 // rollError says how far the roll got. done is the number of replaced nodes. stopped is set if the machine of the next one
 // was already stopped.
-func rollError(d *deps, nodes []api.Identity, done int, stopped bool, err error) error {
+func rollError(d *deps, cloud string, nodes []api.Identity, done int, stopped bool, err error) error {
 	if !errors.Is(err, context.Canceled) {
 		left := ""
 		if done+1 < len(nodes) {
@@ -192,7 +197,7 @@ func rollError(d *deps, nodes []api.Identity, done int, stopped bool, err error)
 	}
 	what, rest := "replaced so far: "+names(nodes[:done]), nodes[done:]
 	if stopped {
-		what += "; AWS still replaces " + rest[0].Name
+		what += "; " + cloud + " still replaces " + rest[0].Name
 		rest = rest[1:]
 	}
 	if len(rest) > 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -28,7 +29,7 @@ func newRollWorld(t *testing.T) *rollWorld {
 	w.write("stacks/Pulumi.prod.yaml", exampleSpecs[stacks.ProviderAWS])
 	w.environ["DEVCTL_STACK"] = "prod"
 	w.cluster.statuses, w.env.outputs = []api.Status{agedStatus()}, withConfigs(testConfigs)
-	w.deps.slots = func(context.Context, *stacks.Spec) (ops.Machines, error) { return w, nil }
+	w.deps.slots = func(context.Context, *stacks.Spec) (driver.Slots, error) { return w, nil }
 	return w
 }
 

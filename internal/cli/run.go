@@ -10,6 +10,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -95,34 +97,13 @@ func operationError(d *deps, summary engine.Summary, busy []string, err error) e
 	return err
 }
 
-// remedies are what to do about errors that running the command again cannot solve, by a part of their message.
-var remedies = map[string]string{
-	"Can not delete default VPCs": "this VPC is the default of its region; in DigitalOcean's control panel, make another VPC of the region the default, or create one",
-	"overlaps with another VPC": "if that VPC has this stack's name and is empty, an interrupted update has left it behind: delete it in DigitalOcean's control panel; " +
-		"otherwise, choose another devctl:network.cidr",
-	"VolumeInUse":           detachDisk, // AWS
-	"Error deleting volume": detachDisk, // DigitalOcean
-	// devctl does not continue with these if you created them, or if the state still has the resource that they replace.
-	"InvalidPermission.Duplicate": deleteUnsaved,
-	"RouteAlreadyExists":          deleteUnsaved,
-	"Resource.AlreadyAssociated":  deleteUnsaved,
-	"InvalidSubnet.Conflict":      deleteUnsaved,
-	"InvalidGroup.Duplicate":      deleteUnsaved,
-	"InvalidIPAddress.InUse":      deleteUnsaved,
-	"but it already exists":       "if nothing uses this DNS name, delete its record in Route 53; otherwise, choose another devctl:domain",
-	"BucketAlready":               "if this bucket is yours and empty, delete it in the cloud's console; otherwise, choose another bucket in the spec",
-}
-
-const (
-	detachDisk    = "if the disk's node stays, detach the disk in the cloud's console"
-	deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console"
-)
-
 // remedy says what to do before running the command again, if running it again is not enough.
 func remedy(failed *engine.FailedError) string {
-	for part, what := range remedies {
-		if strings.Contains(failed.Error(), part) {
-			return what + "; then "
+	for _, cloud := range facts.Names() {
+		for part, what := range clouds.Driver(cloud).Remedies {
+			if strings.Contains(failed.Error(), part) {
+				return what + "; then "
+			}
 		}
 	}
 	return ""

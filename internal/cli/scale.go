@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -42,7 +43,7 @@ To change other numbers of nodes, edit the spec.`,
   devctl -s sea scale data 7`,
 		Args: exactly("ROLE", "COUNT"),
 		ValidArgsFunction: completeSpec(d, func(spec *stacks.Spec, args []string) []string {
-			if spec.Provider == stacks.ProviderDigitalOcean {
+			if facts.Of(spec.Provider).Anonymous {
 				return []string{string(api.RoleData)}[min(1, len(args)):]
 			}
 			return []string{string(api.RoleWorker)}[min(1, len(args)):]
@@ -60,7 +61,8 @@ func runScale(cmd *cobra.Command, d *deps, role, asked string, timeout time.Dura
 	if err != nil {
 		return err
 	}
-	if spec.Provider == stacks.ProviderDigitalOcean && api.Role(role) == api.RoleData {
+	cloud := facts.Of(spec.Provider)
+	if cloud.Anonymous && api.Role(role) == api.RoleData {
 		return scaleData(cmd, d, asked, timeout)
 	}
 	ctx := cmd.Context()
@@ -75,14 +77,14 @@ func runScale(cmd *cobra.Command, d *deps, role, asked string, timeout time.Dura
 	defer c.Close()
 	show := d.display()
 	defer show.Close()
-	err = d.stack(c).Scale(ctx, count, timeout)
+	err = d.stack(c).Scale(ctx, cloud, count, timeout)
 	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
-		next.Err = &cancelledError{what: "AWS continues"}
+		next.Err = &cancelledError{what: cloud.Title + " continues"}
 	}
 	return err
 }
 
-// scaleData changes the number of data nodes in the spec, and runs up. Only this machine can create droplets.
+// scaleData changes the number of data nodes in the spec, and runs up. It is for clouds where controllers cannot start machines.
 func scaleData(cmd *cobra.Command, d *deps, asked string, timeout time.Duration) error {
 	count, err := strconv.Atoi(asked)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -71,7 +72,7 @@ func TestScaleDataOnDigitalOcean(t *testing.T) {
 	for _, secret := range spec.Secrets() {
 		w.state.secrets[secret.Config] = testTime
 	}
-	w.deps.droplets = func(string) ops.Droplets { return &fakeDroplets{} }
+	w.deps.sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &fakeDroplets{}} }
 	w.run("scale", "data", "6", "--yes").want(t, 2, "devctl:nodes.data.max")
 	w.run("scale", "data", "5", "--yes").want(t, 0, "Set devctl:nodes.data.count from 4 to 5")
 	if n := len(w.cluster.deploys); n == 0 || len(w.cluster.deploys[n-1].Deployment.Disks) != 5 {

@@ -21,7 +21,9 @@ import (
 	"devctl/images"
 	"devctl/internal/api"
 	"devctl/internal/aws"
+	"devctl/internal/bundle"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/layers"
 	"devctl/internal/ops"
@@ -140,11 +142,11 @@ func TestServicesOnClouds(t *testing.T) {
 			if err := memory.CreateBucket(bucket); err != nil {
 				t.Fatal(err)
 			}
-			w.deps.buckets = func(ctx context.Context, cloud api.Platform, in string) (aws.Client, error) {
+			w.deps.buckets = func(ctx context.Context, cloud api.Platform, in string) (bundle.Client, error) {
 				if string(cloud) != provider || in != region {
 					t.Errorf("the bucket is looked for on %s in %s", cloud, in)
 				}
-				return clouds.Buckets(ctx, api.PlatformAWS, region, nil) // it is in memory
+				return clouds.Buckets(ctx, facts.AWS, region, nil) // it is in memory
 			}
 			w.cluster.statuses = []api.Status{testStatus()}
 
@@ -207,7 +209,7 @@ func TestServicesOnClouds(t *testing.T) {
 			}
 
 			// An operator without rights in the bucket can only use the images that run.
-			w.deps.buckets = func(context.Context, api.Platform, string) (aws.Client, error) {
+			w.deps.buckets = func(context.Context, api.Platform, string) (bundle.Client, error) {
 				return aws.Client{}, errors.New("no credentials")
 			}
 			operator := accessFor(t, api.Operator)

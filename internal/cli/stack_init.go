@@ -22,7 +22,7 @@ type stackInitOptions struct {
 func newStackInitCommand(d *deps) *cobra.Command {
 	var opts stackInitOptions
 	cmd := &cobra.Command{
-		Use:   "init NAME --from local|aws|digitalocean",
+		Use:   "init NAME --from " + strings.Join(stacks.Providers(), "|"),
 		Short: "Create the spec of a new stack from an example",
 		Long: `Writes stacks/Pulumi.NAME.yaml from the example for a provider. It chooses a domain and a network that no other
 stack of the project uses, and lists the values that you must fill in. It never overwrites a file. Outside a

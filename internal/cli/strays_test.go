@@ -10,7 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/digitalocean"
+	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -110,11 +112,11 @@ func TestStrays(t *testing.T) {
 			if tc.pool {
 				pool("0d3d", "devctl-sea-worker", "ours")
 			}
-			w.deps.droplets = func(token string) ops.Droplets {
+			w.deps.sweeper = func(_, token string) driver.Sweeper {
 				if token != "t0ken" {
 					t.Errorf("the token is %q", token)
 				}
-				return account
+				return dodriver.Sweeper{Machines: account}
 			}
 			resource := func(kind, id string) engine.BasisResource {
 				return engine.BasisResource{Type: "x:y:" + kind, Properties: map[string]engine.Output{"id": {Value: id}}}
@@ -176,12 +178,12 @@ func TestStraysWithTheEngine(t *testing.T) {
 		t.Fatalf("the state has the droplets %v", inState)
 	}
 	add("devctl-sea-main-2", "7", account.all[0].Network)
-	w.deps.droplets = func(string) ops.Droplets { return account }
+	w.deps.sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: account} }
 	env := &openedStack{Stack: s.Stack}
 	left := w.deps.leftoversOf("sea", spec, env)
-	var found []ops.Stray
-	update, _, err := left.Sweeping(t.Context(), env.Up, func(strays []ops.Stray) error { found = strays; return nil })
-	if err != nil || len(found) != 1 || found[0].String() != "main-2 (droplet 7)" {
+	var found []driver.Stray
+	update, _, err := left.Sweeping(t.Context(), env.Up, func(strays []driver.Stray) error { found = strays; return nil })
+	if err != nil || len(found) != 1 || found[0].Title != "main-2 (droplet 7)" {
 		t.Fatalf("found %v, %v", found, err)
 	}
 	if _, err := update(t.Context(), func(engine.Event) {}); err != nil {
@@ -208,7 +210,7 @@ func TestTagsWithoutASpec(t *testing.T) {
 	} {
 		w := newWorld(t)
 		w.write("stacks/Pulumi.local.yaml", "config: [")
-		w.deps.droplets = func(string) ops.Droplets { return &fakeDroplets{} }
+		w.deps.sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &fakeDroplets{}} }
 		w.env.basis = engine.Basis{Resources: []engine.BasisResource{{Type: tc.resource}}, Secrets: map[string]string{"digitalocean:token": tc.token}}
 		w.env.destroy, w.env.onRun = creation(), func(context.Context) { w.env.basis.Resources = nil }
 		w.run("destroy", "--yes").want(t, 0, tc.says)

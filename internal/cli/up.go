@@ -16,6 +16,8 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
 	"devctl/internal/engine"
 	"devctl/internal/localcloud"
@@ -33,13 +35,21 @@ type upOptions struct {
 
 // limit returns the time limit for the deployment on a provider.
 func (o upOptions) limit(provider string) time.Duration {
-	switch {
-	case o.timeout > 0:
+	if o.timeout > 0 {
 		return o.timeout
-	case provider == stacks.ProviderDigitalOcean:
-		return poolTimeout
 	}
-	return deployTimeout
+	return deployTimeout + facts.Of(provider).ResizePause
+}
+
+// defaultLimits describes the time limits without --timeout.
+func defaultLimits() string {
+	text := fmt.Sprintf("default %.0fm", deployTimeout.Minutes())
+	for _, cloud := range facts.Clouds() {
+		if cloud.ResizePause > 0 {
+			text += fmt.Sprintf(", on %s %.0fm", cloud.Title, upOptions{}.limit(cloud.Name).Minutes())
+		}
+	}
+	return text
 }
 
 func newUpCommand(d *deps) *cobra.Command {
@@ -82,7 +92,7 @@ stops at once.`,
 			return runUp(cmd.Context(), d, opts)
 		},
 	}
-	addTimeout(cmd, &opts.timeout, 0, "time limit for the deployment (default 5m, on DigitalOcean 15m)")
+	addTimeout(cmd, &opts.timeout, 0, "time limit for the deployment ("+defaultLimits()+")")
 	cmd.Flags().StringVar(&opts.plan, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
 	addAllowReplace(d, cmd, &opts.allowReplace)
 	return cmd
@@ -130,7 +140,7 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile
 	if err != nil {
 		return now, err
 	}
-	update, strays, err := left.Sweeping(ctx, env.Up, func(found []ops.Stray) error {
+	update, strays, err := left.Sweeping(ctx, env.Up, func(found []driver.Stray) error {
 		// Without outputs, the stack was never up, so no client knows its passwords.
 		return onStack(d, func() (*stacks.Outputs, error) { return readOutputs(ctx, d, spec.Stack) },
 			func(s ops.Stack, _ *stacks.Outputs) error { return s.CheckUnused(ctx, found) })

@@ -38,7 +38,7 @@ func withPackages(t *testing.T) (*world, *fakeImages) {
 	w.deps.imageStore = func(string) (ops.ImageStore, error) { return store, nil }
 	w.deps.newest = fakeReleases{
 		packages: map[string]string{"openssl": "3.0.18-1", "redis": "1.1-1", "haproxy": "1.0-1", "node": "0.9-1"},
-		coreOS:   updates.CoreOS{AWS: map[string]string{"eu-central-1": "44.20261018.3.0"}, DigitalOcean: "44.20261018.3.0"},
+		coreOS:   updates.CoreOS{"aws": {"eu-central-1": "44.20261018.3.0"}, "digitalocean": {"": "44.20261018.3.0"}},
 	}
 	return w, store
 }
@@ -106,7 +106,7 @@ func TestOutdatedOnAWS(t *testing.T) {
 	w.deps.imageStore = nil
 	w.deps.newest = fakeReleases{
 		packages: map[string]string{"openssl": "3.0.19-1"},
-		coreOS:   updates.CoreOS{AWS: map[string]string{"eu-central-1": "44.20261101.3.0"}},
+		coreOS:   updates.CoreOS{"aws": {"eu-central-1": "44.20261101.3.0"}},
 	}
 	r := w.run("-s", "aws", "outdated").want(t, 0)
 	for _, want := range []string{"all openssl 3.0.18-1 3.0.19-1", "machines fedora-coreos 44.20261018.3.0 44.20261101.3.0"} {

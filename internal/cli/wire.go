@@ -16,11 +16,11 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/aws"
 	"devctl/internal/bundle"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
-	"devctl/internal/digitalocean"
 	"devctl/internal/engine"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
@@ -35,7 +35,7 @@ import (
 func realDeps(s Streams) *deps {
 	d := &deps{
 		streams: s, program: programName(os.Args), getenv: os.Getenv, environ: os.Environ, now: time.Now, after: time.After,
-		slots: openSlots, exec: localcloud.Exec, ssh: remote.Exec, preflight: localcloud.Preflight, credentials: clouds.CheckCredentials,
+		slots: clouds.OpenSlots, exec: localcloud.Exec, ssh: remote.Exec, preflight: localcloud.Preflight, credentials: clouds.CheckCredentials,
 		leftovers: localcloud.Leftovers, sweep: localcloud.RemoveStack, purge: localcloud.PurgeCache, supervised: localcloud.Supervised,
 	}
 	d.dial = d.dialControllers
@@ -71,14 +71,11 @@ func realDeps(s Streams) *deps {
 		}
 		return engine.Hold(o, "devctl "+command)
 	}
-	d.account = func(ctx context.Context, spec *stacks.Spec, token string) (ops.Account, error) {
-		return clouds.OpenAccount(ctx, spec, token, d.spacesKeys)
+	d.account = func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error) {
+		return clouds.Driver(spec.Provider).Account(ctx, spec, token, d.accessKey)
 	}
-	d.droplets = func(token string) ops.Droplets {
-		return digitalocean.Client{API: digitalocean.DefaultAPI, Token: token}
-	}
+	d.sweeper = func(cloud, token string) driver.Sweeper { return clouds.Driver(cloud).Sweeper(token) }
 	d.snapshots, d.backups = localSnapshots{}, localBackups{}
-	d.bucketSnapshots, d.bucketBackups = clouds.Snapshots, clouds.Backups
 	d.read = func(ctx context.Context, stack string) (map[string]engine.Output, error) {
 		s, err := d.engine(ctx, engine.Options{Stack: stack})
 		if err != nil {
@@ -101,8 +98,8 @@ func realDeps(s Streams) *deps {
 		}
 		return docker, nil
 	}
-	d.buckets = func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error) {
-		return clouds.Buckets(ctx, cloud, region, d.spacesKeys)
+	d.buckets = func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
+		return clouds.Buckets(ctx, cloud, region, d.accessKey)
 	}
 	d.newest = updates.Public()
 	d.list, d.state = d.listStacks, d.openState
@@ -137,7 +134,7 @@ func binDir(getenv func(string) string) string {
 // checkPlatform returns an error if this system cannot run the nodes of a local stack.
 func checkPlatform(provider string) error {
 	if provider == stacks.ProviderLocal && runtime.GOOS != "linux" {
-		return errors.New("local stacks need Linux; create a stack on a cloud with `devctl stack init NAME --from aws`")
+		return fmt.Errorf("local stacks need Linux; create a stack on a cloud with `devctl stack init NAME --from %s`", facts.Names()[0])
 	}
 	return nil
 }

@@ -7,7 +7,10 @@ import (
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/aws"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 )
 
 func TestBuckets(t *testing.T) {
@@ -15,18 +18,19 @@ func TestBuckets(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
-	spacesKey := func(context.Context) (id, secret string, err error) { return "DO00TEST", "secret", nil }
-	for cloud, want := range map[api.Platform]string{api.PlatformAWS: "AKIATEST", api.PlatformDigitalOcean: "DO00TEST"} {
-		client, err := clouds.Buckets(t.Context(), cloud, "fra1", spacesKey)
+	spacesKey := func(context.Context, driver.Key) (id, secret string, err error) { return "DO00TEST", "secret", nil }
+	for cloud, want := range map[api.Platform]string{facts.AWS: "AKIATEST", facts.DigitalOcean: "DO00TEST"} {
+		opened, err := clouds.Buckets(t.Context(), cloud, "fra1", spacesKey)
 		if err != nil {
 			t.Fatal(err)
 		}
+		client := opened.(aws.Client)
 		if got, err := client.Credentials.Retrieve(t.Context()); err != nil || got.AccessKeyID != want || client.Region != "fra1" {
 			t.Errorf("%s: key %q in region %q, %v, want %q", cloud, got.AccessKeyID, client.Region, err, want)
 		}
 	}
 	missing := errors.New("there is no key to Spaces")
-	client, err := clouds.Buckets(t.Context(), api.PlatformDigitalOcean, "fra1", func(context.Context) (id, secret string, err error) { return "", "", missing })
+	client, err := clouds.Buckets(t.Context(), facts.DigitalOcean, "fra1", func(context.Context, driver.Key) (id, secret string, err error) { return "", "", missing })
 	if err != nil {
 		t.Fatal(err)
 	}

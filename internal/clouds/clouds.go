@@ -1,17 +1,19 @@
-// Package clouds creates the cloud of a spec. Only this package knows all clouds.
+// Package clouds selects the driver for the cloud that a spec names.
 package clouds
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"path/filepath"
-	"slices"
 
 	"devctl/components"
-	"devctl/components/aws"
-	"devctl/components/digitalocean"
 	"devctl/components/local"
 	"devctl/images"
+	"devctl/internal/api"
+	"devctl/internal/bundle"
+	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
 
@@ -21,26 +23,35 @@ import (
 // must not be replaced. Otherwise all nodes with a changed configuration would be replaced at once. If keep is nil, no
 // node is kept.
 func Of(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud {
-	sum := sha256.Sum256(set.Daemon.Data)
-	daemon := components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: hex.EncodeToString(sum[:])}
-	switch spec.Provider {
-	case stacks.ProviderAWS:
-		return aws.New(aws.Options{
-			Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release, HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
-			RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
-			Daemon: daemon, Images: set.Refs(),
-		})
-	case stacks.ProviderDigitalOcean:
-		do := spec.DigitalOcean
-		return digitalocean.New(digitalocean.Options{
-			Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
-			ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID,
-			Daemon: daemon,
-			// DigitalOcean has no VRRP. There the load balancers elect one of them in etcd.
-			Images: slices.DeleteFunc(set.Refs(), func(ref string) bool { return ref == set.Deployed().Keepalived }),
-			Keep:   keep,
-		})
-	default:
+	d, found := drivers[spec.Provider]
+	if !found {
 		return local.New(set)
 	}
+	sum := sha256.Sum256(set.Daemon.Data)
+	daemon := components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: hex.EncodeToString(sum[:])}
+	return d.Resources(spec, daemon, set, keep)
+}
+
+// Buckets returns the client for the buckets in a region of a cloud.
+func Buckets(ctx context.Context, cloud api.Platform, region string, keys driver.Keys) (bundle.Client, error) {
+	if d, found := drivers[string(cloud)]; found {
+		return d.Buckets(ctx, region, keys)
+	}
+	return nil, fmt.Errorf("cloud %q has no buckets", cloud)
+}
+
+// CheckCredentials checks whether the cloud accepts this machine's credentials, unless they are secrets of the stack.
+func CheckCredentials(ctx context.Context, spec *stacks.Spec) error {
+	if check := drivers[spec.Provider].CheckCredentials; check != nil {
+		return check(ctx, spec)
+	}
+	return nil
+}
+
+// OpenSlots returns the slots of a stack.
+func OpenSlots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
+	if open := drivers[spec.Provider].Slots; open != nil {
+		return open(ctx, spec)
+	}
+	return nil, fmt.Errorf("provider %s has no slots", spec.Provider)
 }

@@ -5,8 +5,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"devctl/images"
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 
@@ -34,6 +38,26 @@ func TestImagesAreWhereTheyAreLookedFor(t *testing.T) {
 		boot, deployed := Of(spec, &images.Set{}, t.TempDir(), nil).Boot().Images, spec.Deployment(api.ServiceImages{}, nil).Images.Source
 		if boot != deployed || (boot == "") != (stack == "local") {
 			t.Errorf("%s: machines have images from %q, what is deployed from %q", stack, boot, deployed)
+		}
+	}
+}
+
+func TestDriversFitTheFacts(t *testing.T) {
+	t.Parallel()
+	types := map[string]driver.Type{}
+	for _, c := range facts.Clouds() {
+		d := Driver(c.Name)
+		if d.Resources == nil || d.Buckets == nil || d.Account == nil {
+			t.Errorf("%s has no complete driver", c.Name)
+		}
+		if c.Zones != (d.Places != nil) || c.Slots != (d.Slots != nil) || c.Anonymous != (d.SignedURL != nil) {
+			t.Errorf("the driver of %s does not fit its facts", c.Name)
+		}
+		for name, own := range d.Types {
+			if other, found := types[name]; found && cmp.Diff(other, own) != "" {
+				t.Errorf("%s describes %s differently from another cloud", c.Name, name)
+			}
+			types[name] = own
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 
@@ -27,11 +28,11 @@ func TestSnapshotsInABucket(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1", Bucket: "machines"}}
-	got, err := clouds.Snapshots(t.Context(), spec)
+	got, err := clouds.Driver(facts.AWS).Snapshots(t.Context(), spec)
 	if err != nil || len(got) != 2 || got[0].Revision != 42 || got[1].Name != "20261121T075600.000Z" || got[1].Size != 1056 {
 		t.Errorf("snapshots are %+v, %v", got, err)
 	}
-	if at := clouds.SnapshotFolder(spec); at != "s3://machines/snapshots" {
+	if at := spec.SnapshotFolder(); at != "s3://machines/snapshots" {
 		t.Errorf("they are in %s", at)
 	}
 }

@@ -13,13 +13,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/aws"
-	"devctl/internal/clouds"
+	"devctl/internal/aws/awsdriver"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/digitalocean"
+	"devctl/internal/digitalocean/dodriver"
 	"devctl/stacks"
 )
 
-// answering returns an account with fixed answers, by the action and the path of a request.
-func answering(t *testing.T, answers map[string]string) clouds.Account {
+// answering returns an account on each cloud with fixed answers, by the action and the path of a request.
+func answering(t *testing.T, answers map[string]string) (awsdriver.Account, dodriver.Account) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, found := answers[r.FormValue("Action")+r.URL.Path+r.FormValue("page")]
 		if !found {
@@ -28,12 +30,13 @@ func answering(t *testing.T, answers map[string]string) clouds.Account {
 		_, _ = io.WriteString(w, text)
 	}))
 	t.Cleanup(server.Close)
-	return clouds.Account{DigitalOcean: digitalocean.Client{API: server.URL}, AWS: aws.Client{
+	client := aws.Client{
 		Endpoint: func(string) string { return server.URL },
 		Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
 			return sdk.Credentials{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
 		}),
-	}}
+	}
+	return awsdriver.Account{Client: client}, dodriver.Account{API: digitalocean.Client{API: server.URL}, Spaces: client}
 }
 
 // TestPartsOfOthers checks that devctl leaves alone what you added to the stack's resources, and the DNS names of others.
@@ -54,16 +57,16 @@ func TestPartsOfOthers(t *testing.T) {
 		"GetSubnetCidrReservations/": `<R><subnetIpv4CidrReservationSet><item><subnetCidrReservationId>scr-9</subnetCidrReservationId></item>
 </subnetIpv4CidrReservationSet></R>`,
 	}
-	saved := []clouds.Resource{
+	saved := []driver.Resource{
 		{Type: "aws:ec2/securityGroup:SecurityGroup", Name: "data", ID: "sg-1"},
 		{Type: "aws:ec2/subnet:Subnet", Name: "a", ID: "subnet-1"},
 		{Type: "aws:ec2/routeTable:RouteTable", Name: "public", ID: "rtb-1"},
-		{Type: "aws:ec2/eip:Eip", Name: "endpoint", ID: "eipalloc-1", Address: "203.0.113.7"},
+		{Type: "aws:ec2/eip:Eip", Name: "endpoint", ID: "eipalloc-1", Properties: map[string]any{"publicIp": "203.0.113.7"}},
 	}
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, Domain: "a.example.com"}
 	spec.AWS.HostedZone = "Z1"
 	for name, tc := range map[string]struct {
-		saved           []clouds.Resource
+		saved           []driver.Resource
 		record, address string
 		want            []string
 	}{
@@ -75,7 +78,8 @@ func TestPartsOfOthers(t *testing.T) {
 		answers := maps.Clone(answers)
 		answers["/2013-04-01/hostedzone/Z1/rrset"] = "<R><ResourceRecordSets><ResourceRecordSet><Name>" + tc.record + "</Name><Type>A</Type>" +
 			"<ResourceRecords><ResourceRecord><Value>" + tc.address + "</Value></ResourceRecord></ResourceRecords></ResourceRecordSet></ResourceRecordSets></R>"
-		found, err := answering(t, answers).Unsaved(t.Context(), spec, "0123", tc.saved)
+		account, _ := answering(t, answers)
+		found, err := account.Unsaved(t.Context(), spec, "0123", tc.saved)
 		var got []string
 		for _, r := range found {
 			got = append(got, r.ID)
@@ -88,14 +92,14 @@ func TestPartsOfOthers(t *testing.T) {
 
 func TestUnmarked(t *testing.T) {
 	t.Parallel()
-	account := answering(t, map[string]string{
+	_, account := answering(t, map[string]string{
 		"/empty": "<R/>",
 		"/full":  "<R><Contents><Key>data</Key></Contents></R>",
 		"/v2/reserved_ips": `{"reserved_ips": [` + strings.Repeat(`{"ip": "192.0.2.9", "region": {"slug": "fra1"}, "droplet": {"id": 9}},`, 199) +
 			`{"ip": "192.0.2.1", "region": {"slug": "fra1"}}]}`,
 		"/v2/reserved_ips2": `{"reserved_ips": [{"ip": "192.0.2.2", "region": {"slug": "fra1"}}]}`, // the second page
 	})
-	known := []clouds.Resource{{Type: "digitalocean:index/reservedIp:ReservedIp", Name: "endpoint", ID: "192.0.2.1"}}
+	known := []driver.Resource{{Type: "digitalocean:index/reservedIp:ReservedIp", Name: "endpoint", ID: "192.0.2.1"}}
 	for _, tc := range []struct {
 		bucket string
 		all    bool

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/discovery"
 	"devctl/internal/pki"
 	"devctl/test/poll"
@@ -92,7 +93,7 @@ func TestWhoMayDoWhatInEtcd(t *testing.T) {
 		{discovery.SecretKey(api.SecretRedisReplication), [4]string{"rw", "-", "r", "-"}},
 		{discovery.SecretKey(api.SecretRedisCheck), [4]string{"rw", "r", "r", "-"}},
 		{discovery.SecretKey(api.SecretStats), [4]string{"rw", "r", "-", "-"}},
-		{discovery.SecretKey(api.SecretDigitalOcean), [4]string{"rw", "r", "-", "-"}},
+		{discovery.SecretKey(facts.DigitalOceanToken), [4]string{"rw", "r", "-", "-"}},
 		{discovery.SecretKey(api.InstancePrefix + "db"), [4]string{"rw", "r", "-", "-"}},
 		{"/elsewhere", [4]string{"rw", "-", "-", "-"}},
 	}

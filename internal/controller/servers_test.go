@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/discovery"
 	"devctl/internal/discovery/etcdtest"
 	"devctl/internal/getaredis"
@@ -217,7 +218,7 @@ func TestCheckServer(t *testing.T) {
 			t.Errorf("%q with %d bytes: %q, want %q", tc.name, tc.memory, got, tc.want)
 		}
 	}
-	s.deployment.Endpoint.Platform = api.PlatformAWS
+	s.deployment.Endpoint.Platform = facts.AWS
 	var refusal *api.Error
 	if err := s.refusal(api.RedisServer{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
 		t.Errorf("on a cloud without disks: %v", err)

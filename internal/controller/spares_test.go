@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/plan"
 )
 
@@ -72,7 +73,7 @@ func (s *spareStack) request(name string, mib int64, replicas int) api.RedisServ
 
 func TestSparesStartAndStop(t *testing.T) {
 	t.Parallel()
-	for platform, key := range map[api.Platform]string{"": "nodes.worker.max", api.PlatformAWS: "nodes.data.max"} {
+	for platform, key := range map[api.Platform]string{"": "nodes.worker.max", facts.AWS: "nodes.data.max"} {
 		s := newSpareStack(t, platform)
 		first, second := s.deployment.Spares[0], s.deployment.Spares[1]
 		for _, n := range s.deployment.VolumeNodes() {

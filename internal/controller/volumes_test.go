@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/discovery"
 	"devctl/test/poll"
 )
@@ -46,7 +47,7 @@ func TestVolumesOnDisks(t *testing.T) {
 	c := newCluster(t, 1)
 	stop := c.control(1, wholeRedis())
 	admin, d := c.admin(), testDeployment(1, 2)
-	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform = 1, 1, api.PlatformAWS
+	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform = 1, 1, facts.AWS
 	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "new"}}
 	d.Services = []api.Service{
 		{Name: "db", Instances: 1, Image: "db:1", Environment: map[string]string{"KEY": "${secret:app-db}"}, Volumes: []api.Volume{{Name: "data"}}},
@@ -112,7 +113,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	admin, d := c.admin(), testDeployment(1, 2)
-	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform, d.Images.Source = 1, 1, api.PlatformAWS, "s3://bucket/images"
+	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform, d.Images.Source = 1, 1, facts.AWS, "s3://bucket/images"
 	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "vol-2", Device: "/dev/two"}}
 	startAgents(t, c, d.Nodes)
 	c.authOn()

@@ -187,20 +187,16 @@ func runController(ctx context.Context, get getter, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	snapshots, err := snapshotsOf(get)
-	if err != nil {
+	config := controller.Config{
+		Identity: n.Identity, Mains: n.Mains, CADir: api.PKIDir, CertDir: api.NodePKIDir, Lifetime: n.Lifetime, Log: log,
+		Ready: func() { notify(log, "serving") },
+	}
+	if err := equip(&config, get); err != nil {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return followFile(ctx, get, api.PlatformEnvFile) })
-	g.Go(func() error {
-		return controller.Run(ctx, controller.Config{
-			Identity: n.Identity, Mains: n.Mains, CADir: api.PKIDir, CertDir: api.NodePKIDir, Lifetime: n.Lifetime, Snapshots: snapshots,
-			Backups: backupsOf(get),
-			Workers: workersOf(n), Machines: machinesOf(n), Spares: sparesOf(n), Log: log,
-			Ready: func() { notify(log, "serving") },
-		})
-	})
+	g.Go(func() error { return controller.Run(ctx, config) })
 	return g.Wait()
 }
 

@@ -14,9 +14,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
-	"devctl/internal/aws"
 	"devctl/internal/backoff"
-	"devctl/internal/metadata"
 	"devctl/units"
 )
 
@@ -28,12 +26,12 @@ type disk struct {
 	api.Disk
 	dir    string                      // where it is mounted
 	unused bool                        // the controllers know of no volume on it
-	attach func(context.Context) error // asks the cloud for it; nil if it comes with the machine
+	attach func(context.Context) error // asks the cloud for it; nil on a local node
 }
 
 // mountDisk mounts the disk that its unit names. It can be repeated while services use the disk.
 func mountDisk(ctx context.Context, get getter, _ *slog.Logger) error {
-	n, err := parseNode(get)
+	c, err := newCloud(get)
 	if err != nil {
 		return err
 	}
@@ -41,10 +39,8 @@ func mountDisk(ctx context.Context, get getter, _ *slog.Logger) error {
 	if d.GiB, err = strconv.Atoi(get(units.KeyDiskGiB)); err != nil {
 		return fmt.Errorf("read %s: %w", units.KeyDiskGiB, err)
 	}
-	if n.Platform == api.PlatformAWS { // an autoscaling group cannot give an existing disk to its machine
-		d.attach = func(ctx context.Context) error {
-			return aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}.Attach(ctx, d.ID)
-		}
+	if c != nil {
+		d.attach = func(ctx context.Context) error { return c.Attach(ctx, d.ID) }
 	}
 	for _, step := range []func(context.Context) error{d.wait, d.mount, d.grow} {
 		if err := step(ctx); err != nil {

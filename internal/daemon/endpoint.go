@@ -1,9 +1,9 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -13,16 +13,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
-	"devctl/internal/digitalocean"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/discovery"
 	"devctl/internal/endpoint"
-	"devctl/internal/metadata"
 	"devctl/internal/pki"
 )
 
-// runEndpoint keeps the stack's address at this worker while it should be there. On AWS keepalived decides that.
-// DigitalOcean's firewalls support only TCP, UDP and ICMP, so there the load balancers elect one of them in etcd.
+// runEndpoint keeps the stack's address at this worker while it should be there. keepalived decides that.
+// Where firewalls block VRRP, the load balancers elect one of them in etcd.
 func runEndpoint(ctx context.Context, get getter, log *slog.Logger) error {
 	n, err := parseNode(get)
 	if err != nil {
@@ -32,37 +30,41 @@ func runEndpoint(ctx context.Context, get getter, log *slog.Logger) error {
 	if keeper.Address == "" {
 		return fmt.Errorf("%s is missing: %s must set the address", endpoint.KeyAddress, endpoint.EnvFile)
 	}
-	switch n.Platform {
-	case api.PlatformAWS:
-		client := aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}
-		err := persist(ctx, log, "cannot identify this machine yet, retrying", func() (err error) {
-			client, err = client.Here(ctx)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		keeper.Cloud, keeper.Serves = elasticIP{client, get(endpoint.KeyAllocation)}, endpoint.Serves(get(endpoint.KeyStatsPort))
-		keeper.Elsewhere = func() bool { return endpoint.Reported(api.EndpointHolderFile) != "" }
-		notify(log, "watching keepalived")
-		shrink(log)
-		return endpoint.WhileMarked(ctx, marked, keeper.Hold)
-	case api.PlatformDigitalOcean:
-		token, err := os.ReadFile(endpoint.TokenFile)
-		if err != nil {
-			return fmt.Errorf("read the token for moving the address: %w", err)
-		}
-		keeper.Cloud = reservedIP{
-			metadata.DigitalOcean{Base: metadata.DefaultBase},
-			digitalocean.Client{API: digitalocean.DefaultAPI, Token: strings.TrimSpace(string(token))}, keeper.Address, n.ID,
-		}
+	if keeper.Cloud, err = addressOf(ctx, n, get, log); err != nil {
+		return err
+	}
+	if facts.Of(n.Platform).BlocksVRRP {
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return followFile(ctx, get, api.PlatformEnvFile) })
 		g.Go(func() error { return holdWhileElected(ctx, n, keeper, get(endpoint.KeyStatsPort), log) })
 		return g.Wait()
-	default:
-		return fmt.Errorf("%s is %q: keepalived moves the address there, without this service", keyPlatform, n.Platform)
 	}
+	keeper.Serves = endpoint.Serves(get(endpoint.KeyStatsPort))
+	keeper.Elsewhere = func() bool { return endpoint.Reported(api.EndpointHolderFile) != "" }
+	notify(log, "watching keepalived")
+	shrink(log)
+	return endpoint.WhileMarked(ctx, marked, keeper.Hold)
+}
+
+// addressOf returns the endpoint's address in the node's cloud.
+func addressOf(ctx context.Context, n node, get getter, log *slog.Logger) (address endpoint.Cloud, err error) {
+	c, err := newCloud(get)
+	if c == nil {
+		return nil, cmp.Or(err, fmt.Errorf("%s is %q: keepalived moves the address there, without this service", keyPlatform, n.Platform))
+	}
+	claim := endpoint.Claim{Address: get(endpoint.KeyAddress), Allocation: get(endpoint.KeyAllocation), Machine: n.ID}
+	if facts.Of(n.Platform).EndpointToken != "" {
+		token, err := os.ReadFile(endpoint.TokenFile)
+		if err != nil {
+			return nil, fmt.Errorf("read the token for moving the address: %w", err)
+		}
+		claim.Token = strings.TrimSpace(string(token))
+	}
+	err = persist(ctx, log, "cannot identify this machine yet, retrying", func() (err error) {
+		address, err = c.Endpoint(ctx, claim)
+		return err
+	})
+	return address, err
 }
 
 // holdWhileElected takes part in the election as this node, and holds the address while it is elected.
@@ -97,32 +99,6 @@ func marked() (bool, error) {
 	}
 	return false, nil
 }
-
-// elasticIP is the endpoint's address on AWS.
-type elasticIP struct {
-	aws.Client
-	allocation string
-}
-
-func (e elasticIP) Move(ctx context.Context) error { return e.Associate(ctx, e.allocation) }
-
-func (e elasticIP) Address(ctx context.Context) (string, error) { return e.Metadata.PublicAddress(ctx) }
-
-// reservedIP is the endpoint's address on DigitalOcean.
-type reservedIP struct {
-	metadata.DigitalOcean
-	api              digitalocean.Client
-	address, droplet string
-}
-
-func (r reservedIP) Move(ctx context.Context) error {
-	if r.droplet == "" {
-		return errors.New("this droplet has no ID yet")
-	}
-	return r.api.Assign(ctx, r.address, r.droplet)
-}
-
-func (r reservedIP) Address(ctx context.Context) (string, error) { return r.PublicAddress(ctx) }
 
 // clientTLS returns the TLS configuration for calls to the stack's etcd and controllers, with a certificate of this
 // node. It stays valid when the agent renews the certificate.

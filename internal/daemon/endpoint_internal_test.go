@@ -17,9 +17,10 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
+	"devctl/internal/aws/awsnode"
 	"devctl/internal/digitalocean"
+	"devctl/internal/digitalocean/donode"
 	"devctl/internal/endpoint"
-	"devctl/internal/metadata"
 	"devctl/test/poll"
 )
 
@@ -53,6 +54,12 @@ func (m *moving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/latest/api/token":
 		say("token")
+	case "/latest/meta-data/instance-id":
+		say("i-1")
+	case "/latest/meta-data/placement/region", "/latest/meta-data/placement/availability-zone":
+		say("eu-central-1")
+	case "/latest/meta-data/local-ipv4":
+		say("10.10.0.11")
 	case "/latest/meta-data/mac":
 		say("0e")
 	case "/latest/meta-data/network/interfaces/macs/0e/interface-id":
@@ -90,12 +97,12 @@ func (m *moving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // TestClaim gets the address with the real clients. The cloud first refuses, then moves it, and then confirms it.
 func TestClaim(t *testing.T) {
 	t.Parallel()
-	for name, cloud := range map[string]func(base string) endpoint.Cloud{
-		"aws": func(base string) endpoint.Cloud {
-			return elasticIP{aws.Client{Metadata: metadata.AWS{Base: base}, Region: "eu-central-1", Endpoint: func(string) string { return base }}, "eipalloc-1"}
+	for name, open := range map[string]func(base string) cloud{
+		"aws": func(base string) cloud {
+			return awsnode.Cloud{Client: aws.Client{Metadata: aws.Metadata{Base: base}, Endpoint: func(string) string { return base }}}
 		},
-		"digitalocean": func(base string) endpoint.Cloud {
-			return reservedIP{metadata.DigitalOcean{Base: base}, digitalocean.Client{API: base, Token: "t0ken"}, "203.0.113.9", "412345678"}
+		"digitalocean": func(base string) cloud {
+			return donode.Cloud{Metadata: digitalocean.Metadata{Base: base}, API: base}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -106,9 +113,13 @@ func TestClaim(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "endpoint")
 			ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 			defer cancel()
+			address, err := open(server.URL).Endpoint(ctx, endpoint.Claim{Address: "203.0.113.9", Allocation: "eipalloc-1", Machine: "412345678", Token: "t0ken"})
+			if err != nil {
+				t.Fatal(err)
+			}
 			done := make(chan error, 1)
 			go func() {
-				done <- endpoint.Keeper{Address: "203.0.113.9", Cloud: cloud(server.URL), File: file, Log: slog.New(slog.DiscardHandler)}.Hold(ctx)
+				done <- endpoint.Keeper{Address: "203.0.113.9", Cloud: address, File: file, Log: slog.New(slog.DiscardHandler)}.Hold(ctx)
 			}()
 			tick := time.NewTicker(20 * time.Millisecond)
 			defer tick.Stop()
@@ -127,13 +138,6 @@ func TestClaim(t *testing.T) {
 				t.Errorf("moved %d times, refusals left %d", there.moved, there.refuse)
 			}
 		})
-	}
-}
-
-func TestReservedIPWithoutDroplet(t *testing.T) {
-	t.Parallel()
-	if err := (reservedIP{}).Move(t.Context()); err == nil || err.Error() != "this droplet has no ID yet" {
-		t.Errorf("error = %v", err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/units"
 )
 
 // These are the keys of the node's environment.
@@ -30,7 +31,6 @@ const (
 	keyPlatform  = "DEVCTL_PLATFORM"
 	keyRegistry  = "DEVCTL_REGISTRY"
 	keyMainNames = "DEVCTL_MAIN_NAMES"
-	keyFounders  = "DEVCTL_FOUNDERS" // in the registry only
 )
 
 // node is what the environment says about this machine.
@@ -53,7 +53,7 @@ func environment() (getter, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("read the node's environment: %w", err)
 		}
-		for key, value := range parseEnv(string(text)) {
+		for key, value := range units.ParseEnv(string(text)) {
 			values[key] = value
 		}
 	}
@@ -128,22 +128,4 @@ func parseMains(text string) ([]api.Peer, error) {
 		mains = append(mains, api.Peer{Name: name, Address: address})
 	}
 	return mains, nil
-}
-
-// parseEnv reads an environment file in systemd's format, as far as devctl uses it: KEY=VALUE lines, comments, and
-// values in quotes.
-func parseEnv(text string) map[string]string {
-	values := map[string]string{}
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		key, value, ok := strings.Cut(line, "=")
-		if !ok || strings.HasPrefix(line, "#") {
-			continue
-		}
-		if len(value) >= 2 && (value[0] == '"' || value[0] == '\'') && value[len(value)-1] == value[0] {
-			value = value[1 : len(value)-1]
-		}
-		values[key] = value
-	}
-	return values
 }

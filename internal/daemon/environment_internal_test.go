@@ -2,34 +2,12 @@ package daemon
 
 import (
 	"maps"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
 )
-
-func TestParseEnv(t *testing.T) {
-	t.Parallel()
-	got := parseEnv("# written by Ignition\nA=1\n\n B=two words \nC=\"quoted\"\nD='x=y'\nE=\nno line\n#F=6\nG=\"\n")
-	want := map[string]string{"A": "1", "B": "two words", "C": "quoted", "D": "x=y", "E": "", "G": `"`}
-	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("values (-want +got):\n%s", d)
-	}
-}
-
-func FuzzParseEnv(f *testing.F) {
-	f.Add("A=1\nB=\"2\"\n")
-	f.Add("=\n'='")
-	f.Fuzz(func(t *testing.T, text string) {
-		for key, value := range parseEnv(text) {
-			if strings.ContainsAny(key+value, "\n") {
-				t.Errorf("%q=%q spans lines", key, value)
-			}
-		}
-	})
-}
 
 func TestParseNode(t *testing.T) {
 	t.Parallel()

@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
 	"devctl/internal/backoff"
-	"devctl/internal/digitalocean"
 	"devctl/internal/metadata"
 )
 
-// cloud tells a machine who it is and which main nodes there are.
-type cloud interface {
+// identifier tells a machine who it is and which main nodes there are.
+type identifier interface {
 	// Machine returns the identity of the machine.
 	Machine(ctx context.Context) (metadata.Machine, error)
 	// Mains returns the main nodes as the value of DEVCTL_MAINS, if Ignition could not set it.
@@ -31,86 +29,13 @@ type cloud interface {
 // getter returns a value of the node's environment, or "" if there is none.
 type getter func(key string) string
 
-// newCloud returns the cloud that the environment names, or nil for a local node.
-func newCloud(get getter) (cloud, error) {
-	registry := get(keyRegistry)
-	switch p := api.Platform(get(keyPlatform)); p {
-	case "", api.PlatformLocal:
-		return nil, nil
-	case api.PlatformAWS:
-		return awsCloud{aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}, registry}, nil
-	case api.PlatformDigitalOcean:
-		return doCloud{metadata.DigitalOcean{Base: metadata.DefaultBase}, registry}, nil
-	default:
-		return nil, fmt.Errorf("%s: unknown cloud %q", keyPlatform, p)
-	}
-}
-
-// awsCloud is for AWS. The main nodes have fixed addresses, which Ignition sets, and claim their slots themselves.
-type awsCloud struct {
-	aws.Client
-	registry string // s3://bucket/folder
-}
-
-func (c awsCloud) Machine(ctx context.Context) (metadata.Machine, error) {
-	return c.Metadata.Machine(ctx)
-}
-
-func (c awsCloud) Mains(context.Context) (string, error) {
-	return "", fmt.Errorf("%s is missing: on AWS, Ignition sets it", keyMains)
-}
-
-func (c awsCloud) Founds(ctx context.Context, name, machine, mains string) (bool, error) {
-	client, err := c.Here(ctx)
-	if err != nil {
-		return false, err
-	}
-	folder := c.registry + "/" + api.RegistryFounding + "/"
-	// Only the first main nodes found the cluster. A slot that was added later has a first machine too.
-	first, err := client.Claim(ctx, folder+"mains", mains)
-	if err != nil || first != mains {
-		return false, err
-	}
-	owner, err := client.Claim(ctx, folder+name, machine)
-	return err == nil && owner == machine, err
-}
-
-// doCloud is for DigitalOcean. After the Pulumi program has created the main nodes, it writes what it knows to the
-// registry.
-type doCloud struct {
-	metadata.DigitalOcean
-	registry string // https://…
-}
-
-func (c doCloud) read(ctx context.Context, name string) (map[string]string, error) {
-	text, found, err := digitalocean.Read(ctx, c.registry+"/"+name)
-	if err == nil && !found {
-		err = fmt.Errorf("%s does not exist yet: `devctl up` writes it when all main nodes exist", name)
-	}
-	return parseEnv(text), err
-}
-
-func (c doCloud) Mains(ctx context.Context) (string, error) {
-	values, err := c.read(ctx, api.RegistryMains)
-	return values[keyMains], err
-}
-
-func (c doCloud) Founds(ctx context.Context, _, machine, mains string) (bool, error) {
-	values, err := c.read(ctx, api.RegistryFounders)
-	if err != nil {
-		return false, err
-	}
-	founders := strings.Split(values[keyFounders], ",")
-	return values[keyMains] == mains && slices.Contains(founders, machine), nil
-}
-
 // setting is a line of an environment file.
 type setting struct{ key, value string }
 
 // identify adds to the environment what only the machine itself can find out. It retries until it succeeds or ctx ends.
 // A node without an identity is of no use, and one with half of it does harm. founded means that the machine already
 // has etcd's data.
-func identify(ctx context.Context, c cloud, get getter, founded bool, log *slog.Logger) ([]setting, error) {
+func identify(ctx context.Context, c identifier, get getter, founded bool, log *slog.Logger) ([]setting, error) {
 	var out []setting
 	err := persist(ctx, log, "cannot identify this machine yet, retrying", func() (err error) {
 		out, err = identifyOnce(ctx, c, get, founded)
@@ -138,7 +63,7 @@ func persist(ctx context.Context, log *slog.Logger, what string, try func() erro
 	}
 }
 
-func identifyOnce(ctx context.Context, c cloud, get getter, founded bool) ([]setting, error) {
+func identifyOnce(ctx context.Context, c identifier, get getter, founded bool) ([]setting, error) {
 	here, err := c.Machine(ctx)
 	if err != nil {
 		return nil, err

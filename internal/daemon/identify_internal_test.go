@@ -4,17 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/aws"
 	"devctl/internal/metadata"
 )
 
@@ -186,131 +182,6 @@ func TestIdentifyWaits(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err = persist(ctx, log, "not yet", func() error { cancel(); return errors.New("timeout") })
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "timeout") {
-		t.Errorf("error = %v", err)
-	}
-}
-
-// s3 stores what was claimed, behind a metadata service that has the caller's name in every path.
-type s3 struct {
-	mu      sync.Mutex
-	objects map[string]string
-	down    bool
-}
-
-func (s *s3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch r.URL.Path {
-	case "/latest/api/token":
-		_, _ = io.WriteString(w, "token")
-	case "/latest/meta-data/iam/security-credentials/":
-		_, _ = io.WriteString(w, "main")
-	case "/latest/meta-data/iam/security-credentials/main":
-		_, _ = io.WriteString(w, `{"Code":"Success","AccessKeyId":"A","SecretAccessKey":"S","Token":"T"}`)
-	case "/latest/meta-data/instance-id":
-		_, _ = io.WriteString(w, "i-1")
-	case "/latest/meta-data/placement/region":
-		_, _ = io.WriteString(w, "eu-central-1")
-	case "/latest/meta-data/placement/availability-zone":
-		_, _ = io.WriteString(w, "eu-central-1a")
-	case "/latest/meta-data/local-ipv4":
-		_, _ = io.WriteString(w, "10.10.0.11")
-	default:
-		there, exists := s.objects[r.URL.Path]
-		switch {
-		case s.down:
-			w.WriteHeader(http.StatusServiceUnavailable)
-		case r.Method == http.MethodGet && exists:
-			_, _ = io.WriteString(w, there)
-		case exists:
-			w.WriteHeader(http.StatusPreconditionFailed)
-		default:
-			body, _ := io.ReadAll(r.Body)
-			s.objects[r.URL.Path] = string(body)
-		}
-	}
-}
-
-// TestFoundingOnAWS checks that only the first machine of each slot of the first main nodes may found the cluster,
-// whatever the groups do.
-func TestFoundingOnAWS(t *testing.T) {
-	t.Parallel()
-	store := &s3{objects: map[string]string{}}
-	server := httptest.NewServer(store)
-	defer server.Close()
-	c := awsCloud{aws.Client{Metadata: metadata.AWS{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://bucket/registry"}
-	const three, five = "main-1=a,main-2=b,main-3=c", "main-1=a,main-2=b,main-3=c,main-4=d,main-5=e"
-	for _, step := range []struct {
-		what, name, machine, mains string
-		down                       bool
-		want                       bool
-		err                        string
-	}{
-		{what: "nobody answers", name: "main-1", machine: "i-1", mains: three, down: true, err: "claim s3://bucket/registry/founding/mains: Service Unavailable (503): "},
-		{what: "the first main", name: "main-1", machine: "i-1", mains: three, want: true},
-		{what: "the second", name: "main-2", machine: "i-2", mains: three, want: true},
-		{what: "the first once more, after a reboot before etcd had data", name: "main-1", machine: "i-1", mains: three, want: true},
-		{what: "a machine in the first's place", name: "main-1", machine: "i-11", mains: three},
-		{what: "the third, late", name: "main-3", machine: "i-3", mains: three, want: true},
-		{what: "a slot that is added later", name: "main-4", machine: "i-4", mains: five},
-		{what: "a first machine that is told of more mains", name: "main-3", machine: "i-3", mains: five},
-		{what: "nobody answers later", name: "main-1", machine: "i-1", mains: three, down: true, err: "claim s3://bucket/registry/founding/mains: Service Unavailable (503): "},
-	} {
-		store.mu.Lock()
-		store.down = step.down
-		store.mu.Unlock()
-		got, err := c.Founds(t.Context(), step.name, step.machine, step.mains)
-		if got != step.want || (err == nil) != (step.err == "") || err != nil && err.Error() != step.err {
-			t.Errorf("%s: %v, %v, want %v", step.what, got, err, step.want)
-		}
-	}
-}
-
-// TestRegistryOnDigitalOcean checks that machines wait for what the Pulumi program has not written yet. Only the
-// droplets that it has listed may found the cluster, together with the main nodes of that time.
-func TestRegistryOnDigitalOcean(t *testing.T) {
-	t.Parallel()
-	objects := map[string]string{}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		text, ok := objects[r.URL.Path]
-		if !ok {
-			w.WriteHeader(http.StatusForbidden)
-		}
-		_, _ = io.WriteString(w, text)
-	}))
-	defer server.Close()
-	c := doCloud{registry: server.URL + "/registry"}
-	const mains, later = "main-1=a,main-2=b,main-3=c", "main-1=a,main-2=x,main-3=c"
-	const soon = "founders.env does not exist yet: `devctl up` writes it when all main nodes exist"
-	if _, err := c.Founds(t.Context(), "main-1", "1", mains); err == nil || err.Error() != soon {
-		t.Errorf("error = %v, want %s", err, soon)
-	}
-	if got, err := c.Mains(t.Context()); err == nil || !strings.HasPrefix(err.Error(), "mains.env does not exist yet") {
-		t.Errorf("mains = %q, %v", got, err)
-	}
-	objects["/registry/mains.env"] = "DEVCTL_MAINS=" + mains + "\n"
-	objects["/registry/founders.env"] = "DEVCTL_MAINS=" + mains + "\nDEVCTL_FOUNDERS=1,2,3\n"
-	if got, err := c.Mains(t.Context()); got != mains || err != nil {
-		t.Errorf("mains = %q, %v", got, err)
-	}
-	for _, tc := range []struct {
-		machine, mains string
-		want           bool
-	}{{"2", mains, true}, {"22", mains, false}, {"", mains, false}, {"1", later, false}} {
-		if got, err := c.Founds(t.Context(), "main", tc.machine, tc.mains); got != tc.want || err != nil {
-			t.Errorf("droplet %q with %s founds: %v, %v", tc.machine, tc.mains, got, err)
-		}
-	}
-}
-
-func TestNewCloud(t *testing.T) {
-	t.Parallel()
-	for platform, want := range map[string]bool{"": false, "local": false, "aws": true, "digitalocean": true} {
-		if got, err := newCloud(from(map[string]string{keyPlatform: platform})); (got != nil) != want || err != nil {
-			t.Errorf("%q: %v, %v", platform, got, err)
-		}
-	}
-	if _, err := newCloud(from(map[string]string{keyPlatform: "azure"})); err == nil || err.Error() != `DEVCTL_PLATFORM: unknown cloud "azure"` {
 		t.Errorf("error = %v", err)
 	}
 }

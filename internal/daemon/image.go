@@ -1,19 +1,16 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
-	"strings"
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
 	"devctl/internal/backoff"
-	"devctl/internal/digitalocean"
 	"devctl/internal/imageload"
-	"devctl/internal/metadata"
 	"devctl/units"
 )
 
@@ -27,7 +24,11 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 	if archive == "" {
 		archive = folder + "/" + api.ImageArchive(image)
 	}
-	loader := imageload.Loader{Open: opener(metadata.DefaultBase), Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Log: log}
+	c, err := newCloud(get)
+	if c == nil {
+		return cmp.Or(err, errors.New("only nodes on a cloud load images from a bucket"))
+	}
+	loader := imageload.Loader{Open: c.Open, Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Log: log}
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for {
 		err := loader.Load(ctx, image, archive)
@@ -38,21 +39,5 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 		if cause := retry.Wait(ctx); cause != nil {
 			return cause
 		}
-	}
-}
-
-// opener returns a function that opens objects in buckets with the machine's own permissions. On AWS, its role may read
-// the images of its services. On DigitalOcean it has none: devctl's images are not secret, and the URLs of others are
-// signed.
-func opener(base string) func(ctx context.Context, url string) (*http.Response, error) {
-	return func(ctx context.Context, url string) (*http.Response, error) {
-		if !strings.HasPrefix(url, "s3://") {
-			return digitalocean.Open(ctx, url)
-		}
-		client, err := aws.Client{Metadata: metadata.AWS{Base: base}}.Here(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return client.Open(ctx, url)
 	}
 }

@@ -8,10 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/aws"
+	"devctl/internal/aws/awsnode"
+	"devctl/internal/digitalocean/donode"
 	"devctl/units"
 )
 
-func TestOpenerAsksTheCloudOfTheURL(t *testing.T) {
+func TestCloudsOpenImages(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/images/redis-1.tar.gz" {
@@ -21,8 +24,7 @@ func TestOpenerAsksTheCloudOfTheURL(t *testing.T) {
 		_, _ = io.WriteString(w, "an archive")
 	}))
 	defer s.Close()
-	open := opener(s.URL)
-	resp, err := open(t.Context(), s.URL+"/images/redis-1.tar.gz?Signature=x")
+	resp, err := donode.Cloud{}.Open(t.Context(), s.URL+"/images/redis-1.tar.gz?Signature=x")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +33,8 @@ func TestOpenerAsksTheCloudOfTheURL(t *testing.T) {
 		t.Errorf("got %q, %v", text, err)
 	}
 	const want = "ask the metadata service for /latest/api/token: 503 Service Unavailable"
-	if _, err := open(t.Context(), "s3://machines/images/redis-1.tar.gz"); err == nil || err.Error() != want {
+	onAWS := awsnode.Cloud{Client: aws.Client{Metadata: aws.Metadata{Base: s.URL}}}
+	if _, err := onAWS.Open(t.Context(), "s3://machines/images/redis-1.tar.gz"); err == nil || err.Error() != want {
 		t.Errorf("error = %v, want %s", err, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
+	"devctl/units"
 )
 
 // mainsInterval is how often a machine checks whether the main nodes have moved.
@@ -32,7 +33,7 @@ func followRegistry(ctx context.Context, get getter, file string, log *slog.Logg
 	return follow(ctx, c, get, file, log)
 }
 
-func follow(ctx context.Context, c cloud, get getter, file string, log *slog.Logger) error {
+func follow(ctx context.Context, c identifier, get getter, file string, log *slog.Logger) error {
 	return waitFor(ctx, func() (bool, error) {
 		mains, err := c.Mains(ctx)
 		if err == nil {
@@ -59,7 +60,7 @@ func followFile(ctx context.Context, get getter, file string) error {
 		if err != nil {
 			return false, fmt.Errorf("read the platform's environment: %w", err)
 		}
-		now := parseEnv(string(text))[keyMains]
+		now := units.ParseEnv(string(text))[keyMains]
 		return now != "" && now != get(keyMains), nil
 	})
 }

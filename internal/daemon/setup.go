@@ -16,6 +16,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
 	"devctl/internal/etcdmember"
+	"devctl/units"
 )
 
 const (
@@ -72,7 +73,7 @@ func completePlatform(file string, known []setting, machineID, cgroups string) e
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the platform's environment: %w", err)
 	}
-	have := parseEnv(string(text))
+	have := units.ParseEnv(string(text))
 	var b strings.Builder
 	b.Write(text)
 	if len(text) > 0 && !strings.HasSuffix(string(text), "\n") {

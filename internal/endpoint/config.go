@@ -5,6 +5,7 @@ import (
 	"path"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // Unit is the unit that runs `devctld endpoint`.
@@ -23,15 +24,23 @@ const (
 	KeyStatsPort  = "DEVCTL_STATS_PORT"
 )
 
-// Files returns the files that the unit reads. On DigitalOcean a machine has no permissions of its own, so it needs a
-// token.
+// Claim is what a cloud needs to move the address to a machine.
+type Claim struct {
+	Address    string
+	Allocation string // ID of the address, if it has one
+	Machine    string // ID
+	Token      string // for the cloud's API, if the machine needs one
+}
+
+// Files returns the files that the unit reads. A machine without permissions of its own needs a token.
 func Files(ep api.EndpointSpec, statsPort int) []api.File {
 	env := fmt.Sprintf("%s=%s\n%s=%d\n", KeyAddress, ep.Address, KeyStatsPort, statsPort)
-	if ep.Platform == api.PlatformAWS {
+	token := facts.Of(ep.Platform).EndpointToken
+	if token == "" {
 		return []api.File{{Path: EnvFile, Mode: 0o644, Content: env + KeyAllocation + "=" + ep.Allocation + "\n"}}
 	}
 	return []api.File{
 		{Path: EnvFile, Mode: 0o644, Content: env},
-		{Path: TokenFile, Mode: 0o600, Content: "${secret:" + api.SecretDigitalOcean + "}"},
+		{Path: TokenFile, Mode: 0o600, Content: "${secret:" + token + "}"},
 	}
 }

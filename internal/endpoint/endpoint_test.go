@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 const address = "203.0.113.9"
@@ -408,11 +409,11 @@ func TestServes(t *testing.T) {
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	for platform, want := range map[api.Platform][]api.File{
-		api.PlatformAWS: {
+		facts.AWS: {
 			{Path: "/etc/devctl/services/devctl-endpoint.service/endpoint.env", Mode: 0o644,
 				Content: "DEVCTL_ENDPOINT=203.0.113.9\nDEVCTL_STATS_PORT=7020\nDEVCTL_ALLOCATION=eipalloc-1\n"},
 		},
-		api.PlatformDigitalOcean: {
+		facts.DigitalOcean: {
 			{Path: "/etc/devctl/services/devctl-endpoint.service/endpoint.env", Mode: 0o644, Content: "DEVCTL_ENDPOINT=203.0.113.9\nDEVCTL_STATS_PORT=7020\n"},
 			{Path: "/etc/devctl/services/devctl-endpoint.service/token", Mode: 0o600, Content: "${secret:digitalocean-token}"},
 		},

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -19,7 +20,7 @@ func TestFiles(t *testing.T) {
 	ep := api.EndpointSpec{Address: "198.18.0.10", Prefix: 24, RouterID: 51}
 	onENS5 := ep
 	onENS5.Interface = "ens5"
-	onAWS := api.EndpointSpec{Address: "203.0.113.9", Prefix: 32, RouterID: 51, Platform: api.PlatformAWS, Allocation: "eipalloc-1"}
+	onAWS := api.EndpointSpec{Address: "203.0.113.9", Prefix: 32, RouterID: 51, Platform: facts.AWS, Allocation: "eipalloc-1"}
 	tests := []struct {
 		golden string
 		files  []api.File

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/test/poll"
 )
 
@@ -256,7 +257,7 @@ func becomes(t *testing.T, hosts [2]*host, address, what string, want ...*host) 
 // TestLiveOnCloud checks that the chosen balancer has the marker, and that none has the address itself.
 func TestLiveOnCloud(t *testing.T) {
 	t.Parallel()
-	ep := api.EndpointSpec{Address: "203.0.113.9", Prefix: 32, RouterID: 78, Platform: api.PlatformAWS}
+	ep := api.EndpointSpec{Address: "203.0.113.9", Prefix: 32, RouterID: 78, Platform: facts.AWS}
 	hosts := pair(t, ep)
 	becomes := func(what string, want ...*host) {
 		t.Helper()

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// DefaultBase is the URL of both clouds' services.
+// DefaultBase is the URL of the clouds' services.
 const DefaultBase = "http://169.254.169.254"
 
 // Machine is what a metadata service reports about the machine that asks.
@@ -24,8 +24,8 @@ type Machine struct {
 	Address string // private IPv4
 }
 
-// check rejects invalid values, because an incomplete answer must not become an incomplete identity.
-func (m Machine) check() (Machine, error) {
+// Check rejects invalid values, because an incomplete answer must not become an incomplete identity.
+func (m Machine) Check() (Machine, error) {
 	for name, value := range map[string]string{"ID": m.ID, "region": m.Region, "zone": m.Zone} {
 		if value == "" || strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r == '=' || r > '~' }) {
 			return Machine{}, fmt.Errorf("the metadata service returned an invalid %s: %q", name, value)
@@ -42,8 +42,8 @@ const (
 	maxAnswer      = 64 << 10        // bytes
 )
 
-// errNone means that the requested value does not exist.
-var errNone = errors.New("not found")
+// ErrNone means that the requested value does not exist.
+var ErrNone = errors.New("not found")
 
 // client never uses a proxy, because the service is for this machine only.
 var client = &http.Client{
@@ -51,8 +51,8 @@ var client = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// ask sends one request and returns the text of the response.
-func ask(ctx context.Context, method, url string, header http.Header) (string, error) {
+// Ask sends one request and returns the text of the response.
+func Ask(ctx context.Context, method, url string, header http.Header) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, url, nil)
@@ -70,7 +70,7 @@ func ask(ctx context.Context, method, url string, header http.Header) (string, e
 	case err != nil:
 		return "", fmt.Errorf("ask the metadata service for %s: %w", req.URL.Path, err)
 	case resp.StatusCode == http.StatusNotFound:
-		return "", fmt.Errorf("ask the metadata service for %s: %w", req.URL.Path, errNone)
+		return "", fmt.Errorf("ask the metadata service for %s: %w", req.URL.Path, ErrNone)
 	case resp.StatusCode != http.StatusOK:
 		return "", fmt.Errorf("ask the metadata service for %s: %s", req.URL.Path, resp.Status)
 	}

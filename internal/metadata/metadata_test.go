@@ -10,23 +10,25 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/internal/aws"
+	"devctl/internal/digitalocean"
 	"devctl/internal/metadata"
 )
 
-// serve responds to paths with texts, and with 404 to unknown paths. As AWS it requires a token.
-func serve(t *testing.T, aws bool, answers map[string]string) string {
+// serve responds to paths with texts, and with 404 to unknown paths. If guarded, it requires a token, as AWS does.
+func serve(t *testing.T, guarded bool, answers map[string]string) string {
 	t.Helper()
 	const token = "secret-token"
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case aws && r.URL.Path == "/latest/api/token":
+		case guarded && r.URL.Path == "/latest/api/token":
 			if r.Method != http.MethodPut || r.Header.Get("X-aws-ec2-metadata-token-ttl-seconds") == "" {
 				http.Error(w, "bad", http.StatusBadRequest)
 				return
 			}
 			_, _ = w.Write([]byte(token))
 			return
-		case aws && r.Header.Get("X-aws-ec2-metadata-token") != token:
+		case guarded && r.Header.Get("X-aws-ec2-metadata-token") != token:
 			http.Error(w, "", http.StatusUnauthorized)
 			return
 		}
@@ -64,12 +66,12 @@ var onDigitalOcean = map[string]string{
 
 func TestMachine(t *testing.T) {
 	t.Parallel()
-	aws, err := metadata.AWS{Base: serve(t, true, onAWS)}.Machine(t.Context())
+	instance, err := aws.Metadata{Base: serve(t, true, onAWS)}.Machine(t.Context())
 	want := metadata.Machine{ID: "i-0123456789abcdef0", Region: "eu-central-1", Zone: "eu-central-1b", Address: "10.10.16.27"}
-	if d := cmp.Diff(want, aws); d != "" || err != nil {
+	if d := cmp.Diff(want, instance); d != "" || err != nil {
 		t.Errorf("AWS: %v (-want +got):\n%s", err, d)
 	}
-	do, err := metadata.DigitalOcean{Base: serve(t, false, onDigitalOcean)}.Machine(t.Context())
+	do, err := digitalocean.Metadata{Base: serve(t, false, onDigitalOcean)}.Machine(t.Context())
 	want = metadata.Machine{ID: "412345678", Region: "fra1", Zone: "fra1", Address: "10.20.0.5"}
 	if d := cmp.Diff(want, do); d != "" || err != nil {
 		t.Errorf("DigitalOcean: %v (-want +got):\n%s", err, d)
@@ -78,27 +80,27 @@ func TestMachine(t *testing.T) {
 
 func TestRest(t *testing.T) {
 	t.Parallel()
-	aws := metadata.AWS{Base: serve(t, true, onAWS)}
-	credentials, err := aws.Credentials(t.Context())
-	want := metadata.Credentials{AccessKeyID: "ASIA1", SecretAccessKey: "s3cret", Token: "t0ken", Expires: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
+	service := aws.Metadata{Base: serve(t, true, onAWS)}
+	credentials, err := service.Credentials(t.Context())
+	want := aws.Credentials{AccessKeyID: "ASIA1", SecretAccessKey: "s3cret", Token: "t0ken", Expires: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
 	if d := cmp.Diff(want, credentials); d != "" || err != nil {
 		t.Errorf("credentials: %v (-want +got):\n%s", err, d)
 	}
-	if nic, err := aws.Interface(t.Context()); nic != "eni-0123" || err != nil {
+	if nic, err := service.Interface(t.Context()); nic != "eni-0123" || err != nil {
 		t.Errorf("interface = %q, %v", nic, err)
 	}
 	for name, ask := range map[string]func(context.Context) (string, error){
-		"AWS":          aws.PublicAddress,
-		"DigitalOcean": metadata.DigitalOcean{Base: serve(t, false, onDigitalOcean)}.PublicAddress,
+		"AWS":          service.PublicAddress,
+		"DigitalOcean": digitalocean.Metadata{Base: serve(t, false, onDigitalOcean)}.PublicAddress,
 	} {
 		if got, err := ask(t.Context()); got != "203.0.113.9" || err != nil {
 			t.Errorf("%s: public address = %q, %v", name, got, err)
 		}
 	}
 	for name, ask := range map[string]func(context.Context) (string, error){
-		"AWS":                    metadata.AWS{Base: serve(t, true, nil)}.PublicAddress,
-		"DigitalOcean":           metadata.DigitalOcean{Base: serve(t, false, nil)}.PublicAddress,
-		"DigitalOcean, inactive": metadata.DigitalOcean{Base: serve(t, false, map[string]string{"/metadata/v1/reserved_ip/ipv4/active": "false"})}.PublicAddress,
+		"AWS":                    aws.Metadata{Base: serve(t, true, nil)}.PublicAddress,
+		"DigitalOcean":           digitalocean.Metadata{Base: serve(t, false, nil)}.PublicAddress,
+		"DigitalOcean, inactive": digitalocean.Metadata{Base: serve(t, false, map[string]string{"/metadata/v1/reserved_ip/ipv4/active": "false"})}.PublicAddress,
 	} {
 		if got, err := ask(t.Context()); got != "" || err != nil {
 			t.Errorf("%s without one: public address = %q, %v", name, got, err)
@@ -117,17 +119,17 @@ func TestErrors(t *testing.T) {
 		return out
 	}
 	machine := func(answers map[string]string) error {
-		_, err := metadata.AWS{Base: serve(t, true, answers)}.Machine(t.Context())
+		_, err := aws.Metadata{Base: serve(t, true, answers)}.Machine(t.Context())
 		return err
 	}
 	credentials := func(text string) error {
 		answers := with(onAWS, "/latest/meta-data/iam/security-credentials/devctl-worker", text)
-		_, err := metadata.AWS{Base: serve(t, true, answers)}.Credentials(t.Context())
+		_, err := aws.Metadata{Base: serve(t, true, answers)}.Credentials(t.Context())
 		return err
 	}
 	broken := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	defer broken.Close()
-	_, down := metadata.DigitalOcean{Base: broken.URL}.PublicAddress(t.Context())
+	_, down := digitalocean.Metadata{Base: broken.URL}.PublicAddress(t.Context())
 	for want, err := range map[string]error{
 		`the metadata service returned an invalid private address: "fe80::1"`: machine(with(onAWS, "/latest/meta-data/local-ipv4", "fe80::1")),
 		`the metadata service returned an invalid zone: "a b"`:                machine(with(onAWS, "/latest/meta-data/placement/availability-zone", "a b")),
@@ -158,7 +160,7 @@ func TestTokenIsNotTakenForGranted(t *testing.T) {
 		t.Errorf("%s is asked for without a token", r.URL.Path)
 	}))
 	defer s.Close()
-	if _, err := (metadata.AWS{Base: s.URL}).Machine(t.Context()); err == nil || !strings.Contains(err.Error(), "/latest/api/token: 403") {
+	if _, err := (aws.Metadata{Base: s.URL}).Machine(t.Context()); err == nil || !strings.Contains(err.Error(), "/latest/api/token: 403") {
 		t.Errorf("error = %v", err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"devctl/components"
 	"devctl/internal/api"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -25,38 +27,44 @@ type State interface {
 // digests of secrets in saved plans.
 const KeyOutput = "adminKey"
 
-// Account is the account of a cloud that contains the stack, see clouds.Account.
-type Account interface {
-	Unsaved(ctx context.Context, spec *stacks.Spec, id string, saved []clouds.Resource) ([]clouds.Resource, error)
-	Unmarked(ctx context.Context, spec *stacks.Spec, known []clouds.Resource, all bool) ([]string, error)
-}
-
 // Leftovers handles resources of a cloud stack that are not in its state.
 type Leftovers struct {
-	Stack    string
-	Spec     *stacks.Spec // nil if it is broken or missing
-	State    State
-	Token    string // for DigitalOcean, unless the stack has an imported one
-	Account  func(ctx context.Context, spec *stacks.Spec, token string) (Account, error)
-	Droplets func(token string) Droplets
-	Say      func(format string, args ...any)
-	Noun     func(resourceType, name string) string // names a resource in messages
+	Stack   string
+	Spec    *stacks.Spec // nil if it is broken or missing
+	State   State
+	Token   string // for the cloud's API, unless the stack has an imported one
+	Account func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
+	Sweeper func(cloud, token string) driver.Sweeper
+	Say     func(format string, args ...any)
+	Noun    func(resourceType, name string) string // names a resource in messages
 }
 
 // saved is what the state says about a stack's cloud.
 type saved struct {
-	id        string // of the stack; empty if the program has not used the cloud yet
-	token     string // imported, for DigitalOcean
-	resources []clouds.Resource
+	id        string            // of the stack; empty if the program has not used the cloud yet
+	secrets   map[string]string // imported
+	resources []driver.Resource
+}
+
+// token returns the imported token for a cloud's API, if there is one.
+func (s saved) token(cloud string) string { return s.secrets[clouds.Driver(cloud).Token.Config] }
+
+// resourceOf returns a resource of the state as drivers read it.
+func resourceOf(r engine.BasisResource) driver.Resource {
+	properties := map[string]any{}
+	for name, p := range r.Properties {
+		properties[name] = p.Value
+	}
+	id, _ := properties["id"].(string)
+	return driver.Resource{Type: r.Type, Name: r.Name, ID: id, Properties: properties}
 }
 
 func (l Leftovers) read(ctx context.Context) (saved, error) {
 	basis, err := l.State.Basis(ctx, KeyOutput)
-	s := saved{token: basis.Secrets["digitalocean:token"]}
+	s := saved{secrets: basis.Secrets}
 	for _, r := range basis.Resources {
-		text := func(name string) string { value, _ := r.Properties[name].Value.(string); return value }
-		s.resources = append(s.resources, clouds.Resource{Type: r.Type, Name: r.Name, ID: text("id"), Address: text("publicIp")})
-		if cert := text("caCert"); cert != "" {
+		s.resources = append(s.resources, resourceOf(r))
+		if cert, _ := r.Properties["caCert"].Value.(string); cert != "" {
 			s.id = components.StackID(cert)
 		}
 	}
@@ -75,8 +83,8 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 	if err != nil || state.id == "" {
 		return nil, err
 	}
-	cloud, err := l.Account(ctx, l.Spec, cmp.Or(state.token, l.Token))
-	var found []clouds.Resource
+	cloud, err := l.Account(ctx, l.Spec, cmp.Or(state.token(l.Spec.Provider), l.Token))
+	var found []driver.Resource
 	if err == nil {
 		found, err = cloud.Unsaved(ctx, l.Spec, state.id, state.resources)
 	}
@@ -105,25 +113,30 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 	return unmarked, WithNext(l.State.Adopt(ctx, existing), "try again; if this fails again, delete these resources in the cloud's console")
 }
 
-// Tags are the tags of a stack on DigitalOcean. They belong to the account, so the engine does not delete them.
+// Tags are the tags of a stack on a cloud with a driver.Sweeper. They belong to the account, so the engine does not delete them.
 type Tags struct {
-	names []string
-	cloud Droplets // nil if the stack's account is not known
+	Console string // where users can delete them
+	names   []string
+	cloud   driver.Sweeper // nil if the stack's account is not known
 }
 
 // Tags returns the stack's tags. Call it before the stack is destroyed: without a spec, only the state shows its cloud.
 func (l Leftovers) Tags(ctx context.Context) (t Tags) {
-	if l.Spec != nil && l.Spec.Provider != stacks.ProviderDigitalOcean {
-		return t
-	}
-	state, _ := l.read(ctx) // the engine reports a state that it cannot read
-	if l.Spec != nil || state.token != "" {
-		t.cloud = l.Droplets(cmp.Or(state.token, l.Token))
-	} else if !slices.ContainsFunc(state.resources, func(r clouds.Resource) bool { return strings.HasPrefix(r.Type, "digitalocean:") }) {
-		return t
-	}
-	for _, role := range api.Roles() {
-		t.names = append(t.names, api.ResourceName(l.Stack, string(role)))
+	for _, c := range facts.Clouds() {
+		if clouds.Driver(c.Name).Sweeper == nil || l.Spec != nil && l.Spec.Provider != c.Name {
+			continue
+		}
+		state, _ := l.read(ctx) // the engine reports a state that it cannot read
+		if token := state.token(c.Name); l.Spec != nil || token != "" {
+			t.cloud = l.Sweeper(c.Name, cmp.Or(token, l.Token))
+		} else if !slices.ContainsFunc(state.resources, func(r driver.Resource) bool { return strings.HasPrefix(r.Type, c.Name+":") }) {
+			continue
+		}
+		t.Console = c.Console
+		for _, role := range api.Roles() {
+			t.names = append(t.names, api.ResourceName(l.Stack, string(role)))
+		}
+		break
 	}
 	return t
 }

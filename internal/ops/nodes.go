@@ -8,6 +8,9 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/pki"
 	"devctl/stacks"
@@ -47,7 +50,7 @@ func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 }
 
 // CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, and where its zones and nodes are.
-// These stay there, except the allowed nodes. Only AWS has zones, see stacks.Spec.Keep.
+// These stay there, except the allowed nodes. See stacks.Spec.Keep.
 func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
 	if spec.Provider == stacks.ProviderLocal {
 		return nil
@@ -60,7 +63,7 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 	if err != nil {
 		return err
 	}
-	ranges, addresses := map[string]string{}, map[string]string{}
+	var current []driver.Resource
 	for _, r := range basis.Resources {
 		switch {
 		case r.Replaced:
@@ -68,15 +71,12 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
 				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
 			}
-		case r.Type == "aws:ec2/subnet:Subnet":
-			ranges[r.Name], _ = r.Properties["cidrBlock"].Value.(string)
-		case r.Type == "aws:ec2/networkInterface:NetworkInterface":
-			if own, _ := r.Properties["privateIps"].Value.([]any); len(own) == 1 {
-				addresses[r.Name], _ = own[0].(string)
-			}
+		default:
+			current = append(current, resourceOf(r))
 		}
 	}
-	if spec.Provider == stacks.ProviderAWS {
+	if places := clouds.Driver(spec.Provider).Places; places != nil {
+		ranges, addresses := places(current)
 		spec.Keep(ranges, addresses, allowed)
 	}
 	return nil
@@ -85,6 +85,6 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 // Displaced returns the names of the nodes that CompleteSpec keeps in zones that the spec no longer lists.
 func Displaced(spec *stacks.Spec, nodes []api.NodeStatus) []string {
 	return namesOf(nodes, func(n api.NodeStatus) bool {
-		return spec.Provider == stacks.ProviderAWS && n.Role != api.RoleWorker && !slices.Contains(spec.Network.Zones, n.Zone)
+		return facts.Of(spec.Provider).Zones && n.Role != api.RoleWorker && !slices.Contains(spec.Network.Zones, n.Zone)
 	})
 }

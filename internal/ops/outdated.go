@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/images"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/updates"
 	"devctl/stacks"
 )
@@ -93,7 +94,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 // bucket of a cloud can be older, so there only the written versions count.
 func (u Updates) installed(ctx context.Context, update bool) (map[string]map[string]string, error) {
 	tracked := slices.DeleteFunc(slices.Clone(u.Images.Services), func(i images.Image) bool {
-		return i.Name == images.Etcd || i.Name == "keepalived" && u.Spec.Provider == stacks.ProviderDigitalOcean // not used there
+		return i.Name == images.Etcd || i.Name == "keepalived" && facts.Of(u.Spec.Provider).BlocksVRRP // not used there
 	})
 	local := u.Spec.Provider == stacks.ProviderLocal
 	if local {
@@ -172,10 +173,8 @@ func (u Updates) coreOS(ctx context.Context) (value string, p images.Package, er
 	if err != nil {
 		return "", p, err
 	}
-	release := newest.DigitalOcean
-	if u.Spec.Provider == stacks.ProviderAWS {
-		release = newest.AWS[u.Spec.AWS.Region]
-	}
+	region, _ := u.Spec.Bucket()
+	release := newest.In(u.Spec.Provider, region)
 	if coreOSRelease.FindString(release) != release || updates.Newest(old, release) == old {
 		return "", p, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/redis"
 	"devctl/stacks"
 )
@@ -25,7 +26,7 @@ func CheckScale(spec *stacks.Spec, role api.Role) error {
 	switch {
 	case role != api.RoleWorker:
 		err = fmt.Errorf("the number of %s nodes is in the spec: devctl:nodes.%[1]s.count", role)
-	case spec.Provider != stacks.ProviderAWS:
+	case spec.Provider == stacks.ProviderLocal || facts.Of(spec.Provider).Anonymous:
 		err = fmt.Errorf("the number of workers of stack %q is in the spec: devctl:nodes.worker.min", spec.Stack)
 	}
 	return WithNext(err, "change it there, then %s", "up")
@@ -33,7 +34,7 @@ func CheckScale(spec *stacks.Spec, role api.Role) error {
 
 // Scale changes the number of workers, and waits until they have joined and the stack is healthy. If ctx ends, the cloud
 // continues.
-func (s Stack) Scale(ctx context.Context, count int, timeout time.Duration) error {
+func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout time.Duration) error {
 	asked, cancel := context.WithTimeout(ctx, scaleAnswer)
 	defer cancel()
 	answer, err := s.API.Workers(asked, api.WorkersRequest{Count: count})
@@ -50,7 +51,7 @@ func (s Stack) Scale(ctx context.Context, count int, timeout time.Duration) erro
 		s.Show.Start(fmt.Sprintf("Scaling stack %s from %d to %s", s.Name, answer.Before, workers))
 	}
 	if len(answer.Ended) > 0 {
-		s.Say("AWS terminates %s", strings.Join(answer.Ended, ", "))
+		s.Say("%s terminates %s", cloud.Title, strings.Join(answer.Ended, ", "))
 	}
 	s.Show.Wait(workers + ", and the stack to be healthy")
 	_, err = s.wait(ctx, wait{
@@ -64,7 +65,7 @@ func (s Stack) Scale(ctx context.Context, count int, timeout time.Duration) erro
 	case errors.Is(err, context.Canceled):
 		return WithNext(err, "%s shows the workers", "status --watch")
 	case err != nil:
-		return WithNext(fmt.Errorf("scale to %s: %w", workers, err), "%s shows the workers; the group's activity in the AWS console shows why a machine did not start", "status")
+		return WithNext(fmt.Errorf("scale to %s: %w", workers, err), "%s shows the workers; the group's activity in the "+cloud.Title+" console shows why a machine did not start", "status")
 	}
 	s.Show.Done(fmt.Sprintf("Stack %s has %s", s.Name, workers))
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 func TestScale(t *testing.T) {
@@ -27,7 +28,7 @@ func TestScale(t *testing.T) {
 			"scale to 3 workers: waited 1ms until there are 3 and the stack is healthy:\n  too few\nnext: devctl status shows the workers"},
 	} {
 		s, shown := stackOf(&controllers{scale: test.answer, statuses: []api.Status{workers(test.answer.Before), workers(test.get)}})
-		if got := explained(s.Scale(t.Context(), test.count, time.Millisecond)); !strings.HasPrefix(got, test.err) || got != "" && test.err == "" {
+		if got := explained(s.Scale(t.Context(), facts.Of(facts.AWS), test.count, time.Millisecond)); !strings.HasPrefix(got, test.err) || got != "" && test.err == "" {
 			t.Errorf("error is %s\nwant %s", got, test.err)
 		}
 		if !slices.Equal(*shown, test.want) {

@@ -8,22 +8,19 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 
 // seenTimeout limits the question to the cloud after a machine did not return in time.
 const seenTimeout = 10 * time.Second
 
-// Machines are the machines of main and data nodes on a cloud that replaces machines automatically. See clouds.Slots.
-type Machines interface {
-	Machine(ctx context.Context, node api.Identity) (id, state string, err error)
-	Replace(ctx context.Context, machine string) error
-}
-
 // Roll replaces machines one after the other.
 type Roll struct {
 	Stack    Stack
-	Machines Machines
+	Cloud    string // its name in messages
+	Machines driver.Slots
 	Configs  map[api.Role]string // expected from the new machines
 	Timeout  time.Duration       // for each node
 	// Hard ends when the roll must stop at once. If only the context of Run ends, it first finishes the current node.
@@ -35,11 +32,11 @@ type Roll struct {
 
 // CheckRoll refuses to roll nodes where up replaces them. names are the nodes to replace, if any were named.
 func CheckRoll(spec *stacks.Spec, names []string) error {
-	switch spec.Provider {
-	case stacks.ProviderLocal:
+	switch cloud := facts.Of(spec.Provider); {
+	case spec.Provider == stacks.ProviderLocal:
 		return WithNext(fmt.Errorf("the nodes of stack %q are on this machine: up replaces outdated ones, one by one", spec.Stack), "%s", "up")
-	case stacks.ProviderDigitalOcean:
-		return WithNext(fmt.Errorf("the nodes of stack %q are droplets: use up to replace one", spec.Stack), "%s", "up --allow-replace "+slices.Concat(names, []string{"NODE"})[0])
+	case !cloud.Slots:
+		return WithNext(fmt.Errorf("the nodes of stack %q are %s: use up to replace one", spec.Stack, cloud.Machines), "%s", "up --allow-replace "+slices.Concat(names, []string{"NODE"})[0])
 	}
 	return nil
 }
@@ -125,7 +122,7 @@ func (r Roll) machine(ctx context.Context, st api.Status, node api.Identity) (st
 	case err != nil:
 		return "", err
 	case id == "":
-		return "", errors.New("there is no machine in its slot: AWS must create one first")
+		return "", fmt.Errorf("there is no machine in its slot: %s must create one first", r.Cloud)
 	case live && n.ID != id:
 		return "", fmt.Errorf("its slot has %s, but %s reports as %[3]s: it is already being replaced", id, n.ID, node.Name)
 	}

@@ -57,7 +57,7 @@ func TestRollOfOneNode(t *testing.T) {
 			t.Parallel()
 			stack, _ := stackOf(&controllers{statuses: []api.Status{with("i-2", "old"), test.after}})
 			roll := ops.Roll{
-				Stack: stack, Machines: &test.slots, Configs: map[api.Role]string{api.RoleMain: "new"}, Timeout: time.Millisecond, Hard: t.Context(),
+				Stack: stack, Cloud: "AWS", Machines: &test.slots, Configs: map[api.Role]string{api.RoleMain: "new"}, Timeout: time.Millisecond, Hard: t.Context(),
 				Replaced: func(api.Identity, string) {},
 			}
 			_, _, err := roll.Run(t.Context(), []api.Identity{{Name: "main-2", Role: api.RoleMain}})

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/components"
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/aws"
 	"devctl/internal/bundle"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
 	"devctl/internal/kinds/containers"
 	"devctl/stacks"
@@ -29,7 +29,7 @@ type Services struct {
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
-	Buckets func(ctx context.Context, cloud api.Platform, region string) (aws.Client, error)
+	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
 }
 
 // ImageStore has the images of this machine, and gives them to the nodes of a stack.
@@ -59,7 +59,7 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 		}
 	}
 	secrets := len(vault.Values)
-	if spec.Provider == stacks.ProviderDigitalOcean {
+	if facts.Of(spec.Provider).Anonymous {
 		secrets += len(services) // see sign
 	}
 	if secrets > maxServiceSecrets {
@@ -242,7 +242,7 @@ var errUpload = errors.New("the workers cannot get a new image")
 // sign gives each service the URL of its image, if nodes have no permission to read it in the bucket. The URL is a secret,
 // because anyone who has it can download the image.
 func sign(services []api.Service, spec *stacks.Spec, out *stacks.Outputs, vault *compose.Vault) error {
-	if out == nil || spec.Provider != stacks.ProviderDigitalOcean {
+	if out == nil || !facts.Of(spec.Provider).Anonymous {
 		return nil
 	}
 	if out.Reader == nil {
@@ -251,7 +251,7 @@ func sign(services []api.Service, spec *stacks.Spec, out *stacks.Outputs, vault 
 	for i := range services {
 		s := &services[i]
 		archive := api.BucketServices + "/" + api.ImageArchive(s.Image)
-		s.Archive = vault.Hide(s.Name, "image", components.SignedURL(spec.BucketURL(), archive, out.Reader.ID, out.Reader.Secret))
+		s.Archive = vault.Hide(s.Name, "image", clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), archive, out.Reader.ID, out.Reader.Secret))
 	}
 	return nil
 }
@@ -263,14 +263,14 @@ func (d Deploy) upload(ctx context.Context, store ImageStore, wanted []images.Se
 	}
 	own, spec := d.Services, d.Spec
 	var signer func(key string) string
-	if reader := d.Outputs.Reader; reader != nil {
+	if reader := d.Outputs.Reader; reader != nil && facts.Of(spec.Provider).Anonymous {
 		signer = func(key string) string {
-			_, query, _ := strings.Cut(components.SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret), "?")
+			_, query, _ := strings.Cut(clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret), "?")
 			return query
 		}
 	}
 	upload := (*bundle.Store).Upload
-	if (signer != nil || spec.Provider != stacks.ProviderDigitalOcean) && d.nodesLoadLayers(ctx) {
+	if (signer != nil || !facts.Of(spec.Provider).Anonymous) && d.nodesLoadLayers(ctx) {
 		upload = (*bundle.Store).UploadLayers
 	}
 	folder, err := own.Bundles()

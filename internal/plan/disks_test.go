@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/units"
 )
 
@@ -18,7 +19,7 @@ import (
 func withDisks() api.Deployment {
 	d := deployment(1, 3, 3, 1)
 	fromBucket(&d)
-	d.Endpoint.Platform = api.PlatformAWS
+	d.Endpoint.Platform = facts.AWS
 	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}, "data-3": {ID: "vol-3"}}
 	dump, shop := withVolume(service("dump", 0), "data"), web(1, 443)
 	dump.Trigger, shop.Certificate = &api.Trigger{}, "${secret:app-web-pem}"

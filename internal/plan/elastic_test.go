@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 func elasticWorker(name, address string) api.Identity {
@@ -138,9 +139,9 @@ func TestGlobalServicesFollowTheWorkers(t *testing.T) {
 func TestWhatMovesTheEndpoint(t *testing.T) {
 	t.Parallel()
 	for platform, want := range map[api.Platform][]string{
-		"":                       {"haproxy.service ", "keepalived.service 198.18.0.10"},
-		api.PlatformAWS:          {"haproxy.service ", "devctl-endpoint.service 198.18.0.10", "keepalived.service "},
-		api.PlatformDigitalOcean: {"haproxy.service ", "devctl-endpoint.service 198.18.0.10"},
+		"":                 {"haproxy.service ", "keepalived.service 198.18.0.10"},
+		facts.AWS:          {"haproxy.service ", "devctl-endpoint.service 198.18.0.10", "keepalived.service "},
+		facts.DigitalOcean: {"haproxy.service ", "devctl-endpoint.service 198.18.0.10"},
 	} {
 		d := deployment(1, 0, 0, 0)
 		d.Endpoint.Platform = platform

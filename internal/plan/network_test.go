@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/units"
 )
 
@@ -31,7 +32,7 @@ func TestFirewall(t *testing.T) {
 func TestEndpointFromServices(t *testing.T) {
 	t.Parallel()
 	d := with(running(3, web(1)), func(d *api.Deployment) {
-		d.Endpoint.Address, d.Endpoint.Platform, d.Balancer.Shards = "203.0.113.9", api.PlatformAWS, 3
+		d.Endpoint.Address, d.Endpoint.Platform, d.Balancer.Shards = "203.0.113.9", facts.AWS, 3
 	})
 	for _, op := range Assignments(d, nil) {
 		a := op.Assignment

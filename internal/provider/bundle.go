@@ -5,6 +5,7 @@ import (
 
 	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
+	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
 
 	"devctl/internal/api"
 	"devctl/internal/bundle"
@@ -75,11 +76,9 @@ func (b imageBundle) Read(ctx context.Context, req infer.ReadRequest[bundleArgs,
 	return infer.ReadResponse[bundleArgs, bundleState](req), nil
 }
 
-// Each cloud has its own type, so the names of a stack's resources show the cloud.
-type (
-	awsBundle          struct{ imageBundle }
-	digitalOceanBundle struct{ imageBundle }
-)
-
-func (*awsBundle) Annotate(a infer.Annotator)          { a.SetToken("aws", "Bundle") }
-func (*digitalOceanBundle) Annotate(a infer.Annotator) { a.SetToken("digitalocean", "Bundle") }
+// Annotate gives each cloud its own type, so the names of a stack's resources show the cloud.
+func (b *imageBundle) Annotate(a infer.Annotator) {
+	if b.platform != "" { // infer also calls it on a zero value
+		a.SetToken(tokens.ModuleName(b.platform), "Bundle")
+	}
+}

@@ -14,6 +14,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/plugin"
 )
 
@@ -31,7 +32,7 @@ type Options struct {
 	Cloud docker
 	// Images are the images that the resource Image provides.
 	Images *images.Set
-	// Bundles manage the Bundle resources of modules aws and digitalocean. Without them, these resources do not exist.
+	// Bundles manage the Bundle resources in the clouds' modules. Without them, these resources do not exist.
 	Bundles Bundles
 }
 
@@ -43,8 +44,9 @@ func New(o Options) (p.Provider, error) {
 			infer.Resource(nodeGroup{o.Cloud}))
 	}
 	if o.Bundles != nil {
-		resources = append(resources, infer.Resource(awsBundle{imageBundle{o.Bundles, api.PlatformAWS}}),
-			infer.Resource(digitalOceanBundle{imageBundle{o.Bundles, api.PlatformDigitalOcean}}))
+		for _, cloud := range facts.Names() {
+			resources = append(resources, infer.Resource(&imageBundle{o.Bundles, api.Platform(cloud)}))
+		}
 	}
 	provider, err := infer.NewProviderBuilder().WithNamespace(Name).WithResources(resources...).Build()
 	if err != nil {

@@ -142,15 +142,12 @@ func (s *provider) previewsOnly(verb string, urn resource.URN) error {
 	return fmt.Errorf("%s %s %s: the stand-in for %s only supports previews", verb, urn.Type(), urn.Name(), s.schema.Provider)
 }
 
-// The lookup of a machine image, and the filter with the image's name.
-const (
-	lookupAMI  = "aws:ec2/getAmi:getAmi"
-	nameFilter = "name"
-)
+// nameFilter is the filter with the name of a machine image.
+const nameFilter = "name"
 
 // invoke answers the only lookup that devctl needs. Others need the real cloud.
 func (s *provider) invoke(_ context.Context, req p.InvokeRequest) (p.InvokeResponse, error) {
-	if req.Token != lookupAMI {
+	if string(req.Token) != s.schema.ImageLookup {
 		return p.InvokeResponse{}, fmt.Errorf("the stand-in for %s cannot answer %s: it does not know what is in the cloud", s.schema.Provider, req.Token)
 	}
 	name, err := imageName(req.Args)

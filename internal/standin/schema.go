@@ -21,6 +21,8 @@ type schema struct {
 	Version   string                   `json:"version"`
 	Source    string                   `json:"source"`
 	Resources map[string]*resourceType `json:"resources"` // by type token
+	// ImageLookup is the token of the function that finds a machine image, if the program calls one.
+	ImageLookup string `json:"imageLookup"`
 }
 
 type resourceType struct {

@@ -3,6 +3,7 @@ package updates
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -114,11 +115,11 @@ func Newest(a, b string) string {
 	return b
 }
 
-// CoreOS is the newest stable release of Fedora CoreOS on each cloud.
-type CoreOS struct {
-	AWS          map[string]string // by region
-	DigitalOcean string
-}
+// CoreOS is the newest stable release of Fedora CoreOS, by cloud and region. The region is "" if all use the same image.
+type CoreOS map[string]map[string]string
+
+// In returns the release in a region of a cloud, or "" if there is none.
+func (c CoreOS) In(cloud, region string) string { return cmp.Or(c[cloud][region], c[cloud][""]) }
 
 // CoreOS returns the newest stable release of Fedora CoreOS.
 func (s Servers) CoreOS(ctx context.Context) (CoreOS, error) {
@@ -128,21 +129,25 @@ func (s Servers) CoreOS(ctx context.Context) (CoreOS, error) {
 	var stream struct {
 		Architectures map[string]struct {
 			Artifacts map[string]image `json:"artifacts"` // by platform
-			Images    struct {
-				AWS struct {
-					Regions map[string]image `json:"regions"`
-				} `json:"aws"`
+			Images    map[string]struct {
+				Regions map[string]image `json:"regions"`
 			} `json:"images"`
 		} `json:"architectures"`
 	}
 	err := get(ctx, s.Fedora+"/streams/stable.json", func(r io.Reader) error { return json.NewDecoder(r).Decode(&stream) })
 	if err != nil {
-		return CoreOS{}, fmt.Errorf("look for a newer Fedora CoreOS: %w", err)
+		return nil, fmt.Errorf("look for a newer Fedora CoreOS: %w", err)
 	}
 	found := stream.Architectures["x86_64"]
-	newest := CoreOS{AWS: map[string]string{}, DigitalOcean: found.Artifacts["digitalocean"].Release}
-	for region, image := range found.Images.AWS.Regions {
-		newest.AWS[region] = image.Release
+	newest := CoreOS{}
+	for cloud, image := range found.Artifacts {
+		newest[cloud] = map[string]string{"": image.Release}
+	}
+	for cloud, images := range found.Images { // where Fedora publishes images itself, only those count
+		newest[cloud] = map[string]string{}
+		for region, image := range images.Regions {
+			newest[cloud][region] = image.Release
+		}
 	}
 	return newest, nil
 }

@@ -92,7 +92,7 @@ func TestNewestCoreOS(t *testing.T) {
 			"artifacts": {"digitalocean": {"release": "44.20261101.3.0", "formats": {"qcow2.gz": {}}}},
 			"images": {"aws": {"regions": {"eu-central-1": {"release": "44.20261018.3.0", "image": "ami-0123456789abcdef0"}}}}}}}`})
 	got, err := servers.CoreOS(t.Context())
-	want := CoreOS{AWS: map[string]string{"eu-central-1": "44.20261018.3.0"}, DigitalOcean: "44.20261101.3.0"}
+	want := CoreOS{"aws": {"eu-central-1": "44.20261018.3.0"}, "digitalocean": {"": "44.20261101.3.0"}}
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
 	}

@@ -17,8 +17,11 @@ import (
 
 	"devctl/components"
 	amazonapi "devctl/internal/aws"
-	"devctl/internal/clouds"
+	"devctl/internal/aws/awsdriver"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/digitalocean"
+	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/standin"
@@ -29,20 +32,21 @@ import (
 func (s *stack) leftovers(v setting) ops.Leftovers {
 	server := httptest.NewServer(account{s.world})
 	s.t.Cleanup(server.Close)
-	cloud := clouds.Account{
-		AWS: amazonapi.Client{
-			Region: "eu-central-1", Endpoint: func(string) string { return server.URL },
-			Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
-				return sdk.Credentials{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
-			}),
-		},
-		DigitalOcean: digitalocean.Client{API: server.URL},
+	s3 := amazonapi.Client{
+		Region: "eu-central-1", Endpoint: func(string) string { return server.URL },
+		Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
+			return sdk.Credentials{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
+		}),
 	}
+	sea := digitalocean.Client{API: server.URL}
+	accounts := map[string]driver.Account{facts.AWS: awsdriver.Account{Client: s3}, facts.DigitalOcean: dodriver.Account{API: sea, Spaces: s3}}
 	return ops.Leftovers{
 		Stack: s.options.Stack, Spec: s.spec(v), State: checkedState{s.open(v), s}, Say: s.t.Logf,
-		Account:  func(context.Context, *stacks.Spec, string) (ops.Account, error) { return cloud, nil },
-		Droplets: func(string) ops.Droplets { return cloud.DigitalOcean },
-		Noun:     func(token, name string) string { return shortType(token) + " " + name },
+		Account: func(_ context.Context, spec *stacks.Spec, _ string) (driver.Account, error) {
+			return accounts[spec.Provider], nil
+		},
+		Sweeper: func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: sea} },
+		Noun:    func(token, name string) string { return shortType(token) + " " + name },
 	}
 }
 

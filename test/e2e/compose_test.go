@@ -342,7 +342,7 @@ func (s *stack) sendThroughBucket(t *testing.T, node, first string) {
 			save.Stdout = w
 			return save.Run()
 		},
-		Buckets: func(context.Context, api.Platform, string) (aws.Client, error) {
+		Buckets: func(context.Context, api.Platform, string) (bundle.Client, error) {
 			key := func(context.Context) (sdk.Credentials, error) {
 				return sdk.Credentials{AccessKeyID: "id", SecretAccessKey: "secret"}, nil
 			}

@@ -52,6 +52,7 @@ var reach = []struct{ from, never, why string }{
 	{"internal/api", "go.etcd.io/...", "the wire types do not depend on how they are stored"},
 	{"internal/standin", "devctl/stacks", "stand-ins know schemas, no stack"},
 	{"internal/standin", "devctl/components/...", "stand-ins know schemas, no stack"},
+	{"internal/clouds/facts", "devctl/...", "it is a leaf"},
 	{"internal/plugin", "devctl/...", "it is a leaf"},
 	{"internal/rdb", "devctl/...", "it is a leaf"},
 	{"internal/version", "devctl/...", "the version is a leaf"},
@@ -83,6 +84,7 @@ var only = []struct {
 var pure = []struct{ place, why string }{
 	{"ignition", "the same spec is the same bytes: else machines are replaced for nothing"},
 	{"units", "the same arguments are the same unit: else services restart for nothing"},
+	{"internal/clouds/facts", "pure packages use it"},
 	{"internal/plan", "the same state is the same plan, on whichever controller leads"},
 	{"internal/kinds/balancer/balancer.go", "the same state is the same plan"},
 	{"internal/kinds/balancer/status.go", "the same state is the same status"},

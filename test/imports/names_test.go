@@ -4,12 +4,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
 )
 
-// names lists the packages whose code may name a product or a cloud. The names belong in homes. exceptions still have some, and
+// names lists the packages and files that may name a product or a cloud. The names belong in homes. exceptions still have some, and
 // this list must only get shorter.
 var names = []struct {
 	pattern           *regexp.Regexp
@@ -22,18 +23,16 @@ var names = []struct {
 			"internal/redis", "internal/rdb", "internal/haproxy", "internal/keepalived", "internal/getaredis", "internal/mrredis",
 		},
 		exceptions: []string{
-			"components", "components/aws", "ignition", "internal/api", "internal/cli", "internal/cli/planview", "internal/clouds",
+			"components", "components/aws", "ignition", "internal/api", "internal/cli", "internal/cli/planview", "internal/digitalocean/dodriver",
 			"internal/compose", "internal/controller", "internal/daemon", "internal/discovery", "internal/endpoint",
 			"internal/engine", "internal/kinds/containers", "internal/kinds/kind", "internal/ops", "internal/plan", "units",
 		},
 	},
 	{
 		pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
-		homes:   []string{"stacks", "components/aws", "components/digitalocean", "internal/aws", "internal/digitalocean", "internal/clouds"},
-		exceptions: []string{
-			"cmd/pulumi-resource-devctl", "components", "ignition", "internal/api", "internal/bundle", "internal/cli",
-			"internal/cli/planview", "internal/daemon", "internal/endpoint", "internal/kinds/balancer", "internal/metadata",
-			"internal/ops", "internal/provider", "internal/standin", "internal/updates", "units",
+		homes: []string{
+			"stacks", "components/aws", "components/digitalocean", "internal/aws/...", "internal/digitalocean/...",
+			"internal/clouds/facts", "internal/clouds/drivers.go", "internal/daemon/clouds.go",
 		},
 	},
 }
@@ -46,10 +45,10 @@ func TestNames(t *testing.T) {
 			continue
 		}
 		for _, rule := range names {
-			if slices.Contains(rule.homes, name) {
-				continue
-			}
-			found, excepted := findName(t, filesOf(t, all, name), rule.pattern), slices.Contains(rule.exceptions, name)
+			files := slices.DeleteFunc(filesOf(t, all, name), func(file string) bool {
+				return slices.ContainsFunc(rule.homes, func(home string) bool { return matches(home, name) || home == name+"/"+filepath.Base(file) })
+			})
+			found, excepted := findName(t, files, rule.pattern), slices.Contains(rule.exceptions, name)
 			if found != "" && !excepted {
 				t.Errorf("%s: move this code to one of %v", found, rule.homes)
 			}
@@ -69,7 +68,14 @@ func findName(t *testing.T, files []string, pattern *regexp.Regexp) (found strin
 		if err != nil {
 			t.Fatal(err)
 		}
+		var skip token.Pos
 		for n := range ast.Preorder(f) {
+			if isDocumentation(n) {
+				skip = n.End()
+			}
+			if n.Pos() < skip {
+				continue
+			}
 			switch n := n.(type) {
 			case *ast.Ident:
 				found = pattern.FindString(n.Name)
@@ -82,4 +88,17 @@ func findName(t *testing.T, files []string, pattern *regexp.Regexp) (found strin
 		}
 	}
 	return ""
+}
+
+// isDocumentation reports whether n sets the help text of a command, or the links of a unit.
+func isDocumentation(n ast.Node) bool {
+	switch n := n.(type) {
+	case *ast.KeyValueExpr:
+		key, ok := n.Key.(*ast.Ident)
+		return ok && slices.Contains([]string{"Short", "Long", "Example"}, key.Name)
+	case *ast.AssignStmt:
+		field, ok := n.Lhs[0].(*ast.SelectorExpr)
+		return ok && field.Sel.Name == "documentation"
+	}
+	return false
 }

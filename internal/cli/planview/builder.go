@@ -14,6 +14,7 @@ import (
 
 	"devctl/ignition/diff"
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 )
 
@@ -52,18 +53,18 @@ func newBuilder(in Input) *builder {
 		if e.Kind != engine.KindPlanned {
 			continue
 		}
-		if of(e.Type).one == "object" {
+		if of(e.Type).One == "object" {
 			remember(b.before, e.Old)
 			remember(b.after, e.New)
 		}
-		if kind(e.Type) == "Droplet" && (e.Op == engine.OpSame || e.Op == engine.OpUpdate) {
+		if of(e.Type).Part == driver.PartMachine && (e.Op == engine.OpSame || e.Op == engine.OpUpdate) {
 			role, node := owner(e)
 			b.kept[role] = append(b.kept[role], node)
 		}
 		if role, node := owner(e); role == api.RoleMain && node != "" && e.Op != engine.OpCreate {
 			b.mains[node] = true
 		}
-		b.disks = b.disks || kind(e.Type) == "Volume" && e.Op != engine.OpCreate
+		b.disks = b.disks || of(e.Type).Part == driver.PartDisk && e.Op != engine.OpCreate
 		if _, refreshes := e.New["instanceRefresh"]; refreshes {
 			role, _ := owner(e)
 			b.refreshed[role] = true
@@ -108,8 +109,8 @@ func (b *builder) change(e engine.Event) Change {
 	known := of(e.Type)
 	for _, p := range e.Diff {
 		// The machines already show which nodes are added or removed.
-		slots := kind(e.Type) == "NodeGroup" && p.Path == "nodes" && len(movedNodes(e)) == 0
-		c.follow = append(c.follow, slots || known.followsOnly(p.Path) || p.Path == "key" && known.one == "object" && holdsConfig(e))
+		slots := of(e.Type).Part == driver.PartLocalNodes && p.Path == "nodes" && len(movedNodes(e)) == 0
+		c.follow = append(c.follow, slots || followsOnly(known, p.Path) || p.Path == "key" && known.One == "object" && holdsConfig(e))
 		config, isConfig := b.config(e, c, p)
 		switch {
 		case isConfig:
@@ -117,9 +118,9 @@ func (b *builder) change(e engine.Event) Change {
 			if len(config.Parts) > 0 || config.Unknown {
 				b.configs[c.Group] = append(b.configs[c.Group], config)
 			}
-		case kind(e.Type) == "NodeGroup" && p.Path == "machines":
+		case of(e.Type).Part == driver.PartLocalNodes && p.Path == "machines":
 			p.Old, p.New = "", "" // hashes of their inputs
-		case known.one == "object" && p.Path == "source":
+		case known.One == "object" && p.Path == "source":
 			p.Old, p.New = asset(p.Old, p.New), asset(p.New, p.Old)
 		default:
 			p.Old, p.New = readable(p.Old), readable(p.New)
@@ -136,7 +137,7 @@ func (b *builder) change(e engine.Event) Change {
 		c.extent = extent(e.Old)
 	}
 	b.fates[c.Group] = append(b.fates[c.Group], b.machines(e, c)...)
-	b.opens[c.Group] = b.opens[c.Group] || known.opens
+	b.opens[c.Group] = b.opens[c.Group] || known.Opens
 	return c
 }
 
@@ -147,7 +148,7 @@ func hidesSecret(p engine.PropertyChange) bool {
 // config compares the machine configurations in a property. It returns false if the property has none.
 func (b *builder) config(e engine.Event, c Change, p engine.PropertyChange) (Config, bool) {
 	nodes := nodesOr(c)
-	if kind(e.Type) == "NodeGroup" {
+	if of(e.Type).Part == driver.PartLocalNodes {
 		nodes = []string{all(api.Role(e.Name))}
 	}
 	before, errBefore := diff.Parse(p.Old, fetch(b.before))
@@ -179,17 +180,17 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 	g.Notice, g.Why = b.notice(api.Role(name), g.Machines)
 	changed := g.Resources[engine.OpCreate] + g.Resources[engine.OpUpdate] + g.Resources[engine.OpReplace] + g.Resources[engine.OpDelete]
 	switch {
-	case name == groupNetwork && slices.ContainsFunc(changes, replacedNetwork):
+	case name == driver.GroupNetwork && slices.ContainsFunc(changes, replacedNetwork):
 		g.Notice, g.Why = NoticeOutage, "everything in the network is deleted and created again"
-	case name == groupNetwork && b.opens[name] && changed > g.Resources[engine.OpCreate]:
+	case name == driver.GroupNetwork && b.opens[name] && changed > g.Resources[engine.OpCreate]:
 		g.Notice, g.Why = NoticeAccess, "access rules change"
 	case name == string(api.RoleData) && g.Notice != NoticeDataLoss && slices.ContainsFunc(changes, lostDisk):
 		g.Notice, g.Why = NoticeDataLoss, "a disk is deleted with everything on it"
 	case name == string(api.RoleData) && b.disks && slices.ContainsFunc(g.Machines, func(m Machines) bool { return m.Action == ActionReplace }):
 		g.Why += "; services with volumes stop until their node is back"
-	case name == groupSecrets && changed > g.Resources[engine.OpCreate]:
+	case name == driver.GroupSecrets && changed > g.Resources[engine.OpCreate]:
 		g.Notice, g.Why = passwordNotice(changes)
-	case name == groupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:
+	case name == driver.GroupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:
 		g.Notice, g.Why = NoticeOutage, "clients need the endpoint's new address"
 	}
 	return g, found
@@ -197,7 +198,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 
 // lostDisk reports whether the change deletes or replaces a disk for volumes.
 func lostDisk(c Change) bool {
-	return kind(c.Type) == "Volume" && (c.Op == engine.OpDelete || c.Op == engine.OpReplace)
+	return of(c.Type).Part == driver.PartDisk && (c.Op == engine.OpDelete || c.Op == engine.OpReplace)
 }
 
 // replacedNetwork reports whether the change replaces the network of the machines.

@@ -6,16 +6,16 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 )
 
 // precious are the types of resources whose data is lost with them, and the names of the losses. "" stands for the node
 // that the resource belongs to.
-var precious = map[string]string{
-	"Network": ops.LossNetwork, "Vpc": ops.LossNetwork,
-	"Bucket": ops.LossBucket, "BucketV2": ops.LossBucket, "SpacesBucket": ops.LossBucket,
-	"Group": "", "Instance": "", "Droplet": "", "NetworkInterface": "", "Volume": "",
+var precious = map[driver.Part]string{
+	driver.PartNetwork: ops.LossNetwork, driver.PartBucket: ops.LossBucket,
+	driver.PartScalingGroup: "", driver.PartMachine: "", driver.PartInterface: "", driver.PartDisk: "",
 }
 
 // losses lists what the changes delete or replace: first the network, then main and data nodes by number, then
@@ -35,7 +35,7 @@ func losses(changes []Change, events []engine.Event) []ops.Loss {
 		found[l.Name] = l
 	}
 	for _, c := range changes {
-		if kind(c.Type) == "NodeGroup" {
+		if of(c.Type).Part == driver.PartLocalNodes {
 			i := slices.IndexFunc(events, func(e engine.Event) bool {
 				// With a refresh, there is another event for the same resource before the planned one.
 				return e.Kind == engine.KindPlanned && e.Op == c.Op && e.URN == c.URN && e.Name == c.Name && e.Type == c.Type
@@ -45,7 +45,7 @@ func losses(changes []Change, events []engine.Event) []ops.Loss {
 			}
 			continue
 		}
-		name, isPrecious := precious[kind(c.Type)]
+		name, isPrecious := precious[of(c.Type).Part]
 		if !isPrecious || c.Op != engine.OpDelete && c.Op != engine.OpReplace {
 			continue
 		}
@@ -55,10 +55,10 @@ func losses(changes []Change, events []engine.Event) []ops.Loss {
 			}
 			name = cmp.Or(c.Node, c.Name)
 		}
-		if kind(c.Type) == "Volume" { // allowing a node's machine must not allow its disk
+		if of(c.Type).Part == driver.PartDisk { // allowing a node's machine must not allow its disk
 			name = c.Name
 		}
-		machine := kind(c.Type) == "Droplet" || kind(c.Type) == "Group" // on AWS, each node has its own group
+		machine := of(c.Type).Part == driver.PartMachine || of(c.Type).Part == driver.PartScalingGroup // each node has its own group
 		note(ops.Loss{Name: name, Action: c.Op, Why: forcing(c), Together: c.Op == engine.OpReplace && machine})
 	}
 	var all []ops.Loss

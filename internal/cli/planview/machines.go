@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 )
 
@@ -43,8 +45,6 @@ const (
 	byDevctl  = "devctl"
 	byRoll    = "devctl roll"
 	byAllowed = "devctl up --allow-replace NODE"
-	byRefresh = "AWS's instance refresh"
-	byPool    = "DigitalOcean's pool"
 )
 
 // Notice is the effect on users of the stack, from nothing to the worst.
@@ -69,22 +69,22 @@ func (n Notice) worse(than Notice) bool {
 
 // machines returns what a change of one resource does to machines.
 func (b *builder) machines(e engine.Event, c Change) []Machines {
-	switch kind(e.Type) {
-	case "NodeGroup":
+	switch of(e.Type).Part {
+	case driver.PartLocalNodes:
 		return localMachines(e)
-	case "LaunchTemplate":
+	case driver.PartTemplate:
 		return b.templateMachines(e, c)
-	case "Group":
-		return scaledMachines(e, c, "minSize", "maxSize", "desiredCapacity")
-	case "DropletAutoscale":
-		return append(poolMachines(e, c), scaledMachines(e, c, "config.minInstances", "config.maxInstances", "config.targetNumberInstances")...)
-	case "Droplet", "Instance":
+	case driver.PartScalingGroup:
+		return scaledMachines(e, c)
+	case driver.PartPool:
+		return append(poolMachines(e, c), scaledMachines(e, c)...)
+	case driver.PartMachine:
 		return singleMachine(e, c)
-	case "SpacesBucketObject":
+	case driver.PartConfig:
 		return b.keptMachines(e, c)
-	case "NetworkInterface":
+	case driver.PartInterface:
 		if e.Op == engine.OpReplace { // a machine is replaced together with its network interface
-			return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: together, By: "AWS", Why: []string{"network interface"}})
+			return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: together, By: of(e.Type).By, Why: []string{"network interface"}})
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ func (b *builder) templateMachines(e engine.Event, c Change) []Machines {
 	why := reasons(c.Diff, replacingTemplate, false)
 	for _, p := range c.Diff { // everything else that defines a machine
 		top := strings.FieldsFunc(p.Path, func(r rune) bool { return r == '.' || r == '[' })[0]
-		if _, named := replacingTemplate[top]; !named && p.New != unknown && top != "tags" && top != "description" && !of(e.Type).followsOnly(p.Path) && !slices.Contains(why, top) {
+		if _, named := replacingTemplate[top]; !named && p.New != unknown && top != "tags" && top != "description" && !followsOnly(of(e.Type), p.Path) && !slices.Contains(why, top) {
 			why = append(why, top)
 		}
 	}
@@ -164,18 +164,14 @@ func (b *builder) templateMachines(e engine.Event, c Change) []Machines {
 	}
 	m := Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: oneByOne, By: byRoll, Why: why}
 	if b.refreshed[c.Role] {
-		m.Order, m.By = newFirst, byRefresh
+		m.Order, m.By = newFirst, of(e.Type).By
 	}
 	return some(m)
 }
 
-// scaledMachines returns the action for a group whose size the cloud maintains. sizes are the properties that contain
-// the size.
-func scaledMachines(e engine.Event, c Change, sizes ...string) []Machines {
-	m := Machines{Nodes: nodesOr(c), Order: together, By: "AWS"}
-	if kind(e.Type) == "DropletAutoscale" {
-		m.By = byPool
-	}
+// scaledMachines returns the action for a group whose size the cloud maintains.
+func scaledMachines(e engine.Event, c Change) []Machines {
+	m := Machines{Nodes: nodesOr(c), Order: together, By: of(e.Type).By}
 	switch e.Op {
 	case engine.OpCreate:
 		if e.New["desiredCapacity"] == 0.0 { // a spare
@@ -197,7 +193,7 @@ func scaledMachines(e engine.Event, c Change, sizes ...string) []Machines {
 	default:
 		m.Action, m.grows = ActionResize, true
 		for _, p := range c.Diff {
-			if slices.Contains(sizes, p.Path) {
+			if slices.Contains(of(e.Type).Sizes, p.Path) {
 				m.Why = append(m.Why, fmt.Sprintf("%s %s → %s", p.Path, p.Old, p.New))
 				m.grows = m.grows && byNumber(p.Old, p.New) <= 0
 			}
@@ -214,11 +210,17 @@ func (m Machines) later() bool { return m.By == byRoll || m.By == byAllowed }
 
 // wait adds the outdated machines that up keeps and no other change mentions.
 func (b *builder) wait(outdated []string) {
+	if !api.Platform(b.in.Provider).Cloud() {
+		return
+	}
+	by := byAllowed
+	if facts.Of(b.in.Provider).Slots {
+		by = byRoll
+	}
 	for _, node := range outdated {
 		role, _, _ := strings.Cut(node, "-")
-		by := map[string]string{"aws": byRoll, "digitalocean": byAllowed}[b.in.Provider]
 		known := func(m Machines) bool { return slices.Contains(m.Nodes, node) }
-		if by == "" || role == string(api.RoleWorker) || slices.ContainsFunc(b.fates[role], known) {
+		if role == string(api.RoleWorker) || slices.ContainsFunc(b.fates[role], known) {
 			continue
 		}
 		b.fates[role] = append(b.fates[role], Machines{Action: ActionReplace, Nodes: []string{node}, Order: oneByOne, By: by, Why: []string{"older configuration"}})
@@ -241,7 +243,7 @@ func poolMachines(e engine.Event, c Change) []Machines {
 	}
 	var why []string
 	for _, p := range c.Diff {
-		if rest, inTemplate := strings.CutPrefix(p.Path, "dropletTemplate."); inTemplate && rest != "tags" {
+		if rest, inTemplate := strings.CutPrefix(p.Path, of(e.Type).Template+"."); inTemplate && rest != "tags" {
 			if word := replacingTemplate[rest]; word != "" {
 				rest = word
 			}
@@ -251,7 +253,7 @@ func poolMachines(e engine.Event, c Change) []Machines {
 	if len(why) == 0 {
 		return nil
 	}
-	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: byPool, Why: why})
+	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: of(e.Type).By, Why: why})
 }
 
 // singleMachine returns the action for a machine that is a resource.

@@ -3,107 +3,49 @@ package planview
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 )
 
-const (
-	groupNetwork    = "network"
-	groupEndpoint   = "endpoint"
-	groupDeployment = "deployment"
-	groupSecrets    = "secrets"
-	groupArtifacts  = "artifacts"
-	groupOther      = "other"
-)
+const groupDeployment = "deployment"
 
 // groups are in the order of the output.
-var groups = []string{groupNetwork, string(api.RoleMain), string(api.RoleWorker), string(api.RoleData), groupEndpoint, groupDeployment,
-	groupSecrets, groupArtifacts, groupOther}
+var groups = []string{driver.GroupNetwork, string(api.RoleMain), string(api.RoleWorker), string(api.RoleData), driver.GroupEndpoint, groupDeployment,
+	driver.GroupSecrets, driver.GroupArtifacts, driver.GroupOther}
 
-// resource describes a type of resource.
-type resource struct {
-	one, many string
-	// group is the fixed group of the type. If it is empty, the group depends on the role.
-	group string
-	// opens is set if a change affects who can connect.
-	opens bool
-	// follows are properties that only change because of other changes, such as versions and hashes.
-	follows []string
-}
-
-// resources are the known types by the last part of their name. That part is unique among the types that stacks use.
-var resources = map[string]resource{
-	// From devctl itself.
-	"Network":   {one: "network", many: "networks", group: groupNetwork},
-	"Image":     {one: "images", many: "images", group: groupArtifacts},
-	"NodeGroup": {one: "nodes", many: "nodes", follows: []string{"machines"}},
-	"Authority": {one: "certificate authority", many: "certificate authorities", group: groupSecrets},
-	"Password":  {one: "password", many: "passwords", group: groupSecrets},
-
-	// Cloud networks.
-	"Vpc":                   {one: "VPC", many: "VPCs", group: groupNetwork},
-	"SubnetCidrReservation": {one: "address reservation", many: "address reservations", group: groupNetwork},
-	"Subnet":                {one: "subnet", many: "subnets", group: groupNetwork},
-	"InternetGateway":       {one: "internet gateway", many: "internet gateways", group: groupNetwork},
-	"VpcEndpoint":           {one: "VPC endpoint", many: "VPC endpoints", group: groupNetwork},
-	"RouteTable":            {one: "route table", many: "route tables", group: groupNetwork},
-	"Route":                 {one: "route", many: "routes", group: groupNetwork},
-	"RouteTableAssociation": {one: "route table association", many: "route table associations", group: groupNetwork},
-	"SecurityGroup":         {one: "security group", many: "security groups", group: groupNetwork, opens: true},
-	"SecurityGroupRule":     {one: "rule", many: "rules", group: groupNetwork, opens: true},
-	"Firewall":              {one: "firewall", many: "firewalls", group: groupNetwork, opens: true},
-
-	// Machines.
-	"LaunchTemplate":   {one: "launch template", many: "launch templates", follows: []string{"latestVersion", "defaultVersion"}},
-	"Group":            {one: "autoscaling group", many: "autoscaling groups", follows: []string{"launchTemplate.version", "launchTemplate"}},
-	"NetworkInterface": {one: "network interface", many: "network interfaces"},
-	"Volume":           {one: "disk", many: "disks"},
-	"Instance":         {one: "instance", many: "instances"},
-	"Droplet":          {one: "droplet", many: "droplets"},
-	"DropletAutoscale": {one: "droplet pool", many: "droplet pools"},
-	"Role":             {one: "role", many: "roles"},
-	"RolePolicy":       {one: "role policy", many: "role policies"},
-	"InstanceProfile":  {one: "instance profile", many: "instance profiles"},
-
-	// The endpoint.
-	"Eip":            {one: "address", many: "addresses"},
-	"EipAssociation": {one: "address association", many: "address associations"},
-	"ReservedIp":     {one: "reserved address", many: "reserved addresses", group: groupEndpoint},
-	"Record":         {one: "DNS record", many: "DNS records", group: groupEndpoint},
-
-	// What machines download.
-	"Bundle":                  {one: "image bundle", many: "image bundles", group: groupArtifacts},
-	"Bucket":                  {one: "bucket", many: "buckets", group: groupArtifacts},
-	"BucketV2":                {one: "bucket", many: "buckets", group: groupArtifacts},
-	"BucketPolicy":            {one: "bucket policy", many: "bucket policies", group: groupArtifacts},
-	"BucketPublicAccessBlock": {one: "public access block", many: "public access blocks", group: groupArtifacts},
-	"BucketVersioningV2":      {one: "bucket versioning", many: "bucket versionings", group: groupArtifacts},
-	"BucketServerSideEncryptionConfigurationV2": {one: "bucket encryption", many: "bucket encryptions", group: groupArtifacts},
-	"BucketLifecycleConfigurationV2":            {one: "bucket lifecycle", many: "bucket lifecycles", group: groupArtifacts},
-	"BucketOwnershipControls":                   {one: "bucket ownership", many: "bucket ownerships", group: groupArtifacts},
-	"BucketObject":                              {one: "object", many: "objects"},
-	"BucketObjectv2":                            {one: "object", many: "objects"},
-	"SpacesBucket":                              {one: "bucket", many: "buckets", group: groupArtifacts},
-	"SpacesBucketObject":                        {one: "object", many: "objects"},
-	"SpacesKey":                                 {one: "key of the bucket", many: "keys of the bucket", group: groupSecrets},
-	"CustomImage":                               {one: "machine image", many: "machine images", group: groupArtifacts},
-	"Project":                                   {one: "project", many: "projects", group: groupOther},
-	"ProjectResources":                          {one: "project membership", many: "project memberships", group: groupOther},
-	"Tag":                                       {one: "tag", many: "tags", group: groupOther},
-}
+// resources are the known types by the last part of their name: devctl's own and those of all clouds. That part has the same
+// meaning on all clouds.
+var resources = func() map[string]driver.Type {
+	all := map[string]driver.Type{
+		"Network":   {One: "network", Many: "networks", Group: driver.GroupNetwork, Part: driver.PartNetwork},
+		"Image":     {One: "images", Many: "images", Group: driver.GroupArtifacts},
+		"NodeGroup": {One: "nodes", Many: "nodes", Follows: []string{"machines"}, Part: driver.PartLocalNodes},
+		"Authority": {One: "certificate authority", Many: "certificate authorities", Group: driver.GroupSecrets},
+		"Password":  {One: "password", Many: "passwords", Group: driver.GroupSecrets},
+		"Bundle":    {One: "image bundle", Many: "image bundles", Group: driver.GroupArtifacts},
+	}
+	for _, cloud := range facts.Names() {
+		maps.Copy(all, clouds.Driver(cloud).Types)
+	}
+	return all
+}()
 
 // of returns the description of a type. An unknown type is described by its own name.
-func of(resourceType string) resource {
+func of(resourceType string) driver.Type {
 	if r, known := resources[kind(resourceType)]; known {
 		return r
 	}
 	name := kind(resourceType)
-	return resource{one: name, many: name}
+	return driver.Type{One: name, Many: name}
 }
 
 // kind returns the last part of a type's name.
@@ -117,14 +59,14 @@ func Noun(resourceType, name string) string {
 	case "Volume":
 		return name
 	case "Network", "Image", "Authority":
-		return of(resourceType).one
+		return of(resourceType).One
 	}
-	return of(resourceType).one + " " + name
+	return of(resourceType).One + " " + name
 }
 
 // BeginsMachine reports whether the event starts work on new machines of the role.
 func BeginsMachine(e engine.Event, role api.Role) bool {
-	if e.Kind != engine.KindStarted || e.Op != engine.OpCreate || !slices.Contains([]string{"NodeGroup", "Group", "Instance", "Droplet"}, kind(e.Type)) {
+	if e.Kind != engine.KindStarted || e.Op != engine.OpCreate || !slices.Contains([]driver.Part{driver.PartLocalNodes, driver.PartScalingGroup, driver.PartMachine}, of(e.Type).Part) {
 		return false
 	}
 	of, _ := owner(e)
@@ -178,16 +120,16 @@ func tagsOf(inputs map[string]any) map[string]string {
 func groupOf(resourceType, name string, role api.Role) string {
 	r := of(resourceType)
 	switch {
-	case r.group != "":
-		return r.group
+	case r.Group != "":
+		return r.Group
 	case role != "":
 		return string(role)
-	case strings.Contains(name, groupEndpoint):
-		return groupEndpoint
-	case r.one == "object":
-		return groupArtifacts
+	case strings.Contains(name, driver.GroupEndpoint):
+		return driver.GroupEndpoint
+	case r.One == "object":
+		return driver.GroupArtifacts
 	}
-	return groupOther
+	return driver.GroupOther
 }
 
 // extent returns the nodes of a group, the addresses of a network or the size of a disk.
@@ -222,8 +164,8 @@ func nodesOf(value any) []string {
 }
 
 // followsOnly reports whether a property only changes because of other changes.
-func (r resource) followsOnly(path string) bool {
-	return slices.ContainsFunc(r.follows, func(f string) bool {
+func followsOnly(r driver.Type, path string) bool {
+	return slices.ContainsFunc(r.Follows, func(f string) bool {
 		return path == f || strings.HasPrefix(path, f+".") || strings.HasPrefix(path, f+"[")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 )
 
@@ -66,17 +67,17 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 		first := all[0]
 		all = filter(all, func(c Change) bool { return c.Type != first.Type })
 		switch {
-		case kind(first.Type) == "NodeGroup" && machines:
+		case of(first.Type).Part == driver.PartLocalNodes && machines:
 		case first.brief() != "" && len(rules) <= maxRules:
 			for _, c := range same {
 				rows = append(rows, row{op, string(op) + " " + Noun(c.Type, c.Name) + ": " + c.brief(), nil})
 			}
-		case kind(first.Type) == "Volume" && first.extent != "":
+		case of(first.Type).Part == driver.PartDisk && first.extent != "":
 			parts = append(parts, number(len(same), "disk", "disks")+" of "+first.extent)
 		case len(same) <= maxNamed:
 			parts = append(parts, named(same))
 		default:
-			parts = append(parts, number(len(same), of(first.Type).one, of(first.Type).many))
+			parts = append(parts, number(len(same), of(first.Type).One, of(first.Type).Many))
 		}
 	}
 	if len(parts) > 0 {
@@ -99,7 +100,7 @@ func named(all []Change) string {
 		names = append(names, c.Name)
 	}
 	slices.SortFunc(names, byNumber)
-	return of(all[0].Type).many + " " + strings.Join(names, ", ")
+	return of(all[0].Type).Many + " " + strings.Join(names, ", ")
 }
 
 // lines returns the differences in a resource. It leaves out what is shown elsewhere, and what only follows from

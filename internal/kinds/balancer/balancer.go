@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/endpoint"
 	"devctl/internal/haproxy"
 	"devctl/internal/keepalived"
@@ -17,7 +18,7 @@ import (
 // Kind is the load balancer.
 var Kind = kind.Kind{
 	Role:    api.RoleWorker,
-	Secrets: []string{api.SecretRedisCheck, api.SecretStats, api.SecretDigitalOcean},
+	Secrets: append([]string{api.SecretRedisCheck, api.SecretStats}, facts.EndpointTokens()...),
 	Units:   place,
 	Status:  status,
 	Attend:  attend,
@@ -87,7 +88,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 			a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Endpoint: d.Endpoint.Address, Service: api.ServiceBalancer}
 			out = append(out, kind.Unit{Assignment: a, Reason: reason})
 		}
-		if d.Endpoint.Platform == api.PlatformDigitalOcean {
+		if facts.Of(d.Endpoint.Platform).BlocksVRRP {
 			continue
 		}
 		unit := units.Keepalived(d.Images.Keepalived)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // TestRefusals sends what devctl itself never sends: services that would control their node, read the secrets of others or stop a
@@ -18,7 +19,7 @@ func TestRefusals(t *testing.T) {
 		Services: []api.Service{{Name: "web", CapAdd: []string{"NET_ADMIN"}, Ports: []api.ServicePort{{Target: 80, Published: 8080}}}},
 	}
 	cloud := now
-	cloud.Endpoint.Platform, cloud.Balancer.Shards = api.PlatformAWS, 3
+	cloud.Endpoint.Platform, cloud.Balancer.Shards = facts.AWS, 3
 	for _, tc := range []struct {
 		on      api.Deployment
 		changed string // parts of the usual service

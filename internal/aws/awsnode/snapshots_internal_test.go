@@ -1,4 +1,4 @@
-package daemon
+package awsnode
 
 import (
 	"bytes"
@@ -14,35 +14,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
-	"devctl/internal/metadata"
-	"devctl/internal/snapshot"
 )
-
-func TestWhereSnapshotsAreKept(t *testing.T) {
-	t.Parallel()
-	for platform, want := range map[string]string{"": "dir", "local": "dir", "aws": "bucket", "digitalocean": "nowhere"} {
-		got, err := snapshotsOf(from(map[string]string{keyPlatform: platform, keyRegistry: "s3://machines/registry/10-10-0-0-16"}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		is := "nowhere"
-		switch kept := got.(type) {
-		case snapshot.Dir:
-			is = "dir"
-		case bucketSnapshots:
-			if is = "bucket"; kept.folder != "s3://machines/snapshots" {
-				t.Errorf("they are in %s", kept.folder)
-			}
-		}
-		if is != want {
-			t.Errorf("on %q they are kept in a %s, want %s", platform, is, want)
-		}
-	}
-	_, err := snapshotsOf(from(map[string]string{keyPlatform: "aws", keyRegistry: "s3://machines"}))
-	if want := `DEVCTL_REGISTRY is "s3://machines", which is not in a bucket`; err == nil || err.Error() != want {
-		t.Errorf("error = %v, want %s", err, want)
-	}
-}
 
 // mainOnAWS is what AWS's metadata service returns to a main node, by path.
 var mainOnAWS = map[string]string{
@@ -74,7 +46,7 @@ func TestSnapshotIntoABucket(t *testing.T) {
 	}))
 	defer server.Close()
 	kept := bucketSnapshots{
-		aws.Client{Metadata: metadata.AWS{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://machines/" + api.BucketSnapshots,
+		aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://machines/" + api.BucketSnapshots,
 	}
 	database := bytes.Repeat([]byte{7}, 1024)
 	trailer := sha256.Sum256(database)

@@ -1,4 +1,4 @@
-package components
+package digitalocean
 
 import (
 	"crypto/hmac"

@@ -1,4 +1,4 @@
-package metadata
+package aws
 
 import (
 	"context"
@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"devctl/internal/metadata"
 )
 
-// AWS is the instance metadata service of EC2, version 2, which requires a token.
-type AWS struct {
+// Metadata is the instance metadata service of EC2, version 2, which requires a token.
+type Metadata struct {
 	Base string // without a slash at the end
 }
 
@@ -20,30 +22,30 @@ type session struct {
 	token string
 }
 
-func (a AWS) session(ctx context.Context) (session, error) {
-	token, err := ask(ctx, http.MethodPut, a.Base+"/latest/api/token", http.Header{"X-Aws-Ec2-Metadata-Token-Ttl-Seconds": {"60"}})
+func (a Metadata) session(ctx context.Context) (session, error) {
+	token, err := metadata.Ask(ctx, http.MethodPut, a.Base+"/latest/api/token", http.Header{"X-Aws-Ec2-Metadata-Token-Ttl-Seconds": {"60"}})
 	return session{a.Base, token}, err
 }
 
 func (s session) get(ctx context.Context, path string) (string, error) {
-	return ask(ctx, http.MethodGet, s.base+"/latest/meta-data/"+path, http.Header{"X-Aws-Ec2-Metadata-Token": {s.token}})
+	return metadata.Ask(ctx, http.MethodGet, s.base+"/latest/meta-data/"+path, http.Header{"X-Aws-Ec2-Metadata-Token": {s.token}})
 }
 
 // Machine returns the identity of the machine.
-func (a AWS) Machine(ctx context.Context) (Machine, error) {
+func (a Metadata) Machine(ctx context.Context) (metadata.Machine, error) {
 	s, err := a.session(ctx)
 	if err != nil {
-		return Machine{}, err
+		return metadata.Machine{}, err
 	}
-	var m Machine
+	var m metadata.Machine
 	for path, into := range map[string]*string{
 		"instance-id": &m.ID, "placement/region": &m.Region, "placement/availability-zone": &m.Zone, "local-ipv4": &m.Address,
 	} {
 		if *into, err = s.get(ctx, path); err != nil {
-			return Machine{}, err
+			return metadata.Machine{}, err
 		}
 	}
-	return m.check()
+	return m.Check()
 }
 
 // Credentials are the credentials of the instance's role.
@@ -53,7 +55,7 @@ type Credentials struct {
 }
 
 // Credentials returns the credentials of the machine's role.
-func (a AWS) Credentials(ctx context.Context) (Credentials, error) {
+func (a Metadata) Credentials(ctx context.Context) (Credentials, error) {
 	const path = "iam/security-credentials/"
 	s, err := a.session(ctx)
 	if err != nil {
@@ -84,7 +86,7 @@ func (a AWS) Credentials(ctx context.Context) (Credentials, error) {
 }
 
 // Interface returns the ID of the machine's first network interface.
-func (a AWS) Interface(ctx context.Context) (string, error) {
+func (a Metadata) Interface(ctx context.Context) (string, error) {
 	s, err := a.session(ctx)
 	if err != nil {
 		return "", err
@@ -98,13 +100,13 @@ func (a AWS) Interface(ctx context.Context) (string, error) {
 
 // PublicAddress returns the public IPv4 address of the machine's first network interface, or "" if there is none. An
 // Elastic IP is this address as soon as it is associated.
-func (a AWS) PublicAddress(ctx context.Context) (string, error) {
+func (a Metadata) PublicAddress(ctx context.Context) (string, error) {
 	s, err := a.session(ctx)
 	if err != nil {
 		return "", err
 	}
 	address, err := s.get(ctx, "public-ipv4")
-	if errors.Is(err, errNone) {
+	if errors.Is(err, metadata.ErrNone) {
 		return "", nil
 	}
 	return address, err

@@ -1,4 +1,4 @@
-package daemon
+package awsnode
 
 import (
 	"fmt"
@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/aws"
-	"devctl/internal/metadata"
 )
 
 func TestSparesOnAWS(t *testing.T) {
@@ -42,7 +41,7 @@ func TestSparesOnAWS(t *testing.T) {
 		}
 	}))
 	t.Cleanup(server.Close)
-	spares := scalingGroups{client: aws.Client{Metadata: metadata.AWS{Base: server.URL}, Endpoint: func(string) string { return server.URL + "/aws" }}, stack: "prod"}
+	spares := scalingGroups{client: aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL + "/aws" }}, stack: "prod"}
 	err := spares.Set(t.Context(), map[string]bool{"data-4": true, "data-5": true, "data-6": true, "data-7": false, "data-8": false, "data-9": false})
 	if err == nil || !strings.Contains(err.Error(), "devctl-prod-data-4: not found") {
 		t.Errorf("a missing group: %v", err)

@@ -1,4 +1,4 @@
-package clouds
+package awsdriver
 
 import (
 	"context"
@@ -13,16 +13,12 @@ import (
 // credentialsTimeout limits finding the credentials, which may need a request on an AWS machine, and checking them.
 const credentialsTimeout = 5 * time.Second
 
-// CheckCredentials checks whether the cloud accepts this machine's credentials. Its error says what to do. It only
-// checks AWS, because other providers' credentials are secrets of the stack.
-func CheckCredentials(ctx context.Context, spec *stacks.Spec) error {
-	if spec.Provider != stacks.ProviderAWS {
-		return nil
-	}
+// checkCredentials checks whether the cloud accepts this machine's credentials. Its error says what to do.
+func checkCredentials(ctx context.Context, spec *stacks.Spec) error {
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
 	const signIn = "sign in with `aws sso login`, choose a profile with AWS_PROFILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-	client, err := awsClient(ctx, spec.AWS.Region)
+	client, err := newClient(ctx, spec.AWS.Region)
 	if err == nil {
 		_, err = client.Credentials.Retrieve(ctx)
 	}

@@ -1,4 +1,4 @@
-package clouds
+package awsdriver
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	program "devctl/components/aws"
+	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
 
@@ -23,23 +24,23 @@ const (
 
 const anywhere = "0.0.0.0/0"
 
-// partsOnAWS finds resources without tags through the resources that they belong to. made are those with the stack's tag, whose
+// parts finds resources without tags through the resources that they belong to. made are those with the stack's tag, whose
 // value begins with prefix. The provider imports parts by other IDs than it saves, so their names show whether they are in the state.
-func (a Account) partsOnAWS(ctx context.Context, spec *stacks.Spec, prefix string, made, saved []Resource) ([]Resource, error) {
-	var all []Resource
+func (a Account) parts(ctx context.Context, spec *stacks.Spec, prefix string, made, saved []driver.Resource) ([]driver.Resource, error) {
+	var all []driver.Resource
 	for _, r := range made {
-		var parts []Resource
+		var parts []driver.Resource
 		var err error
-		i := slices.IndexFunc(saved, func(s Resource) bool { return s.Type == r.Type && s.ID == r.ID })
+		i := slices.IndexFunc(saved, func(s driver.Resource) bool { return s.Type == r.Type && s.ID == r.ID })
 		switch {
 		case r.Type == ec2Types["security-group"]:
 			parts, err = a.rules(ctx, r, prefix, i < 0)
 		case i < 0: // the engine saves a resource before it creates its parts
 		case r.Type == ec2Types["route-table"]:
 			parts, err = a.routes(ctx, r, made)
-		case r.Type == ec2Types["subnet"] && !has(saved, typeReservation, r.Name):
+		case r.Type == ec2Types["subnet"] && !driver.Has(saved, typeReservation, r.Name):
 			parts, err = a.reservations(ctx, r)
-		case r.Name == "endpoint" && spec.AWS.HostedZone != "" && !has(saved, typeRecord, r.Name):
+		case r.Name == "endpoint" && spec.AWS.HostedZone != "" && !driver.Has(saved, typeRecord, r.Name):
 			parts, err = a.record(ctx, spec, saved[i])
 		}
 		if err != nil {
@@ -47,15 +48,15 @@ func (a Account) partsOnAWS(ctx context.Context, spec *stacks.Spec, prefix strin
 		}
 		all = append(all, parts...)
 	}
-	return slices.DeleteFunc(all, func(r Resource) bool { return has(saved, r.Type, r.Name) }), nil
+	return slices.DeleteFunc(all, func(r driver.Resource) bool { return driver.Has(saved, r.Type, r.Name) }), nil
 }
 
 // rules returns the rules of a group whose descriptions begin with prefix. AWS lists a rule once for each of its sources.
 //
 // A new group allows all outgoing traffic until the provider deletes that rule. An unsaved group may still have it. It gets a name
 // that the program does not contain, so the next run deletes it.
-func (a Account) rules(ctx context.Context, group Resource, prefix string, unsaved bool) (found []Resource, err error) {
-	all, err := a.AWS.Rules(ctx, group.ID)
+func (a Account) rules(ctx context.Context, group driver.Resource, prefix string, unsaved bool) (found []driver.Resource, err error) {
+	all, err := a.Client.Rules(ctx, group.ID)
 	heads, sources := map[string]string{}, map[string][]string{} // parts of IDs, by name
 	for _, r := range all {
 		name, ours := strings.CutPrefix(r.Description, prefix)
@@ -77,41 +78,41 @@ func (a Account) rules(ctx context.Context, group Resource, prefix string, unsav
 	}
 	for _, name := range slices.Sorted(maps.Keys(heads)) {
 		slices.Sort(sources[name]) // as in the program: another order would replace the rule
-		found = append(found, Resource{Type: typeRule, Name: name, ID: heads[name] + strings.Join(sources[name], "_")})
+		found = append(found, driver.Resource{Type: typeRule, Name: name, ID: heads[name] + strings.Join(sources[name], "_")})
 	}
 	return found, err
 }
 
 // routes returns a table's route to the internet, and its associations with the stack's own subnets.
-func (a Account) routes(ctx context.Context, table Resource, made []Resource) (found []Resource, err error) {
-	now, err := a.AWS.RouteTable(ctx, table.ID)
+func (a Account) routes(ctx context.Context, table driver.Resource, made []driver.Resource) (found []driver.Resource, err error) {
+	now, err := a.Client.RouteTable(ctx, table.ID)
 	if slices.Contains(now.Destinations, anywhere) {
-		found = append(found, Resource{Type: typeRoute, Name: "internet", ID: table.ID + "_" + anywhere})
+		found = append(found, driver.Resource{Type: typeRoute, Name: "internet", ID: table.ID + "_" + anywhere})
 	}
 	for _, subnet := range made {
 		if slices.Contains(now.Subnets, subnet.ID) {
-			found = append(found, Resource{Type: typeAssociation, Name: subnet.Name, ID: subnet.ID + "/" + table.ID})
+			found = append(found, driver.Resource{Type: typeAssociation, Name: subnet.Name, ID: subnet.ID + "/" + table.ID})
 		}
 	}
 	return found, err
 }
 
 // reservations returns a subnet's range for slots.
-func (a Account) reservations(ctx context.Context, subnet Resource) (found []Resource, err error) {
-	all, err := a.AWS.Reservations(ctx, subnet.ID)
+func (a Account) reservations(ctx context.Context, subnet driver.Resource) (found []driver.Resource, err error) {
+	all, err := a.Client.Reservations(ctx, subnet.ID)
 	for _, r := range all {
 		if r.Description == program.SlotRange {
-			found = append(found, Resource{Type: typeReservation, Name: subnet.Name, ID: subnet.ID + ":" + r.ID})
+			found = append(found, driver.Resource{Type: typeReservation, Name: subnet.Name, ID: subnet.ID + ":" + r.ID})
 		}
 	}
 	return found, err
 }
 
 // record returns the DNS name of the stack, if it only points to the stack's own address.
-func (a Account) record(ctx context.Context, spec *stacks.Spec, endpoint Resource) ([]Resource, error) {
-	addresses, err := a.AWS.Addresses(ctx, spec.AWS.HostedZone, spec.Domain)
-	if !slices.Equal(addresses, []string{endpoint.Address}) {
+func (a Account) record(ctx context.Context, spec *stacks.Spec, endpoint driver.Resource) ([]driver.Resource, error) {
+	addresses, err := a.Client.Addresses(ctx, spec.AWS.HostedZone, spec.Domain)
+	if own, _ := endpoint.Properties["publicIp"].(string); !slices.Equal(addresses, []string{own}) {
 		return nil, err
 	}
-	return []Resource{{Type: typeRecord, Name: endpoint.Name, ID: spec.AWS.HostedZone + "_" + spec.Domain + "_A"}}, nil
+	return []driver.Resource{{Type: typeRecord, Name: endpoint.Name, ID: spec.AWS.HostedZone + "_" + spec.Domain + "_A"}}, nil
 }

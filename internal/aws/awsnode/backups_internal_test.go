@@ -1,4 +1,4 @@
-package daemon
+package awsnode
 
 import (
 	"bytes"
@@ -12,37 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/backup"
-	"devctl/internal/metadata"
 )
-
-func TestWhereBackupsAreKept(t *testing.T) {
-	t.Parallel()
-	bucket := api.BackupSpec{Folder: "s3://kept/prod"}
-	for _, tc := range []struct {
-		platform string
-		spec     api.BackupSpec
-		want     string
-	}{
-		{"", api.BackupSpec{}, "store"}, {"local", api.BackupSpec{}, "store"}, {"aws", bucket, "bucket"}, {"aws", api.BackupSpec{}, "nowhere"},
-		{"digitalocean", api.BackupSpec{}, "nowhere"},
-	} {
-		is := "nowhere"
-		switch kept := backupsOf(from(map[string]string{keyPlatform: tc.platform}))(tc.spec).(type) {
-		case backup.Socket:
-			is = "store"
-		case bucketBackups:
-			if is = "bucket"; kept.folder != bucket.Folder {
-				t.Errorf("they are in %s", kept.folder)
-			}
-		}
-		if is != tc.want {
-			t.Errorf("on %q with %+v they are kept in a %s, want %s", tc.platform, tc.spec, is, tc.want)
-		}
-	}
-}
 
 // TestBackupsInABucket writes a backup with the machine's permissions and reads it again. The pieces are small enough
 // for a small machine.
@@ -76,7 +48,7 @@ func TestBackupsInABucket(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	kept := bucketBackups{aws.Client{Metadata: metadata.AWS{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://kept/prod", 8}
+	kept := bucketBackups{aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://kept/prod", 8}
 
 	const noKeys = "REDIS0010\xff\xa9\xfd7\xfe\x89\xa7~\xeb" // 18 bytes
 	begun := time.Date(2026, 11, 21, 7, 56, 0, 0, time.UTC)

@@ -1,23 +1,15 @@
-package daemon
+package awsnode
 
 import (
 	"context"
+	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
-	"devctl/internal/controller"
-	"devctl/internal/metadata"
 )
-
-// workersOf returns the group of a stack's elastic workers. It returns nil if main nodes may not resize it. On a
-// laptop, the supervisor keeps as many as the spec says. On DigitalOcean, droplets have no identity.
-func workersOf(n node) controller.Workers {
-	if n.Platform != api.PlatformAWS {
-		return nil
-	}
-	return scalingGroup{client: aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}, name: api.ResourceName(n.Identity.Stack, string(api.RoleWorker))}
-}
 
 // scalingGroup is a group of machines on AWS.
 type scalingGroup struct {
@@ -63,14 +55,6 @@ func (g scalingGroup) End(ctx context.Context, id string) error {
 	return client.Terminate(ctx, id, true)
 }
 
-// machinesOf returns all machines of a stack. It returns nil where main nodes cannot have them replaced.
-func machinesOf(n node) controller.Machines {
-	if n.Platform != api.PlatformAWS {
-		return nil
-	}
-	return scalingGroups{client: aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}, stack: n.Identity.Stack}
-}
-
 // scalingGroups are all groups of a stack on AWS.
 type scalingGroups struct {
 	client aws.Client
@@ -96,4 +80,38 @@ func (g scalingGroups) Report(ctx context.Context, id string) error {
 		return err
 	}
 	return client.Unhealthy(ctx, id)
+}
+
+// Set resizes the groups of spare nodes. A failure of one group does not hold up the others.
+func (g scalingGroups) Set(ctx context.Context, on map[string]bool) error {
+	var errs []error
+	for _, node := range slices.Sorted(maps.Keys(on)) {
+		errs = append(errs, g.setSpare(ctx, node, on[node]))
+	}
+	return errors.Join(errs...)
+}
+
+func (g scalingGroups) setSpare(ctx context.Context, node string, on bool) error {
+	client, err := g.client.Here(ctx)
+	if err != nil {
+		return err
+	}
+	group, err := client.Group(ctx, api.ResourceName(g.stack, node))
+	if err != nil {
+		return err
+	}
+	size := 0
+	if on {
+		size = 1
+	}
+	if group.Desired != size {
+		err = client.Resize(ctx, group.Name, size)
+	}
+	if on || err != nil {
+		return err
+	}
+	for _, id := range running(group.Instances) { // they are protected from scale-in, so the group does not terminate them
+		err = errors.Join(err, client.Terminate(ctx, id, false))
+	}
+	return err
 }

@@ -1,4 +1,4 @@
-package clouds
+package awsdriver
 
 import (
 	"context"
@@ -8,30 +8,27 @@ import (
 	"devctl/components"
 	"devctl/internal/api"
 	"devctl/internal/aws"
+	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
 
-// Slots are the machines of a stack's main and data nodes on a cloud with one slot per node. If a machine stops, the
-// cloud starts a new one in its slot. The cloud never stops a machine by itself. Only AWS has slots.
-type Slots struct {
+// slots are the autoscaling groups of a stack's main and data nodes, one for each. A group never stops its machine by itself.
+type slots struct {
 	client aws.Client
 }
 
-// OpenSlots returns the slots of a stack. It uses the same credentials as the AWS CLI.
-func OpenSlots(ctx context.Context, spec *stacks.Spec) (*Slots, error) {
-	if spec.Provider != stacks.ProviderAWS {
-		return nil, fmt.Errorf("provider %s has no slots", spec.Provider)
-	}
-	client, err := awsClient(ctx, spec.AWS.Region)
+// openSlots returns the slots of a stack. It uses the same credentials as the AWS CLI.
+func openSlots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
+	client, err := newClient(ctx, spec.AWS.Region)
 	if err != nil {
 		return nil, err
 	}
-	return &Slots{client}, nil
+	return slots{client}, nil
 }
 
 // Machine returns the ID and the cloud's state of the machine in a node's slot. The ID is empty if there is no machine.
 // It fails if the group's tags name another node, or if the group has several machines.
-func (s *Slots) Machine(ctx context.Context, node api.Identity) (id, state string, err error) {
+func (s slots) Machine(ctx context.Context, node api.Identity) (id, state string, err error) {
 	name := api.ResourceName(node.Stack, node.Name)
 	group, err := s.client.Group(ctx, name)
 	if err != nil {
@@ -56,6 +53,6 @@ func (s *Slots) Machine(ctx context.Context, node api.Identity) (id, state strin
 }
 
 // Replace stops a machine, so that the cloud starts a new one in its slot.
-func (s *Slots) Replace(ctx context.Context, machine string) error {
+func (s slots) Replace(ctx context.Context, machine string) error {
 	return s.client.Terminate(ctx, machine, false)
 }

@@ -1,4 +1,4 @@
-package daemon
+package awsnode
 
 import (
 	"io"
@@ -10,21 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
 	"devctl/internal/aws"
-	"devctl/internal/metadata"
 )
-
-func TestWhoResizesTheWorkers(t *testing.T) {
-	t.Parallel()
-	for _, platform := range []api.Platform{"", api.PlatformLocal, api.PlatformAWS, api.PlatformDigitalOcean} {
-		n := node{Platform: platform, Identity: api.Identity{Stack: "prod", Name: "main-1"}}
-		group, is := workersOf(n).(scalingGroup)
-		if is != (platform == api.PlatformAWS) || is && group.name != "devctl-prod-worker" || !is && workersOf(n) != nil {
-			t.Errorf("on %q the group is %+v", platform, workersOf(n))
-		}
-	}
-}
 
 // TestScalingGroup uses the machine's permissions and region. Machines that are terminating do not count.
 func TestScalingGroup(t *testing.T) {
@@ -56,7 +43,7 @@ func TestScalingGroup(t *testing.T) {
 			</Instances></member></AutoScalingGroups></DescribeAutoScalingGroupsResult></R>`)
 	}))
 	t.Cleanup(server.Close)
-	group := scalingGroup{client: aws.Client{Metadata: metadata.AWS{Base: server.URL}, Endpoint: func(string) string { return server.URL + "/aws" }}, name: "devctl-prod-worker"}
+	group := scalingGroup{client: aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL + "/aws" }}, name: "devctl-prod-worker"}
 	ids, wanted, err := group.Machines(t.Context())
 	if err != nil || wanted != 3 {
 		t.Errorf("%d are wanted: %v", wanted, err)

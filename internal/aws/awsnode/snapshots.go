@@ -1,4 +1,4 @@
-package daemon
+package awsnode
 
 import (
 	"context"
@@ -7,32 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
-	"devctl/internal/api"
 	"devctl/internal/aws"
-	"devctl/internal/controller"
-	"devctl/internal/metadata"
 	"devctl/internal/snapshot"
 )
-
-// snapshotsOf returns where the leader of a stack stores snapshots of etcd. It returns nil if main nodes may not write
-// to any place: on DigitalOcean, droplets have no identity in Spaces.
-func snapshotsOf(get getter) (controller.Snapshots, error) {
-	switch api.Platform(get(keyPlatform)) {
-	case "", api.PlatformLocal:
-		return snapshot.Dir(api.SnapshotsDir), nil
-	case api.PlatformAWS:
-		bucket, _, ok := strings.Cut(strings.TrimPrefix(get(keyRegistry), "s3://"), "/")
-		if !ok || bucket == "" {
-			return nil, fmt.Errorf("%s is %q, which is not in a bucket", keyRegistry, get(keyRegistry))
-		}
-		return bucketSnapshots{aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}, "s3://" + bucket + "/" + api.BucketSnapshots}, nil
-	default:
-		return nil, nil
-	}
-}
 
 // bucketSnapshots stores snapshots in S3. A main node can add objects there but not delete them. The bucket's own rules
 // remove old snapshots.

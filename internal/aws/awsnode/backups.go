@@ -1,4 +1,4 @@
-package daemon
+package awsnode
 
 import (
 	"bytes"
@@ -14,28 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/backup"
-	"devctl/internal/controller"
-	"devctl/internal/metadata"
 )
-
-// backupsOf returns where the leader of a stack stores backups of Redis. It returns nil if main nodes have no place
-// that outlives the stack.
-func backupsOf(get getter) func(api.BackupSpec) controller.Backups {
-	platform := api.Platform(get(keyPlatform))
-	return func(spec api.BackupSpec) controller.Backups {
-		switch {
-		case platform == "" || platform == api.PlatformLocal:
-			return backup.Socket(api.BackupsSocket)
-		case platform == api.PlatformAWS && spec.Folder != "":
-			return bucketBackups{aws.Client{Metadata: metadata.AWS{Base: metadata.DefaultBase}}, spec.Folder, pieceSize}
-		default:
-			return nil
-		}
-	}
-}
 
 // bucketBackups stores backups in S3. A main node can add objects there, but neither change nor delete them. The bucket's own
 // rules remove old backups.

@@ -1,4 +1,4 @@
-package clouds
+package awsdriver
 
 import (
 	"context"
@@ -9,13 +9,13 @@ import (
 	"devctl/stacks"
 )
 
-// Backups lists the backups in a stack's bucket, the latest first. Only stacks on AWS have them.
-func Backups(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error) {
+// listBackups lists the backups in a stack's bucket, the latest first.
+func listBackups(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error) {
 	folder := spec.BackupFolder()
 	if folder == "" {
 		return nil, nil
 	}
-	client, err := awsClient(ctx, spec.AWS.Region)
+	client, err := newClient(ctx, spec.AWS.Region)
 	if err != nil {
 		return nil, err
 	}

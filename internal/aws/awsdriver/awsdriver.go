@@ -1,0 +1,73 @@
+// Package awsdriver is what commands do on AWS. It uses the same credentials as the AWS CLI.
+package awsdriver
+
+import (
+	"context"
+
+	"devctl/components"
+	program "devctl/components/aws"
+	"devctl/images"
+	"devctl/internal/bundle"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
+	"devctl/stacks"
+)
+
+var about = facts.Of(facts.AWS)
+
+// Driver is the driver for AWS.
+var Driver = driver.Driver{
+	Resources: resources,
+	Buckets: func(ctx context.Context, region string, _ driver.Keys) (bundle.Client, error) {
+		return newClient(ctx, region)
+	},
+	Account: func(ctx context.Context, spec *stacks.Spec, _ string, _ driver.Keys) (driver.Account, error) {
+		client, err := newClient(ctx, spec.AWS.Region)
+		return Account{client}, err
+	},
+	Types:            types,
+	Remedies:         remedies,
+	CheckCredentials: checkCredentials,
+	Places:           places,
+	Slots:            openSlots,
+	Snapshots:        listSnapshots,
+	Backups:          listBackups,
+}
+
+func resources(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func(string) bool) components.Cloud {
+	return program.New(program.Options{
+		Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release, HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
+		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
+		Daemon: daemon, Images: set.Refs(),
+	})
+}
+
+func places(saved []driver.Resource) (ranges, addresses map[string]string) {
+	ranges, addresses = map[string]string{}, map[string]string{}
+	for _, r := range saved {
+		switch r.Type {
+		case ec2Types["subnet"]:
+			ranges[r.Name], _ = r.Properties["cidrBlock"].(string)
+		case ec2Types["network-interface"]:
+			if own, _ := r.Properties["privateIps"].([]any); len(own) == 1 {
+				addresses[r.Name], _ = own[0].(string)
+			}
+		}
+	}
+	return ranges, addresses
+}
+
+const deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console"
+
+var remedies = map[string]string{
+	"VolumeInUse": driver.DetachDisk,
+	// devctl does not continue with these if you created them, or if the state still has the resource that they replace.
+	"InvalidPermission.Duplicate": deleteUnsaved,
+	"RouteAlreadyExists":          deleteUnsaved,
+	"Resource.AlreadyAssociated":  deleteUnsaved,
+	"InvalidSubnet.Conflict":      deleteUnsaved,
+	"InvalidGroup.Duplicate":      deleteUnsaved,
+	"InvalidIPAddress.InUse":      deleteUnsaved,
+	"but it already exists":       "if nothing uses this DNS name, delete its record in Route 53; otherwise, choose another devctl:domain",
+	"BucketAlready":               driver.FreeBucket,
+}

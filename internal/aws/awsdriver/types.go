@@ -1,0 +1,37 @@
+package awsdriver
+
+import "devctl/internal/clouds/driver"
+
+var types = map[string]driver.Type{
+	"Vpc":                   {One: "VPC", Many: "VPCs", Group: driver.GroupNetwork, Part: driver.PartNetwork},
+	"SubnetCidrReservation": {One: "address reservation", Many: "address reservations", Group: driver.GroupNetwork},
+	"Subnet":                {One: "subnet", Many: "subnets", Group: driver.GroupNetwork},
+	"InternetGateway":       {One: "internet gateway", Many: "internet gateways", Group: driver.GroupNetwork},
+	"VpcEndpoint":           {One: "VPC endpoint", Many: "VPC endpoints", Group: driver.GroupNetwork},
+	"RouteTable":            {One: "route table", Many: "route tables", Group: driver.GroupNetwork},
+	"Route":                 {One: "route", Many: "routes", Group: driver.GroupNetwork},
+	"RouteTableAssociation": {One: "route table association", Many: "route table associations", Group: driver.GroupNetwork},
+	"SecurityGroup":         {One: "security group", Many: "security groups", Group: driver.GroupNetwork, Opens: true},
+	"SecurityGroupRule":     {One: "rule", Many: "rules", Group: driver.GroupNetwork, Opens: true},
+	"LaunchTemplate":        {One: "launch template", Many: "launch templates", Follows: []string{"latestVersion", "defaultVersion"}, Part: driver.PartTemplate, By: about.Replacer},
+	"Group": {One: "autoscaling group", Many: "autoscaling groups", Follows: []string{"launchTemplate.version", "launchTemplate"}, Part: driver.PartScalingGroup, By: about.Title,
+		Sizes: []string{"minSize", "maxSize", "desiredCapacity"}},
+	"NetworkInterface":        {One: "network interface", Many: "network interfaces", Part: driver.PartInterface, By: about.Title},
+	"Volume":                  {One: "disk", Many: "disks", Part: driver.PartDisk},
+	"Role":                    {One: "role", Many: "roles"},
+	"RolePolicy":              {One: "role policy", Many: "role policies"},
+	"InstanceProfile":         {One: "instance profile", Many: "instance profiles"},
+	"Eip":                     {One: "address", Many: "addresses"},
+	"EipAssociation":          {One: "address association", Many: "address associations"},
+	"Record":                  {One: "DNS record", Many: "DNS records", Group: driver.GroupEndpoint},
+	"Bucket":                  {One: "bucket", Many: "buckets", Group: driver.GroupArtifacts, Part: driver.PartBucket},
+	"BucketV2":                {One: "bucket", Many: "buckets", Group: driver.GroupArtifacts, Part: driver.PartBucket},
+	"BucketPolicy":            {One: "bucket policy", Many: "bucket policies", Group: driver.GroupArtifacts},
+	"BucketPublicAccessBlock": {One: "public access block", Many: "public access blocks", Group: driver.GroupArtifacts},
+	"BucketVersioningV2":      {One: "bucket versioning", Many: "bucket versionings", Group: driver.GroupArtifacts},
+	"BucketServerSideEncryptionConfigurationV2": {One: "bucket encryption", Many: "bucket encryptions", Group: driver.GroupArtifacts},
+	"BucketLifecycleConfigurationV2":            {One: "bucket lifecycle", Many: "bucket lifecycles", Group: driver.GroupArtifacts},
+	"BucketOwnershipControls":                   {One: "bucket ownership", Many: "bucket ownerships", Group: driver.GroupArtifacts},
+	"BucketObject":                              {One: "object", Many: "objects"},
+	"BucketObjectv2":                            {One: "object", Many: "objects"},
+}

@@ -1,0 +1,14 @@
+package facts
+
+// AWS is the name of Amazon's cloud.
+const AWS = "aws"
+
+var aws = Cloud{
+	Name: AWS, Title: "AWS", Machines: "instances", Console: "AWS's console", Replacer: "AWS's instance refresh",
+
+	Zones:      true,
+	Slots:      true,
+	FixedMains: true,
+	UserData:   16 << 10,
+	BucketURL:  func(_, bucket string) string { return "s3://" + bucket },
+}

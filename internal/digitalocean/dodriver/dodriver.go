@@ -1,0 +1,79 @@
+// Package dodriver is what commands do on DigitalOcean. It uses the same credentials as Pulumi's provider.
+package dodriver
+
+import (
+	"context"
+	"slices"
+
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
+
+	"devctl/components"
+	program "devctl/components/digitalocean"
+	"devctl/images"
+	"devctl/internal/aws"
+	"devctl/internal/bundle"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
+	"devctl/internal/digitalocean"
+	"devctl/stacks"
+)
+
+var about = facts.Of(facts.DigitalOcean)
+
+// Driver is the driver for DigitalOcean.
+var Driver = driver.Driver{
+	Resources: resources,
+	Buckets: func(_ context.Context, region string, keys driver.Keys) (bundle.Client, error) {
+		return spaces(region, keys), nil
+	},
+	Account: func(_ context.Context, spec *stacks.Spec, token string, keys driver.Keys) (driver.Account, error) {
+		return Account{newClient(token), spaces(spec.DigitalOcean.Region, keys)}, nil
+	},
+	Types:     types,
+	Remedies:  remedies,
+	Token:     driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
+	SignedURL: program.SignedURL,
+	Sweeper:   func(token string) driver.Sweeper { return Sweeper{newClient(token)} },
+}
+
+func resources(spec *stacks.Spec, daemon components.Daemon, set *images.Set, keep func(node string) bool) components.Cloud {
+	do := spec.DigitalOcean
+	return program.New(program.Options{
+		Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
+		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID,
+		Daemon: daemon,
+		// DigitalOcean has no VRRP. There the load balancers elect one of them in etcd.
+		Images: slices.DeleteFunc(set.Refs(), func(ref string) bool { return ref == set.Deployed().Keepalived }),
+		Keep:   keep,
+	})
+}
+
+func newClient(token string) digitalocean.Client {
+	return digitalocean.Client{API: digitalocean.DefaultAPI, Token: token}
+}
+
+var spacesKey = driver.Key{
+	Service: "Spaces",
+	ID:      driver.Credential{Config: "digitalocean:spacesAccessId", Env: "SPACES_ACCESS_KEY_ID"},
+	Secret:  driver.Credential{Config: "digitalocean:spacesSecretKey", Env: "SPACES_SECRET_ACCESS_KEY"},
+}
+
+// spaces returns the client for Spaces, which has the protocol of S3.
+func spaces(region string, keys driver.Keys) aws.Client {
+	return aws.Client{
+		Region:   region,
+		Endpoint: func(string) string { return "https://" + region + ".digitaloceanspaces.com" },
+		Credentials: sdk.CredentialsProviderFunc(func(ctx context.Context) (sdk.Credentials, error) {
+			id, secret, err := keys(ctx, spacesKey)
+			return sdk.Credentials{AccessKeyID: id, SecretAccessKey: secret}, err
+		}),
+	}
+}
+
+var remedies = map[string]string{
+	"Can not delete default VPCs": "this VPC is the default of its region; in DigitalOcean's control panel, make another VPC of the region the default, or create one",
+	"overlaps with another VPC": "if that VPC has this stack's name and is empty, an interrupted update has left it behind: delete it in DigitalOcean's control panel; " +
+		"otherwise, choose another devctl:network.cidr",
+	"Error deleting volume": driver.DetachDisk,
+	"BucketAlready":         driver.FreeBucket,
+}
