@@ -85,7 +85,6 @@ func (s state) left(node string) (out api.DrainResponse) {
 
 // vacate drains the machines that are about to end. While instances move, it returns an error after which clients try again.
 func (c *controller) vacate(ctx context.Context, s state, machines []string) error {
-	var moving []string
 	for _, n := range s.nodes {
 		if !slices.Contains(machines, n.ID) || !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Instance != nil }) {
 			continue
@@ -93,7 +92,17 @@ func (c *controller) vacate(ctx context.Context, s state, machines []string) err
 		if err := c.drain(ctx, &s, n); err != nil {
 			return err
 		}
-		moving = append(moving, s.left(n.Name).Moving...)
+	}
+	return s.checkVacated(machines)
+}
+
+// checkVacated returns a temporary error while instances still move away from the machines.
+func (s state) checkVacated(machines []string) error {
+	var moving []string
+	for _, n := range s.nodes {
+		if slices.Contains(machines, n.ID) {
+			moving = append(moving, s.left(n.Name).Moving...)
+		}
 	}
 	if len(moving) > 0 {
 		return &api.Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("instances of %s have not moved to other workers yet", strings.Join(moving, ", ")),

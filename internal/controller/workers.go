@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -65,8 +66,28 @@ func (c *controller) scalable(s state, count int) error {
 	return nil
 }
 
+// drainedFor returns the machines of the drained workers, if exactly count other workers run.
+func (s state) drainedFor(count int) (machines []string) {
+	drained, others := s.drained(), 0
+	for _, n := range s.nodes {
+		if slices.Contains(drained, n.Name) {
+			machines = append(machines, n.ID)
+		} else if n.Role == api.RoleWorker {
+			others++
+		}
+	}
+	if others != count {
+		return nil
+	}
+	return machines
+}
+
 // scale brings the group to the given size. If it is called again, it continues.
 func (c *controller) scale(ctx context.Context, s state, count int) (api.WorkersResponse, error) {
+	// Clients retry several times a second while instances move, and the cloud limits the rate of requests.
+	if err := s.checkVacated(s.drainedFor(count)); err != nil {
+		return api.WorkersResponse{}, err
+	}
 	machines, wanted, err := c.workers.Machines(ctx)
 	if err != nil {
 		return api.WorkersResponse{}, err

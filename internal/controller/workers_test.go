@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -90,6 +91,20 @@ func TestScaleWorkers(t *testing.T) {
 		}
 		if again, err := (&controller{workers: group}).scale(t.Context(), s, tc.count); err != nil || again.Before != tc.count || len(again.Ended) > 0 {
 			t.Errorf("%s: again: %+v %v", name, again, err)
+		}
+	}
+}
+
+func TestScaleWaitsWithoutAskingTheCloud(t *testing.T) {
+	t.Parallel()
+	s := wholeState()
+	leaving := api.NodeRecord{ID: "i-9", Identity: api.Identity{Name: "worker-9", Role: api.RoleWorker}}
+	s.nodes, s.drains = append(s.nodes, leaving), map[string]string{leaving.Name: leaving.ID}
+	s.assignments = append(s.assignments, api.Assignment{Node: leaving.Name, Unit: "web-1.service", Service: "web", Instance: &api.Instance{}})
+	c := &controller{workers: &fakeWorkers{refuse: errors.New("the cloud was asked")}}
+	for count, want := range map[int]string{2: "instances of web have not moved", 1: "the cloud was asked", 4: "the cloud was asked"} {
+		if _, err := c.scale(t.Context(), s, count); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("scale to %d: %v, want %s", count, err, want)
 		}
 	}
 }
