@@ -1,4 +1,4 @@
-package clouds_test
+package awsdriver_test
 
 import (
 	"io"
@@ -7,8 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/clouds"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/aws/awsdriver"
 	"devctl/stacks"
 )
 
@@ -28,7 +27,7 @@ func TestSnapshotsInABucket(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1", Bucket: "machines"}}
-	got, err := clouds.Driver(facts.AWS).Snapshots(t.Context(), spec)
+	got, err := awsdriver.Driver.Snapshots(t.Context(), spec)
 	if err != nil || len(got) != 2 || got[0].Revision != 42 || got[1].Name != "20261121T075600.000Z" || got[1].Size != 1056 {
 		t.Errorf("snapshots are %+v, %v", got, err)
 	}

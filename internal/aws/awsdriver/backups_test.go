@@ -1,4 +1,4 @@
-package clouds_test
+package awsdriver_test
 
 import (
 	"io"
@@ -6,8 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"devctl/internal/clouds"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/aws/awsdriver"
 	"devctl/stacks"
 )
 
@@ -33,11 +32,11 @@ func TestBackupsInABucket(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1"}}
-	if got, err := clouds.Driver(facts.AWS).Backups(t.Context(), spec); err != nil || len(got) > 0 {
+	if got, err := awsdriver.Driver.Backups(t.Context(), spec); err != nil || len(got) > 0 {
 		t.Errorf("without a bucket there are %v, %v", got, err)
 	}
 	spec.Backups.Bucket = "kept"
-	got, err := clouds.Driver(facts.AWS).Backups(t.Context(), spec)
+	got, err := awsdriver.Driver.Backups(t.Context(), spec)
 	if err != nil || len(got) != 2 || got[0].Keys() != 4 || got[1].Name != "20261121T075600.123Z" {
 		t.Errorf("backups are %+v, %v", got, err)
 	}
