@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// names lists the packages and files that may name a product or a cloud. The names belong in homes. exceptions still have some, and
-// this list must only get shorter.
+// names lists the packages and files that may name a product or a cloud. The names belong in homes. The files in exceptions still
+// have some, and this list must only get shorter.
 var names = []struct {
 	pattern           *regexp.Regexp
 	homes, exceptions []string
@@ -19,14 +19,26 @@ var names = []struct {
 	{
 		pattern: product,
 		homes: []string{
-			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/rediscluster",
+			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/containers", "internal/kinds/rediscluster",
 			"internal/kinds/redisservers", "internal/kinds/redisbackups",
 			"internal/redis", "internal/rdb", "internal/haproxy", "internal/keepalived", "internal/getaredis", "internal/mrredis",
+			"internal/cli/redis.go", "internal/cli/servers.go", "internal/cli/backup.go", "internal/ops/backup.go", // the commands of kinds
 		},
 		exceptions: []string{
-			"components", "components/aws", "ignition", "internal/api", "internal/cli", "internal/cli/planview", "internal/digitalocean/dodriver",
-			"internal/compose", "internal/controller", "internal/daemon", "internal/endpoint",
-			"internal/kinds/containers", "internal/ops", "internal/plan", "units",
+			"components/access.go", "components/aws/policy.go", "ignition/ignition.go",
+			"internal/api/backups.go", "internal/api/client.go", "internal/api/paths.go", "internal/api/redis.go",
+			"internal/api/status.go", "internal/api/types.go",
+			"internal/cli/access.go", "internal/cli/changes.go", "internal/cli/cli.go", "internal/cli/config.go",
+			"internal/cli/deps.go", "internal/cli/etcd_restore.go", "internal/cli/machine.go", "internal/cli/noderows.go",
+			"internal/cli/offline.go", "internal/cli/outputs.go", "internal/cli/planview/builder.go",
+			"internal/cli/planview/deployment.go", "internal/cli/planview/machines.go", "internal/cli/roll.go",
+			"internal/cli/run.go", "internal/cli/status.go", "internal/cli/up.go",
+			"internal/compose/ports.go",
+			"internal/controller/records.go", "internal/controller/spares.go", "internal/controller/state.go",
+			"internal/daemon/endpoint.go", "internal/digitalocean/dodriver/dodriver.go", "internal/endpoint/decide.go",
+			"internal/ops/authority.go", "internal/ops/drain.go", "internal/ops/outdated.go", "internal/ops/redeployment.go",
+			"internal/ops/requests.go", "internal/ops/services.go", "internal/ops/stack.go", "internal/ops/strays.go",
+			"internal/plan/next.go", "units/firewall.go",
 		},
 	},
 	{
@@ -41,51 +53,55 @@ var names = []struct {
 func TestNames(t *testing.T) {
 	t.Parallel()
 	all := packages(t)
-	for name, p := range all {
-		if len(p.GoFiles) == 0 || matches("test/...", name) || matches("examples/...", name) {
-			continue
-		}
-		for _, rule := range names {
-			files := slices.DeleteFunc(filesOf(t, all, name), func(file string) bool {
-				return slices.ContainsFunc(rule.homes, func(home string) bool { return matches(home, name) || home == name+"/"+filepath.Base(file) })
-			})
-			found, excepted := findName(t, files, rule.pattern), slices.Contains(rule.exceptions, name)
-			if found != "" && !excepted {
-				t.Errorf("%s: move this code to one of %v", found, rule.homes)
+	for _, rule := range names {
+		needed := map[string]bool{}
+		for name, p := range all {
+			if matches("test/...", name) || matches("examples/...", name) {
+				continue
 			}
-			if found == "" && excepted {
-				t.Errorf("%s no longer names %s: remove it from the exceptions", name, rule.pattern)
+			for _, file := range p.GoFiles {
+				place := name + "/" + file
+				if slices.ContainsFunc(rule.homes, func(home string) bool { return matches(home, name) || home == place }) {
+					continue
+				}
+				found := findName(t, filepath.Join(p.Dir, file), rule.pattern)
+				if needed[place] = found != ""; found != "" && !slices.Contains(rule.exceptions, place) {
+					t.Errorf("%s: move this code to one of %v", found, rule.homes)
+				}
+			}
+		}
+		for _, place := range rule.exceptions {
+			if !needed[place] {
+				t.Errorf("%s no longer names %s: remove it from the exceptions", place, rule.pattern)
 			}
 		}
 	}
 }
 
 // findName describes an identifier or a string that matches the pattern. It returns "" if there is none.
-func findName(t *testing.T, files []string, pattern *regexp.Regexp) (found string) {
+func findName(t *testing.T, path string, pattern *regexp.Regexp) (found string) {
 	t.Helper()
 	fset := token.NewFileSet()
-	for _, path := range files {
-		f, err := parser.ParseFile(fset, path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
+	f, err := parser.ParseFile(fset, path, nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var skip token.Pos
+	for n := range ast.Preorder(f) {
+		if isDocumentation(n) {
+			skip = n.End()
 		}
-		var skip token.Pos
-		for n := range ast.Preorder(f) {
-			if isDocumentation(n) {
-				skip = n.End()
-			}
-			if n.Pos() < skip {
-				continue
-			}
-			switch n := n.(type) {
-			case *ast.Ident:
-				found = pattern.FindString(n.Name)
-			case *ast.BasicLit:
-				found = pattern.FindString(n.Value)
-			}
-			if found != "" {
-				return fset.Position(n.Pos()).String() + " names " + found
-			}
+		if n.Pos() < skip {
+			continue
+		}
+		switch n := n.(type) {
+		case *ast.Ident:
+			found = pattern.FindString(n.Name)
+		case *ast.BasicLit:
+			found = pattern.FindString(n.Value)
+		}
+		if found != "" {
+			return fset.Position(n.Pos()).String() + " names " + found
 		}
 	}
 	return ""
