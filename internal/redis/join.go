@@ -26,6 +26,8 @@ type ServerCopy struct {
 const (
 	// A copy checks less often the longer it waits, because many may wait for the same Sentinels.
 	joinLook, slowestLook = 50 * time.Millisecond, time.Second
+	// copyLook is the shortest pause of a replica. Redis does the work, and no client waits for it.
+	copyLook = 500 * time.Millisecond
 	// joinPatience is how long a copy may be silent before Join gives up. It answers also while it reads its data.
 	joinPatience = 10 * time.Second
 	// doubtTime is how long a primary that is back waits while the Sentinels do not trust it. If a copy can take over, it does so in this
@@ -50,6 +52,9 @@ func SentinelsFile(sentinels []string) api.File {
 	text, _ := json.Marshal(sentinels) // it is plain data
 	return api.File{Path: sentinelsFile, Mode: 0o444, Content: string(text) + "\n"}
 }
+
+// ListsSentinels reports whether a text is the content of a SentinelsFile.
+func ListsSentinels(text string) bool { return json.Unmarshal([]byte(text), new([]string)) == nil }
 
 // JoinUnit lets the copy of the given unit join the others, as described in its files.
 func JoinUnit(ctx context.Context, unit string, log *slog.Logger) error {
@@ -88,6 +93,7 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 	begun, heard, told := time.Now(), time.Now(), ""
 	var ready time.Time // it has read its data
 	for {
+		pause := min(joinLook+time.Since(begun)/10, slowestLook)
 		info, err := self.do(ctx, command{"INFO", "replication", "persistence", "keyspace"})
 		if err == nil {
 			heard = time.Now()
@@ -102,6 +108,9 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 			if err != nil {
 				waits = err.Error()
 			}
+			if strings.HasPrefix(waits, copying) {
+				pause = max(pause, copyLook)
+			}
 			if waits != told {
 				log.Info("not in its place yet", "server", c.Server, "reason", waits)
 				told = waits
@@ -113,10 +122,13 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(min(joinLook+time.Since(begun)/10, slowestLook)):
+		case <-time.After(pause):
 		}
 	}
 }
+
+// copying begins the reason of a replica that waits for its data.
+const copying = "it copies "
 
 // step does what is possible now. It returns what the copy waits for, or "" if it has its place. late means that no other copy has taken
 // over for a while.
@@ -143,10 +155,10 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 		}
 		if info["master_host"] != host || info["master_port"] != port {
 			_, err := self.do(ctx, command{"REPLICAOF", host, port})
-			return "it starts to copy " + primary, err
+			return copying + primary, err
 		}
 		if info["master_link_status"] != "up" || info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
-			return "it copies " + primary, nil
+			return copying + primary, nil
 		}
 	case info["role"] == "master":
 	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):

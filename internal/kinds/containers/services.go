@@ -50,7 +50,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	out = append(out, watchers...)
 	routes := slices.Concat(listeners(reachable), pages(d), toEndpoint(d, current))
 	shared := hosts(reachable)
-	if len(watching) > 0 {
+	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(watching))
 	}
 	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(haproxy.ServicesFiles(routes, ports), shared)}
