@@ -62,25 +62,37 @@ type Instances interface {
 // Handler serves /v1. It carries out each request also if the client hangs up before the answer, as one version of mrr does.
 func Handler(instances Instances) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx := context.WithoutCancel(r.Context())
-		if on, err := instances.On(ctx); err != nil || !on {
-			http.NotFound(w, r)
-			return
-		}
 		allow(w.Header(), r.Header.Get("Origin"))
-		if r.Method == http.MethodOptions {
-			return
-		}
-		a := route(r)
-		if a == nil {
-			http.NotFound(w, r)
-			return
-		}
-		status, text := a(ctx, instances)
+		status, text := answer(context.WithoutCancel(r.Context()), instances, r)
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		if status == http.StatusNotFound {
+			w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		}
 		w.WriteHeader(status)
 		_, _ = w.Write([]byte(text)) // it fails if the client is gone
 	})
+}
+
+const notFound = "<!DOCTYPE html><title>Not Found</title><h1>404 Not Found</h1>"
+
+// answer returns the status code and the body for a request.
+func answer(ctx context.Context, instances Instances, r *http.Request) (int, string) {
+	if r.Method == http.MethodOptions {
+		return http.StatusOK, ""
+	}
+	act := route(r)
+	if act == nil {
+		return http.StatusNotFound, notFound
+	}
+	switch on, err := instances.On(ctx); {
+	case err != nil && r.Method == http.MethodPost: // see create
+		return http.StatusOK, fmt.Sprintf("Instance cannot be created: %v", err)
+	case err != nil:
+		return failed(err)
+	case !on:
+		return http.StatusNotFound, notFound
+	}
+	return act(ctx, instances)
 }
 
 // allow lets web pages of other origins use the interface. Browsers ask for this with OPTIONS.
@@ -221,9 +233,9 @@ func encode(v any) (int, string) {
 }
 
 func number(text string) (int, error) {
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 {
+	n, err := strconv.ParseUint(text, 10, 31) // more megabytes could overflow as bytes
+	if err != nil {
 		return 0, fmt.Errorf("%q is not a number", text)
 	}
-	return n, nil
+	return int(n), nil
 }

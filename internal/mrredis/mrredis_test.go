@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"devctl/test/poll"
 )
 
@@ -17,9 +19,10 @@ import (
 type fake struct {
 	all     map[string]*Instance
 	created chan string
+	err     error
 }
 
-func (f *fake) On(context.Context) (bool, error) { return f.all != nil, nil }
+func (f *fake) On(context.Context) (bool, error) { return f.all != nil, f.err }
 
 func (f *fake) Find(_ context.Context, name string) (*Instance, error) { return f.all[name], nil }
 
@@ -68,14 +71,12 @@ func (f *fake) Replicate(_ context.Context, name string, replicas int) error {
 func TestInterface(t *testing.T) {
 	t.Parallel()
 	f := &fake{all: map[string]*Instance{"up": {Name: "up", Type: "S", Status: Running, Capacity: 100, Master: Server{IP: "198.18.0.10", Port: "30000", MemoryCapacity: 100}, Slaves: []Server{}}}}
-	srv := httptest.NewServer(Handler(f))
-	defer srv.Close()
 	const master = `{"IP":"198.18.0.10","Port":"30000","MemoryCapacity":100,"MemoryUsed":0,"Uptime":0,"ClientsConnected":0,"LastSyncedToMaster":0}`
 	const up = `{"Name":"up","Type":"S","Status":"RUNNING","Capacity":100,"Master":` + master + `,"Slaves":[]}`
 	for _, tc := range []struct {
 		request string
 		status  int
-		want    string // "404" for net/http's page
+		want    string
 	}{
 		{"GET /v1/STATUS", 200, "[" + up + "]"},
 		{"GET /v1/STATUS/up/", 200, up},
@@ -91,30 +92,16 @@ func TestInterface(t *testing.T) {
 		{"PUT /v1/UPDATE/a/Memory/64", 200, "Upgrading the instance"},
 		{"PUT /v1/UPDATE/a/SLAVES/2", 200, "Upgrading the instance slaves"},
 		{"PUT /v1/UPDATE/none/Memory/64", 501, "Instance none does not exist, error"},
-		{"GET /v1/CREATE/a/32/1/0", 404, "404"},
-		{"GET /v1//STATUS", 404, "404"},
-		{"GET /v1/status", 404, "404"},
-		{"PUT /v1/UPDATE/a/memory/64", 404, "404"},
+		{"PUT /v1/UPDATE/none/SLAVES/2", 501, "Instance none does not exist, error"},
+		{"PUT /v1/UPDATE/a/Memory/17592186044416", 400, `Instance a cannot be changed: "17592186044416" is not a number`},
+		{"GET /", 404, notFound},
+		{"GET /v1/CREATE/a/32/1/0", 404, notFound},
+		{"GET /v1//STATUS", 404, notFound},
+		{"GET /v1/status", 404, notFound},
+		{"PUT /v1/UPDATE/a/memory/64", 404, notFound},
 		{"OPTIONS /v1/CREATE/a/32/1/0", 200, ""},
 	} {
-		method, path, _ := strings.Cut(tc.request, " ")
-		req, err := http.NewRequestWithContext(t.Context(), method, srv.URL+path, strings.NewReader(`{"Distribution": "broken`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Header.Set("Origin", "http://old.example")
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if got := string(text); err != nil || resp.StatusCode != tc.status || got != tc.want && !(tc.want == "404" && strings.HasPrefix(got, "404")) {
-			t.Errorf("%s gets %d %q, want %d %q: %v", tc.request, resp.StatusCode, got, tc.status, tc.want, err)
-		}
-		if origin := resp.Header.Get("Access-Control-Allow-Origin"); origin != "http://old.example" {
-			t.Errorf("%s allows the origin %q", tc.request, origin)
-		}
+		client{"application/json", `{"Distribution": "broken`, origin}.expect(t, f, tc.request, tc.status, tc.want)
 	}
 	if a := f.all["a"]; a.Capacity != 64 || len(a.Slaves) != 2 {
 		t.Errorf("after the updates, a is %+v", a)
@@ -147,9 +134,73 @@ func TestClientHangsUp(t *testing.T) {
 
 func TestOff(t *testing.T) {
 	t.Parallel()
-	w := httptest.NewRecorder()
-	Handler(&fake{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/v1/STATUS", nil))
-	if w.Code != http.StatusNotFound {
-		t.Errorf("while it is off, it answers %d", w.Code)
+	client{origin: origin}.expect(t, &fake{}, "GET /v1/STATUS", 404, notFound)
+}
+
+func TestUnavailable(t *testing.T) {
+	t.Parallel()
+	f, page := &fake{err: errors.New("etcd is down")}, client{origin: origin}
+	page.expect(t, f, "OPTIONS /v1/CREATE/a/32/1/0", 200, "")
+	page.expect(t, f, "POST /v1/CREATE/a/32/1/0", 200, "Instance cannot be created: etcd is down")
+	for _, request := range []string{"GET /v1/STATUS/", "GET /v1/STATUS/a", "DELETE /v1/DELETE/a", "PUT /v1/UPDATE/a/Memory/64"} {
+		page.expect(t, f, request, 503, "etcd is down")
+	}
+}
+
+// TestClients creates and deletes an instance as each known client does.
+func TestClients(t *testing.T) {
+	t.Parallel()
+	const form, fields = "application/x-www-form-urlencoded", `{"name":"a","capacity":32,"masters":1,"slaves":0}`
+	for name, tc := range map[string]struct {
+		list    string
+		creator client
+	}{
+		"the published mrr":      {"GET /v1/STATUS", client{"application/json", "", ""}},
+		"mrr with a file":        {"GET /v1/STATUS", client{"application/json", `{"Distribution": 2}`, ""}},
+		"curl":                   {"GET /v1/STATUS", client{form, `{"Distribution": 2}`, ""}},
+		"the web page":           {"GET /v1/STATUS/", client{"application/json;charset=utf-8", fields, origin}},
+		"the web page as a form": {"GET /v1/STATUS/", client{form, fields, origin}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, plain := &fake{all: map[string]*Instance{}}, client{origin: tc.creator.origin}
+			plain.expect(t, f, tc.list, 200, "[]")
+			tc.creator.expect(t, f, "POST /v1/CREATE/a/32/1/0", 201, "Request Accepted, Instance will be created.")
+			tc.creator.expect(t, f, "POST /v1/CREATE/a/32/1/0", 200, "Instance a already exist, cannot be created")
+			plain.expect(t, f, "DELETE /v1/DELETE/a", 200, "Request Placed for destroying")
+		})
+	}
+}
+
+const origin = "http://old.example"
+
+// client is what a client sends with a request.
+type client struct{ contentType, body, origin string }
+
+// expect sends a request, and checks the answer with all its headers.
+func (c client) expect(t *testing.T, f *fake, request string, status int, text string) {
+	t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(c.body))
+	want := http.Header{
+		"Content-Type":                     {"text/plain; charset=utf-8"},
+		"Access-Control-Allow-Credentials": {"true"},
+		"Access-Control-Allow-Methods":     {"GET,POST,PUT,DELETE,OPTIONS"},
+		"Access-Control-Allow-Headers":     {"Origin,Authorization,Access-Control-Allow-Origin,Content-Type"},
+	}
+	if c.contentType != "" {
+		r.Header.Set("Content-Type", c.contentType)
+	}
+	if c.origin != "" {
+		r.Header.Set("Origin", c.origin)
+		want.Set("Access-Control-Allow-Origin", c.origin)
+	}
+	if status == http.StatusNotFound {
+		want.Set("Content-Type", "text/html; charset=utf-8")
+	}
+	if Handler(f).ServeHTTP(w, r); w.Code != status || w.Body.String() != text {
+		t.Errorf("%s gets %d %q, want %d %q", request, w.Code, w.Body, status, text)
+	}
+	if diff := cmp.Diff(want, w.Result().Header); diff != "" {
+		t.Errorf("the headers for %s (-want +got):\n%s", request, diff)
 	}
 }
