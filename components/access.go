@@ -97,8 +97,11 @@ func (a Access) Rules() []Rule {
 		among("instances", api.RoleData, TCP, api.FirstInstancePort, api.LastInstancePort, api.RoleMain)
 	}
 	pages := slices.DeleteFunc([]int{a.PagePort, a.MrRedisPort}, func(port int) bool { return port == 0 })
-	if len(pages) > 0 {
+	if len(pages) > 0 { // older controllers serve both there
 		among("page", api.RoleMain, TCP, api.PagePort, api.PagePort, api.RoleWorker)
+	}
+	if a.MrRedisPort > 0 {
+		among("mr-redis", api.RoleMain, TCP, api.MrRedisPort, api.MrRedisPort, api.RoleWorker)
 	}
 	for _, port := range slices.Concat(a.Published, pages) {
 		outside(fmt.Sprintf("port-%d-from-clients", port), api.RoleWorker, port, port, a.ClientCIDRs)

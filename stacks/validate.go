@@ -119,6 +119,7 @@ var reservedPorts = map[int]string{
 	api.EtcdPeerPort:   "etcd's members",
 	api.ControllerPort: "the controllers' API",
 	api.PagePort:       "the controllers' web page",
+	api.MrRedisPort:    "the controllers' interface for mr-redis",
 }
 
 func (l *loader) validatePorts() {

@@ -54,6 +54,7 @@ const (
 	ControllerPort = 9443
 	PagePort       = 9444 // of the page, on main nodes
 	AgentPort      = 9445 // of the agents, for the controllers
+	MrRedisPort    = 9446 // of mr-redis' interface, on main nodes
 	SentinelPort   = 26379
 )
 

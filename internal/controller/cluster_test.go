@@ -43,6 +43,7 @@ type cluster struct {
 	endpoints []string // etcd URLs
 	apis      []string // host:port of the controllers
 	page      string   // URL of the last controller's web page
+	mrRedis   string   // and of its interface for mr-redis
 	snapshots snapshot.Dir
 	backups   backup.Place
 	workers   Workers
@@ -153,11 +154,14 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 		c.t.Fatal(err)
 	}
 	c.apis = append(c.apis, l.Addr().String())
-	page, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		c.t.Fatal(err)
+	pages := map[int]net.Listener{}
+	for port, url := range map[int]*string{api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis} {
+		if pages[port], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+			c.t.Fatal(err)
+		}
+		*url = "http://" + pages[port].Addr().String()
 	}
-	c.page = "http://" + page.Addr().String()
+	listen := func(port int) (net.Listener, error) { return pages[port], nil }
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	backups := func(api.BackupSpec) backup.Place { return c.backups }
@@ -170,7 +174,7 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 			Identity: api.Identity{Stack: testStack, Name: fmt.Sprintf("main-%d", main), Role: api.RoleMain, Zone: "a", Address: "127.0.0.1"},
 			Mains:    c.mains, EtcdEndpoints: c.endpoints, CADir: c.dir, CertDir: c.dir, Snapshots: kept, Backups: backups, Workers: c.workers,
 			Log: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("main", main),
-		}, l, page, func(con kind.Controller) []kind.Keeper {
+		}, l, listen, func(con kind.Controller) []kind.Keeper {
 			all := keepersOf(con)
 			all[slices.IndexFunc(all, func(k kind.Keeper) bool { return k.Key == rediscluster.Key })] = rediscluster.Keeper(reconcile)
 			return all

@@ -9,7 +9,6 @@ package controller
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -95,26 +94,25 @@ func Run(ctx context.Context, c Config) error {
 	if err != nil {
 		return fmt.Errorf("listen for the controller API: %w", err)
 	}
-	page, err := net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.PagePort)))
-	if err != nil {
-		return errors.Join(fmt.Errorf("listen for the web page: %w", err), l.Close())
-	}
-	return run(ctx, c, l, page, keepersOf)
+	return run(ctx, c, l, func(port int) (net.Listener, error) {
+		return net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(port)))
+	}, keepersOf)
 }
 
-// run serves the API on l, and the web page on page.
-func run(ctx context.Context, c Config, l, page net.Listener, keepers func(kind.Controller) []kind.Keeper) error {
+// run serves the API on l. listen opens the ports of the keepers' pages.
+func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (net.Listener, error), keepers func(kind.Controller) []kind.Keeper) error {
+	defer l.Close()
 	authority, err := pki.Load(c.CADir, "ca")
 	if err != nil {
-		return errors.Join(err, l.Close(), page.Close())
+		return err
 	}
 	serverTLS, err := pki.StoredServerTLS(authority.Cert, c.CertDir, "controller")
 	if err != nil {
-		return errors.Join(err, l.Close(), page.Close())
+		return err
 	}
 	clientTLS, err := pki.StoredClientTLS(authority.Cert, c.CertDir, "controller")
 	if err != nil {
-		return errors.Join(err, l.Close(), page.Close())
+		return err
 	}
 	endpoints := c.EtcdEndpoints
 	if len(endpoints) == 0 {
@@ -122,7 +120,7 @@ func run(ctx context.Context, c Config, l, page net.Listener, keepers func(kind.
 	}
 	etcd, err := discovery.Dial(endpoints, clientTLS)
 	if err != nil {
-		return errors.Join(err, l.Close(), page.Close())
+		return err
 	}
 	defer etcd.Close()
 	con := &controller{
@@ -132,10 +130,23 @@ func run(ctx context.Context, c Config, l, page net.Listener, keepers func(kind.
 	}
 	defer con.probes.Close()
 	con.keepers = keepers(con.forKeepers())
+	pages := map[net.Listener]http.Handler{}
+	for _, k := range con.keepers {
+		for port, page := range k.Pages {
+			l, err := listen(port)
+			if err != nil {
+				return fmt.Errorf("listen for a web page: %w", err)
+			}
+			defer l.Close()
+			pages[l] = page
+		}
+	}
 
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return con.serve(gctx, l, http.HandlerFunc(con.serveHTTP), serverTLS) })
-	g.Go(func() error { return con.serve(gctx, page, con.page(), nil) })
+	for l, page := range pages {
+		g.Go(func() error { return con.serve(gctx, l, page, nil) })
+	}
 	g.Go(func() error { return con.campaign(gctx) })
 	g.Go(func() error { return con.enroll(gctx) })
 	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })

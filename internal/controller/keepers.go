@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -91,16 +90,6 @@ func (c *controller) decodeKept(s *state, answers []*pb.ResponseOp) error {
 		}
 	}
 	return nil
-}
-
-// page returns the handler of the web page.
-func (c *controller) page() http.Handler {
-	for _, k := range c.keepers {
-		if k.Page != nil {
-			return k.Page
-		}
-	}
-	return http.NotFoundHandler()
 }
 
 // warnings returns those of the keepers, and why there is no new snapshot.

@@ -290,7 +290,7 @@ func TestMrRedis(t *testing.T) {
 	}
 	ask := func(method, path, want string) {
 		t.Helper()
-		req, err := http.NewRequestWithContext(t.Context(), method, c.page+path, nil)
+		req, err := http.NewRequestWithContext(t.Context(), method, c.mrRedis+path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -311,6 +311,7 @@ func TestMrRedis(t *testing.T) {
 	c.control(1, nil)
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"CREATING","Capacity":32,`)
 	ask(http.MethodPut, "/v1/UPDATE/Cache_1/Memory/64", "Upgrading the instance")
+	ask(http.MethodPut, "/v1/UPDATE/Cache_1/Memory/0", "cannot be changed: 0 bytes are too little memory")
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Capacity":64,`)
 	ask(http.MethodDelete, "/v1/DELETE/Cache_1", "Request Placed for destroying")
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"DELETED"`)

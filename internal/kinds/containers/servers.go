@@ -30,16 +30,18 @@ func servers(d api.Deployment) []api.Service {
 
 // pages returns the listeners that lead to what the controllers serve without a login.
 func pages(d api.Deployment) []haproxy.Listener {
-	var mains []haproxy.Instance
-	for _, main := range kind.Group(d.Nodes, api.RoleMain) {
-		mains = append(mains, haproxy.Instance{Name: main.Name, Addr: main.Address, Port: api.PagePort})
+	mains := func(port int) (out []haproxy.Instance) {
+		for _, main := range kind.Group(d.Nodes, api.RoleMain) {
+			out = append(out, haproxy.Instance{Name: main.Name, Addr: main.Address, Port: port})
+		}
+		return out
 	}
 	var out []haproxy.Listener
 	if d.Page != nil {
-		out = append(out, haproxy.Listener{Service: "page", Port: d.Page.Port, Published: []int{d.Page.Port}, HTTP: true, Instances: mains})
+		out = append(out, haproxy.Listener{Service: "page", Port: d.Page.Port, Published: []int{d.Page.Port}, HTTP: true, Instances: mains(api.PagePort)})
 	}
 	if d.MrRedis > 0 { // some of its clients send requests that HAProxy would not let through as HTTP
-		out = append(out, haproxy.Listener{Service: "mr-redis", Port: d.MrRedis, Published: []int{d.MrRedis}, Instances: mains})
+		out = append(out, haproxy.Listener{Service: "mr-redis", Port: d.MrRedis, Published: []int{d.MrRedis}, Instances: mains(api.MrRedisPort)})
 	}
 	return out
 }

@@ -19,8 +19,8 @@ type Keeper struct {
 	Wakes bool
 	// Routes are added to the controllers' API.
 	Routes []Route
-	// Page serves the web page, which needs no certificate. Only one kind can have it.
-	Page http.Handler
+	// Pages serve plain HTTP without a certificate, each on its port of the main nodes.
+	Pages map[int]http.Handler
 	// Pass runs at the start of each pass of the leader, if something is deployed. It sets the values that it stores in s.
 	Pass func(ctx context.Context, l Leader, s State) ([]api.Event, error)
 	// Work does what takes too long for a pass. It runs on the leader until ctx ends, and returns the cause.

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -176,6 +175,9 @@ func (i instances) Delete(ctx context.Context, name string) error {
 }
 
 func (i instances) Resize(ctx context.Context, name string, megabytes int) error {
+	if megabytes == 0 { // in a request, this would keep the size
+		return errors.New("0 bytes are too little memory")
+	}
 	return i.change(ctx, name, api.RedisServerRequest{Memory: int64(megabytes) << 20})
 }
 
@@ -193,16 +195,4 @@ func (i instances) change(ctx context.Context, name string, req api.RedisServerR
 		return noServer(name)
 	}
 	return i.storeServer(ctx, s, &one, req, (*List).replace)
-}
-
-// open serves what needs no certificate: the page on which anybody can get a Redis server, and the interface of mr-redis.
-func (k *keeper) open() http.Handler {
-	page, old := k.page(), mrredis.Handler(instances{k})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/v1") {
-			old.ServeHTTP(w, r)
-			return
-		}
-		page.ServeHTTP(w, r)
-	})
 }

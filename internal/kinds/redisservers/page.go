@@ -1,6 +1,7 @@
 package redisservers
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -15,6 +16,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/backoff"
 	"devctl/internal/getaredis"
+	"devctl/internal/mrredis"
 	"devctl/internal/redis"
 )
 
@@ -24,13 +26,25 @@ const pageTimeout = 2 * time.Minute
 // visitors gives Redis servers to the visitors of the page.
 type visitors struct{ *keeper }
 
-// page returns the handler of the page and its API. It needs no certificate, so it only does what visitors may do.
-func (k *keeper) page() http.Handler {
-	pages := getaredis.Handler(visitors{k}, k.callerOf)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(2 * pageTimeout)) // net/http supports it
-		pages.ServeHTTP(w, r)
-	})
+// forwardedFor is the header in which the load balancers name the visitor.
+const forwardedFor = "X-Forwarded-For"
+
+// pages returns what needs no certificate. The load balancers pass on the requests for mr-redis unread, with any forged header.
+// So these have their own port, which does not lead to the page.
+func (k *keeper) pages() map[int]http.Handler {
+	page, old := getaredis.Handler(visitors{k}, k.callerOf), mrredis.Handler(instances{k})
+	return map[int]http.Handler{
+		api.MrRedisPort: old,
+		api.PagePort: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			// While an older controller leads, the clients of mr-redis arrive here. Visitors of the page always have the header.
+			if strings.HasPrefix(r.URL.Path, "/v1/") && r.Header.Get(forwardedFor) == "" {
+				old.ServeHTTP(w, r)
+				return
+			}
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(2 * pageTimeout)) // net/http supports it
+			page.ServeHTTP(w, r)
+		}),
+	}
 }
 
 // callerOf returns the address of a visitor. Only the load balancers say for whom they ask.
@@ -38,7 +52,7 @@ func (k *keeper) callerOf(r *http.Request) string {
 	peer, _, _ := net.SplitHostPort(r.RemoteAddr) // the server has set it
 	s, err := look(r.Context(), k.Controller)
 	if err == nil && s.Deployment != nil && slices.ContainsFunc(s.Target().Nodes, func(n api.Identity) bool { return n.Role == api.RoleWorker && n.Address == peer }) {
-		return r.Header.Get("X-Forwarded-For")
+		return cmp.Or(r.Header.Get(forwardedFor), peer)
 	}
 	return peer
 }

@@ -1,0 +1,61 @@
+package redisservers
+
+import (
+	"context"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"devctl/internal/api"
+	"devctl/internal/kinds/kind"
+)
+
+const balancer, visitor = "198.18.0.21", "203.0.113.7"
+
+// openKeeper returns the keeper of a stack with the page and mr-redis.
+func openKeeper() *keeper {
+	d := api.Deployment{Page: &api.PageSpec{}, MrRedis: 5656, Nodes: []api.Identity{{Role: api.RoleWorker, Address: balancer}}}
+	s := kind.State{Deployment: &d, Target: func() api.Deployment { return d }}
+	return &keeper{Controller: kind.Controller{Look: func(context.Context) (kind.State, error) { return s, nil }}}
+}
+
+func TestCallerOf(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ peer, header, want string }{
+		{balancer, visitor, visitor},
+		{balancer, "", balancer},
+		{visitor, "192.0.2.1", visitor},
+		{visitor, "", visitor},
+	} {
+		r := httptest.NewRequest("POST", "/instance", nil)
+		r.RemoteAddr = tc.peer + ":40000"
+		r.Header.Set(forwardedFor, tc.header)
+		if got := openKeeper().callerOf(r); got != tc.want {
+			t.Errorf("%+v: the caller is %q", tc, got)
+		}
+	}
+}
+
+func TestPagesAreApart(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		port            int
+		request, header string
+		want            int
+	}{
+		{api.PagePort, "GET /", visitor, 200},
+		{api.PagePort, "GET /v1/STATUS", visitor, 404},
+		{api.PagePort, "GET /v1/STATUS", "", 200}, // from the load balancers of an older leader
+		{api.MrRedisPort, "GET /v1/STATUS", "", 200},
+		{api.MrRedisPort, "GET /", "", 404},
+		{api.MrRedisPort, "POST /instance", "", 404},
+		{api.MrRedisPort, "POST /instance", visitor, 404},
+	} {
+		method, path, _ := strings.Cut(tc.request, " ")
+		w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, nil)
+		r.Header.Set(forwardedFor, tc.header)
+		if openKeeper().pages()[tc.port].ServeHTTP(w, r); w.Code != tc.want {
+			t.Errorf("%+v: got %d %s", tc, w.Code, w.Body)
+		}
+	}
+}
