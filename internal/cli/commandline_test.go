@@ -54,6 +54,8 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"redis", "devctl redis needs a subcommand: "},
 		{"redis send", "COMMAND is missing"},
 		{"redis SET a b", `unknown command "SET" for "devctl redis"; to send it to Redis: devctl redis send SET`},
+		{"redis ping", `unknown command "ping" for "devctl redis"; to send it to Redis: devctl redis send ping`},
+		{"redis get k", `unknown command "get" for "devctl redis"; to send it to Redis: devctl redis send get`},
 		{"destroy", "devctl destroy needs confirmation, and there is no terminal: use --yes or set DEVCTL_YES=true"},
 		{"up", "use --yes or set DEVCTL_YES=true"},
 		{"roll", "use --yes or set DEVCTL_YES=true"},

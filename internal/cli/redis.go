@@ -35,10 +35,11 @@ Redis client can use it. It keeps its data if its process or its machine is repl
 		newRedisConnectCommand(d), newRedisSendCommand(d))
 	unknown := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 || strings.ToUpper(args[0]) != args[0] {
+		if len(args) == 0 {
 			return unknown(cmd, args)
 		}
-		return usagef(cmd, "unknown command %q for %q; to send it to Redis: %s", args[0], cmd.CommandPath(), d.command("redis send "+args[0]))
+		return usagef(cmd, "unknown command %q for %q; to send it to Redis: %s%s", args[0], cmd.CommandPath(), d.command("redis send "+args[0]),
+			didYouMean(args[0], subcommandNames(cmd)))
 	}
 	return cmd
 }

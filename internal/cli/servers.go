@@ -192,7 +192,8 @@ runs on the server's node.`,
 }
 
 func newRedisDeleteCommand(d *deps) *cobra.Command {
-	return &cobra.Command{
+	var format output.Format
+	cmd := &cobra.Command{
 		Use:     "delete NAME",
 		Aliases: []string{"rm"},
 		Short:   "Delete a Redis server and its data",
@@ -205,9 +206,11 @@ func newRedisDeleteCommand(d *deps) *cobra.Command {
 			if err := mayAsk(cmd, d); err != nil {
 				return err
 			}
-			return runRedisDelete(cmd.Context(), d, args[0])
+			return runRedisDelete(cmd.Context(), d, args[0], format)
 		},
 	}
+	addFormat(cmd, &format)
+	return cmd
 }
 
 // withServers connects to the controllers of the selected stack.
@@ -304,9 +307,10 @@ func runRedisList(ctx context.Context, d *deps, format output.Format) error {
 	})
 }
 
-func runRedisDelete(ctx context.Context, d *deps, name string) error {
-	return withServers(ctx, d, func(c cluster, _ *stacks.Outputs) error {
-		if _, err := c.RedisServers(ctx, name); err != nil {
+func runRedisDelete(ctx context.Context, d *deps, name string, format output.Format) error {
+	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
+		found, err := c.RedisServers(ctx, name)
+		if err != nil {
 			return err
 		}
 		if err := confirm(ctx, d, fmt.Sprintf("Delete Redis server %s, with all its data?", name)); err != nil {
@@ -316,7 +320,8 @@ func runRedisDelete(ctx context.Context, d *deps, name string) error {
 			return err
 		}
 		d.say("Deleted Redis server %s.", name)
-		return nil
+		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: api.ServerDeleting, TLS: found[0].TLS}
+		return output.Write(d.streams.Out, format, newServerView(out.Redis.Address, gone), func(io.Writer) error { return nil })
 	})
 }
 

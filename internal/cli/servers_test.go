@@ -82,6 +82,8 @@ func TestRedisServers(t *testing.T) {
 	w.run("redis", "delete", "cache").want(t, exitUsage, "needs confirmation")
 	has(w.run("redis", "delete", "cache", "--yes").want(t, 0, "Deleted Redis server cache."))
 	w.run("redis", "show", "cache").want(t, 1, "there is no Redis server cache")
+	w.run("redis", "create", "brief").want(t, 0)
+	has(w.run("redis", "delete", "brief", "--yes", "-o", "json").want(t, 0), `"name": "brief"`, `"state": "deleting"`, "default:xxxxx@")
 	w.cluster.refuse = &api.Error{Message: "no worker has 2048 MiB of memory"}
 	w.run("redis", "create", "large", "--memory", "2GiB").want(t, 1, "no worker has 2048 MiB of memory")
 
@@ -94,6 +96,21 @@ func TestRedisServers(t *testing.T) {
 	w.env.outputs["disks"] = engine.Output{Value: map[string]any{"data-1": map[string]any{"id": "vol-1"}}}
 	w.run("redis", "create", "far", "--timeout", "1ms").want(t, 1, "only addresses in devctl:endpoint.clientCidrs reach it")
 	has(w.run("redis", "list").want(t, 0), "NODE")
+}
+
+func TestRedisServerURLs(t *testing.T) {
+	t.Parallel()
+	const login = "://default:geheim@198.18.0.10:30000"
+	for mode, want := range map[string]struct{ plain, encrypted bool }{"": {true, false}, api.TLSOptional: {true, true}, api.TLSRequired: {false, true}} {
+		w := newWorld(t)
+		w.cluster.servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache", Port: 30000}, Password: "geheim", TLS: mode}}
+		for _, format := range [][]string{nil, {"-o", "json"}} {
+			out := w.run(append([]string{"redis", "show", "cache", "--show-secrets"}, format...)...).want(t, 0).out
+			if strings.Contains(out, "redis"+login) != want.plain || strings.Contains(out, "rediss"+login) != want.encrypted {
+				t.Errorf("with TLS %q, want %+v:\n%s", mode, want, out)
+			}
+		}
+	}
 }
 
 // TestRedisConnectOnACloud runs the commands for the node in a real shell. The password must arrive, but not in arguments.
