@@ -170,13 +170,20 @@ func TestPage(t *testing.T) {
 		p.shows("Get A Redis")
 		p.click("#getaredis")
 		p.shows(mine.Address)
+		const modules = "/usr/share/nodejs" // Debian's
+		dir := t.TempDir()
+		if err := os.Symlink(modules, filepath.Join(dir, "node_modules")); err != nil { // import ignores NODE_PATH
+			t.Fatal(err)
+		}
 		for _, example := range []struct{ name, file, command string }{
 			{"Go", "main.go", "go run"},
 			{"Python", "get.py", "/usr/bin/python3"},
+			{"Node.js", "app.mjs", "NODE_PATH=" + modules + " node"},
+			{"Ruby", "get.rb", "/usr/bin/ruby"},
 			{"redis-cli", "connect.sh", "echo GET greeting | sh"},
 		} {
 			code, _ := p.eval(fmt.Sprintf(`[...document.querySelectorAll("label")].find(l => l.textContent == %q).nextElementSibling.firstChild.textContent`, example.name)).(string)
-			file := filepath.Join(t.TempDir(), example.file)
+			file := filepath.Join(dir, example.file)
 			if err := os.WriteFile(file, []byte(code), 0o600); err != nil {
 				t.Fatal(err)
 			}
