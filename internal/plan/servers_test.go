@@ -14,6 +14,9 @@ func TestRoom(t *testing.T) {
 	const mib = 1 << 20
 	d := running(3)
 	d.Sizes = map[string]int64{"worker-1": 1000 * mib, "worker-2": 1000 * mib, "worker-3": 1000 * mib}
+	for i, n := range d.Nodes {
+		d.Nodes[i].Zone = map[string]string{"worker-1": "a", "worker-2": "a", "worker-3": "b"}[n.Name]
+	}
 	var current []api.Assignment
 	for _, tc := range []struct {
 		name     string
@@ -24,7 +27,7 @@ func TestRoom(t *testing.T) {
 		{"small", 100, 0, "worker-1"},
 		{"next-to-it", 200, 0, "worker-1"},
 		{"large", 800, 0, "worker-2"},
-		{"apart", 200, 2, "worker-2 worker-1 worker-3"},
+		{"apart", 200, 2, "worker-2 worker-3 worker-1"}, // the other zone comes before the fuller worker
 		{"too-large", 900, 0, "no worker has 900 MiB free: worker-1 has 500 MiB, worker-2 has 0 MiB, worker-3 has 800 MiB"},
 		{"too-many", 600, 1, "the workers have no room for 2 copies of 600 MiB: worker-1 has 500 MiB, worker-2 has 0 MiB, worker-3 has 800 MiB"},
 		{"last", 500, 0, "worker-1"},

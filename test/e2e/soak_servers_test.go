@@ -20,6 +20,9 @@ import (
 // serverSeeds are the seeds of `make test` for TestSoakServers: a worker is killed, hangs, and loses its network.
 var serverSeeds = []uint64{46, 47, 55}
 
+// maxOutage is how soon after a fault each address must work again. Only `make soak` checks it, because other tests slow it down.
+const maxOutage = 30 * time.Second
+
 // TestSoakServers injects random faults while clients write to Redis servers on request, and other servers come and go. No write
 // that all copies confirmed may be lost, each address must work again, and nothing of a deleted server may be left.
 func TestSoakServers(t *testing.T) {
@@ -55,12 +58,19 @@ func TestSoakServers(t *testing.T) {
 			return b.set(ctx, i)
 		})
 	}
+	var outages []time.Duration
 	eachSeed(t, seeds(serverSeeds, min(*soakFor, 20*time.Minute)), func(seed uint64) {
 		visitors := startTraffic(t, "who creates and deletes servers", func(_ context.Context, i int) error {
 			return s.visit(t.Context(), fmt.Sprintf("brief-%d-%d", seed, i), i%2)
 		})
 		s.disturb(t, seed)
 		healed := time.Now()
+		for _, b := range servers {
+			poll.Until(t, b.name+" takes a write", func() error { return b.c.Set(t.Context(), "seed", seed, 0).Err() })
+		}
+		outage := time.Since(healed).Round(time.Millisecond)
+		note(t, "seed %d: all addresses take writes %v after its faults", seed, outage)
+		outages = append(outages, outage)
 		visitors.faultless(t)
 		s.healthy(t, 5, healed)
 		s.onlyServers(t, servers)
@@ -69,6 +79,12 @@ func TestSoakServers(t *testing.T) {
 			b.check(t)
 		}
 	})
+	slices.Sort(outages)
+	median, worst := outages[len(outages)/2], slices.Max(outages)
+	note(t, "from the end of the faults until all addresses take writes: median %v, worst %v", median, worst)
+	if soaking() && worst > maxOutage {
+		t.Errorf("an address took no write for %v after a fault, want at most %v", worst, maxOutage)
+	}
 }
 
 // createServer requests a durable Redis server. It may exist already, because a client repeats a request whose answer is lost.
