@@ -21,6 +21,8 @@ config:
   devctl:endpoint:
     port: 7010
     statsPort: 7020
+  devctl:page: {port: 8080}    # a Redis for anybody, without a login
+  devctl:mrRedis: {port: 5656} # the same for clients of mr-redis
   devctl:backups:
     every: 6h                  # of Redis' data; kept when the stack is deleted
     keep: 28

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -305,10 +306,15 @@ func TestParse(t *testing.T) {
 		file string
 		want func() Spec
 	}{
-		"the shipped file":               {string(file), func() Spec { return shipped }},
-		"defaults are the shipped file":  {local, func() Spec { return shipped }},
-		"Pulumi's keys, others' configs": {"encryptionsalt: v1:x\nsecretsprovider: y\nencryptedkey: z\n" + local + "  aws:region: {any: [1]}\n", func() Spec { return shipped }},
-		"an alias":                       {"config:\n  devctl:provider: local\n  devctl:network: {zones: &z [a, b, c]}\n  other:zones: *z\n", func() Spec { return shipped }},
+		"the shipped file": {string(file), func() Spec {
+			out := shipped
+			out.Page = Page{Port: 8080, Memory: 5 * MiB, Connections: 5, Time: Duration(12 * time.Hour), PerCaller: 6, Total: 40}
+			out.MrRedis.Port = 5656
+			return out
+		}},
+		"defaults are the shipped file without its pages": {local, func() Spec { return shipped }},
+		"Pulumi's keys, others' configs":                  {"encryptionsalt: v1:x\nsecretsprovider: y\nencryptedkey: z\n" + local + "  aws:region: {any: [1]}\n", func() Spec { return shipped }},
+		"an alias":                                        {"config:\n  devctl:provider: local\n  devctl:network: {zones: &z [a, b, c]}\n  other:zones: *z\n", func() Spec { return shipped }},
 		"no Redis": {local + "  devctl:redis: {shards: 0}\n", func() Spec {
 			out := shipped
 			out.Redis.Shards, out.Nodes.Data.Count = 0, 0

@@ -2,7 +2,7 @@
 services:
   web:
     build: .
-    ports: [{target: 8080, published: "8080", app_protocol: http}]
+    ports: [{target: 8080, published: "80", app_protocol: http}]
     x-devctl: {check: {url: "http://127.0.0.1:8080/"}} # costs less than a healthcheck
     depends_on: {db: {condition: service_healthy}}
     deploy: {replicas: 2, update_config: {order: start-first}}

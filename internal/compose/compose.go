@@ -91,7 +91,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
 		out = append(out, l.service(l.project.Services[name]))
 	}
-	l.conflicts(out, portsOf(spec))
+	l.conflicts(out, spec)
 	if spec.Provider != stacks.ProviderLocal && spec.Nodes.Data.Disk == 0 {
 		l.refuseVolumes(out)
 	}
@@ -448,8 +448,9 @@ func (l *reader) refuseVolumes(all []Service) {
 	}
 }
 
-// conflicts reports ports and names that two services want. owners are those of the ports that are already taken.
-func (l *reader) conflicts(all []Service, owners map[int]string) {
+// conflicts reports ports and names that two services want.
+func (l *reader) conflicts(all []Service, spec *stacks.Spec) {
+	owners, optional := portsOf(spec), optionalPorts(spec)
 	aliases := map[string]string{} // the services that have them
 	for _, s := range all {
 		for _, name := range s.Aliases {
@@ -462,6 +463,8 @@ func (l *reader) conflicts(all []Service, owners map[int]string) {
 		for _, p := range s.Ports {
 			switch owner := owners[p.Published]; {
 			case p.Published == 0:
+			case optional[p.Published] != "":
+				l.report(path, "publishes port %d, as %s does: choose another one. Or change %[3]s.port in the spec, or remove %[3]s to turn it off", p.Published, owner, optional[p.Published])
 			case owner != "":
 				l.report(path, "publishes port %d, as %s does: choose another one", p.Published, owner)
 			case p.Published >= api.FirstInstancePort && p.Published <= api.LastServerPort:

@@ -527,3 +527,13 @@ func TestMistakesInOtherFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestPortOfThePage(t *testing.T) {
+	t.Parallel()
+	spec := team(files(t, map[string]string{"team.yaml": `services: {web: {image: "web:1", ports: ["8080:80"]}}`}))
+	spec.Page.Port = 8080
+	const want = "change devctl:page.port in the spec, or remove devctl:page to turn it off"
+	if _, err := Load(spec, nil, &Vault{}); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}

@@ -28,7 +28,7 @@ func (l *reader) ports(out *Service, s types.ServiceConfig) {
 		}
 		published, err := strconv.Atoi(cmp.Or(p.Published, "0"))
 		if err != nil {
-			l.report(path, "has the published ports %s, must be one port, for example 8080:80", p.Published)
+			l.report(path, "has the published ports %s, must be one port, for example 8000:80", p.Published)
 		}
 		if published == 0 && err == nil {
 			l.report(path, "does not say where port %d is published: write \"%d:%d\", or expose for a port that only other services use", p.Target, p.Target, p.Target)
@@ -80,4 +80,9 @@ func portsOf(spec *stacks.Spec) map[int]string {
 		d.Endpoint.Platform = api.Platform(spec.Provider)
 	}
 	return containers.TakenPorts(d)
+}
+
+// optionalPorts returns the taken ports that users can turn off, with their keys in the spec.
+func optionalPorts(spec *stacks.Spec) map[int]string {
+	return map[int]string{spec.Page.Port: "devctl:page", spec.MrRedis.Port: "devctl:mrRedis"}
 }

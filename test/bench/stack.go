@@ -53,13 +53,13 @@ func (b *bench) prepare() error {
 	)
 }
 
-// spec writes the stack's spec: the shipped one, on its own network. fromTo has pairs of texts to replace.
+// spec writes the stack's spec: the shipped one, on its own network and without pages. fromTo has pairs of texts to replace.
 func (b *bench) spec(fromTo ...string) error {
 	data, err := os.ReadFile("stacks/Pulumi.local.yaml")
 	if err != nil {
 		return err
 	}
-	text := string(data)
+	text := strings.NewReplacer("devctl:page:", "# page:", "devctl:mrRedis:", "# mrRedis:").Replace(string(data))
 	fromTo = append(fromTo, "198.18.0.0/24", prefix+".0/24", "every: 6h", "every: never") // a backup would outlive the bench
 	for i := 0; i < len(fromTo); i += 2 {
 		if strings.Count(text, fromTo[i]) != 1 {

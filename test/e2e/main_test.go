@@ -20,6 +20,7 @@ import (
 func TestFromNothingToDestroyed(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2e", "198.18.90.0/24")
+	s.withPages(t)
 
 	up := s.must(t, "up", "--yes")
 	note(t, "up printed:\n%s%s", up.stdout, up.stderr)
@@ -71,6 +72,11 @@ func TestFromNothingToDestroyed(t *testing.T) {
 			t.Errorf("data-4 is in zone %q", n.Zone)
 		}
 		writeAndReadBack(t, c, "grown")
+	})
+
+	t.Run("anybody gets a Redis", func(t *testing.T) {
+		poll.Until(t, "the page creates one", responds("POST", "http://198.18.90.10:8080/instance", 200, `"IP": "198.18.90.10"`))
+		poll.Until(t, "mr-redis answers", responds("GET", "http://198.18.90.10:5656/v1/STATUS", 200, "[]"))
 	})
 
 	s.must(t, "destroy", "--yes")

@@ -16,7 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"devctl/internal/api"
+	"devctl/internal/discovery"
 	"devctl/internal/snapshot"
 	"devctl/test/poll"
 )
@@ -27,7 +31,8 @@ func TestRedisServers(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2easked", "198.18.75.0/24")
 	s.withoutRedis(t)
-	s.editSpec(t, "  devctl:redis:", "  devctl:page: {port: 8080}\n  devctl:mrRedis: {}\n  devctl:redis:")
+	s.withPages(t)
+	s.editSpec(t, "{port: 8080}", "{port: 8080, time: 7h}")
 	s.must(t, "up", "--yes")
 	const nodes = 5
 	t.Run("the page", func(t *testing.T) { pageServers(t, s) })
@@ -212,9 +217,11 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 	s.must(t, "redis", "delete", "queue", "--yes")
 }
 
-// oldInstance creates, uses and deletes an instance as the program mrr does. One version of it hangs up before the answer.
+// oldInstance creates, changes and deletes an instance as the program mrr does. One version of it hangs up before the answer.
+// The instance outlives the leading controller.
 func oldInstance(t *testing.T, s *stack) {
-	address := strings.TrimSuffix(s.cidr, "0/24") + "10:5656"
+	base := s.pages(t).MrRedis
+	address := strings.TrimPrefix(base, "http://")
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
@@ -231,7 +238,7 @@ func oldInstance(t *testing.T, s *stack) {
 	until := func(status string) {
 		t.Helper()
 		poll.Until(t, "it is "+status, func() error {
-			text, err := fetch(http.DefaultClient, "http://"+address+"/v1/STATUS/Old_1")
+			text, err := fetch(http.DefaultClient, base+"/v1/STATUS/Old_1")
 			if err == nil {
 				err = json.Unmarshal([]byte(text), &seen)
 			}
@@ -245,20 +252,26 @@ func oldInstance(t *testing.T, s *stack) {
 	if len(seen.Slaves) != 1 {
 		t.Errorf("it has the replicas %v", seen.Slaves)
 	}
-	poll.Until(t, "it answers without a password", func() error {
-		c, err := net.Dial("tcp", net.JoinHostPort(seen.Master.IP, seen.Master.Port))
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		_ = c.SetDeadline(time.Now().Add(poll.Limit))
-		fmt.Fprint(c, "SET key value\r\n")
-		if answer, _ := io.ReadAll(io.LimitReader(c, int64(len("+OK\r\n")))); string(answer) != "+OK\r\n" {
-			return fmt.Errorf("it answers %q", answer)
+	c := redis.NewClient(&redis.Options{Addr: net.JoinHostPort(seen.Master.IP, seen.Master.Port)})
+	defer c.Close()
+	poll.Until(t, "it answers without a password", func() error { return c.Set(t.Context(), "key", "value", 0).Err() })
+	poll.Until(t, "it takes more memory", responds("PUT", base+"/v1/UPDATE/Old_1/Memory/64", 200, "Upgrading the instance"))
+	poll.Until(t, "it takes more replicas", responds("PUT", base+"/v1/UPDATE/Old_1/SLAVES/2", 200, "Upgrading the instance slaves"))
+	poll.Until(t, "it has both", func() error {
+		until("RUNNING")
+		info, err := c.Info(t.Context()).Result()
+		if !strings.Contains(info, "\nmaxmemory:67108864\r") || !strings.Contains(info, "\nconnected_slaves:2\r") || len(seen.Slaves) != 2 {
+			return fmt.Errorf("it has the replicas %v: %v\n%s", seen.Slaves, err, info)
 		}
 		return nil
 	})
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, "http://"+address+"/v1/DELETE/Old_1", nil)
+
+	s.killLeadingController(t)
+	poll.Until(t, "it is still listed", responds("GET", base+"/v1/STATUS/", 200, `[{"Name":"Old_1","Type":"MS","Status":"RUNNING","Capacity":64,`))
+	if value := get(t, c, "key"); value != "value" {
+		t.Errorf("with the next leader, the key has %q", value)
+	}
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, base+"/v1/DELETE/Old_1", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,19 +285,76 @@ func oldInstance(t *testing.T, s *stack) {
 	until("DELETED")
 }
 
+// killLeadingController returns when the next controller leads.
+func (s *stack) killLeadingController(t *testing.T) {
+	t.Helper()
+	etcd := s.etcd(t, s.pair(t, "main-1", "controller"))
+	var leader string
+	var term int64
+	elected := func() error {
+		resp, err := etcd.Get(t.Context(), discovery.ElectionKey, clientv3.WithFirstCreate()...)
+		if err != nil || len(resp.Kvs) == 0 || resp.Kvs[0].CreateRevision == term {
+			return errors.Join(errors.New("there is no new leader"), err)
+		}
+		leader, term = string(resp.Kvs[0].Value), resp.Kvs[0].CreateRevision
+		return nil
+	}
+	poll.Until(t, "a controller leads", elected)
+	docker(t, "exec", node(t, s.complete(t), leader).ID, "systemctl", "kill", "--signal=KILL", "devctl-controller")
+	poll.Until(t, "the next controller leads", elected)
+}
+
+// pageURLs are the addresses that need no login.
+type pageURLs struct{ Page, MrRedis string }
+
+func (s *stack) pages(t *testing.T) pageURLs {
+	t.Helper()
+	var out struct{ Instances pageURLs }
+	if err := json.Unmarshal([]byte(s.must(t, "outputs", "-o", "json").stdout), &out); err != nil || out.Instances.Page == "" || out.Instances.MrRedis == "" {
+		t.Fatalf("the outputs name %+v: %v", out.Instances, err)
+	}
+	return out.Instances
+}
+
+// sendForged sends a request that claims to be from another address. Without an answer, status is 0 and text is the error.
+func sendForged(method, url string) (status int, text string) {
+	req, err := http.NewRequest(method, url, nil)
+	if err != nil {
+		return 0, err.Error()
+	}
+	req.Header.Set("X-Forwarded-For", "203.0.113.7")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return resp.StatusCode, string(body)
+}
+
+// responds returns a check of the status and a part of the answer to a request.
+func responds(method, url string, status int, part string) func() error {
+	return func() error {
+		if got, text := sendForged(method, url); got != status || !strings.Contains(text, part) {
+			return fmt.Errorf("%s %s gets %d %s", method, url, got, text)
+		}
+		return nil
+	}
+}
+
 // pageServers requests more Redis servers at the same moment than one address may have. It uses one of them up to its limits.
 func pageServers(t *testing.T, s *stack) {
-	var page struct{ Instances struct{ Page string } }
-	if err := json.Unmarshal([]byte(s.must(t, "outputs", "-o", "json").stdout), &page); err != nil || page.Instances.Page == "" {
-		t.Fatalf("the outputs do not name the page: %v", err)
-	}
+	pages, begun := s.pages(t), time.Now()
 	var lock sync.Mutex
 	var created []map[string]string
 	refused := map[string]int{}
 	var requests sync.WaitGroup
 	for range 7 {
 		requests.Go(func() {
-			resp, err := http.Post(page.Instances.Page+"/instance", "", nil)
+			resp, err := http.Post(pages.Page+"/instance", "", nil)
 			if err != nil {
 				t.Error(err)
 				return
@@ -305,7 +375,40 @@ func pageServers(t *testing.T, s *stack) {
 	if len(created) != 6 || refused["403 Instances limit per IP reached <nil>"] != 1 {
 		t.Fatalf("7 requests gave %d servers, and %v", len(created), refused)
 	}
-	one := created[0]
+	direct := fmt.Sprintf("http://%s:%d", node(t, s.complete(t), "main-1").Address, api.PagePort)
+	for url, status := range map[string]int{pages.Page: 403, direct: 403, pages.MrRedis: 404} {
+		poll.Until(t, "a forged header gets no server from "+url, func() error {
+			got, text := sendForged("POST", url+"/instance")
+			if got == http.StatusOK {
+				t.Fatalf("a forged header gets a server from %s", url)
+			} else if got != status {
+				return fmt.Errorf("%d %s", got, text)
+			}
+			return nil
+		})
+	}
+	poll.Until(t, "the page does not lead to mr-redis", responds("GET", pages.Page+"/v1/STATUS", 404, ""))
+
+	one := created[1]
+	var usage struct{ Expires time.Time }
+	poll.Until(t, "the page says when a server ends", func() error {
+		text, err := fetch(http.DefaultClient, strings.Replace(pages.Page, "//", "//default:"+one["password"]+"@", 1)+"/instance/"+one["port"])
+		return errors.Join(err, json.Unmarshal([]byte(text), &usage))
+	})
+	if start := usage.Expires.Add(-7 * time.Hour); start.Before(begun.Add(-time.Minute)) || start.After(time.Now().Add(time.Minute)) {
+		t.Errorf("it was requested at %v for 7 hours, and ends at %v", begun, usage.Expires)
+	}
+	full := redis.NewClient(&redis.Options{Addr: net.JoinHostPort(one["IP"], one["port"]), Password: one["password"], ReadTimeout: poll.Limit})
+	defer full.Close()
+	var err error
+	for i := 0; i < 60 && err == nil; i++ {
+		err = full.Set(t.Context(), fmt.Sprint(i), make([]byte, 100<<10), 0).Err()
+	}
+	if !redis.HasErrorPrefix(err, "OOM") {
+		t.Errorf("6 MB of data get %v, want OOM", err)
+	}
+
+	one = created[0]
 	var clients []net.Conn
 	defer func() {
 		for _, c := range clients {

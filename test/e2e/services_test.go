@@ -264,7 +264,7 @@ func TestServices(t *testing.T) {
 		s.editSpec(t, "[team.yaml]", "["+example+"]")
 		s.must(t, "deploy")
 		poll.Until(t, "the page takes an entry and shows it", func() error {
-			resp, err := http.PostForm(web, url.Values{"text": {"a < b"}})
+			resp, err := http.PostForm(strings.TrimSuffix(web, ":8080"), url.Values{"text": {"a < b"}})
 			if err != nil {
 				return err
 			}

@@ -36,7 +36,7 @@ type stack struct {
 	controllers *api.Client
 }
 
-// newStack creates a project whose spec differs from the shipped one only in name and network. It first destroys what
+// newStack creates a project from the shipped spec, with another name and network, and without its pages. It first destroys what
 // an earlier run of the test left. When the test ends, it destroys everything.
 func newStack(t *testing.T, name, cidr string) *stack {
 	t.Helper()
@@ -56,6 +56,9 @@ func newStack(t *testing.T, name, cidr string) *stack {
 		s.write(t, strings.Replace(copied, "local", name, 1), string(data))
 	}
 	s.editSpec(t, "198.18.0.0/24", cidr)
+	for _, key := range pageKeys {
+		s.editSpec(t, key, "# "+key)
+	}
 	s.removeContainers(t)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -97,6 +100,16 @@ func (s *stack) editSpec(t *testing.T, from, to string) {
 		t.Fatalf("%q is %d times in the spec, want once", from, n)
 	}
 	s.write(t, s.specFile(), strings.Replace(spec, from, to, 1))
+}
+
+var pageKeys = []string{"devctl:page:", "devctl:mrRedis:"}
+
+// withPages turns on the page and the interface of mr-redis, as in the shipped spec.
+func (s *stack) withPages(t *testing.T) {
+	t.Helper()
+	for _, key := range pageKeys {
+		s.editSpec(t, "# "+key, key)
+	}
 }
 
 // withoutRedis leaves the Redis Cluster out of the spec. The stack then has 5 nodes, and starts faster.
