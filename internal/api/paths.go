@@ -48,7 +48,7 @@ const (
 
 	// EndpointFile contains the endpoint's address while the cloud confirms that this node has it.
 	EndpointFile = "/run/devctl/endpoint"
-	// EndpointHolderFile contains the name of another node that reports that it has the endpoint's address.
+	// EndpointHolderFile exists while another node may have the endpoint's address, see endpoint.Rival.
 	EndpointHolderFile = "/run/devctl/endpoint-holder"
 	// EndpointMarker is an address for clouds that move the endpoint themselves. keepalived adds it to the loopback
 	// interface while this node should have the endpoint. It receives no traffic.

@@ -22,6 +22,9 @@ const (
 	guardInterval = 2 * time.Second
 	// patience is how long an accepted move may take before the machine requests it again.
 	patience = 15 * time.Second
+	// maxSilence is how long the last news from etcd count. Heartbeats arrive every second. It is shorter than patience, so a
+	// machine notices the silence before it takes the address back.
+	maxSilence = 10 * time.Second
 )
 
 // Cloud moves the address.
@@ -42,7 +45,7 @@ type Keeper struct {
 	// Serves checks the load balancer of this machine. While it does not serve, the address may leave. Nil if Hold is
 	// only called while it serves.
 	Serves func(context.Context) error
-	// Elsewhere reports whether another machine says that it holds the address. Hold moves the address only once while
+	// Elsewhere reports whether another machine may hold the address, see Rival. Hold moves the address only once while
 	// this is true. Otherwise two machines that cannot hear each other would take it from each other forever. Nil if only
 	// one machine can be chosen.
 	Elsewhere func() bool
@@ -112,6 +115,15 @@ func (k Keeper) Hold(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// Rival returns the other machine that may hold the address, or "" if there is none. reported is the one that said so in
+// etcd, and heard is when etcd last sent news. A machine without news must assume that it has a rival.
+func Rival(reported string, heard time.Time) string {
+	if time.Since(heard) > maxSilence {
+		return "unknown"
+	}
+	return reported
 }
 
 // release removes the file that says that this machine holds the address.

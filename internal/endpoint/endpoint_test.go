@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -193,11 +194,24 @@ func (m machine) Address(context.Context) (string, error) {
 }
 
 // TestTwoWantTheAddress lets two load balancers that cannot hear each other both want the address for an hour. One of
-// them may stop serving for a while.
+// them may stop serving for a while. Or they learn nothing of each other, because one or both have also lost etcd.
 func TestTwoWantTheAddress(t *testing.T) {
 	t.Parallel()
-	for _, failing := range []int{0, 1, 2} { // 0: both serve
-		t.Run(fmt.Sprint(failing), func(t *testing.T) {
+	for name, tc := range map[string]struct {
+		failing int
+		cut     []int         // from etcd
+		late    time.Duration // the second wants the address so much later
+	}{
+		"both serve":                   {},
+		"the first fails":              {failing: 1},
+		"the second fails":             {failing: 2},
+		"both without etcd":            {cut: []int{1, 2}},
+		"both without etcd, one later": {cut: []int{1, 2}, late: 90 * time.Second},
+		"the first without etcd":       {cut: []int{1}, late: 90 * time.Second},
+		"the second without etcd":      {cut: []int{2}, late: 90 * time.Second},
+		"the one without etcd fails":   {cut: []int{2}, failing: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			file := func(number int) string { return filepath.Join(dir, fmt.Sprint(number)) }
@@ -205,7 +219,7 @@ func TestTwoWantTheAddress(t *testing.T) {
 				cloud, start := &elasticCloud{}, time.Now()
 				dead := func(number int) bool {
 					since := time.Since(start)
-					return number == failing && since > 20*time.Minute && since < 40*time.Minute
+					return number == tc.failing && since > 20*time.Minute && since < 40*time.Minute
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				var done sync.WaitGroup
@@ -218,12 +232,18 @@ func TestTwoWantTheAddress(t *testing.T) {
 							}
 							return nil
 						}
-						reported, said := time.Now(), false // other machines hear about changes after a second
+						heard, said := start.Add(tc.late), "" // other machines hear about changes after a second
 						k.Elsewhere = func() bool {
-							if time.Since(reported) > time.Second {
-								reported, said = time.Now(), Reported(file(3-number)) != ""
+							if time.Since(heard) > time.Second && !slices.Contains(tc.cut, number) {
+								heard = time.Now()
+								if tc.cut == nil {
+									said = Reported(file(3 - number))
+								}
 							}
-							return said
+							return Rival(said, heard) != ""
+						}
+						if number == 2 {
+							time.Sleep(tc.late)
 						}
 						_ = k.Hold(ctx)
 					})

@@ -99,9 +99,11 @@ func (w *worker) follow(ctx context.Context) error {
 			asked  bool             // whether they do is known
 			want   []netip.AddrPort
 			now    sight
+			holder string    // another node that reports that it has the address
+			heard  time.Time // when etcd last sent records
 		)
 		var failing bool
-		holder := "unknown"
+		written := "nothing yet"
 		for {
 			// Do this even if no record has changed: HAProxy may have restarted.
 			tick.Reset(w.Pace())
@@ -109,6 +111,7 @@ func (w *worker) follow(ctx context.Context) error {
 			case <-gctx.Done():
 				return nil // the other goroutine returns the reason
 			case nodes = <-records:
+				heard = time.Now()
 			case placed = <-placements:
 				asked = true
 			case <-tick.C:
@@ -121,11 +124,12 @@ func (w *worker) follow(ctx context.Context) error {
 				want = servers(*p, nodes, want)
 				holding := holders(*p, nodes)
 				now.unheld = len(holding) == 0
-				if name := other(holding, w.Name); name != holder {
-					holder = name
-					if err := endpoint.Report(api.EndpointHolderFile, holder); err != nil {
-						w.Log.Error("cannot write who holds the endpoint", "error", err)
-					}
+				holder = other(holding, w.Name)
+			}
+			if rival := endpoint.Rival(holder, heard); rival != written {
+				written = rival
+				if err := endpoint.Report(api.EndpointHolderFile, rival); err != nil {
+					w.Log.Error("cannot write who holds the endpoint", "error", err)
 				}
 			}
 			if !w.balances() {
