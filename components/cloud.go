@@ -120,6 +120,10 @@ func Disk(id pulumi.IDOutput, device pulumi.StringInput, gib int) pulumi.Map {
 	return pulumi.Map{"id": id, "device": device, "gib": pulumi.Int(gib)}
 }
 
+// NameTTL is how many seconds DNS servers may cache the endpoint's name. Its address does not change while the stack
+// exists.
+const NameTTL = 300
+
 // EndpointArgs describes the stable address of the stack.
 type EndpointArgs struct {
 	Stack   string

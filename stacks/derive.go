@@ -157,6 +157,14 @@ func (s *Spec) Mains() []api.Peer {
 	return peers
 }
 
+// EndpointName returns the DNS name of the endpoint, or "" if the stack creates none.
+func (s *Spec) EndpointName() string {
+	if s.AWS.HostedZone == "" && s.DigitalOcean.HostedZone == "" {
+		return ""
+	}
+	return s.Domain
+}
+
 // EndpointAddress returns the IPv4 address that moves between the load balancers. It is empty on clouds, which assign
 // the address.
 func (s *Spec) EndpointAddress() string {
@@ -225,8 +233,8 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		if out != nil && s.Provider == ProviderAWS {
 			endpoint.Allocation = out.EndpointID
 		}
-		if s.AWS.HostedZone != "" {
-			endpoint.Names = []string{s.Domain}
+		if name := s.EndpointName(); name != "" {
+			endpoint.Names = []string{name}
 		}
 	}
 	redis := api.RedisSpec{

@@ -61,3 +61,13 @@ func TestDigitalOceanNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestDigitalOceanHostedZone(t *testing.T) {
+	t.Parallel()
+	for zone, valid := range map[string]bool{"example.com": true, "do.example.com": true, "ample.com": false, "Z0123456789": false} {
+		text := strings.Replace(digitalOceanExample(t), "# hostedZone: example.com", "hostedZone: "+zone, 1)
+		if _, err := Parse("Pulumi.digitalocean.yaml", []byte(text), "digitalocean"); (err == nil) != valid {
+			t.Errorf("%s: error %v, want valid: %v", zone, err, valid)
+		}
+	}
+}

@@ -317,7 +317,7 @@ func cloudKeys() []key {
 			field:   func(s *Spec) any { return &s.AWS.HostedZone }},
 
 		{path: "devctl:digitalocean", doc: "Settings for the provider digitalocean.", required: true, provider: ProviderDigitalOcean,
-			want: "a mapping with the keys region, coreos, bucket and project"},
+			want: "a mapping with the keys region, coreos, bucket, project and hostedZone"},
 		{path: "devctl:digitalocean.region", example: "fra1", required: true, provider: ProviderDigitalOcean,
 			doc:     "DigitalOcean region. It has no zones, so all machines are in one zone with the name of the region.",
 			want:    "the name of a DigitalOcean region, for example fra1",
@@ -346,6 +346,11 @@ func cloudKeys() []key {
 			want:    "a name of letters, digits, spaces and hyphens",
 			pattern: `^[A-Za-z0-9]([A-Za-z0-9 -]{0,98}[A-Za-z0-9])?$`,
 			field:   func(s *Spec) any { return &s.DigitalOcean.Project }},
+		{path: "devctl:digitalocean.hostedZone", example: "devctl.test", provider: ProviderDigitalOcean,
+			doc:     "Domain in your DigitalOcean account in which devctl creates a record for devctl:domain. Default: no record.",
+			want:    "a lower-case DNS name, for example example.com",
+			pattern: patternDomain,
+			field:   func(s *Spec) any { return &s.DigitalOcean.HostedZone }},
 	}
 }
 

@@ -96,6 +96,8 @@ type DigitalOcean struct {
 	CoreOS  DigitalOceanCoreOS `json:"coreos"`
 	Bucket  string             `json:"bucket"`            // Spaces bucket; default: components.Bucket
 	Project string             `json:"project,omitempty"` // name; default: components.Name
+
+	HostedZone string `json:"hostedZone,omitempty"` // a domain of the account; empty means that the endpoint gets no DNS name
 }
 
 // DigitalOceanCoreOS is the pinned image of the machines' operating system. Exactly one field is set.

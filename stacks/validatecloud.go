@@ -163,6 +163,10 @@ func (l *loader) validateDigitalOcean() {
 		l.invalid("devctl:network.zones", "["+strings.Join(l.spec.Network.Zones, ", ")+"]",
 			"must be [%s] or left out: DigitalOcean has no zones", region)
 	}
+	const hosted = "devctl:digitalocean.hostedZone"
+	if zone := l.spec.DigitalOcean.HostedZone; zone != "" && l.sound(hosted, "devctl:domain") && !strings.HasSuffix("."+l.spec.Domain, "."+zone) {
+		l.invalid(hosted, strconv.Quote(zone), "must be devctl:domain (%s) or a domain above it", l.spec.Domain)
+	}
 	l.validateVPC()
 	const coreos = "devctl:digitalocean.coreos"
 	if image := l.spec.DigitalOcean.CoreOS; l.spec.source.has(coreos) && l.sound(coreos+".url", coreos+".imageId") && (image.URL == "") == (image.ImageID == "") {
@@ -171,7 +175,7 @@ func (l *loader) validateDigitalOcean() {
 }
 
 // spaceless are the regions of DigitalOcean without Spaces.
-var spaceless = []string{"nyc1", "nyc2", "ric1"}
+var spaceless = []string{"ams2", "nyc1", "nyc2", "ric1", "sfo1"}
 
 var (
 	// private are the ranges of RFC 1918. A VPC of DigitalOcean must be in one of them.

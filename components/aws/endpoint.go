@@ -6,10 +6,6 @@ import (
 	"devctl/components"
 )
 
-// nameTTL is how many seconds DNS servers may cache the endpoint's name. Its address does not change while the stack
-// exists.
-const nameTTL = 300
-
 // Endpoint reserves an Elastic IP, and a DNS name if there is a hosted zone. The program does not assign the address to
 // a load balancer. The load balancers do that themselves, and the next run must not undo it.
 func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
@@ -25,7 +21,7 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 			"zoneId":  pulumi.String(c.options.HostedZone),
 			"name":    pulumi.String(args.Domain),
 			"type":    pulumi.String("A"),
-			"ttl":     pulumi.Int(nameTTL),
+			"ttl":     pulumi.Int(components.NameTTL),
 			"records": pulumi.Array{ip.PublicIP},
 		})
 		if err != nil {

@@ -1,7 +1,7 @@
 // Package digitalocean creates stacks on DigitalOcean. A stack has:
 //   - a VPC
 //   - droplets for main and data nodes, and a pool with a fixed size for workers
-//   - a reserved IP
+//   - a reserved IP, with an optional DNS name
 //   - a Spaces bucket with the files that machines need to boot
 //
 // DigitalOcean has no zones and no subnets, and droplets cannot choose their address. Main nodes therefore find each
@@ -24,6 +24,8 @@ type Options struct {
 	Bucket  string   // of Spaces, in the same region
 	Project string   // name of the project that contains all resources
 	SSHKeys []string // authorized_keys lines; at least one, and the account must contain all of them
+
+	HostedZone string // a domain of the account; empty means that the endpoint gets no DNS name
 
 	// Exactly one is set: the URL of a Fedora CoreOS image to import, or the ID of an imported one.
 	ImageURL, ImageID string

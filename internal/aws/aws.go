@@ -301,6 +301,29 @@ func (c Client) EmptyBucket(ctx context.Context, bucket string) (bool, error) {
 	return err == nil && len(objects) == 0, err
 }
 
+// BucketCreated returns when the account created a bucket. It returns the zero time if the account does not own it.
+func (c Client) BucketCreated(ctx context.Context, bucket string) (time.Time, error) {
+	var own struct {
+		Buckets []struct {
+			Name         string
+			CreationDate time.Time
+		} `xml:"Buckets>Bucket"`
+	}
+	answer, err := c.do(ctx, "s3", http.MethodGet, c.endpoint("s3")+"/", nil, nil)
+	if err == nil {
+		err = xml.Unmarshal(answer, &own)
+	}
+	if err != nil && !refusedForGood(err) {
+		return time.Time{}, fmt.Errorf("list the buckets: %w", err)
+	}
+	for _, b := range own.Buckets {
+		if b.Name == bucket {
+			return b.CreationDate, nil
+		}
+	}
+	return time.Time{}, nil
+}
+
 // object returns the address of s3://bucket/key.
 func (c Client) object(url string) (address string, err error) {
 	bucket, key, ok := strings.Cut(strings.TrimPrefix(url, "s3://"), "/")

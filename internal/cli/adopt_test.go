@@ -28,8 +28,8 @@ func (f fakeAccount) Unsaved(_ context.Context, _ *stacks.Spec, id string, saved
 	return f.found, f.err
 }
 
-func (fakeAccount) Unmarked(context.Context, *stacks.Spec, []driver.Resource, bool) ([]string, error) {
-	return []string{"the empty bucket b"}, nil
+func (fakeAccount) Unmarked(context.Context, *stacks.Spec, []driver.Resource, bool) ([]driver.Unmarked, error) {
+	return []driver.Unmarked{{Name: "the empty bucket b", Remedy: "delete it in the cloud's console"}}, nil
 }
 
 // TestAdopt checks what up and destroy do with resources that an interrupted update has created but not saved.
@@ -47,7 +47,7 @@ func TestAdopt(t *testing.T) {
 		adopted []engine.Existing
 	}{
 		"nothing":    {"up", nil, nil, 0, []string{"may have left behind the empty bucket b. ", "delete it in the cloud's console"}, nil},
-		"what stays": {"destroy", nil, nil, 0, []string{"stay, because their owner is not known: the empty bucket b."}, nil},
+		"what stays": {"destroy", nil, nil, 0, []string{"If nothing else needs it, delete it in the cloud's console.", "stay, because their owner is not known: the empty bucket b."}, nil},
 		"up": {"up", []driver.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "},
 			[]engine.Existing{existing(group)}},
 		"destroy":   {"destroy", []driver.Resource{group, second}, nil, 0, nil, []engine.Existing{existing(group), existing(second)}},

@@ -100,11 +100,12 @@ func (c Client) Remove(ctx context.Context, id int64) error {
 
 // Resource is a resource of any kind, with the fields that show whose it is. Each kind has some of them.
 type Resource struct {
-	ID          ID     `json:"id"`
-	Description string `json:"description"`
-	Name        string `json:"name"`
-	Range       string `json:"ip_range"`   // of a VPC
-	AccessKey   string `json:"access_key"` // the ID of a key for Spaces
+	ID          ID        `json:"id"`
+	Description string    `json:"description"`
+	Name        string    `json:"name"`
+	Created     time.Time `json:"created_at"`
+	Range       string    `json:"ip_range"`   // of a VPC
+	AccessKey   string    `json:"access_key"` // the ID of a key for Spaces
 	Outbound    []struct {
 		Destinations struct{ Addresses []string }
 	} `json:"outbound_rules"` // of a firewall
@@ -177,6 +178,21 @@ type ReservedIP struct {
 // ReservedIPs returns the reserved addresses of the account.
 func (c Client) ReservedIPs(ctx context.Context) ([]ReservedIP, error) {
 	return list[ReservedIP](ctx, c, "reserved_ips", "reserved_ips", url.Values{})
+}
+
+// Record gives an address to a DNS name.
+type Record struct {
+	ID      ID
+	Address string `json:"data"`
+}
+
+// Records returns the A records of a full name. There are none if the account does not have the zone.
+func (c Client) Records(ctx context.Context, zone, name string) ([]Record, error) {
+	zones, err := c.List(ctx, "domains")
+	if !slices.ContainsFunc(zones, func(r Resource) bool { return r.Name == zone }) {
+		return nil, err
+	}
+	return list[Record](ctx, c, "domains/"+zone+"/records", "domain_records", url.Values{"type": {"A"}, "name": {name}})
 }
 
 // RemovePool deletes a pool with its droplets. They disappear a little later.

@@ -85,17 +85,19 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 	}
 	cloud, err := l.Account(ctx, l.Spec, cmp.Or(state.token(l.Spec.Provider), l.Token))
 	var found []driver.Resource
+	var doubtful []driver.Unmarked
 	if err == nil {
 		found, err = cloud.Unsaved(ctx, l.Spec, state.id, state.resources)
 	}
 	if err == nil {
-		unmarked, err = cloud.Unmarked(ctx, l.Spec, slices.Concat(state.resources, found), all)
+		doubtful, err = cloud.Unmarked(ctx, l.Spec, slices.Concat(state.resources, found), all)
 	}
 	if err != nil {
 		return nil, WithNext(fmt.Errorf("look for resources of an interrupted update, nothing was changed: %w", err), "try again")
 	}
-	for _, name := range unmarked {
-		l.Say("An interrupted update may have left behind %s. Its owner is not known. If nothing else needs it, delete it in the cloud's console.", name)
+	for _, r := range doubtful {
+		unmarked = append(unmarked, r.Name)
+		l.Say("An interrupted update may have left behind %s. Its owner is not known. If nothing else needs it, %s.", r.Name, r.Remedy)
 	}
 	var existing []engine.Existing
 	var names []string

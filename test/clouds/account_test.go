@@ -114,7 +114,7 @@ func (a account) list(kind string) []map[string]any {
 		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {
 			continue
 		}
-		one := map[string]any{"id": t.ID}
+		one := map[string]any{"id": t.ID, "created_at": created}
 		if kind == "images" {
 			one["id"] = json.Number(t.ID)
 		}
@@ -134,6 +134,9 @@ func (a account) list(kind string) []map[string]any {
 	}
 	return all
 }
+
+// created is when all resources were created.
+const created = "2026-01-01T00:00:00Z"
 
 // foreign is the ID of another stack's resources.
 const foreign = "7"
@@ -205,7 +208,8 @@ func input(t standin.Thing, name string) string {
 func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind string) {
 	type object = map[string]any
 	lists := map[string][]object{
-		"keys": {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": foreign}},
+		"keys":    {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": foreign}},
+		"domains": {{"name": "example.com"}},
 	}
 	for _, t := range a.world.Things() {
 		if r.Method == http.MethodDelete && slices.Contains(strings.Split(kind, "/"), t.ID) {
@@ -219,6 +223,10 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 		case "DropletAutoscale":
 			template := object{"vpc_uuid": t.Inputs.Get("dropletTemplate").AsMap().Get("vpcUuid").AsString()}
 			lists["autoscale_pools"] = append(lists["autoscale_pools"], object{"id": t.ID, "name": name, "droplet_template": template})
+		case "DnsRecord":
+			if name+"."+input(t, "domain") == r.FormValue("name") {
+				lists["domain_records"] = append(lists["domain_records"], object{"id": json.Number(t.ID), "data": input(t, "value")})
+			}
 		case "SpacesKey":
 			lists["keys"] = append(lists["keys"], object{"name": name, "access_key": t.ID})
 		case "ReservedIp":
@@ -227,7 +235,7 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 				object{"ip": foreign, "region": region, "droplet": object{"id": 7}}, object{"ip": foreign, "region": object{"slug": "syd1"}})
 		}
 	}
-	if kind != "droplets" && kind != "reserved_ips" {
+	if kind != "droplets" && kind != "reserved_ips" && kind != "domains" {
 		lists[kind] = a.list(kind)
 	}
 	_ = json.NewEncoder(w).Encode(lists)
@@ -257,6 +265,11 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 	case "GetSubnetCidrReservations":
 		return items("subnetIpv4CidrReservationSet", "SubnetCidrReservation", "subnetId", r.Form.Get("SubnetId"), func(t standin.Thing) string {
 			return element("item", element("subnetCidrReservationId", t.ID)+element("description", input(t, "description")))
+		}), true
+	}
+	if r.Method == http.MethodGet && r.URL.RequestURI() == "/" {
+		return items("Buckets", "SpacesBucket", "region", "fra1", func(t standin.Thing) string {
+			return element("Bucket", element("Name", t.ID)+element("CreationDate", created))
 		}), true
 	}
 	if strings.HasSuffix(r.URL.Path, "/rrset") {

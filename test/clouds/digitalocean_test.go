@@ -20,7 +20,7 @@ func digitalOcean(_ *testing.T, spec *stacks.Spec, images []string) components.C
 func digitalOceanOptions(spec *stacks.Spec, images []string) digitalocean.Options {
 	return digitalocean.Options{
 		Region: spec.DigitalOcean.Region, CIDR: spec.Network.CIDR, Bucket: spec.DigitalOcean.Bucket, Project: spec.DigitalOcean.Project, SSHKeys: spec.SSHKeys,
-		ImageURL: spec.DigitalOcean.CoreOS.URL, ImageID: spec.DigitalOcean.CoreOS.ImageID,
+		ImageURL: spec.DigitalOcean.CoreOS.URL, ImageID: spec.DigitalOcean.CoreOS.ImageID, HostedZone: spec.DigitalOcean.HostedZone,
 		Daemon: components.Daemon{Path: "/nowhere/devctld", SHA256: strings.Repeat("0", 64)},
 		Images: images,
 	}

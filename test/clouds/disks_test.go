@@ -88,7 +88,7 @@ func TestAWSDisks(t *testing.T) {
 func TestDigitalOceanDisks(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
-	v := shipped(t, "digitalocean").edit(t, "count: 6", "count: 3")
+	v := shipped(t, "digitalocean").edit(t, "count: 6", "count: 3", "# hostedZone", "hostedZone")
 	data := []string{"data-1", "data-2", "data-3"}
 	s.ups(v)
 	v = v.withDisks(t)

@@ -216,8 +216,9 @@ func TestAWSUnsaved(t *testing.T) {
 func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
-	v := shipped(t, "digitalocean").withDisks(t)
-	s.losesAnswers(v, map[string]int{"Droplet": 9, "DropletAutoscale": 1, "ReservedIp": 1, "SpacesBucket": 1, "SpacesKey": 1})
+	v := shipped(t, "digitalocean").withDisks(t).edit(t, "# hostedZone", "hostedZone")
+	s.losesAnswers(v, map[string]int{"Droplet": 9, "DropletAutoscale": 1, "ReservedIp": 1, "SpacesKey": 1})
 	s.plans("what is adopted", v)
+	s.plans("the zone's own name", v.edit(t, "hostedZone: example.com", "hostedZone: do.example.com"), "replace DnsRecord endpoint: domain name")
 	s.destroys(v)
 }

@@ -54,6 +54,7 @@ var arguments = map[string]map[string]pulumi.Input{
 	},
 	"digitalocean": {
 		"digitalocean:index/customImage:CustomImage":               do.CustomImageArgs{},
+		"digitalocean:index/dnsRecord:DnsRecord":                   do.DnsRecordArgs{},
 		"digitalocean:index/droplet:Droplet":                       do.DropletArgs{},
 		"digitalocean:index/dropletAutoscale:DropletAutoscale":     do.DropletAutoscaleArgs{},
 		"digitalocean:index/firewall:Firewall":                     do.FirewallArgs{},

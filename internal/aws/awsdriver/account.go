@@ -15,8 +15,8 @@ import (
 type Account struct{ Client aws.Client }
 
 // Unmarked names the stack's bucket, which gets its tags with a second request.
-func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource, _ bool) ([]string, error) {
-	return driver.UnmarkedBucket(ctx, spec.AWS.Bucket, known, a.Client.EmptyBucket)
+func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource, _ bool) ([]driver.Unmarked, error) {
+	return driver.UnmarkedBucket(ctx, spec.AWS.Bucket, "run `aws s3 rb s3://"+spec.AWS.Bucket+"`", known, a.Client.EmptyBucket)
 }
 
 // ec2Types are the types of the program's resources by their names in EC2.

@@ -57,17 +57,17 @@ func places(saved []driver.Resource) (ranges, addresses map[string]string) {
 	return ranges, addresses
 }
 
-const deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console"
+const deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console: "
 
 var remedies = map[string]string{
 	"VolumeInUse": driver.DetachDisk,
 	// devctl does not continue with these if you created them, or if the state still has the resource that they replace.
-	"InvalidPermission.Duplicate": deleteUnsaved,
-	"RouteAlreadyExists":          deleteUnsaved,
-	"Resource.AlreadyAssociated":  deleteUnsaved,
-	"InvalidSubnet.Conflict":      deleteUnsaved,
-	"InvalidGroup.Duplicate":      deleteUnsaved,
-	"InvalidIPAddress.InUse":      deleteUnsaved,
+	"InvalidPermission.Duplicate": deleteUnsaved + "under VPC, Security groups, the rule that the error names",
+	"RouteAlreadyExists":          deleteUnsaved + "under VPC, Route tables, the route to 0.0.0.0/0 in the stack's new table",
+	"Resource.AlreadyAssociated":  deleteUnsaved + "under VPC, Route tables, the association of this subnet",
+	"InvalidSubnet.Conflict":      deleteUnsaved + "under VPC, Subnets, the one with this range in the stack's new VPC",
+	"InvalidGroup.Duplicate":      deleteUnsaved + "under VPC, Security groups, the one with this name in the VPC that the error names",
+	"InvalidIPAddress.InUse":      deleteUnsaved + "under EC2, Network interfaces, the one with this node's name and the status Available",
 	"but it already exists":       "if nothing uses this DNS name, delete its record in Route 53; otherwise, choose another devctl:domain",
 	"BucketAlready":               driver.FreeBucket,
 }

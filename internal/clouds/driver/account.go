@@ -21,7 +21,13 @@ type Account interface {
 	Unsaved(ctx context.Context, spec *stacks.Spec, id string, saved []Resource) ([]Resource, error)
 	// Unmarked names unused resources that an interrupted update may have created, but that cannot show their owner.
 	// known are the stack's own resources. With all, it also looks for a second address, which a repeated request creates.
-	Unmarked(ctx context.Context, spec *stacks.Spec, known []Resource, all bool) ([]string, error)
+	Unmarked(ctx context.Context, spec *stacks.Spec, known []Resource, all bool) ([]Unmarked, error)
+}
+
+// Unmarked is a resource that only the user can delete safely.
+type Unmarked struct {
+	Name   string
+	Remedy string // how to delete it
 }
 
 // Unsaved returns the resources that are not in the state. If the state has another resource with the same name, the name
@@ -52,14 +58,14 @@ func HasID(all []Resource, id string) bool {
 }
 
 // UnmarkedBucket names a bucket for Account.Unmarked, if it is empty and not known.
-func UnmarkedBucket(ctx context.Context, bucket string, known []Resource, isEmpty func(context.Context, string) (bool, error)) ([]string, error) {
+func UnmarkedBucket(ctx context.Context, bucket, remedy string, known []Resource, isEmpty func(context.Context, string) (bool, error)) ([]Unmarked, error) {
 	if HasID(known, bucket) {
 		return nil, nil
 	}
 	if empty, err := isEmpty(ctx, bucket); err != nil || !empty {
 		return nil, err
 	}
-	return []string{"the empty bucket " + bucket}, nil
+	return []Unmarked{{Name: "the empty bucket " + bucket, Remedy: remedy}}, nil
 }
 
 // Sweeper deletes machines and tags that the engine does not know.

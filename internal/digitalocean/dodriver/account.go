@@ -3,14 +3,22 @@ package dodriver
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/digitalocean"
 	"devctl/stacks"
+)
+
+const (
+	typeAddress = "digitalocean:index/reservedIp:ReservedIp"
+	typeBucket  = "digitalocean:index/spacesBucket:SpacesBucket"
+	typeRecord  = "digitalocean:index/dnsRecord:DnsRecord"
 )
 
 // Account implements driver.Account.
@@ -20,19 +28,24 @@ type Account struct {
 }
 
 // Unmarked names the stack's bucket and reserved IPs, which have no tags.
-func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource, all bool) ([]string, error) {
+func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource, all bool) (found []driver.Unmarked, err error) {
 	region, bucket := spec.Bucket()
-	names, err := driver.UnmarkedBucket(ctx, bucket, known, a.Spaces.EmptyBucket)
-	if err != nil || !all && driver.Has(known, "digitalocean:index/reservedIp:ReservedIp", "endpoint") {
-		return names, err
+	if !driver.HasID(known, bucketID(spec)) {
+		found, err = driver.UnmarkedBucket(ctx, bucket, "delete it in DigitalOcean's control panel, under Spaces Object Storage", known, a.Spaces.EmptyBucket)
+	}
+	if err != nil || !all && driver.Has(known, typeAddress, "endpoint") {
+		return found, err
 	}
 	addresses, err := a.API.ReservedIPs(ctx)
 	for _, r := range addresses {
 		if r.Droplet == nil && r.Region.Slug == region && !driver.HasID(known, r.IP) {
-			names = append(names, "the unassigned reserved IP "+r.IP)
+			found = append(found, driver.Unmarked{
+				Name:   "the unassigned reserved IP " + r.IP,
+				Remedy: "delete it in DigitalOcean's control panel, under Networking, Reserved IPs. DigitalOcean charges for it until then",
+			})
 		}
 	}
-	return names, err
+	return found, err
 }
 
 // Unsaved finds resources by their descriptions. Droplets are found by their network.
@@ -48,6 +61,7 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 	}
 	var made []driver.Resource
 	var ranges []string
+	var started time.Time
 	for _, k := range kinds {
 		all, err := a.API.List(ctx, k.list)
 		if err != nil {
@@ -58,6 +72,9 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 				name, _, _ := strings.Cut(r.Description, ":") // of a disk
 				made = append(made, driver.Resource{Type: k.typ, Name: cmp.Or(k.name, name), ID: string(r.ID)})
 				ranges = append(ranges, r.Range)
+				if k.name == "project" {
+					started = r.Created
+				}
 			}
 		}
 	}
@@ -80,5 +97,44 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 			}
 		}
 	}
-	return driver.Unsaved(made, saved), err
+	bucket, bucketErr := a.bucket(ctx, spec, started, saved)
+	records, recordsErr := a.records(ctx, spec, saved)
+	return driver.Unsaved(slices.Concat(made, bucket, records), saved), errors.Join(err, bucketErr, recordsErr)
+}
+
+// bucketID returns the ID by which the provider imports the stack's bucket.
+func bucketID(spec *stacks.Spec) string {
+	return spec.DigitalOcean.Region + "," + spec.DigitalOcean.Bucket
+}
+
+// bucket finds the stack's first bucket, which has no tags. It must be empty, have the stack's name in its own, and be newer
+// than the stack's project. Another stack with the same spec cannot have created it: the bucket waits for the project, whose
+// name is unique in the account.
+func (a Account) bucket(ctx context.Context, spec *stacks.Spec, project time.Time, saved []driver.Resource) ([]driver.Resource, error) {
+	name := spec.DigitalOcean.Bucket
+	if project.IsZero() || driver.Has(saved, typeBucket, "bucket") || !strings.HasPrefix(name, api.ResourceName(spec.Stack)+"-") {
+		return nil, nil
+	}
+	if empty, err := a.Spaces.EmptyBucket(ctx, name); !empty {
+		return nil, err
+	}
+	if created, err := a.Spaces.BucketCreated(ctx, name); created.Before(project) {
+		return nil, err
+	}
+	return []driver.Resource{{Type: typeBucket, Name: "bucket", ID: bucketID(spec)}}, nil
+}
+
+// records finds the unsaved records that give the endpoint's address to the stack's domain. A repeated request creates a second one.
+func (a Account) records(ctx context.Context, spec *stacks.Spec, saved []driver.Resource) (found []driver.Resource, err error) {
+	zone := spec.DigitalOcean.HostedZone
+	if zone == "" {
+		return nil, nil
+	}
+	all, err := a.API.Records(ctx, zone, spec.Domain)
+	for _, r := range all {
+		if driver.HasID(saved, r.Address) && !driver.HasID(saved, string(r.ID)) { // the ID of a reserved IP is its address
+			found = append(found, driver.Resource{Type: typeRecord, Name: "endpoint", ID: zone + "," + string(r.ID)})
+		}
+	}
+	return found, err
 }

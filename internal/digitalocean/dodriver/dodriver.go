@@ -40,7 +40,7 @@ func resources(spec *stacks.Spec, daemon components.Daemon, set *images.Set, kee
 	do := spec.DigitalOcean
 	return program.New(program.Options{
 		Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
-		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID,
+		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID, HostedZone: do.HostedZone,
 		Daemon: daemon,
 		// DigitalOcean has no VRRP. There the load balancers elect one of them in etcd.
 		Images: slices.DeleteFunc(set.Refs(), func(ref string) bool { return ref == set.Deployed().Keepalived }),
@@ -74,6 +74,8 @@ var remedies = map[string]string{
 	"Can not delete default VPCs": "this VPC is the default of its region; in DigitalOcean's control panel, make another VPC of the region the default, or create one",
 	"overlaps with another VPC": "if that VPC has this stack's name and is empty, an interrupted update has left it behind: delete it in DigitalOcean's control panel; " +
 		"otherwise, choose another devctl:network.cidr",
+	"Failed to create record": "check that DigitalOcean's control panel lists devctl:digitalocean.hostedZone under Networking, Domains, " +
+		"and that the token has the scopes for domain",
 	"Error deleting volume": driver.DetachDisk,
 	"BucketAlready":         driver.FreeBucket,
 }

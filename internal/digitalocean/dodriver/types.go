@@ -10,6 +10,7 @@ var types = map[string]driver.Type{
 	"DropletAutoscale": {One: "droplet pool", Many: "droplet pools", Part: driver.PartPool, By: about.Replacer, Template: "dropletTemplate",
 		Sizes: []string{"config.minInstances", "config.maxInstances", "config.targetNumberInstances"}},
 	"ReservedIp":         {One: "reserved address", Many: "reserved addresses", Group: driver.GroupEndpoint},
+	"DnsRecord":          {One: "DNS record", Many: "DNS records", Group: driver.GroupEndpoint},
 	"SpacesBucket":       {One: "bucket", Many: "buckets", Group: driver.GroupArtifacts, Part: driver.PartBucket},
 	"SpacesBucketObject": {One: "object", Many: "objects", Part: driver.PartConfig},
 	"SpacesKey":          {One: "key of the bucket", Many: "keys of the bucket", Group: driver.GroupSecrets},
