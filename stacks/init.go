@@ -107,7 +107,7 @@ func (p *Project) adapt(c *Created) ([]byte, error) {
 		// Without this line, the name would depend on the domain, and a new domain would replace the bucket. The names of
 		// all accounts share one namespace, so part of it is random.
 		bucket := api.ResourceName(c.Stack, strings.ToLower(rand.Text()[:components.HashLength]))
-		lines = slices.Insert(lines, place.line, "    bucket: "+bucket+"  # files for machines, and etcd snapshots; a new name replaces all machines")
+		lines = slices.Insert(lines, place.line, "    bucket: "+bucket+"  # files for machines; a new name replaces all machines")
 	}
 	for len(lines) > 0 && strings.HasPrefix(lines[0], "#") { // the comment is about the example
 		lines = lines[1:]

@@ -234,6 +234,10 @@ func TestConfigCheck(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.run("config", "check").want(t, 0, "the spec of stack local is valid: provider local, 8 nodes, endpoint 198.18.0.10:7010")
+	for zone, want := range map[string]string{"": "endpoint on port 7010", "hostedZone: Z1, ": "endpoint aws.example.com:7010"} {
+		w.deps.streams.In = strings.NewReader(strings.Replace(exampleSpecs["aws"], "region:", zone+"region:", 1))
+		w.run("config", "check", "-").want(t, 0, want)
+	}
 	bad := strings.Replace(strings.Replace(localSpec, "count: 3", "count: 4", 1), "shards", "shard", 1)
 	w.deps.streams.In = strings.NewReader(bad)
 	w.run("config", "check", "-").want(t, 2, "stdin:4:", "devctl:nodes.main.count", "even number of etcd members", "stdin:7:", "shard", "nothing was changed", "next: devctl config schema")

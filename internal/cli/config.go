@@ -106,7 +106,10 @@ func checked(d *deps, what string, spec *stacks.Spec) error {
 	if d.global.quiet {
 		return nil
 	}
-	_, err := fmt.Fprintf(d.streams.Err, "%s is valid: provider %s, %d nodes, endpoint %s\n", what, spec.Provider, spec.Size(),
-		joinPort(cmp.Or(spec.EndpointAddress(), spec.Domain), spec.RedisPort()))
+	endpoint := fmt.Sprintf("on port %d", spec.RedisPort()) // a cloud chooses the address
+	if host := cmp.Or(spec.EndpointAddress(), spec.EndpointName()); host != "" {
+		endpoint = joinPort(host, spec.RedisPort())
+	}
+	_, err := fmt.Fprintf(d.streams.Err, "%s is valid: provider %s, %d nodes, endpoint %s\n", what, spec.Provider, spec.Size(), endpoint)
 	return err
 }
