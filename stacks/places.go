@@ -39,6 +39,16 @@ func (s *Spec) Keep(ranges, addresses map[string]string, moving []string) {
 	}
 }
 
+// Displaced returns the nodes that Keep leaves in zones that the spec no longer lists.
+func (s *Spec) Displaced() (names []string) {
+	for _, node := range s.Identities() {
+		if s.places.zones[node.Name] != "" && !slices.Contains(s.Network.Zones, node.Zone) {
+			names = append(names, node.Name)
+		}
+	}
+	return names
+}
+
 // parts returns the number of each zone's part of the network. A new zone gets the first free part.
 func (s *Spec) parts() map[string]int {
 	parts := map[string]int{}

@@ -103,6 +103,7 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 	if err := ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, allowed); err != nil {
 		return nil, err
 	}
+	s.input.Displaced = spec.Displaced()
 	if s.own {
 		s.deployment = d.services().RedeployOffline(ctx, spec, base, set.Deployed(), baseSet.Deployed())
 	} else {
@@ -246,7 +247,7 @@ func (s *offlineStack) placeholders() []string {
 }
 
 func inputOf(spec *stacks.Spec) planview.Input {
-	return planview.Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas}
+	return planview.Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas, Displaced: spec.Displaced()}
 }
 
 // baseSpec loads the spec of the stack from another folder. It returns nil if no folder is given or the stack does not

@@ -8,12 +8,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
 
 // TestAnotherZone updates a simulated stack on AWS whose spec lists another zone. The nodes of the old zone only move if
-// they are allowed to.
+// they are allowed to. Its subnet is deleted after the last one.
 func TestAnotherZone(t *testing.T) {
 	t.Parallel()
 	old := exampleSpecs[stacks.ProviderAWS]
@@ -29,9 +30,12 @@ func TestAnotherZone(t *testing.T) {
 			"create RouteTableAssociation eu-central-1d", "create Subnet eu-central-1d", "create SubnetCidrReservation eu-central-1d", "replace Group data-3",
 			"replace NetworkInterface data-3", "update Group worker", "update LaunchTemplate data-3",
 		}},
-		{[]string{"main-3"}, []string{
-			"create RouteTableAssociation eu-central-1d", "create Subnet eu-central-1d", "create SubnetCidrReservation eu-central-1d", "replace EipAssociation main-3",
-			"replace Group main-3", "replace NetworkInterface main-3", "update Group worker", "update LaunchTemplate main-3", "update LaunchTemplate worker",
+		{[]string{"main-3", "data-3"}, []string{
+			"create RouteTableAssociation eu-central-1d", "create Subnet eu-central-1d", "create SubnetCidrReservation eu-central-1d",
+			"delete RouteTableAssociation eu-central-1c", "delete Subnet eu-central-1c", "delete SubnetCidrReservation eu-central-1c",
+			"replace EipAssociation main-3", "replace Group data-3", "replace Group main-3",
+			"replace NetworkInterface data-3", "replace NetworkInterface main-3", "update Group worker",
+			"update LaunchTemplate data-3", "update LaunchTemplate main-3", "update LaunchTemplate worker",
 		}},
 	} {
 		s, err := w.deps.openOffline(t.Context(), w.spec(stacks.ProviderAWS), base.spec(stacks.ProviderAWS), "the old spec", tc.allowed)
@@ -39,9 +43,15 @@ func TestAnotherZone(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
+		shown := strings.Join(planview.New(s.input).Lines(w.deps.outStyle()), "\n")
+		for _, node := range []string{"main-3", "data-3"} {
+			if strings.Contains(shown, node+" must be replaced") == slices.Contains(tc.allowed, node) {
+				t.Errorf("allowed %v: the preview is wrong about %s:\n%s", tc.allowed, node, shown)
+			}
+		}
 		var got []string
 		_, err = s.Up(t.Context(), func(e engine.Event) {
-			mine := slices.Contains(append([]string{"eu-central-1d", "worker"}, tc.allowed...), e.Name) // all nodes get the new address of a main node
+			mine := slices.Contains(append([]string{"eu-central-1c", "eu-central-1d", "worker"}, tc.allowed...), e.Name) // all nodes get the new address of a main node
 			if e.Kind == engine.KindFinished && mine && slices.Contains([]engine.Op{engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete}, e.Op) {
 				got = append(got, string(e.Op)+" "+e.Type[strings.LastIndex(e.Type, ":")+1:]+" "+e.Name)
 			}

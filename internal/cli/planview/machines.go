@@ -208,10 +208,16 @@ func scaledMachines(e engine.Event, c Change) []Machines {
 // later reports whether `up` keeps the machines until you ask for their replacement.
 func (m Machines) later() bool { return m.By == byRoll || m.By == byAllowed }
 
-// wait adds the outdated machines that up keeps and no other change mentions.
+const whyZone = "the spec no longer lists the zone"
+
+// wait adds the machines that up keeps: displaced ones, and outdated ones that no other change mentions.
 func (b *builder) wait(outdated []string) {
 	if !api.Platform(b.in.Provider).Cloud() {
 		return
+	}
+	for _, node := range b.in.Displaced {
+		role, _, _ := strings.Cut(node, "-")
+		b.fates[role] = append(b.fates[role], Machines{Action: ActionReplace, Nodes: []string{node}, Order: oneByOne, By: byAllowed, Why: []string{whyZone}})
 	}
 	by := byAllowed
 	if facts.Of(b.in.Provider).Slots {

@@ -96,6 +96,7 @@ type Input struct {
 	Secrets []string
 	// Outdated are the nodes that run an older machine configuration than the last update's.
 	Outdated   []string
+	Displaced  []string         // nodes that stay in a zone that the spec no longer lists
 	Packages   []images.Package // that change in the images
 	Deployment *Deployment      // nil: not checked
 }

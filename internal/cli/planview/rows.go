@@ -202,6 +202,9 @@ func (m Machines) title() string {
 	words := map[Action]string{
 		ActionCreate: "created", ActionReplace: "replaced", ActionRestart: "restarted", ActionResize: "resized", ActionRemove: "removed",
 	}
+	if slices.Contains(m.Why, whyZone) { // status does not mark these
+		return fmt.Sprintf("%s must be replaced with %s: %s; up keeps %s", title, m.By, whyZone, it)
+	}
 	if m.later() {
 		return fmt.Sprintf("%s must be replaced, one by one, with %s: %s; up keeps %s, and devctl status marks %s", title, m.By, strings.Join(m.Why, ", "), it, it)
 	}
