@@ -1,6 +1,6 @@
 // Command bench checks the performance that devctl promises. It measures ratios, times and sizes in one run on one
 // machine, and compares each with its bound. `make bench` runs all parts and writes docs/benchmarks.md. `go run
-// ./test/bench PART…` runs some of them and prints their sections of that page.
+// ./test/bench PART…` runs some of them and prints their sections of that page. With -o, it replaces only these.
 //
 // It creates its own stack, next to whatever else runs here. It removes the stack afterwards, even if it is
 // interrupted.
@@ -91,7 +91,25 @@ func run(ctx context.Context) (err error) {
 	if *file == "" {
 		return nil
 	}
+	if old, err := os.ReadFile(*file); err == nil && len(chosen) < len(parts) {
+		report = merged(string(old), report)
+	}
 	return os.WriteFile(*file, []byte(report), 0o644)
+}
+
+// merged returns the old report with the preface and the sections of the new one.
+func merged(old, report string) string {
+	const heading = "\n## "
+	all := strings.Split(old, heading)
+	for _, s := range strings.Split(report, heading) {
+		title, _, _ := strings.Cut(s, "\n")
+		if at := slices.IndexFunc(all, func(o string) bool { return strings.HasPrefix(o, title+"\n") }); at >= 0 {
+			all[at] = s
+		} else {
+			all = append(all, s)
+		}
+	}
+	return strings.Join(all, heading)
 }
 
 // choose returns the parts with these names, in the order in which they run. Without names it returns all parts.

@@ -20,10 +20,11 @@ func (b *bench) ports() (section, error) {
 	if err := b.request(1, 0); err != nil {
 		return s, err
 	}
-	server, err := b.addressOf(b.requested - 1)
+	servers, err := b.listServers()
 	if err != nil {
 		return s, err
 	}
+	server := servers[0].address()
 	host, port, _ := net.SplitHostPort(server) // it has just answered there
 	service := "  db: {image: " + b.images.Deployed().Redis + `, entrypoint: [redis-server, --protected-mode, "no", --save, ""], ports: ["6379:6379"]}` + "\n"
 	if err := b.deployServices(service); err != nil {

@@ -70,8 +70,9 @@ func (b *bench) preface() (string, error) {
 	return fmt.Sprintf(`# Benchmarks
 
 `+"`make bench`"+` generates this page: do not edit it. It takes more than an hour, and needs a machine that does nothing else.
+A run of some parts replaces only their sections, so the others may be older.
 
-Measured with %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
+The last run had %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
 
 The nodes, the clients and everything that devctl is compared with run on this one machine. Ratios are therefore meaningful elsewhere,
 but times and rates are not. devctl and its competitor take turns in alternating order. Unless noted otherwise, a ratio is the median

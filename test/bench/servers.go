@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -129,12 +130,6 @@ func (b *bench) measured(what string, work, tidy func() error) func() (time.Dura
 	}
 }
 
-// instance is what mr-redis' interface says about a server.
-type instance struct {
-	Name, Status string
-	Master       struct{ IP, Port string }
-}
-
 func (b *bench) old(method, path string) (string, error) {
 	req, err := http.NewRequestWithContext(b.ctx, method, fmt.Sprintf("http://%s.10:%d/v1/%s", prefix, oldPort, path), nil)
 	if err != nil {
@@ -156,39 +151,30 @@ func (b *bench) old(method, path string) (string, error) {
 // request creates servers at the same time, and waits until all of them work.
 func (b *bench) request(count, replicas int) error {
 	var all errgroup.Group
-	first := b.requested
-	b.requested += count
 	for i := range count {
 		all.Go(func() error {
-			_, err := b.old(http.MethodPost, fmt.Sprintf("CREATE/bench%d/16/1/%d", first+i, replicas))
+			_, err := b.old(http.MethodPost, fmt.Sprintf("CREATE/bench%d/16/1/%d", len(b.requested)+i, replicas))
 			return err
 		})
 	}
 	if err := all.Wait(); err != nil {
 		return err
 	}
-	for i := range count {
-		address, err := b.addressOf(first + i)
-		if err != nil {
+	servers, err := b.listServers() // each has its address from the start
+	servers = slices.DeleteFunc(servers, func(one listed) bool { return slices.Contains(b.requested, one.Name) })
+	if err == nil && len(servers) != count {
+		err = fmt.Errorf("%d new servers are listed instead of %d", len(servers), count)
+	}
+	if err != nil {
+		return err
+	}
+	for _, one := range servers {
+		if err := b.works(one.address(), replicas); err != nil {
 			return err
 		}
-		all.Go(func() error { return b.works(address, replicas) })
+		b.requested = append(b.requested, one.Name)
 	}
-	return all.Wait()
-}
-
-// addressOf waits until a requested server has its address.
-func (b *bench) addressOf(number int) (string, error) {
-	for begun := time.Now(); ; time.Sleep(askPause + time.Since(begun)/20) {
-		var one instance
-		text, err := b.old(http.MethodGet, fmt.Sprint("STATUS/bench", number))
-		if err == nil {
-			err = json.Unmarshal([]byte(text), &one)
-		}
-		if err != nil || one.Master.Port != "" {
-			return net.JoinHostPort(one.Master.IP, one.Master.Port), err
-		}
-	}
+	return nil
 }
 
 // works waits until a server confirms a write and has all its replicas in sync.
@@ -225,7 +211,7 @@ func (b *bench) dismiss() error {
 		if err != nil {
 			return err
 		}
-		var all []instance
+		var all []struct{ Name string }
 		if err := json.Unmarshal([]byte(text), &all); err != nil {
 			return err
 		}
@@ -359,7 +345,7 @@ podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/d
 		if _, err := b.onNode(one.Node, fmt.Sprintf(kill, one.Name)); err != nil {
 			return nil, err
 		}
-		if err := b.works(net.JoinHostPort(one.Address, strconv.Itoa(one.Port)), 0); err != nil {
+		if err := b.works(one.address(), 0); err != nil {
 			return nil, err
 		}
 		took = append(took, time.Since(begun))
@@ -376,6 +362,8 @@ type listed struct {
 	Name, Node, Address, Problem string
 	Port                         int
 }
+
+func (l listed) address() string { return net.JoinHostPort(l.Address, strconv.Itoa(l.Port)) }
 
 func (b *bench) listServers() (all []listed, err error) {
 	out, err := b.devctl("redis", "list", "-o", "json")

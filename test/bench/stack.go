@@ -33,7 +33,7 @@ type bench struct {
 	stood  bool // the stack is up
 	built  bool // the images for its nodes exist
 
-	requested int // Redis servers so far
+	requested []string // names of the Redis servers so far
 }
 
 // prepare writes the project, and removes what a killed bench has left.
