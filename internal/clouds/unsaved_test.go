@@ -126,14 +126,16 @@ func TestUntaggedOfOthers(t *testing.T) {
 	}
 	_, account := answering(t, map[string]string{
 		"/v2/vpcs": "{}", "/v2/images": "{}", "/v2/spaces/keys": "{}", "/v2/firewalls": "{}",
-		"/v2/projects": `{"projects": [{"id": "p", "description": "0123", "created_at": "2025-01-01T00:00:00Z"}]}`,
-		"/v2/domains":  `{"domains": [{"name": "example.com"}]}`,
+		"/v2/projects": `{"projects": [{"id": "p", "description": "0123", "created_at": "2025-01-01T00:00:00Z"},
+			{"id": "q", "description": "Stack prod of devctl, 89ab", "created_at": "2027-01-01T00:00:00Z"}]}`,
+		"/v2/domains": `{"domains": [{"name": "example.com"}]}`,
 
 		"/v2/domains/example.com/records": `{"domain_records": [{"id": 1, "data": "192.0.2.1"}, {"id": 2, "data": "192.0.2.1"}, {"id": 3, "data": "192.0.2.9"}]}`,
 
-		"/": "<R><Buckets>" + own("devctl-prod-new", "2026") + own("devctl-prod-old", "2024") + own("devctl-prod-full", "2026") + own("photos", "2026") + "</Buckets></R>",
+		"/": "<R><Buckets>" + own("devctl-prod-new", "2026") + own("devctl-prod-old", "2024") + own("devctl-prod-full", "2026") + own("photos", "2026") +
+			own("devctl-prod-either", "2028") + "</Buckets></R>",
 
-		"/devctl-prod-new": "<R/>", "/devctl-prod-old": "<R/>", "/devctl-prod-public": "<R/>", "/photos": "<R/>",
+		"/devctl-prod-new": "<R/>", "/devctl-prod-old": "<R/>", "/devctl-prod-public": "<R/>", "/photos": "<R/>", "/devctl-prod-either": "<R/>",
 		"/devctl-prod-full": "<R><Contents><Key>data</Key></Contents></R>",
 	})
 	saved := []driver.Resource{
@@ -142,14 +144,15 @@ func TestUntaggedOfOthers(t *testing.T) {
 		{Type: "digitalocean:index/dnsRecord:DnsRecord", Name: "endpoint", ID: "1"},
 	}
 	for name, tc := range map[string]struct{ id, bucket, zone, want string }{
-		"our bucket":                 {"0123", "devctl-prod-new", "", "fra1,devctl-prod-new"},
-		"a stack with the same name": {"4567", "devctl-prod-new", "", ""},
-		"an older bucket":            {"0123", "devctl-prod-old", "", ""},
-		"a bucket with data":         {"0123", "devctl-prod-full", "", ""},
-		"another account's bucket":   {"0123", "devctl-prod-public", "", ""},
-		"a bucket with another name": {"0123", "photos", "", ""},
-		"our second record":          {"0123", "", "example.com", "example.com,2"},
-		"a missing zone":             {"0123", "", "example.org", ""},
+		"our bucket":                     {"0123", "devctl-prod-new", "", "fra1,devctl-prod-new"},
+		"a stack with the same name":     {"4567", "devctl-prod-new", "", ""},
+		"two stacks may have created it": {"0123", "devctl-prod-either", "", ""},
+		"an older bucket":                {"0123", "devctl-prod-old", "", ""},
+		"a bucket with data":             {"0123", "devctl-prod-full", "", ""},
+		"another account's bucket":       {"0123", "devctl-prod-public", "", ""},
+		"a bucket with another name":     {"0123", "photos", "", ""},
+		"our second record":              {"0123", "", "example.com", "example.com,2"},
+		"a missing zone":                 {"0123", "", "example.org", ""},
 	} {
 		spec := &stacks.Spec{Stack: "prod", DigitalOcean: stacks.DigitalOcean{Region: "fra1", Bucket: tc.bucket, HostedZone: tc.zone}}
 		found, err := account.Unsaved(t.Context(), spec, tc.id, saved)

@@ -108,7 +108,7 @@ func (a account) list(kind string) []map[string]any {
 	rule := func(to string) any { return map[string]any{"destinations": map[string]any{"addresses": []string{to}}} }
 	all := []map[string]any{{
 		"id": foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
-		"ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
+		"created_at": "2026-02-01T00:00:00Z", "ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
 	}}
 	for _, t := range a.world.Things() {
 		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
@@ -61,7 +60,6 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 	}
 	var made []driver.Resource
 	var ranges []string
-	var started time.Time
 	for _, k := range kinds {
 		all, err := a.API.List(ctx, k.list)
 		if err != nil {
@@ -72,9 +70,6 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 				name, _, _ := strings.Cut(r.Description, ":") // of a disk
 				made = append(made, driver.Resource{Type: k.typ, Name: cmp.Or(k.name, name), ID: string(r.ID)})
 				ranges = append(ranges, r.Range)
-				if k.name == "project" {
-					started = r.Created
-				}
 			}
 		}
 	}
@@ -97,7 +92,7 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 			}
 		}
 	}
-	bucket, bucketErr := a.bucket(ctx, spec, started, saved)
+	bucket, bucketErr := a.bucket(ctx, spec, id, saved)
 	records, recordsErr := a.records(ctx, spec, saved)
 	return driver.Unsaved(slices.Concat(made, bucket, records), saved), errors.Join(err, bucketErr, recordsErr)
 }
@@ -107,21 +102,31 @@ func bucketID(spec *stacks.Spec) string {
 	return spec.DigitalOcean.Region + "," + spec.DigitalOcean.Bucket
 }
 
-// bucket finds the stack's first bucket, which has no tags. It must be empty, have the stack's name in its own, and be newer
-// than the stack's project. Another stack with the same spec cannot have created it: the bucket waits for the project, whose
-// name is unique in the account.
-func (a Account) bucket(ctx context.Context, spec *stacks.Spec, project time.Time, saved []driver.Resource) ([]driver.Resource, error) {
+// bucket finds the stack's first bucket, which has no tags. It must be empty, and have the stack's name in its own. A stack creates
+// its project first. So of all stacks with this name, only this one may have had a project when the bucket was created.
+func (a Account) bucket(ctx context.Context, spec *stacks.Spec, id string, saved []driver.Resource) (found []driver.Resource, err error) {
 	name := spec.DigitalOcean.Bucket
-	if project.IsZero() || driver.Has(saved, typeBucket, "bucket") || !strings.HasPrefix(name, api.ResourceName(spec.Stack)+"-") {
+	if driver.Has(saved, typeBucket, "bucket") || !strings.HasPrefix(name, api.ResourceName(spec.Stack)+"-") {
 		return nil, nil
 	}
 	if empty, err := a.Spaces.EmptyBucket(ctx, name); !empty {
 		return nil, err
 	}
-	if created, err := a.Spaces.BucketCreated(ctx, name); created.Before(project) {
+	created, err := a.Spaces.BucketCreated(ctx, name)
+	if err != nil {
 		return nil, err
 	}
-	return []driver.Resource{{Type: typeBucket, Name: "bucket", ID: bucketID(spec)}}, nil
+	projects, err := a.API.List(ctx, "projects")
+	for _, p := range projects {
+		switch {
+		case p.Created.After(created):
+		case strings.HasSuffix(p.Description, id):
+			found = []driver.Resource{{Type: typeBucket, Name: "bucket", ID: bucketID(spec)}}
+		case strings.HasPrefix(p.Description, "Stack "+spec.Stack+" of devctl"):
+			return nil, nil
+		}
+	}
+	return found, err
 }
 
 // records finds the unsaved records that give the endpoint's address to the stack's domain. A repeated request creates a second one.
