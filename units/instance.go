@@ -149,9 +149,10 @@ func Discard(volume, user, disk string) Unit {
 		Description: "Deletes the data of " + volume, Documentation: "https://docs.podman.io/en/latest/markdown/podman-volume-rm.1.html",
 		After: []string{user},
 		kind:  "oneshot", remainAfterExit: true, restart: "on-failure", StartTimeout: "1min",
-		// A new machine has the data, but podman only knows the volume after it was created there.
+		// A new machine has the data, but podman only knows the volume after it was created there. A machine that was
+		// killed may still have the old container, which --force removes.
 		Start: Command{"/bin/sh", "-c",
-			fmt.Sprintf("'%[3]suntil %[1]s volume rm %[2]s; do %[1]s volume create %[2]s; sleep 0.2; done'", Podman, volume, RequireDisk(disk))},
+			fmt.Sprintf("'%[3]suntil %[1]s volume rm %[2]s; do %[1]s volume create %[2]s || %[1]s volume rm --force %[2]s; sleep 0.2; done'", Podman, volume, RequireDisk(disk))},
 	}
 	return unit.Unit(DiscardName(volume))
 }
