@@ -256,6 +256,9 @@ func baseSpec(dir, stack string) (*stacks.Spec, error) {
 	if dir == "" {
 		return nil, nil
 	}
+	if _, err := os.Stat(dir); err != nil { // the search would find the project around it, and compare that with itself
+		return nil, fmt.Errorf("--against needs a folder, such as one from `git worktree add ../base main`: %w", err)
+	}
 	project, err := stacks.FindProject(dir)
 	if err != nil {
 		return nil, err
