@@ -89,6 +89,9 @@ func TestRedisServers(t *testing.T) {
 	if r := s.run(t, "backup", "restore", "--latest", "--server", "cache"); r.code != 1 || !strings.Contains(r.stderr, "never replaces data") {
 		t.Errorf("a restore into a server with keys: exit %d\n%s", r.code, r.stderr)
 	}
+	// A worker that is killed during the deletion leaves such a container.
+	s.must(t, "exec", worker.Name, "--", "sh", "-c",
+		"podman create --cgroups=disabled --volume=cache_redis:/data $(podman images --quiet localhost/devctl/redis | head -n 1)")
 	s.must(t, "redis", "delete", "cache", "--yes")
 	poll.Until(t, "its data is deleted", func() error {
 		volumes := s.must(t, "exec", worker.Name, "--", "podman", "volume", "ls", "--quiet").stdout
