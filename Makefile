@@ -88,7 +88,7 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
 	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire|TestSingleton)'
 	@# These need the whole machine.
-	$(if $(SEED),,$(SOAK) -run TestDrain)
+	$(if $(SEED),,$(SOAK) -run 'TestUpgrade|TestDrain')
 	$(SOAK) -run TestSoakServers
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod

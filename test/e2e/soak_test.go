@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	_ "embed" // the commit to upgrade from
 	"flag"
 	"fmt"
 	"iter"
@@ -39,11 +38,7 @@ var soakSeeds = []uint64{43, 45, 36, 64}
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2esoak", "198.18.62.0/24")
-	if soaking() {
-		s.upgrade(t)
-	} else {
-		s.must(t, "up", "--yes")
-	}
+	s.must(t, "up", "--yes")
 	st := s.status(t)
 	var writers []*register
 	for i, shard := range st.Redis.Shards {
@@ -74,28 +69,6 @@ func eachSeed(t *testing.T, seeds iter.Seq[uint64], round func(seed uint64)) {
 		rounds++
 		note(t, "%v, %d rounds: nothing confirmed is lost", time.Since(begun).Round(time.Second), rounds)
 	}
-}
-
-//go:embed testdata/upgrade-from
-var upgradeFrom string
-
-// upgrade creates the stack with an older devctl, and then lets this one replace all nodes while clients use the stack.
-func (s *stack) upgrade(t *testing.T) {
-	t.Helper()
-	old, binary := filepath.Join(t.TempDir(), "old"), s.binary
-	for _, command := range [][]string{
-		{"git", "clone", "--quiet", "--shared", "../..", old},
-		{"git", "-C", old, "checkout", "--quiet", strings.TrimSpace(upgradeFrom)},
-		{"make", "-C", old, "build"},
-	} {
-		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
-		}
-	}
-	s.binary = filepath.Join(old, "bin", "devctl")
-	s.must(t, "up", "--yes")
-	s.binary = binary
-	s.roll(t)
 }
 
 // seeds returns the fixed seeds, or new ones for some time if tests may take long.

@@ -1,0 +1,54 @@
+package e2e
+
+import (
+	_ "embed" // the commit to upgrade from
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+//go:embed testdata/upgrade-from
+var upgradeFrom string
+
+// TestUpgrade creates a stack with an older devctl, and lets this one replace all nodes under load. No request may fail.
+func TestUpgrade(t *testing.T) {
+	if !soaking() {
+		t.Skip("it builds an older devctl and needs the whole machine: run `make soak`")
+	}
+	s := newStack(t, "e2eupgrade", "198.18.64.0/24")
+	const endpoint = "http://198.18.64.10"
+	s.serve(t, drained)
+	old := *s
+	old.binary = buildCommit(t, strings.TrimSpace(upgradeFrom))
+	old.must(t, "up", "--yes")
+	old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
+	s.healthy(t, 8)
+
+	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t), "upgrade-"))
+	stop := mixedLoad(t, endpoint)
+	s.allowKey(t, "one") // up then also replaces nodes whose programs have not changed
+	s.roll(t)
+	stop()
+	writer.faultless(t)
+
+	waitForPage(t, endpoint+":8082/note", "kept")
+	s.unchanged(t)
+	old.must(t, "status") // the new controllers accept the older devctl
+}
+
+// buildCommit builds a commit of this repository, and returns the path of its devctl.
+func buildCommit(t *testing.T, commit string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, command := range [][]string{
+		{"git", "clone", "--quiet", "--shared", "../..", dir},
+		{"git", "-C", dir, "checkout", "--quiet", commit},
+		{"make", "-C", dir, "build"},
+	} {
+		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
+		}
+	}
+	return filepath.Join(dir, "bin", "devctl")
+}
