@@ -275,7 +275,8 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 		return err
 	}
 	for _, img := range append([]images.Image{set.Base, set.Node}, set.Services...) {
-		if err := c.pruneImages(ctx, img.Ref, used...); err != nil {
+		repository, _, _ := strings.Cut(img.Ref, ":")
+		if err := c.removeImages(ctx, repository, append(used, img.Ref)...); err != nil {
 			return err
 		}
 	}

@@ -242,12 +242,6 @@ func drain(stream io.Reader) (string, error) {
 	}
 }
 
-// pruneImages removes unused older versions of the image ref, except those in keep.
-func (c *Cloud) pruneImages(ctx context.Context, ref string, keep ...string) error {
-	repository, _, _ := strings.Cut(ref, ":")
-	return c.removeImages(ctx, repository, append([]string{ref}, keep...)...)
-}
-
 // removeImages removes the unused images of a repository (a pattern), except those in keep.
 func (c *Cloud) removeImages(ctx context.Context, repository string, keep ...string) error {
 	return c.call(ctx, fmt.Sprintf("remove unused images %s", repository), func(ctx context.Context) error {
@@ -260,14 +254,22 @@ func (c *Cloud) removeImages(ctx context.Context, repository string, keep ...str
 				if slices.Contains(keep, tag) {
 					continue
 				}
-				_, err := c.docker.ImageRemove(ctx, tag, image.RemoveOptions{PruneChildren: true})
-				if err != nil && !errdefs.IsConflict(err) && !errdefs.IsNotFound(err) {
+				if err := c.removeTag(ctx, tag); err != nil {
 					return err
 				}
 			}
 		}
 		return nil
 	})
+}
+
+// removeTag removes a name of an image, and with its last name the image, unless a container uses it.
+func (c *Cloud) removeTag(ctx context.Context, tag string) error {
+	_, err := c.docker.ImageRemove(ctx, tag, image.RemoveOptions{PruneChildren: true})
+	if errdefs.IsConflict(err) || errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
 }
 
 // terminalCodes matches colour codes and carriage returns, which do not belong in error messages.

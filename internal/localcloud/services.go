@@ -201,15 +201,43 @@ func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(st
 			return c.docker.ImageTag(ctx, image.From, image.Ref)
 		})
 	}
-	if exists, err := c.imageExists(ctx, image.Ref); err != nil || exists {
+	exists, err := c.imageExists(ctx, image.Ref)
+	if err != nil {
 		return err
 	}
-	started := time.Now()
-	if err := c.buildImage(ctx, image.Ref, *image.Build); err != nil {
-		return fmt.Errorf("build the image of %s: %w", image.Build.Context, err)
+	if !exists {
+		started := time.Now()
+		if err := c.buildImage(ctx, image.Ref, *image.Build); err != nil {
+			return fmt.Errorf("build the image of %s: %w", image.Build.Context, err)
+		}
+		log(fmt.Sprintf("image of %s: built in %s", image.Build.Context, seconds(started)))
 	}
-	log(fmt.Sprintf("image of %s: built in %s", image.Build.Context, seconds(started)))
-	return c.pruneImages(ctx, image.Ref)
+	return c.call(ctx, fmt.Sprintf("tag image %q", image.Ref), func(ctx context.Context) error { return c.claim(ctx, image.Stack, image.Ref) })
+}
+
+// claim tags an image as the version that a stack uses. It removes the stack's previous version, unless another stack claims it.
+func (c *Cloud) claim(ctx context.Context, stack, ref string) error {
+	repository, _, _ := strings.Cut(ref, ":")
+	usedBy := repository + ".used-by:"
+	previous, err := c.docker.ImageInspect(ctx, usedBy+stack)
+	if err != nil && !errdefs.IsNotFound(err) {
+		return err
+	}
+	if err := c.docker.ImageTag(ctx, ref, usedBy+stack); err != nil {
+		return err
+	}
+	otherClaim := func(tag string) bool { return strings.HasPrefix(tag, usedBy) && tag != usedBy+stack }
+	if slices.ContainsFunc(previous.RepoTags, otherClaim) {
+		return nil
+	}
+	for _, tag := range previous.RepoTags {
+		if tag != ref && strings.HasPrefix(tag, repository+":") { // other services may have the same image
+			if err := c.removeTag(ctx, tag); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // buildImage builds an image with Docker's own program. It knows .dockerignore, BuildKit and the logins of its user.

@@ -31,7 +31,7 @@ func TestProvideServices(t *testing.T) {
 	must(c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log))
 	clean := func() {
 		ctx := context.Background()
-		must(errors.Join(c.removeImages(ctx, images.ServicesRepository+stack), c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
+		must(errors.Join(c.removeImages(ctx, images.ServicesRepository+stack+"*"), c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
 	}
 	clean()
 	t.Cleanup(clean)
@@ -40,7 +40,7 @@ func TestProvideServices(t *testing.T) {
 	}
 	version := func(file string) []images.Service {
 		build := &images.Build{Context: dir, Inline: "FROM scratch\nCOPY a /\nCOPY " + file + " /a\nCOPY a /\n"} // one layer is there twice
-		return []images.Service{{Ref: images.ServiceRef(stack, strings.Repeat(file, 12)), Build: build}}
+		return []images.Service{{Stack: stack, Ref: images.ServiceRef(stack, strings.Repeat(file, 12)), Build: build}}
 	}
 
 	first := version("b")[0]
@@ -63,6 +63,31 @@ func TestProvideServices(t *testing.T) {
 		must(c.ProvideServices(ctx, stack, set, version(file), nil, log))
 		if !strings.Contains(last, "new layers: 1,") {
 			t.Errorf("version %s: %q", file, last)
+		}
+	}
+}
+
+// TestStacksKeepTheirImages has two stacks whose services have the same name.
+func TestStacksKeepTheirImages(t *testing.T) {
+	const service = "lcshared"
+	c, dir := connect(t), t.TempDir()
+	t.Cleanup(func() {
+		if err := c.removeImages(context.Background(), images.ServicesRepository+service+"*"); err != nil {
+			t.Error(err)
+		}
+	})
+	ref := func(version string) string { return images.ServiceRef(service, strings.Repeat(version, 12)) }
+	for _, step := range []struct{ stack, version, left string }{
+		{"one", "a", "a"}, {"one", "a", "a"}, {"two", "a", "a"}, {"one", "b", "ab"}, {"one", "c", "ac"}, {"two", "c", "c"},
+	} {
+		build := &images.Build{Context: dir, Inline: "FROM scratch\nENV VERSION=" + step.version}
+		if err := c.MakeImage(t.Context(), images.Service{Stack: step.stack, Ref: ref(step.version), Build: build}, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		for _, version := range []string{"a", "b", "c"} {
+			if exists, err := c.imageExists(t.Context(), ref(version)); err != nil || exists != strings.Contains(step.left, version) {
+				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
+			}
 		}
 	}
 }
