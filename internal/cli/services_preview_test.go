@@ -97,6 +97,29 @@ func TestPreviewOfServices(t *testing.T) {
 	}
 }
 
+func TestPreviewOfNewServices(t *testing.T) {
+	t.Parallel()
+	w, _ := withServices(t)
+	w.write("stacks/team.yaml", `services:
+  clean: {image: "store:1", x-devctl: {schedule: "0 3 * * *"}}
+  web:
+    image: "store:1"
+    ports: ["8000:80"]
+    environment: {COLOUR: green, TOKEN: "${TOKEN}"}
+    secrets: [token]
+    healthcheck: {test: [CMD, check], interval: 5s}
+secrets:
+  token: {environment: TOKEN}
+`)
+	for _, format := range []string{"text", "markdown", "json"} {
+		out := w.run("deploy", "--preview", "-o", format).want(t, 0).out
+		wantWords(t, out, "0 3 * * *", "published: 8000", "+COLOUR: green", "+TOKEN: ${secret:", "/run/secrets/token", "interval 5s")
+		if strings.Contains(out, "geheim") {
+			t.Errorf("the preview shows a secret:\n%s", out)
+		}
+	}
+}
+
 func TestIncompatibleControllers(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"deploy --preview", "up --yes"} {

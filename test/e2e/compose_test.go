@@ -31,8 +31,7 @@ import (
 	"devctl/test/poll"
 )
 
-// Three files as users write them for `docker compose`. No other test builds services with these names, because a build removes
-// the older images of a name.
+// Three files as users write them for `docker compose`.
 const (
 	siteFile = `version: "3.8"
 services:
@@ -206,7 +205,7 @@ func TestCompose(t *testing.T) {
 	s.write(t, "stacks/web.env", "TOKEN=hidden-other")
 
 	t.Run("previews show fields and hide secrets", func(t *testing.T) {
-		fields := []string{"COLOUR=green", "COLOUR=blue", "TOKEN=", "app-private-1", home(t, s.complete(t), "app-site-1.service").Name}
+		fields := []string{"COLOUR=green", "COLOUR=blue", "TOKEN=", "app-private-1", "published: 8081", home(t, s.complete(t), "app-site-1.service").Name}
 		says(t, "preview -o markdown", 0, append(fields, "```diff")...)
 		s.env = append(s.env, "DOCKER_HOST=unix:///missing")
 		says(t, "preview --offline", 0, append(fields, "Docker was not asked")...)

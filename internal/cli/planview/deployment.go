@@ -38,7 +38,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 		changes := diff.Compare(before[node], after[node])
 		g.Configs = append(g.Configs, newConfig([]string{node}, changes, false))
 	}
-	g.Configs = once(append(g.Configs, d.serviceConfigs()...))
+	g.Configs = append(once(g.Configs), once(d.serviceConfigs())...)
 	if len(d.Before) > 0 { // a new stack only starts units
 		g.Steps = d.steps(successors)
 	}

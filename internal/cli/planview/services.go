@@ -102,8 +102,8 @@ func (d *Deployment) steps(successors map[string]api.Assignment) []string {
 // serviceConfigs returns the changes of services that their units do not show.
 func (d *Deployment) serviceConfigs() []Config {
 	var out []Config
-	for _, change := range diff.Compare(settings(d.ServicesBefore), settings(d.ServicesAfter)) {
-		if change.Op != diff.Changed && change.Before+change.After == "" { // its units are added or removed
+	for _, change := range diff.Compare(d.settings(d.ServicesBefore), d.settings(d.ServicesAfter)) {
+		if change.Op == diff.Removed && change.Before == "" { // the plan lists its units
 			continue
 		}
 		var nodes []string
@@ -120,8 +120,9 @@ func (d *Deployment) serviceConfigs() []Config {
 	return out
 }
 
-// settings returns what is in no unit of the services. For a task that is everything, because it only has a unit while it runs.
-func settings(services []api.Service) (out diff.Config) {
+// settings returns what the differences of the services' units do not show. That is everything for a new service, and for a task,
+// which only has a unit while it runs.
+func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 	for _, s := range services {
 		part := diff.Part{Kind: kindService, Name: s.Name}
 		set := func(name string, value any) {
@@ -136,18 +137,31 @@ func settings(services []api.Service) (out diff.Config) {
 			}
 			set("depends_on."+other.Service, condition)
 		}
-		if s.Trigger != nil {
-			s.DependsOn = nil
-			part.Text = asYAML(s)
-		} else {
+		if s.Trigger == nil {
 			set("deploy.update_config.monitor", fmt.Sprint(s.Patience, "s"))
 			set("deploy.update_config.order", map[bool]string{true: "start-first", false: "stop-first"}[s.StartFirst])
+			s.Patience, s.StartFirst = 0, false
 		}
 		if c := s.Check; c != nil {
 			set("x-devctl.check.expect", fmt.Sprintf("%q", c.Expect))
 			set("x-devctl.check.interval", c.Interval)
 			set("x-devctl.check.tolerance", c.Tolerance)
 			set("x-devctl.check.url", fmt.Sprintf("http://127.0.0.1:%d%s", c.Port, c.Path))
+		}
+		isNew := !slices.ContainsFunc(d.ServicesBefore, func(old api.Service) bool { return old.Name == s.Name })
+		if isNew { // YAML would have whole files, and times in nanoseconds
+			for _, f := range s.Files {
+				set("file "+f.Path, fmt.Sprintf("mode %#o, owner %d:%d", f.Mode, f.UID, f.GID))
+			}
+			if h := s.Health; h != nil {
+				set("healthcheck.test", fmt.Sprintf("%q", h.Command))
+				set("healthcheck", fmt.Sprintf("interval %v, timeout %v, retries %d, start_period %v", h.Interval, h.Timeout, h.Retries, h.StartPeriod))
+			}
+			s.Files, s.Health = nil, nil
+		}
+		if isNew || s.Trigger != nil {
+			s.DependsOn, s.Check = nil, nil
+			part.Text = asYAML(s)
 		}
 		out.Parts = append(out.Parts, part)
 	}

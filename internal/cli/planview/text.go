@@ -163,7 +163,7 @@ func orNone(value string) string {
 // content returns the useful part of the diff. It leaves out removed files and the heading of new ones.
 func (p Part) content(deployment bool) []string {
 	switch {
-	case p.Op == diff.Removed, p.Op == diff.Added && deployment, len(p.Diff) == 0:
+	case p.Op == diff.Removed, p.Op == diff.Added && deployment && p.Kind != kindService, len(p.Diff) == 0:
 		return nil
 	case p.Op == diff.Added:
 		return p.Diff[1:]
