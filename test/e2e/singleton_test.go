@@ -3,10 +3,14 @@ package e2e
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
 	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -65,14 +69,76 @@ func (b beats) late(fence int64) (late time.Duration, frozen bool) {
 	return late, frozen
 }
 
-// TestSingleton checks that two instances of a singleton never run at once, whatever happens to its node. The stack has no
-// Redis.
+// fencedStore refuses writes with a smaller fence than it has seen.
+type fencedStore struct {
+	mu      sync.Mutex
+	fence   int64
+	writers []int64 // the start times of the instances whose writes it took, in the order of the writes
+	refused int
+}
+
+// startStore serves a store until the test ends.
+func startStore(t *testing.T, address string) *fencedStore {
+	t.Helper()
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	store := &fencedStore{}
+	server := &http.Server{Handler: store}
+	go server.Serve(l)
+	t.Cleanup(func() { server.Close() })
+	return store
+}
+
+func (f *fencedStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var fence, started int64
+	if _, err := fmt.Sscanf(r.URL.Path, "/%d/%d", &fence, &started); err != nil || fence < f.fence {
+		f.refused++
+		w.WriteHeader(http.StatusConflict)
+		return
+	}
+	f.fence, f.writers = fence, slices.Compact(append(f.writers, started))
+}
+
+// waitForNewer waits until the store has taken a write with a larger fence.
+func (f *fencedStore) waitForNewer(t *testing.T, fence int64) {
+	t.Helper()
+	poll.Until(t, "a new instance writes to the store", func() error {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if f.fence <= fence {
+			return fmt.Errorf("its fence is %d", f.fence)
+		}
+		return nil
+	})
+}
+
+// check checks that the store took no write of an instance after one of a newer instance.
+func (f *fencedStore) check(t *testing.T) {
+	t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	note(t, "the store refused %d writes", f.refused)
+	if !slices.IsSorted(f.writers) {
+		t.Errorf("the store took a write of an old instance: its writers started at %v", f.writers)
+	}
+}
+
+// TestSingleton checks that two instances of a singleton never run at once, whatever happens to its node. A frozen instance
+// may run for a moment when it wakes, but a store that checks the fence takes no write from it.
 func TestSingleton(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2ealone", "198.18.81.0/24")
-	s.serve(t, "services:\n  clock: {build: ./web, command: [beat], x-devctl: {singleton: true}}\n")
+	const address = "198.18.81.1:18081" // of this machine, so that no fault hits the store
+	s.serve(t, "services:\n  clock: {build: ./web, command: [beat], environment: {STORE: '"+address+"'}, x-devctl: {singleton: true}}\n")
 	s.withoutRedis(t)
 	s.must(t, "up", "--yes")
+	store := startStore(t, address)
+	defer store.check(t)
+	store.waitForNewer(t, 0)
 	const nodes, unit = 5, "app-clock-1.service"
 	fence := func(signal string) func(*testing.T, api.NodeStatus) func() {
 		return func(t *testing.T, n api.NodeStatus) func() {
@@ -102,7 +168,10 @@ func TestSingleton(t *testing.T) {
 	}
 	all := beats{}
 	for round := range rounds {
-		f := faults[round%len(faults)]
+		f := faults[rand.IntN(len(faults))]
+		if round < len(faults) { // each one at least once
+			f = faults[round]
+		}
 		st := s.healthy(t, nodes)
 		all.listen(st, unit)
 		before, home := all.latest(), home(t, st, unit)
@@ -116,6 +185,7 @@ func TestSingleton(t *testing.T) {
 			return nil
 		})
 		note(t, "another instance ran after %v", time.Since(begun).Round(100*time.Millisecond))
+		store.waitForNewer(t, before)
 		end()
 		s.healthy(t, nodes, time.Now())
 		all.listen(st, unit)

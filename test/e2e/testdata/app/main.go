@@ -20,6 +20,7 @@ import (
 func main() {
 	switch {
 	case len(os.Args) == 2 && os.Args[1] == "beat":
+		go write(os.Getenv("STORE"))
 		for {
 			var now unix.Timespec
 			if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
@@ -85,6 +86,17 @@ func main() {
 	}
 	if err := server.Shutdown(context.Background()); err != nil {
 		log.Fatal(err)
+	}
+}
+
+// write keeps sending the fence and the start time of this instance to a store.
+func write(store string) {
+	url := fmt.Sprintf("http://%s/%s/%d", store, os.Getenv("DEVCTL_FENCE"), time.Now().UnixNano())
+	client := http.Client{Timeout: 5 * time.Second}
+	for range time.Tick(50 * time.Millisecond) {
+		if resp, err := client.Post(url, "", nil); err == nil {
+			resp.Body.Close()
+		}
 	}
 }
 
