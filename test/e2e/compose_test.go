@@ -161,6 +161,8 @@ func TestCompose(t *testing.T) {
 		waitForPage(t, web+"/password", "hidden-file")
 		waitForPage(t, web+"/store/note", "hello") // at the port that its image exposes
 		says(t, "preview --offline --detailed-exitcode", 0)
+		says(t, "service list", 0, "site", "orders", "monitor")
+		says(t, "service show monitor", 0, "monitor-1", "monitor-2")
 	})
 
 	t.Run("each worker has a global instance, and reaches two databases at one port", func(t *testing.T) {

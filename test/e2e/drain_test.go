@@ -16,7 +16,7 @@ import (
 )
 
 const drained = `services:
-  keeper: {build: ./web, ports: ["8082:8080"], volumes: ["data:/data"]}
+  keeper: {build: ./web, container_name: store, ports: ["8082:8080"], volumes: ["data:/data"]}
   lone:
     build: ./web
     ports: ["8081:8080"]
@@ -80,7 +80,8 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// withoutControl pauses an agent until its lease has ended, and then all main nodes. No container may restart.
+// withoutControl pauses an agent until its lease has ended, and then all main nodes. No container may restart, and
+// services must still reach each other by name.
 func (s *stack) withoutControl(t *testing.T) {
 	t.Helper()
 	st := s.healthy(t, 5)
@@ -102,6 +103,7 @@ func (s *stack) withoutControl(t *testing.T) {
 	pause(t, mains...)
 	docker(t, append(agent, "--signal=CONT")...)
 	time.Sleep(outage()) // the fault
+	waitForPage(t, "http://"+node(t, st, "worker-1").Address+":8080/store/note", "kept")
 	docker(t, append([]string{"unpause"}, mains...)...)
 	s.healthy(t, 5, time.Now())
 	if diff := cmp.Diff(before, containers()); diff != "" {

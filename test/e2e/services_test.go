@@ -276,8 +276,9 @@ func TestServices(t *testing.T) {
 			return err
 		})
 		s.must(t, "run", "tidy")
+		s.must(t, "service", "mark", "db", "down")
 		poll.Until(t, "alert has run", func() error {
-			if logs := s.run(t, "logs", "alert").stdout; !strings.Contains(logs, "web on 198.18.88.") {
+			if logs := s.run(t, "logs", "alert").stdout; !strings.Contains(logs, "web on 198.18.88.") || !strings.Contains(logs, "has marked it") {
 				return fmt.Errorf("its logs are:\n%s", logs)
 			}
 			return nil
