@@ -4,6 +4,7 @@ package kinds
 import (
 	"cmp"
 
+	"devctl/internal/api"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
@@ -23,4 +24,16 @@ func RolloutOf(service string) (out kind.Rollout) {
 		}
 	}
 	return out
+}
+
+// ServiceOf returns the service that an assignment is part of. An older devctl did not name it.
+func ServiceOf(a api.Assignment) string {
+	switch {
+	case a.Service != "":
+		return a.Service
+	case a.Shard > 0:
+		return api.ServiceRedis
+	default:
+		return api.ServiceBalancer
+	}
 }

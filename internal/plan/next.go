@@ -6,15 +6,15 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
 
 // Observed is the known state of the current assignments.
 type Observed struct {
 	// Live contains the names of the nodes with fresh heartbeats.
-	Live map[string]bool
-	// Units are the unit states by node and unit name. A missing unit is unknown, which is not the same as down.
-	Units map[string]map[string]api.UnitStatus
+	Live  map[string]bool
+	Units kind.Units
 	// InSync is set if all shards are served and all of their copies are in sync.
 	InSync bool
 	// Holder is the node that has the endpoint's address, or "".
@@ -25,11 +25,8 @@ type Observed struct {
 	Ended []string
 }
 
-// Done reports whether the current version of the assignment runs and is ready.
-func (o Observed) Done(a api.Assignment) bool {
-	u, known := o.Units[a.Node][a.Unit]
-	return o.Live[a.Node] && known && u.Ready() && u.Hash == a.Hash
-}
+// Done reports whether the assignment is done on a node that still responds.
+func (o Observed) Done(a api.Assignment) bool { return o.Live[a.Node] && o.Units.Done(a) }
 
 // down reports whether the unit is known not to work. Changing it then affects no clients.
 func (o Observed) down(a api.Assignment) bool {
@@ -57,13 +54,13 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 	changes := map[string][]Operation{}  // by service
 	starting := map[string][]Operation{} // by service: what is still being created
 	for _, op := range ops {
-		service := serviceOf(op.Assignment)
+		service, unwanted := kinds.ServiceOf(op.Assignment), leaves(op, ops, current)
 		switch {
 		case waits(op, ops, current, now), ends(op, now) && !routed(ops, current, now):
 		case units.IsImage(op.Assignment.Unit), yields(op, ops):
 			out = append(out, op)
-		case leaves(op, ops, current) && !kinds.RolloutOf(op.Assignment.Service).Independent && !proven(ops, current, now):
-		case leaves(op, ops, current) && !ends(op, now) && !slices.ContainsFunc(ops, op.continued):
+		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && !proven(ops, current, now):
+		case unwanted && !ends(op, now) && !slices.ContainsFunc(ops, op.continued):
 			out = append(out, op)
 		case op.Creates() && !slices.ContainsFunc(ops, func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
 			op.reloads(ops, current) && now.Live[op.Assignment.Node]:
@@ -99,7 +96,7 @@ func (o Operation) reloads(ops []Operation, current []api.Assignment) bool {
 		return refOf(a) == refOf(o.Assignment) && a.Text == o.Assignment.Text
 	}) && !slices.ContainsFunc(ops, func(other Operation) bool {
 		a := other.Assignment
-		return a.Node == o.Assignment.Node && a.Unit != o.Assignment.Unit && serviceOf(a) == serviceOf(o.Assignment)
+		return a.Node == o.Assignment.Node && a.Unit != o.Assignment.Unit && kinds.ServiceOf(a) == kinds.ServiceOf(o.Assignment)
 	})
 }
 
@@ -173,12 +170,12 @@ func shardSurvives(a api.Assignment, current []api.Assignment, gone map[ref]bool
 // nextNodes returns the changes and deletions that may run now, if all nodes of the service do the same. started are the
 // units that are still being created.
 func nextNodes(ops, started []Operation, current []api.Assignment, now Observed) []Operation {
-	service := serviceOf(ops[0].Assignment)
+	service := kinds.ServiceOf(ops[0].Assignment)
 	// The other nodes must serve while this one restarts.
 	busy := func(node string) bool {
 		return slices.ContainsFunc(started, func(op Operation) bool { return op.Assignment.Node != node }) ||
 			slices.ContainsFunc(current, func(a api.Assignment) bool {
-				return serviceOf(a) == service && !units.IsImage(a.Unit) && a.Node != node && !now.Done(a)
+				return kinds.ServiceOf(a) == service && !units.IsImage(a.Unit) && a.Node != node && !now.Done(a)
 			})
 	}
 	holds := func(op Operation) bool { return op.Assignment.Node == now.Holder }
@@ -203,10 +200,10 @@ func nextNodes(ops, started []Operation, current []api.Assignment, now Observed)
 // nextInstances returns the changes and deletions of a service's instances that may run now. One instance changes at a time,
 // while all others are ready. all are the operations of all services, also those that wait.
 func nextInstances(ops, all []Operation, starting bool, current []api.Assignment, now Observed) []Operation {
-	service := serviceOf(ops[0].Assignment)
+	service := kinds.ServiceOf(ops[0].Assignment)
 	busy := starting || slices.ContainsFunc(current, func(a api.Assignment) bool {
 		leaves := slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Delete && refOf(op.Assignment) == refOf(a) })
-		return serviceOf(a) == service && !leaves && !now.Done(a)
+		return kinds.ServiceOf(a) == service && !leaves && !now.Done(a)
 	})
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
 	if kinds.RolloutOf(service).DeletesLast {
@@ -280,16 +277,4 @@ func proven(ops []Operation, current []api.Assignment, now Observed) bool {
 	changed := func(a api.Assignment) bool { return slices.Contains(now.Changed, a.Service) && !a.Once() }
 	return !slices.ContainsFunc(ops, func(op Operation) bool { return changed(op.Assignment) }) &&
 		!slices.ContainsFunc(current, func(a api.Assignment) bool { return changed(a) && !now.Done(a) })
-}
-
-// serviceOf returns the service that an assignment is part of. An older devctl did not name it.
-func serviceOf(a api.Assignment) string {
-	switch {
-	case a.Service != "":
-		return a.Service
-	case a.Shard > 0:
-		return api.ServiceRedis
-	default:
-		return api.ServiceBalancer
-	}
 }

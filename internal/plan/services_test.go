@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds"
 )
 
 func service(name string, instances int, published ...int) api.Service {
@@ -74,7 +75,7 @@ func requested(s api.RedisServer) api.Deployment {
 func apps(ops []Operation) []Operation {
 	var out []Operation
 	for _, op := range ops {
-		if s := serviceOf(op.Assignment); s != api.ServiceBalancer && s != api.ServiceRedis {
+		if s := kinds.ServiceOf(op.Assignment); s != api.ServiceBalancer && s != api.ServiceRedis {
 			out = append(out, op)
 		}
 	}

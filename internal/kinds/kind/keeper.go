@@ -84,18 +84,12 @@ type State struct {
 	Deployment *api.Deployment // nil before the first one
 	Nodes
 	Assignments []api.Assignment
-	Units       map[string]map[string]api.UnitStatus // by live node, then unit
-	Volumes     map[string]string                    // as in a deployment
-	Spares      []string                             // names of those that should be on
-	Values      Values
-	Secrets     map[string]string // of keepers, if they exist
+	Units
+	Volumes map[string]string // as in a deployment
+	Spares  []string          // names of those that should be on
+	Values  Values
+	Secrets map[string]string // of keepers, if they exist
 	// Target returns what should run, with every expected node. Sorted returns it as Kind.Units gets it. Both need a deployment.
 	Target func() api.Deployment
 	Sorted func() (api.Deployment, []api.Assignment)
-}
-
-// Done reports whether the current version of the assignment runs and is ready.
-func (s State) Done(a api.Assignment) bool {
-	u := s.Units[a.Node][a.Unit]
-	return u.Ready() && u.Hash == a.Hash
 }

@@ -90,6 +90,15 @@ func (all Nodes) Node(name string) (record api.NodeRecord, live bool) {
 	return api.NodeRecord{}, false
 }
 
+// Units are the states of units by live node, then by name. A missing unit is unknown, which is not the same as down.
+type Units map[string]map[string]api.UnitStatus
+
+// Done reports whether the current version of the assignment runs and is ready.
+func (all Units) Done(a api.Assignment) bool {
+	u := all[a.Node][a.Unit]
+	return u.Ready() && u.Hash == a.Hash
+}
+
 // Status is the state of a service. Problems and warnings are one sentence each.
 type Status struct {
 	Problems []string // they make the stack unhealthy
