@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -99,11 +98,6 @@ func (c *Client) Shard(ctx context.Context, shard int) (io.ReadCloser, error) {
 	return data, wrap("get the data of a shard", err)
 }
 
-// ServerData returns the data of a Redis server, like Shard.
-func (c *Client) ServerData(ctx context.Context, name string) (io.ReadCloser, error) {
-	return c.download(ctx, PathRedisData+"?name="+url.QueryEscape(name))
-}
-
 func (c *Client) download(ctx context.Context, path string) (data io.ReadCloser, err error) {
 	err = c.try(ctx, func(endpoint string) error {
 		resp, err := c.send(ctx, endpoint, http.MethodGet, path, nil)
@@ -127,17 +121,6 @@ type KeysRequest struct {
 func (c *Client) Keys(ctx context.Context, req KeysRequest, open func() (io.ReadCloser, error)) error {
 	query := url.Values{"backup": {req.Backup}, "before": {strconv.FormatInt(req.Before, 10)}, "keys": {strconv.FormatInt(req.Keys, 10)}, "last": {strconv.FormatBool(req.Last)}}
 	return wrap("restore backup "+req.Backup, c.upload(ctx, PathKeys+"?"+query.Encode(), open))
-}
-
-// RestoreServer restores the keys of a Redis server, which it creates if it does not exist. open is as for Keys. If it is nil, the
-// controllers have the backup.
-func (c *Client) RestoreServer(ctx context.Context, backup string, s SavedServer, open func() (io.ReadCloser, error)) error {
-	text, _ := json.Marshal(s) // it is plain data
-	query := url.Values{"backup": {backup}, "server": {string(text)}, "stored": {strconv.FormatBool(open == nil)}}
-	if open == nil {
-		open = func() (io.ReadCloser, error) { return http.NoBody, nil }
-	}
-	return wrap("restore Redis server "+s.Name, c.upload(ctx, PathRedisData+"?"+query.Encode(), open))
 }
 
 func (c *Client) upload(ctx context.Context, path string, open func() (io.ReadCloser, error)) error {

@@ -33,8 +33,6 @@ const (
 	PathVolume      = "/v1/volume"      // PUT VolumeRequest → nothing
 	PathRun         = "/v1/run"         // POST RunRequest → Run
 	PathMark        = "/v1/mark"        // PUT MarkRequest → nothing
-	PathRedis       = "/v1/redis"       // POST or PUT RedisServerRequest, GET, GET ?name=NAME, DELETE ?name=NAME
-	PathRedisData   = "/v1/redis/data"  // GET ?name=NAME → its data, as a Redis file; POST (see RestoreServer) → nothing
 	PathStatus      = "/v1/status"      // GET → Status
 	PathEvents      = "/v1/events"      // GET ?after=SEQ → Event lines, until the client disconnects
 	PathSnapshot    = "/v1/snapshot"    // GET → a snapshot of etcd, for etcd's own tools
@@ -207,32 +205,6 @@ func (c *Client) Run(ctx context.Context, req RunRequest) (Run, error) {
 // Mark sets the state of a service that its watchers get.
 func (c *Client) Mark(ctx context.Context, req MarkRequest) error {
 	return wrap("mark "+req.Service, c.call(ctx, http.MethodPut, PathMark, req, &struct{}{}))
-}
-
-// CreateRedis requests a Redis server. It returns before the server runs.
-func (c *Client) CreateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
-	var out RedisServerStatus
-	err := c.call(ctx, http.MethodPost, PathRedis, req, &out)
-	return out, wrap("create Redis server "+req.Name, err)
-}
-
-// UpdateRedis changes the memory of a Redis server. It returns before the server has restarted.
-func (c *Client) UpdateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
-	var out RedisServerStatus
-	err := c.call(ctx, http.MethodPut, PathRedis, req, &out)
-	return out, wrap("update Redis server "+req.Name, err)
-}
-
-// RedisServers describes the Redis server with the given name, or all without their passwords if it is empty.
-func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerStatus, error) {
-	var out []RedisServerStatus
-	err := c.call(ctx, http.MethodGet, PathRedis+"?name="+url.QueryEscape(name), nil, &out)
-	return out, wrap("find the Redis servers", err)
-}
-
-// DeleteRedis deletes a Redis server and its data. It returns before they are gone.
-func (c *Client) DeleteRedis(ctx context.Context, name string) error {
-	return wrap("delete Redis server "+name, c.call(ctx, http.MethodDelete, PathRedis+"?name="+url.QueryEscape(name), struct{}{}, &struct{}{}))
 }
 
 // Assignments returns what the nodes must run now.

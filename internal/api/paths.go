@@ -38,11 +38,6 @@ const (
 	ServicesDir = "/etc/devctl/services"
 	// DataDir contains the data of services, in one folder per unit name without ".service".
 	DataDir = "/var/lib/devctl/data"
-	// RedisAdminFile contains the password of Redis' admin user on data nodes, for when etcd does not respond. Only
-	// root can read it.
-	RedisAdminFile = "/var/lib/devctl/redis-admin"
-	// HAProxySocket is the socket of HAProxy's runtime API on workers.
-	HAProxySocket = "/run/devctl/haproxy/admin.sock"
 	// ServicesProxySocket is the socket of the master process of the HAProxy in front of a stack's own services.
 	ServicesProxySocket = "/run/devctl/services-proxy/master.sock"
 

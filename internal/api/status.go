@@ -83,32 +83,6 @@ type EtcdStatus struct {
 	Leader  string `json:"leader"` // node name
 }
 
-// RedisStatus is the state of the Redis Cluster, as the controller last saw it.
-type RedisStatus struct {
-	State         string        `json:"state"` // ok | fail | forming | none
-	SlotsAssigned int           `json:"slotsAssigned"`
-	Primaries     int           `json:"primaries"`
-	Replicas      int           `json:"replicas"` // in sync
-	Shards        []ShardStatus `json:"shards"`
-	// Problems explain why the state is not ok, and what you must repair yourself. One sentence each.
-	Problems []string `json:"problems,omitempty"`
-}
-
-// ShardStatus is one shard.
-type ShardStatus struct {
-	Slots    string        `json:"slots"` // for example 0-5460
-	Primary  ShardMember   `json:"primary"`
-	Replicas []ShardMember `json:"replicas"`
-}
-
-// ShardMember is one Redis instance of a shard.
-type ShardMember struct {
-	Node    string `json:"node"`
-	Zone    string `json:"zone"`
-	Address string `json:"address"` // host:port
-	InSync  bool   `json:"inSync"`
-}
-
 // EndpointStatus is the state of the endpoint, where clients connect.
 type EndpointStatus struct {
 	Address  string `json:"address"`

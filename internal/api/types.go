@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -58,19 +57,6 @@ const (
 	SentinelPort   = 26379
 )
 
-// Limits of a Redis Cluster, because all members talk to each other.
-const (
-	MaxShards  = 64
-	MaxMembers = 3 * MaxShards // primaries and replicas
-)
-
-// RedisPort returns the Redis port of a shard (1-based) on any data node. A node never runs two members of one shard,
-// so the port is unique on a node. The port of the cluster bus is 10000 higher.
-func RedisPort(shard int) int { return 7100 + shard }
-
-// RedisBusPort returns the port at which the members of a shard talk to other members.
-func RedisBusPort(shard int) int { return RedisPort(shard) + 10000 }
-
 // Identity is what distinguishes the machines of a group. On a node it is in the environment file NodeEnvFile.
 type Identity struct {
 	Stack   string `json:"stack"`
@@ -108,32 +94,6 @@ func (u UnitStatus) On(node string) string {
 	return fmt.Sprintf("%s on %s is %s (%s)", u.Name, node, cmp.Or(u.Active, "unknown"), cmp.Or(u.Sub, "unknown"))
 }
 
-// RedisInstance is the state of one Redis process, as reported by the agent.
-type RedisInstance struct {
-	Shard     int    `json:"shard"` // 1-based, from the assignment
-	Port      int    `json:"port"`
-	NodeID    string `json:"nodeID"`              // CLUSTER MYID
-	Role      string `json:"role"`                // primary | replica
-	PrimaryID string `json:"primaryID,omitempty"` // only for replicas
-	LinkUp    bool   `json:"linkUp"`              // only for replicas: master_link_status:up and no sync in progress
-	Slots     int    `json:"slots"`               // number of hash slots of a primary
-	State     string `json:"state"`               // cluster_state: ok | fail
-	Offset    int64  `json:"offset"`              // replication offset
-	DiskFull  bool   `json:"diskFull,omitempty"`  // its data disk is full
-	Direct    bool   `json:"direct,omitempty"`    // it sends clients to other members, and not to RedisSpec.Endpoint
-	// Copy says where the instance has a complete copy of its shard: on disk, in memory until its log is written, or
-	// nowhere. It is unknown after an error, and empty if the agent is older.
-	Copy string `json:"copy,omitempty"`
-}
-
-// Values of RedisInstance.Copy.
-const (
-	CopyNone    = "none"
-	CopyMemory  = "memory"
-	CopyDisk    = "disk"
-	CopyUnknown = "unknown"
-)
-
 // LoadBalancer is the state of a worker's HAProxy, which the agent reads through the runtime API.
 type LoadBalancer struct {
 	Backends int `json:"backends"` // servers that should receive traffic
@@ -164,20 +124,6 @@ type NodeRecord struct {
 	Trust string `json:"trust,omitempty"`
 	// Layers is set if the node can download an image layer by layer. Older nodes need a whole archive.
 	Layers bool `json:"layers,omitempty"`
-}
-
-// Placement is what the load balancers must know about other nodes. The leading controller writes it. A record only
-// contains what its node says about itself, and that may be false.
-type Placement struct {
-	Redis     []RedisPlace `json:"redis"`     // the members of the Redis Cluster, sorted by shard, then node
-	Balancers []string     `json:"balancers"` // the nodes that may hold the endpoint's address
-}
-
-// RedisPlace is where a member of the Redis Cluster runs.
-type RedisPlace struct {
-	Node    string         `json:"node"`
-	Shard   int            `json:"shard"` // 1-based
-	Address netip.AddrPort `json:"address"`
 }
 
 // Deployment is what the nodes should run. It is derived from the spec and contains no secrets.
@@ -238,36 +184,6 @@ type ElasticWorkers struct {
 	Min     int    `json:"min"`     // fewer than this is a problem
 }
 
-// RedisSpec describes the Redis Cluster.
-type RedisSpec struct {
-	Shards        int   `json:"shards"`
-	Replicas      int   `json:"replicas"`  // per shard
-	MaxMemory     int64 `json:"maxMemory"` // bytes per instance
-	NodeTimeoutMS int   `json:"nodeTimeoutMS"`
-	// If a replica's copy is older than MaxLag seconds, the replica only takes over after the primary was away for
-	// MaxWait seconds.
-	MaxLag  int `json:"maxLag"`
-	MaxWait int `json:"maxWait"`
-	// Endpoint is the address of the load balancers, if clients must use it for all shards. Without it, clients connect to
-	// the members directly.
-	Endpoint string `json:"endpoint,omitempty"`
-	// Passwords are the SHA-256 of all valid passwords by secret, for those that are being replaced. The controllers add
-	// them.
-	Passwords map[string][]string `json:"-"`
-}
-
-// Defaults for Redis failover, in seconds.
-const (
-	RedisMaxLag  = 10
-	RedisMaxWait = 180
-)
-
-// Complete returns the spec with defaults for fields that an older devctl did not set.
-func (s RedisSpec) Complete() RedisSpec {
-	s.MaxLag, s.MaxWait = cmp.Or(s.MaxLag, RedisMaxLag), cmp.Or(s.MaxWait, RedisMaxWait)
-	return s
-}
-
 // BalancerSpec describes HAProxy, which runs on the first Instances workers.
 type BalancerSpec struct {
 	Instances int `json:"instances"`
@@ -321,11 +237,7 @@ type ServiceImages struct {
 
 // Names of a deployment's secrets. They are keys of DeployRequest.Secrets and arguments of discovery.SecretKey.
 const (
-	SecretRedisAdmin       = "redis-admin"       // for the controller and the agents of data nodes
-	SecretRedisReplication = "redis-replication" // for replicas that connect to primaries
-	SecretRedisCheck       = "redis-check"       // for HAProxy's health checks
-	SecretRedisApp         = "redis-app"         // for clients
-	SecretStats            = "haproxy-stats"     // for HAProxy's stats page, user "stats"
+	SecretStats = "haproxy-stats" // for HAProxy's stats page, user "stats"
 	// SecretServers lets the copies of Redis servers on request, their Sentinels and the controllers work together. The
 	// controllers create it. Workers can read it, as all secrets with this prefix.
 	SecretServers = InstancePrefix + "_redis"
@@ -341,14 +253,6 @@ const SecretServiceKey = "service-key"
 
 // EndpointCertificate is the placeholder of SecretEndpoint.
 const EndpointCertificate = "${secret:" + SecretEndpoint + "}"
-
-// Redis ACL users, one for each purpose. Their passwords are the secrets for the same purpose.
-const (
-	RedisUserAdmin       = "admin"
-	RedisUserReplication = "replication"
-	RedisUserCheck       = "check"
-	RedisUserApp         = "app"
-)
 
 // File is a file of an assigned unit.
 type File struct {

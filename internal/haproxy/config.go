@@ -44,7 +44,7 @@ func Files(spec api.BalancerSpec, _ api.Identity) []api.File {
 
 // Dirs returns the directory of the runtime socket.
 func Dirs() []api.File {
-	return []api.File{{Path: path.Dir(api.HAProxySocket), Mode: 0o755}}
+	return []api.File{{Path: path.Dir(Socket), Mode: 0o755}}
 }
 
 const description = "    description "
@@ -149,7 +149,7 @@ userlist people
 userlist former
     user stats insecure-password ${secret:%[15]s}
 `,
-		UID, GID, api.HAProxySocket, frontend, backend, api.RedisUserCheck, api.SecretRedisCheck, slots, nowhere.Addr(), nowhere.Port(),
+		UID, GID, Socket, frontend, backend, api.RedisUserCheck, api.SecretRedisCheck, slots, nowhere.Addr(), nowhere.Port(),
 		stats, api.SecretStats, health, shards, api.SecretFormerStats)
 }
 

@@ -188,7 +188,7 @@ func configure(t *testing.T, spec api.BalancerSpec) (sock, conf string, encrypti
 	sock, conf = filepath.Join(dir, "admin.sock"), filepath.Join(dir, "haproxy.cfg")
 	own := filepath.Join(dir, "endpoint.pem")
 	encryption = certify(t, own)
-	place := strings.NewReplacer(api.HAProxySocket, sock, certificate, own, "abns@", "abns@"+t.Name(),
+	place := strings.NewReplacer(Socket, sock, certificate, own, "abns@", "abns@"+t.Name(),
 		"bind :7101", "bind 127.0.0.1:7101") // the data nodes use the same ports on this machine
 	write(t, conf, place.Replace(fill(Files(spec, api.Identity{})[0].Content)))
 	return sock, conf, encryption

@@ -8,11 +8,14 @@ import (
 	"devctl/units"
 )
 
+// Socket is the socket of the runtime API on load balancers.
+const Socket = "/run/devctl/haproxy/admin.sock"
+
 // Unit returns the unit of the load balancer on a worker. Its haproxy.cfg is in api.ServicesDir, its runtime API at
-// api.HAProxySocket. A reload starts new workers and drops no connections.
+// Socket. A reload starts new workers and drops no connections.
 func Unit(image string) units.Unit {
 	const name = "haproxy.service"
-	sockets := path.Dir(api.HAProxySocket)
+	sockets := path.Dir(Socket)
 	s := container(name, image, sockets)
 	s.Description = "HAProxy in front of the Redis primaries"
 	s.Directory = strings.TrimPrefix(sockets, "/run/") // on a tmpfs, so a reboot deletes it

@@ -137,7 +137,7 @@ func (w *worker) follow(ctx context.Context) error {
 			}
 			now.holds = holdsEndpoint(w.Assigned())
 			w.report(now)
-			lb, err := haproxy.Reconcile(gctx, api.HAProxySocket, want)
+			lb, err := haproxy.Reconcile(gctx, haproxy.Socket, want)
 			now.lb = &lb
 			if err != nil {
 				now.lb = nil

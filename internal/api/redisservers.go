@@ -1,7 +1,12 @@
 package api
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +16,12 @@ import (
 const (
 	FirstServerPort = 30000
 	LastServerPort  = 31999
+)
+
+// Paths of the controller's API for Redis servers.
+const (
+	PathRedis     = "/v1/redis"      // POST or PUT RedisServerRequest, GET, GET ?name=NAME, DELETE ?name=NAME
+	PathRedisData = "/v1/redis/data" // GET ?name=NAME → its data, as a Redis file; POST (see RestoreServer) → nothing
 )
 
 // RedisServer is a Redis that somebody has requested. It has its own address and password, and is not part of the Redis
@@ -135,4 +146,46 @@ type RedisServerStatus struct {
 	// ReplicaNodes are the nodes of its replicas.
 	ReplicaNodes []string `json:"replicaNodes,omitempty"`
 	TLS          string   `json:"tls,omitempty"` // see RedisServer.TLSWith
+}
+
+// CreateRedis requests a Redis server. It returns before the server runs.
+func (c *Client) CreateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
+	var out RedisServerStatus
+	err := c.call(ctx, http.MethodPost, PathRedis, req, &out)
+	return out, wrap("create Redis server "+req.Name, err)
+}
+
+// UpdateRedis changes the memory of a Redis server. It returns before the server has restarted.
+func (c *Client) UpdateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
+	var out RedisServerStatus
+	err := c.call(ctx, http.MethodPut, PathRedis, req, &out)
+	return out, wrap("update Redis server "+req.Name, err)
+}
+
+// RedisServers describes the Redis server with the given name, or all without their passwords if it is empty.
+func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerStatus, error) {
+	var out []RedisServerStatus
+	err := c.call(ctx, http.MethodGet, PathRedis+"?name="+url.QueryEscape(name), nil, &out)
+	return out, wrap("find the Redis servers", err)
+}
+
+// DeleteRedis deletes a Redis server and its data. It returns before they are gone.
+func (c *Client) DeleteRedis(ctx context.Context, name string) error {
+	return wrap("delete Redis server "+name, c.call(ctx, http.MethodDelete, PathRedis+"?name="+url.QueryEscape(name), struct{}{}, &struct{}{}))
+}
+
+// ServerData returns the data of a Redis server, like Shard.
+func (c *Client) ServerData(ctx context.Context, name string) (io.ReadCloser, error) {
+	return c.download(ctx, PathRedisData+"?name="+url.QueryEscape(name))
+}
+
+// RestoreServer restores the keys of a Redis server, which it creates if it does not exist. open is as for Keys. If it is nil, the
+// controllers have the backup.
+func (c *Client) RestoreServer(ctx context.Context, backup string, s SavedServer, open func() (io.ReadCloser, error)) error {
+	text, _ := json.Marshal(s) // it is plain data
+	query := url.Values{"backup": {backup}, "server": {string(text)}, "stored": {strconv.FormatBool(open == nil)}}
+	if open == nil {
+		open = func() (io.ReadCloser, error) { return http.NoBody, nil }
+	}
+	return wrap("restore Redis server "+s.Name, c.upload(ctx, PathRedisData+"?"+query.Encode(), open))
 }
