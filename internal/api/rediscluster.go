@@ -31,9 +31,6 @@ type RedisSpec struct {
 	// Endpoint is the address of the load balancers, if clients must use it for all shards. Without it, clients connect to
 	// the members directly.
 	Endpoint string `json:"endpoint,omitempty"`
-	// Passwords are the SHA-256 of all valid passwords by secret, for those that are being replaced. The controllers add
-	// them.
-	Passwords map[string][]string `json:"-"`
 }
 
 // Defaults for Redis failover, in seconds.
@@ -125,6 +122,15 @@ type ShardMember struct {
 type Placement struct {
 	Redis     []RedisPlace `json:"redis"`     // the members of the Redis Cluster, sorted by shard, then node
 	Balancers []string     `json:"balancers"` // the nodes that may hold the endpoint's address
+}
+
+// Addresses returns the addresses of the members' nodes, by name.
+func (p Placement) Addresses() map[string]string {
+	addresses := map[string]string{}
+	for _, r := range p.Redis {
+		addresses[r.Node] = r.Address.Addr().String()
+	}
+	return addresses
 }
 
 // RedisPlace is where a member of the Redis Cluster runs.

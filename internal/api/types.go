@@ -126,6 +126,14 @@ type NodeRecord struct {
 	Layers bool `json:"layers,omitempty"`
 }
 
+// ClearCounters removes what changes with every heartbeat.
+func (r *NodeRecord) ClearCounters() {
+	r.LastHeartbeat = time.Time{}
+	for i := range r.Redis {
+		r.Redis[i].Offset = 0
+	}
+}
+
 // Deployment is what the nodes should run. It is derived from the spec and contains no secrets.
 type Deployment struct {
 	Stack    string        `json:"stack"`
@@ -142,6 +150,8 @@ type Deployment struct {
 	Disks map[string]Disk `json:"disks,omitempty"`
 	// Volumes contains the Location of each existing volume by its name. The controllers add them.
 	Volumes map[string]string `json:"-"`
+	// Passwords are the SHA-256 of all valid passwords by secret, for those that are being replaced. The controllers add them.
+	Passwords map[string][]string `json:"-"`
 	// Runs are due now. The controllers add them.
 	Runs []Run `json:"-"`
 	// Servers are the Redis servers on request. The controllers add them.
@@ -332,7 +342,7 @@ type Assigned struct {
 	Drained []string          `json:"drained,omitempty"` // as in a deployment
 	// Spares are the names of the spares that are part of the stack now.
 	Spares []string `json:"spares,omitempty"`
-	// Passwords are as in a RedisSpec.
+	// Passwords are as in a deployment.
 	Passwords map[string][]string `json:"passwords,omitempty"`
 	// Worked are the services from Compose files that worked last. They may have to run again.
 	Worked []Service `json:"worked,omitempty"`

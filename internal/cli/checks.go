@@ -132,14 +132,14 @@ func checkLeftovers(ctx context.Context, d *deps) finding {
 			return warn("unknown: "+err.Error(), "")
 		}
 		if len(left) > 0 {
-			return warn(fmt.Sprintf("stack %s has %s, but no state", name, kinds(left)), fmt.Sprintf("`devctl destroy -s %s` removes them, unless another user or DEVCTL_HOME owns them", name))
+			return warn(fmt.Sprintf("stack %s has %s, but no state", name, countLeftovers(left)), fmt.Sprintf("`devctl destroy -s %s` removes them, unless another user or DEVCTL_HOME owns them", name))
 		}
 	}
 	return ok("removed stacks left nothing behind")
 }
 
-// kinds counts leftovers, each a kind and a name: "8 containers, 1 network".
-func kinds(leftovers []string) string {
+// countLeftovers counts leftovers, each a kind and a name: "8 containers, 1 network".
+func countLeftovers(leftovers []string) string {
 	number := map[string]int{}
 	for _, left := range leftovers {
 		kind, _, _ := strings.Cut(left, " ")

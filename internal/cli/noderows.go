@@ -7,6 +7,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/progress"
+	"devctl/internal/kinds"
 	"devctl/stacks"
 )
 
@@ -70,13 +71,13 @@ func waitingFor(spec *stacks.Spec, st api.Status) string {
 			missing = append(missing, id.Name)
 		}
 	}
-	switch {
+	switch lacking := kinds.Lacks(st); {
 	case len(missing) > 0:
 		return strings.Join(missing, ", ") + " to join"
 	case len(busy) > 0:
 		return strings.Join(busy, ", ")
-	case st.Endpoint.Port > 0 && st.Redis.State != "ok":
-		return fmt.Sprintf("the Redis cluster to form: %s, %d of 16384 slots", orNone(st.Redis.State), st.Redis.SlotsAssigned)
+	case lacking != "":
+		return lacking
 	case st.Endpoint.Holder == "":
 		return "a worker to take the endpoint's address"
 	case len(st.Problems) > 0:

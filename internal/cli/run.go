@@ -13,6 +13,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
+	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -258,7 +259,7 @@ func onStack(d *deps, outputs func() (*stacks.Outputs, error), use func(ops.Stac
 
 // withCopies says how Redis gets more copies, if an operation failed because of the only one.
 func withCopies(d *deps, err error) error {
-	if only := (*ops.OnlyCopyError)(nil); errors.As(err, &only) {
+	if only := (*rediscluster.OnlyCopyError)(nil); errors.As(err, &only) {
 		return fmt.Errorf("%w: set devctl:redis.replicas above 0, run %q, then try again", err, d.command("deploy"))
 	}
 	return err

@@ -114,7 +114,7 @@ func (d *deps) mustBeEmpty(ctx context.Context, project *stacks.Project, state s
 		return ops.WithNext(fmt.Errorf("look for resources of stack %q on this machine, nothing was removed: %w", stack, err), d.command("doctor"))
 	}
 	if len(left) > 0 {
-		return ops.WithNext(errors.New("stack "+stack+" still has "+kinds(left)+", nothing was removed"), next)
+		return ops.WithNext(errors.New("stack "+stack+" still has "+countLeftovers(left)+", nothing was removed"), next)
 	}
 	return nil
 }

@@ -5,11 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -17,6 +15,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/plan"
 )
@@ -25,15 +24,16 @@ import (
 // write anything into its record. So a record only counts for the state of what is assigned to its node.
 func (s *state) correct() {
 	s.elsewhere = map[string]string{}
-	balancers := s.balancers()
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		plain(&n.ID, &n.Version, &n.Config, &n.Trust, (*string)(&n.Role), &n.Zone, &n.Address)
 		n.Identity, n.ID = s.identity(*n)
-		n.HoldsEndpoint = n.HoldsEndpoint && slices.Contains(balancers, n.Name)
-		n.Redis = slices.DeleteFunc(n.Redis, func(r api.RedisInstance) bool {
-			return !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Node == n.Name && a.Shard > 0 && a.Shard == r.Shard })
-		})
+		n.HoldsEndpoint = n.HoldsEndpoint && slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Node == n.Name && balancer.Runs(a) })
+		for _, k := range kinds.All {
+			if k.Correct != nil {
+				k.Correct(n, s.assignments)
+			}
+		}
 	}
 }
 
@@ -54,11 +54,7 @@ func (s *state) identity(n api.NodeRecord) (api.Identity, string) {
 	if t := s.told.Nodes[n.Name]; t.Elastic != nil { // its name belongs to one machine
 		return *t.Elastic, t.ID
 	}
-	for _, r := range s.placement.Redis { // its data moves to other nodes
-		if r.Node == n.Name {
-			n.Address = r.Address.Addr().String()
-		}
-	}
+	n.Address = cmp.Or(s.placement.Addresses()[n.Name], n.Address) // its data moves to other nodes
 	return n.Identity, n.ID
 }
 
@@ -74,40 +70,17 @@ func plain(texts ...*string) {
 	}
 }
 
-// balancers returns the nodes that are load balancers.
-func (s state) balancers() []string {
-	var out []string
-	for _, a := range s.assignments {
-		if balancer.Runs(a) {
-			out = append(out, a.Node)
-		}
-	}
-	slices.SortFunc(out, plan.CompareNames)
-	return out
-}
-
 // placed returns where Redis and the load balancers are.
 func (s state) placed() api.Placement {
-	addresses := map[string]string{} // by node
-	for _, r := range s.placement.Redis {
-		addresses[r.Node] = r.Address.Addr().String()
-	}
+	addresses := s.placement.Addresses()
 	for _, n := range s.nodes {
 		addresses[n.Name] = n.Address
 	}
 	for _, n := range s.deployment.Nodes {
 		addresses[n.Name] = n.Address
 	}
-	p := api.Placement{Redis: []api.RedisPlace{}, Balancers: append([]string{}, s.balancers()...)}
-	for _, a := range s.assignments {
-		if address, err := netip.ParseAddr(addresses[a.Node]); a.Shard > 0 && err == nil {
-			p.Redis = append(p.Redis, api.RedisPlace{Node: a.Node, Shard: a.Shard, Address: netip.AddrPortFrom(address, uint16(api.RedisPort(a.Shard)))})
-		}
-	}
-	slices.SortFunc(p.Redis, func(a, b api.RedisPlace) int {
-		return cmp.Or(cmp.Compare(a.Shard, b.Shard), plan.CompareNames(a.Node, b.Node))
-	})
-	return p
+	_, sorted := plan.Sorted(*s.deployment, s.assignments)
+	return balancer.Placement(sorted, addresses)
 }
 
 // publishPlacement stores where Redis and the load balancers are, if that has changed. Load balancers send clients to no
@@ -119,10 +92,10 @@ func (l *leader) publishPlacement(ctx context.Context, s state) error {
 	}
 	text, err := json.Marshal(p)
 	if err != nil {
-		return fmt.Errorf("encode where Redis is: %w", err)
+		return fmt.Errorf("encode the placement: %w", err)
 	}
 	if err := l.write(ctx, clientv3.OpPut(discovery.PlacementKey, string(text))); err != nil {
-		return fmt.Errorf("store where Redis is: %w", err)
+		return fmt.Errorf("store the placement: %w", err)
 	}
 	return nil
 }
@@ -138,10 +111,7 @@ func matters(beats map[string]string, e *clientv3.Event) bool {
 	if json.Unmarshal(e.Kv.Value, &r) != nil || r.Name == "" || key != discovery.NodeKey(r.Name) {
 		return true
 	}
-	r.LastHeartbeat = time.Time{}
-	for i := range r.Redis {
-		r.Redis[i].Offset = 0
-	}
+	r.ClearCounters()
 	text, err := json.Marshal(r)
 	if err != nil || beats[key] == string(text) {
 		return err != nil

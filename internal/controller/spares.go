@@ -111,7 +111,7 @@ func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, er
 		for _, n := range s.deployment.Spares {
 			switch was, is := slices.Contains(s.spares, n.Name), slices.Contains(next, n.Name); {
 			case is && !was:
-				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: Redis servers need more room"})
+				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: " + containers.SpareReason})
 			case was && !is:
 				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
 			}

@@ -18,6 +18,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 	"devctl/internal/plan"
@@ -237,7 +238,7 @@ const missedBeat = 4 * time.Second
 func (s state) target() api.Deployment {
 	live, silent := s.around()
 	d := kind.Complete(plan.Expected(s.deployment.WithSpares(s.expectedSpares()), live, silent, s.assignments), s.values)
-	d.Volumes, d.Runs, d.Redis.Passwords = s.volumes, s.runs.Due, s.passwords.valid()
+	d.Volumes, d.Runs, d.Passwords = s.volumes, s.runs.Due, s.passwords.valid()
 	d.Sizes, d.Drained = map[string]int64{}, s.drained()
 	for _, n := range d.Nodes {
 		record, responds := s.node(n.Name)
@@ -254,15 +255,17 @@ func (s state) target() api.Deployment {
 }
 
 // memoryForServices returns how many bytes services may reserve on a node. A data node keeps half of its memory free, because
-// Redis may hold its data twice while it saves it. The Redis Cluster's members come first.
+// Redis may hold its data twice while it saves it.
 func (s state) memoryForServices(n api.NodeRecord) int64 {
 	if n.Role != api.RoleData {
 		return int64(n.Memory)
 	}
 	size := int64(n.Memory) / 2
-	for _, a := range s.assignments {
-		if a.Node == n.Name && a.Shard > 0 {
-			size -= s.deployment.Redis.MaxMemory
+	for _, k := range kinds.All {
+		for _, a := range s.assignments {
+			if a.Node == n.Name && k.Reserves != nil {
+				size -= k.Reserves(s.deployment, a)
+			}
 		}
 	}
 	return max(1, size) // 0 would mean that it is unknown

@@ -63,7 +63,7 @@ func startRedis(t *testing.T, spec api.RedisSpec, network string) api.RedisStatu
 		self := api.Identity{Name: fmt.Sprint("data-", node), Zone: string("abc"[node%3]), Address: fmt.Sprint(network, ".", node)}
 		base := filepath.Join(root, self.Name)
 		place := strings.NewReplacer(api.ServicesDir, base, api.DataDir, base, "bind "+self.Address+" 127.0.0.1", "bind "+self.Address)
-		files, dirs := redis.Files(spec, shard, self)
+		files, dirs := redis.Files(spec, shard, self, nil)
 		if err := os.MkdirAll(place.Replace(dirs[0].Path), 0o700); err != nil {
 			t.Fatal(err)
 		}

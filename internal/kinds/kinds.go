@@ -37,3 +37,25 @@ func ServiceOf(a api.Assignment) string {
 		return api.ServiceBalancer
 	}
 }
+
+// Lacks returns the first thing that a service waits for before it serves all its data, or "".
+func Lacks(st api.Status) (out string) {
+	for _, k := range All {
+		if k.Lacks != nil {
+			out = cmp.Or(out, k.Lacks(st))
+		}
+	}
+	return out
+}
+
+// Needs reports whether a service cannot do without the node now. The error says why waiting will not help.
+func Needs(st api.Status, node api.Identity) (bool, error) {
+	for _, k := range All {
+		if k.Needs != nil && k.Role == node.Role {
+			if needed, err := k.Needs(st, node.Name); needed {
+				return true, err
+			}
+		}
+	}
+	return false, nil
+}

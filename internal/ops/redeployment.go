@@ -123,10 +123,9 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	}
 	r := redeployment(want, now)
 	r.Unknowns = unknowns
-	// The controllers do not show Redis to operators, so all of it seems to be new.
-	redis := func(a api.Assignment) bool { return a.Shard > 0 }
-	r.After = slices.DeleteFunc(r.After, redis)
-	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return redis(op.Assignment) })
+	// The controllers do not show the copies of shards to operators, so all of them seem to be new.
+	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
+	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
 	r.Obstacles = append(r.Obstacles, refusals(now, services)...)
 	return r
 }
@@ -180,7 +179,7 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	// Runs of services that end by themselves come and go without a deployment.
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
-	want.Volumes, want.Servers, want.Redis.Passwords = now.Volumes, now.Servers, now.Passwords
+	want.Volumes, want.Servers, want.Passwords = now.Volumes, now.Servers, now.Passwords
 	want.Sizes, want.Drained = now.Sizes, now.Drained
 	r := Redeployment{Before: before, After: slices.Clone(before), Operations: plan.Assignments(want, before), Obstacles: plan.Obstacles(want, before)}
 	r.ServicesAfter = want.Services

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds"
 )
 
 // Controllers is the part of the controllers' API that operations use.
@@ -134,16 +135,6 @@ func problems(st api.Status) string {
 	return b.String()
 }
 
-// OnlyCopyError means that a data node cannot be replaced, because no other node will ever copy its data.
-type OnlyCopyError struct {
-	Node  string
-	Slots []string
-}
-
-func (e *OnlyCopyError) Error() string {
-	return fmt.Sprintf("%s has the only copy of the Redis slots %s, so it was not changed", e.Node, strings.Join(e.Slots, ", "))
-}
-
 // WaitReplaceable waits until the other nodes can do without this one. This way, devctl never takes down two members of
 // one service at once.
 func (s Stack) WaitReplaceable(ctx context.Context, node api.Identity) (api.Status, error) {
@@ -151,10 +142,8 @@ func (s Stack) WaitReplaceable(ctx context.Context, node api.Identity) (api.Stat
 		who: node.Name, until: "it can be replaced safely", timeout: healTimeout,
 		fits: func(st api.Status) bool { return replaceable(st, node) },
 		vain: func(st api.Status) error {
-			if slots := onlyOn(st, node); len(slots) > 0 {
-				return &OnlyCopyError{Node: node.Name, Slots: slots}
-			}
-			return nil
+			_, err := kinds.Needs(st, node)
+			return err
 		},
 	})
 }
@@ -174,9 +163,12 @@ func healthyWith(st api.Status, node api.Identity) bool {
 	return ready(st, node.Name) && n.Starting == 0 && (st.Healthy || st.Deployed == "")
 }
 
-// replaceable reports whether the other nodes can do without this one. etcd keeps its quorum, every shard keeps a copy in
-// sync, and another node can hold the endpoint. The node itself may be broken, because replacing it is the repair.
+// replaceable reports whether the other nodes can do without this one. etcd keeps its quorum, no service needs
+// it, and another node can hold the endpoint. The node itself may be broken, because replacing it is the repair.
 func replaceable(st api.Status, node api.Identity) bool {
+	if needed, _ := kinds.Needs(st, node); needed {
+		return false
+	}
 	switch node.Role {
 	case api.RoleMain:
 		others := st.Etcd.Healthy
@@ -185,33 +177,12 @@ func replaceable(st api.Status, node api.Identity) bool {
 		}
 		return others > st.Etcd.Members/2
 	case api.RoleData:
-		elsewhere := func(m api.ShardMember) bool { return m.InSync && m.Node != "" && m.Node != node.Name }
-		if len(st.Redis.Shards) == 0 {
-			return st.Endpoint.Port == 0 // there is no Redis Cluster; otherwise its shards are not known
-		}
-		return !slices.ContainsFunc(st.Redis.Shards, func(s api.ShardStatus) bool {
-			return !elsewhere(s.Primary) && !slices.ContainsFunc(s.Replicas, elsewhere)
-		})
+		return true
 	default:
 		other := func(n api.NodeStatus) bool { return n.Role == node.Role && n.Name != node.Name && !n.Spare }
 		return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
 			slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })
 	}
-}
-
-// onlyOn returns the slots that no other data node will ever copy: the stack is healthy and settled, and there is still
-// no copy.
-func onlyOn(st api.Status, node api.Identity) []string {
-	if node.Role != api.RoleData || !st.Healthy || !st.Settled {
-		return nil
-	}
-	var slots []string
-	for _, s := range st.Redis.Shards {
-		if s.Primary.Node == node.Name && len(s.Replicas) == 0 {
-			slots = append(slots, s.Slots)
-		}
-	}
-	return slots
 }
 
 func ready(st api.Status, node string) bool {

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
+	"devctl/internal/kinds"
 )
 
 // strays returns the stack's strays, and what deletes them.
@@ -94,7 +95,7 @@ func (s Stack) CheckUnused(ctx context.Context, strays []driver.Stray) error {
 			return fmt.Errorf("%s has joined the stack, and may have data", n.Name)
 		}
 	}
-	if st.Endpoint.Port > 0 && st.Redis.State != "ok" {
+	if kinds.Lacks(st) != "" {
 		return errors.New("the other nodes do not have all data")
 	}
 	return nil

@@ -19,7 +19,8 @@ func DataFolder(shard int) string { return path.Join(api.DataDir, fmt.Sprintf("r
 
 // Files returns the configuration of the member of the given shard (1-based) on node self, and the directories that it
 // needs. Only Redis can read them, because the written files contain passwords and their hashes.
-func Files(spec api.RedisSpec, shard int, self api.Identity) (files, dirs []api.File) {
+// valid is Deployment.Passwords.
+func Files(spec api.RedisSpec, shard int, self api.Identity, valid map[string][]string) (files, dirs []api.File) {
 	unit := fmt.Sprintf("redis-%d", shard)
 	folder := path.Join(api.ServicesDir, unit+".service")
 	data := DataFolder(shard)
@@ -28,7 +29,7 @@ func Files(spec api.RedisSpec, shard int, self api.Identity) (files, dirs []api.
 	}
 	files = []api.File{
 		file("redis.conf", config(spec, shard, self, data, path.Join(folder, "users.acl"))),
-		file("users.acl", users(spec.Passwords)),
+		file("users.acl", users(valid)),
 	}
 	return files, []api.File{{Path: data, Mode: 0o700, UID: UID, GID: GID}}
 }
@@ -126,7 +127,7 @@ func allowElection(allow bool) command {
 	return command{"CONFIG", "SET", "cluster-replica-no-failover", forbid}
 }
 
-// users returns the text of the ACL file. AUTH, HELLO and QUIT need no permission. valid is RedisSpec.Passwords.
+// users returns the text of the ACL file. AUTH, HELLO and QUIT need no permission. valid is Deployment.Passwords.
 func users(valid map[string][]string) string {
 	user := func(name, secret string, rules ...string) string {
 		hashes := valid[secret]

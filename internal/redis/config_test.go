@@ -24,7 +24,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	spec := api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	files, dirs := Files(spec, 2, api.Identity{Stack: "local", Name: "data-1", Role: api.RoleData, Zone: "a", Address: "198.18.0.101"})
+	files, dirs := Files(spec, 2, api.Identity{Stack: "local", Name: "data-1", Role: api.RoleData, Zone: "a", Address: "198.18.0.101"}, nil)
 	for _, f := range files {
 		golden := filepath.Join("testdata", filepath.Base(f.Path))
 		if *update {

@@ -32,13 +32,13 @@ func TestPasswordsChangeWhileClientsWork(t *testing.T) {
 	set := func(creds Credentials, valid func(secret string) []string) {
 		t.Helper()
 		spec := c.spec
-		spec.Passwords = map[string][]string{}
+		hashes := map[string][]string{}
 		for _, secret := range users {
 			for _, one := range valid(secret) {
-				spec.Passwords[secret] = append(spec.Passwords[secret], hash(one))
+				hashes[secret] = append(hashes[secret], hash(one))
 			}
 		}
-		files, _ := Files(spec, 1, api.Identity{Name: "data-1", Address: network + ".1"})
+		files, _ := Files(spec, 1, api.Identity{Name: "data-1", Address: network + ".1"}, hashes)
 		for i := range files {
 			files[i].Content = strings.ReplaceAll(files[i].Content, "${secret:"+api.SecretRedisReplication+"}", valid(api.SecretRedisReplication)[0])
 		}
@@ -110,18 +110,18 @@ func TestRenews(t *testing.T) {
 	t.Parallel()
 	spec := api.RedisSpec{Shards: 3, MaxMemory: 16 << 20}
 	two := spec
-	two.Passwords = map[string][]string{api.SecretRedisApp: {hash("one"), hash("two")}}
+	both := map[string][]string{api.SecretRedisApp: {hash("one"), hash("two")}}
 	two.Endpoint = "198.18.0.10"
 	larger := two
 	larger.MaxMemory *= 2
-	text := func(spec api.RedisSpec, replication string) string {
-		files, _ := Files(spec, 1, api.Identity{Name: "data-1", Address: "198.18.0.101"})
+	text := func(spec api.RedisSpec, valid map[string][]string, replication string) string {
+		files, _ := Files(spec, 1, api.Identity{Name: "data-1", Address: "198.18.0.101"}, valid)
 		return strings.ReplaceAll(fill(files[0].Content+files[1].Content), password(api.SecretRedisReplication), replication)
 	}
-	if !Renews(text(spec, "one"), text(two, "two")) {
+	if !Renews(text(spec, nil, "one"), text(two, both, "two")) {
 		t.Error("other passwords and another endpoint need a restart")
 	}
-	if Renews(text(spec, "one"), text(larger, "one")) {
+	if Renews(text(spec, nil, "one"), text(larger, both, "one")) {
 		t.Error("more memory needs no restart")
 	}
 }
@@ -154,7 +154,7 @@ func TestClientsLearnTheEndpoint(t *testing.T) {
 	const endpoint = "198.18.0.10"
 	c.spec.Endpoint = endpoint
 	for _, m := range c.members {
-		files, _ := Files(c.spec, m.Shard, api.Identity{Name: m.Node, Address: strings.Split(m.Address, ":")[0]})
+		files, _ := Files(c.spec, m.Shard, api.Identity{Name: m.Node, Address: strings.Split(m.Address, ":")[0]}, nil)
 		if err := Renew(t.Context(), m.Address, adminCreds, files[:1]); err != nil {
 			t.Fatal(err)
 		}

@@ -76,7 +76,7 @@ func loopback() string {
 func newServer(t *testing.T, root string, spec api.RedisSpec, shard int, node, address string) *server {
 	t.Helper()
 	base := filepath.Join(root, node)
-	files, dirs := Files(spec, shard, api.Identity{Name: node, Address: address})
+	files, dirs := Files(spec, shard, api.Identity{Name: node, Address: address}, nil)
 	place := strings.NewReplacer(api.ServicesDir, filepath.Join(base, "services"), api.DataDir, filepath.Join(base, "data"),
 		"bind "+address+" 127.0.0.1", "bind "+address)
 	s := &server{t: t, address: fmt.Sprintf("%s:%d", address, api.RedisPort(shard)), data: place.Replace(dirs[0].Path)}

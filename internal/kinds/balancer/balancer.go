@@ -4,6 +4,7 @@ package balancer
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"devctl/internal/api"
@@ -50,6 +51,20 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 // Nodes returns the load balancers.
 func Nodes(d api.Deployment, current []api.Assignment) []api.Identity {
 	return choose(d.Balancer.Instances, kind.Group(d.Regular(d.Nodes), api.RoleWorker), current)
+}
+
+// Placement returns what the load balancers must know about other nodes. addresses are those of the nodes, by name.
+func Placement(sorted []api.Assignment, addresses map[string]string) api.Placement {
+	p := api.Placement{Redis: []api.RedisPlace{}, Balancers: []string{}}
+	for _, a := range sorted {
+		if Runs(a) {
+			p.Balancers = append(p.Balancers, a.Node)
+		}
+		if address, err := netip.ParseAddr(addresses[a.Node]); a.Shard > 0 && err == nil {
+			p.Redis = append(p.Redis, api.RedisPlace{Node: a.Node, Shard: a.Shard, Address: netip.AddrPortFrom(address, uint16(api.RedisPort(a.Shard)))})
+		}
+	}
+	return p
 }
 
 // choose returns the workers that run HAProxy. It keeps the current ones and adds the first others until there are enough.

@@ -7,6 +7,8 @@ import (
 )
 
 const (
+	// SpareReason tells users why a spare starts.
+	SpareReason = "Redis servers need more room"
 	// minRoom is the least memory that the stack keeps free for the next Redis server.
 	minRoom = 64 << 20
 	// copiesApart is how many copies of a server are worth a node each. More copies may share nodes.

@@ -11,8 +11,8 @@ import (
 	"devctl/internal/api"
 )
 
-// Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. They get
-// sorted nodes and assignments.
+// Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. Units, Obstacles
+// and Status get sorted nodes and assignments.
 type Kind struct {
 	// Role is the role of the nodes that may read Secrets and run Attend.
 	Role    api.Role
@@ -28,6 +28,14 @@ type Kind struct {
 	Rollout func(service string) Rollout
 	// Status returns what the state of the units does not say.
 	Status func(v View) Status
+	// Lacks says what the service waits for before it serves all its data, or returns "".
+	Lacks func(st api.Status) string
+	// Needs reports whether the service cannot do without a node of Role now. The error says why waiting will not help.
+	Needs func(st api.Status, node string) (bool, error)
+	// Reserves returns the bytes of memory that an assignment takes before services get any. It returns 0 for those of other kinds.
+	Reserves func(d *api.Deployment, a api.Assignment) int64
+	// Correct removes what a record says about units that are not assigned to its node.
+	Correct func(n *api.NodeRecord, current []api.Assignment)
 	// Attend looks after the service on a node until ctx ends, and returns the cause.
 	Attend func(ctx context.Context, n Node) error
 	// Renews reports whether a running unit can get the new content of a file, or of its unit file, without a restart. Renew then

@@ -18,11 +18,18 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
 	for _, m := range p.place(current) {
 		unit := redis.MemberUnit(m.shard, d.Images.Redis)
-		files, dirs := redis.Files(d.Redis, m.shard, p.node(m.node))
+		files, dirs := redis.Files(d.Redis, m.shard, p.node(m.node), d.Passwords)
 		a := api.Assignment{Node: m.node, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Shard: m.shard, Service: api.ServiceRedis}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Redis, Reason: m.reason})
 	}
 	return out
+}
+
+func reserves(d *api.Deployment, a api.Assignment) int64 {
+	if a.Shard == 0 {
+		return 0
+	}
+	return d.Redis.MaxMemory
 }
 
 // obstacles returns the shards that would lose their data.

@@ -27,6 +27,10 @@ var Kind = kind.Kind{
 	Units:     place,
 	Obstacles: obstacles,
 	Status:    status,
+	Lacks:     lacks,
+	Needs:     needs,
+	Reserves:  reserves,
+	Correct:   correct,
 	Attend:    attend,
 	Renews: func(a api.Assignment, before, after string) bool {
 		return a.Shard > 0 && redis.Renews(before, after)

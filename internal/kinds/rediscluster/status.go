@@ -1,6 +1,7 @@
 package rediscluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -135,4 +136,46 @@ func line(v kind.View, lags bool) kind.Line {
 		}
 	}
 	return kind.Line{About: "redis", Event: api.Event{Level: level, Message: "Redis: " + text}}
+}
+
+func correct(n *api.NodeRecord, current []api.Assignment) {
+	n.Redis = slices.DeleteFunc(n.Redis, func(r api.RedisInstance) bool {
+		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && a.Shard > 0 && a.Shard == r.Shard })
+	})
+}
+
+func lacks(st api.Status) string {
+	if st.Endpoint.Port == 0 || st.Redis.State == "ok" {
+		return ""
+	}
+	return fmt.Sprintf("the Redis cluster to form: %s, %d of %d slots", cmp.Or(st.Redis.State, "none"), st.Redis.SlotsAssigned, Slots)
+}
+
+// needs reports whether a shard has no copy in sync on another node. If the stack is healthy and settled, no other copy will come.
+func needs(st api.Status, node string) (needed bool, err error) {
+	if len(st.Redis.Shards) == 0 {
+		return st.Endpoint.Port > 0, nil // there is a cluster, but its shards are not known
+	}
+	elsewhere := func(m api.ShardMember) bool { return m.InSync && m.Node != "" && m.Node != node }
+	var only []string
+	for _, s := range st.Redis.Shards {
+		needed = needed || !elsewhere(s.Primary) && !slices.ContainsFunc(s.Replicas, elsewhere)
+		if s.Primary.Node == node && len(s.Replicas) == 0 {
+			only = append(only, s.Slots)
+		}
+	}
+	if len(only) > 0 && st.Healthy && st.Settled {
+		return true, &OnlyCopyError{Node: node, Slots: only}
+	}
+	return needed, nil
+}
+
+// OnlyCopyError means that a data node cannot be replaced, because no other node will ever copy its data.
+type OnlyCopyError struct {
+	Node  string
+	Slots []string
+}
+
+func (e *OnlyCopyError) Error() string {
+	return fmt.Sprintf("%s has the only copy of the Redis slots %s, so it was not changed", e.Node, strings.Join(e.Slots, ", "))
 }
