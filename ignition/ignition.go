@@ -73,8 +73,8 @@ const (
 
 	// Redis forks to rewrite its append-only file. Without overcommit, the kernel refuses the fork when Redis uses half
 	// of the memory (redis.io, "Redis administration").
-	sysctlFile    = "/etc/sysctl.d/50-devctl.conf"
-	sysctlOfRedis = "vm.overcommit_memory = 1\n"
+	sysctlFile = "/etc/sysctl.d/50-devctl.conf"
+	overcommit = "vm.overcommit_memory = 1\n"
 )
 
 // Role renders the public config of a role.
@@ -103,7 +103,7 @@ func Role(c RoleConfig) (Rendered, error) {
 	case api.RoleMain:
 		out.Storage.Directories = append(slices.Clone(directories), directory{api.EtcdDataDir, 0o700})
 	case api.RoleData:
-		out.Storage.Files = append(out.Storage.Files, newFile(sysctlFile, 0o644, sysctlOfRedis))
+		out.Storage.Files = append(out.Storage.Files, newFile(sysctlFile, 0o644, overcommit))
 	}
 	if c.Machine != "" {
 		out.Storage.Files = append(out.Storage.Files, newFile(machineFile, 0o644, c.Machine))

@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/facts"
 )
 
 // Suite is the Debian release of all images.
@@ -24,6 +25,9 @@ const Suite = "bookworm"
 
 // Etcd is the name of the one image that only runs static programs.
 const Etcd = "etcd"
+
+// Proxy is the name of the image that every node with a stack's own services needs.
+const Proxy = "haproxy"
 
 // DaemonBinary is the name of the node daemon in the folder of binaries.
 const DaemonBinary = "devctld"
@@ -68,9 +72,16 @@ var services = []struct {
 	binaries []string
 }{
 	{Etcd, []string{"etcd", "etcdctl"}},
-	{"haproxy", nil},
+	{Proxy, nil},
 	{"keepalived", nil},
 	{"redis", nil},
+}
+
+// OfRole are the images that the machines of a role run.
+var OfRole = map[api.Role][]string{
+	api.RoleMain:   {Etcd},
+	api.RoleWorker: {Proxy, "keepalived"},
+	api.RoleData:   {"redis"},
 }
 
 // Load reads the sources of all images. bin contains the binaries that devctl builds itself: devctld, etcd and etcdctl.
@@ -203,6 +214,13 @@ func Hash(parent string, files []File) string {
 	return hex.EncodeToString(h.Sum(nil))[:12]
 }
 
+// On returns a copy without the services that no node on the cloud runs. Without VRRP, the load balancers elect one of them in etcd.
+func (s *Set) On(cloud facts.Cloud) *Set {
+	set := *s
+	set.Services = slices.DeleteFunc(slices.Clone(s.Services), func(i Image) bool { return i.Name == "keepalived" && cloud.BlocksVRRP })
+	return &set
+}
+
 // Refs returns the references of the services' images.
 func (s *Set) Refs() []string {
 	refs := make([]string, len(s.Services))
@@ -226,5 +244,5 @@ func (s *Set) Etcd() string { return s.Ref(Etcd) }
 
 // Deployed returns the images of the deployed services.
 func (s *Set) Deployed() api.ServiceImages {
-	return api.ServiceImages{Redis: s.Ref("redis"), HAProxy: s.Ref("haproxy"), Keepalived: s.Ref("keepalived")}
+	return api.ServiceImages{Redis: s.Ref("redis"), HAProxy: s.Ref(Proxy), Keepalived: s.Ref("keepalived")}
 }

@@ -174,8 +174,13 @@ func (s *Spec) EndpointAddress() string {
 	return s.plan().at(endpointOffset)
 }
 
-// RedisPort returns the endpoint's port for Redis clients, or 0 if the stack has no Redis.
-func (s *Spec) RedisPort() int {
+// OptionalPorts returns the endpoint's ports that users can turn off, with their keys in the spec.
+func (s *Spec) OptionalPorts() map[int]string {
+	return map[int]string{s.Page.Port: "devctl:page", s.MrRedis.Port: "devctl:mrRedis"}
+}
+
+// EndpointPort returns the endpoint's port for Redis clients, or 0 if the stack has no Redis.
+func (s *Spec) EndpointPort() int {
 	if s.Redis.Shards == 0 {
 		return 0
 	}
@@ -225,7 +230,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		endpoint.Platform = api.Platform(s.Provider)
 		workers = &api.ElasticWorkers{Network: s.Network.CIDR, Min: s.Nodes.Worker.Min}
 		if out != nil {
-			endpoint.Address = out.Redis.Address
+			endpoint.Address = out.Endpoint.Address
 			for i, node := range nodes {
 				nodes[i].Address = cmp.Or(node.Address, out.Nodes[node.Name])
 			}
@@ -245,7 +250,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		MaxLag:        s.Redis.Failover.MaxLag.Seconds(),
 		MaxWait:       s.Redis.Failover.MaxWait.Seconds(),
 	}
-	balancer := api.BalancerSpec{Instances: min(balancers, s.Nodes.Worker.Min), Port: s.RedisPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
+	balancer := api.BalancerSpec{Instances: min(balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
 	if balancer.Shards = s.ShardPorts(); balancer.Shards > 0 {
 		redis.Endpoint = endpoint.Address
 	}

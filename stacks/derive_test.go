@@ -195,7 +195,7 @@ func TestDeployment(t *testing.T) {
 // TestCloudDeployment checks that values from the cloud come from the outputs, and that the number of workers varies.
 func TestCloudDeployment(t *testing.T) {
 	t.Parallel()
-	out := &Outputs{Redis: RedisOutput{Address: "203.0.113.7"}, EndpointID: "the-id", Nodes: map[string]string{"main-1": "10.10.0.7"}}
+	out := &Outputs{Endpoint: EndpointOutput{Address: "203.0.113.7"}, EndpointID: "the-id", Nodes: map[string]string{"main-1": "10.10.0.7"}}
 	sources := map[string]string{
 		ProviderAWS:          "s3://devctl-local-local-devctl-test/images",
 		ProviderDigitalOcean: "https://devctl-local-local-devctl-test.fra1.digitaloceanspaces.com/images",

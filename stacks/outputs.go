@@ -1,6 +1,7 @@
 package stacks
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -21,7 +22,7 @@ type Outputs struct {
 	AdminKey    string            `json:"adminKey"`             // secret
 	Secrets     map[string]string `json:"secrets"`              // by the api.Secret… names; all are secret
 	ServiceKey  string            `json:"serviceKey,omitempty"` // secret; the generated secrets of services depend on it
-	Redis       RedisOutput       `json:"redis"`
+	Endpoint    EndpointOutput    `json:"redis"`                // existing states have this key, also without Redis
 	StatsURL    string            `json:"statsUrl"`
 	// EndpointID identifies the endpoint's address when a load balancer asks the cloud to move it, see
 	// components.Endpoint.
@@ -57,14 +58,18 @@ func (o *Outputs) ClientTLS(mode string) *tls.Config {
 	return config
 }
 
+// VaultKey returns ServiceKey, or what an older stack uses in its place.
+func (o *Outputs) VaultKey() string { return cmp.Or(o.ServiceKey, o.Secrets[api.SecretRedisAdmin]) }
+
 // AccessKey is an access key for a bucket.
 type AccessKey struct {
 	ID     string `json:"id"`
 	Secret string `json:"secret"`
 }
 
-// RedisOutput contains the connection data for a Redis client. The password is Outputs.Secrets[api.SecretRedisApp].
-type RedisOutput struct {
+// EndpointOutput is the address of all services, and how Redis clients log in there. Their password is
+// Outputs.Secrets[api.SecretRedisApp].
+type EndpointOutput struct {
 	Address  string `json:"address"`
 	Port     int    `json:"port"` // 0 if the stack has no Redis
 	Username string `json:"username"`
@@ -98,7 +103,7 @@ func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
 	authority, endpoint := from.authority, from.endpoint
 	redis := pulumi.Map{
 		"address":  endpoint.Address,
-		"port":     pulumi.Int(s.RedisPort()),
+		"port":     pulumi.Int(s.EndpointPort()),
 		"username": pulumi.String(api.RedisUserApp),
 	}
 	if s.Endpoint.TLS != "" {
@@ -171,7 +176,7 @@ func DecodeOutputs(values map[string]any) (*Outputs, error) {
 		return nil, fmt.Errorf("decode stack outputs: %w", err)
 	}
 	complete := len(o.Controllers) > 0 && o.CACert != "" && o.AdminCert != "" && o.AdminKey != "" &&
-		o.Redis.Address != "" && o.StatsURL != "" &&
+		o.Endpoint.Address != "" && o.StatsURL != "" &&
 		!slices.ContainsFunc(secretNames(), func(name string) bool { return o.Secrets[name] == "" })
 	if !complete {
 		return nil, fmt.Errorf("the stack's outputs are incomplete: its last update did not finish; run `devctl up`")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"devctl/components"
+	"devctl/images"
 	"devctl/internal/api"
 )
 
@@ -72,13 +73,6 @@ func endpointPolicy(o Options) string {
 	return policy(statements...)
 }
 
-// servicesOf are the services that the machines of a role run.
-var servicesOf = map[api.Role][]string{
-	api.RoleMain:   {"etcd"},
-	api.RoleWorker: {"haproxy", "keepalived"},
-	api.RoleData:   {"redis"},
-}
-
 // rolePolicy returns the permissions of a role's machines. allocation is the ID of the endpoint's Elastic IP.
 func rolePolicy(o Options, stack string, role api.Role, allocation string, more ...statement) string {
 	statements := []statement{{
@@ -88,7 +82,7 @@ func rolePolicy(o Options, stack string, role api.Role, allocation string, more 
 			objectsARN(o.Bucket, folderConfig+"/"+string(role)+"/"),
 		},
 	}}
-	for _, service := range servicesOf[role] { // all versions of it
+	for _, service := range images.OfRole[role] { // all versions of it
 		statements[0].Resource = append(statements[0].Resource, objectsARN(o.Bucket, components.FolderImages+"/"+service+"-"))
 	}
 	if role == api.RoleWorker { // they run the stack's own services
@@ -149,7 +143,7 @@ func rolePolicy(o Options, stack string, role api.Role, allocation string, more 
 func diskRights(o Options, stack string) []statement {
 	return []statement{{
 		Sid: "RunServices", Effect: "Allow", Action: []string{"s3:GetObject"},
-		Resource: []string{objectsARN(o.Bucket, components.FolderImages+"/haproxy-"), objectsARN(o.Bucket, api.BucketServices+"/")},
+		Resource: []string{objectsARN(o.Bucket, components.FolderImages+"/"+images.Proxy+"-"), objectsARN(o.Bucket, api.BucketServices+"/")},
 	}, {
 		Sid: "AttachDisk", Effect: "Allow", Action: []string{"ec2:AttachVolume"},
 		Resource: []string{ec2ARN(o, "instance/*"), ec2ARN(o, "volume/*")}, Condition: ofRole(stack, api.RoleData),

@@ -40,7 +40,7 @@ var accessible = []string{
 
 // outputs returns the stack's outputs, as far as the file has them.
 func (f accessFile) outputs() *stacks.Outputs {
-	return &stacks.Outputs{Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key, Redis: stacks.RedisOutput{Address: f.Endpoint}}
+	return &stacks.Outputs{Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key, Endpoint: stacks.EndpointOutput{Address: f.Endpoint}}
 }
 
 func readAccess(file string, now time.Time) (f accessFile, err error) {
@@ -142,7 +142,7 @@ func runAccessGrant(ctx context.Context, d *deps, req api.AccessRequest, file st
 		return err
 	}
 	text, err := json.MarshalIndent(accessFile{
-		Stack: d.global.stack, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Redis.Address,
+		Stack: d.global.stack, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
 		CACert: out.CACert, Cert: granted.Certificate, Key: key,
 	}, "", "  ")
 	if err != nil {

@@ -106,9 +106,9 @@ func checked(d *deps, what string, spec *stacks.Spec) error {
 	if d.global.quiet {
 		return nil
 	}
-	endpoint := fmt.Sprintf("on port %d", spec.RedisPort()) // a cloud chooses the address
+	endpoint := fmt.Sprintf("on port %d", spec.EndpointPort()) // a cloud chooses the address
 	if host := cmp.Or(spec.EndpointAddress(), spec.EndpointName()); host != "" {
-		endpoint = joinPort(host, spec.RedisPort())
+		endpoint = joinPort(host, spec.EndpointPort())
 	}
 	_, err := fmt.Fprintf(d.streams.Err, "%s is valid: provider %s, %d nodes, endpoint %s\n", what, spec.Provider, spec.Size(), endpoint)
 	return err

@@ -52,7 +52,7 @@ func engineOutputs(o *stacks.Outputs) map[string]engine.Output {
 		"adminCert":   {Value: o.AdminCert},
 		"adminKey":    {Value: o.AdminKey, Secret: true},
 		"secrets":     {Value: secrets, Secret: true},
-		"redis":       {Value: map[string]any{"address": o.Redis.Address, "port": float64(o.Redis.Port), "username": api.RedisUserApp}},
+		"redis":       {Value: map[string]any{"address": o.Endpoint.Address, "port": float64(o.Endpoint.Port), "username": api.RedisUserApp}},
 		"statsUrl":    {Value: o.StatsURL},
 	}
 }

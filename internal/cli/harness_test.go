@@ -436,7 +436,7 @@ func testOutputs() *stacks.Outputs {
 			api.SecretRedisAdmin: "admin-secret", api.SecretRedisReplication: "replication-secret", api.SecretRedisCheck: "check-secret",
 			api.SecretRedisApp: "app-secret", api.SecretStats: "stats-secret",
 		},
-		Redis:    stacks.RedisOutput{Address: "198.18.0.10", Port: 7010, Username: api.RedisUserApp},
+		Endpoint: stacks.EndpointOutput{Address: "198.18.0.10", Port: 7010, Username: api.RedisUserApp},
 		StatsURL: "http://198.18.0.10:7020/stats",
 	}
 }

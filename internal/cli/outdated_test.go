@@ -123,7 +123,7 @@ func TestPreviewShowsWhatWaits(t *testing.T) {
 			w.state.secrets[secret.Config] = testTime
 		}
 		deployed := spec.Deployment(testImages().Deployed(), nil)
-		deployed.Redis.Endpoint, w.cluster.assigned = testOutputs().Redis.Address, nil
+		deployed.Redis.Endpoint, w.cluster.assigned = testOutputs().Endpoint.Address, nil
 		for _, op := range plan.Assignments(deployed, nil) {
 			w.cluster.assigned = append(w.cluster.assigned, op.Assignment)
 		}

@@ -129,22 +129,22 @@ func publicOutputs(stack string, o *stacks.Outputs, showSecrets bool) outputsVie
 	}
 	v := outputsView{
 		Stack:    stack,
-		Endpoint: endpointView{Address: o.Redis.Address, Port: o.Redis.Port},
+		Endpoint: endpointView{Address: o.Endpoint.Address, Port: o.Endpoint.Port},
 		Stats:    statsView{URL: o.StatsURL, Username: statsUser, Password: secret(api.SecretStats)},
 		API:      []string{},
 		CA:       o.CACert,
 	}
-	if o.Redis.Port > 0 {
+	if o.Endpoint.Port > 0 {
 		login := func(scheme string) string {
-			return loginURL(scheme, o.Redis.Address, o.Redis.Port, o.Redis.Username, o.Secrets[api.SecretRedisApp], showSecrets)
+			return loginURL(scheme, o.Endpoint.Address, o.Endpoint.Port, o.Endpoint.Username, o.Secrets[api.SecretRedisApp], showSecrets)
 		}
 		v.Redis = &redisView{
-			Address: o.Redis.Address, Port: o.Redis.Port, Username: o.Redis.Username, Password: secret(api.SecretRedisApp), URL: login("redis"),
+			Address: o.Endpoint.Address, Port: o.Endpoint.Port, Username: o.Endpoint.Username, Password: secret(api.SecretRedisApp), URL: login("redis"),
 		}
-		if o.Redis.TLS != "" {
+		if o.Endpoint.TLS != "" {
 			v.Redis.TLSURL = login("rediss")
 		}
-		if o.Redis.TLS == api.TLSRequired {
+		if o.Endpoint.TLS == api.TLSRequired {
 			v.Redis.URL = v.Redis.TLSURL
 		}
 	}
@@ -168,7 +168,7 @@ func openURL(out *stacks.Outputs, port int) string {
 	if port == 0 {
 		return ""
 	}
-	return "http://" + joinPort(out.Redis.Address, port)
+	return "http://" + joinPort(out.Endpoint.Address, port)
 }
 
 // joinPort returns host:port, or only the host if the port is 0.

@@ -103,7 +103,7 @@ func runRedisSend(ctx context.Context, d *deps, to string, format output.Format,
 func redisAt(ctx context.Context, d *deps, name string) (address string, credentials redis.Credentials, encryption *tls.Config, err error) {
 	if name != "" {
 		err = withServer(ctx, d, name, func(out *stacks.Outputs, s api.RedisServerStatus) error {
-			address, credentials = joinPort(out.Redis.Address, s.Port), redis.Credentials{User: ops.ServerUser, Password: s.Password}
+			address, credentials = joinPort(out.Endpoint.Address, s.Port), redis.Credentials{User: ops.ServerUser, Password: s.Password}
 			encryption = out.ClientTLS(s.TLS)
 			return nil
 		})
@@ -117,7 +117,7 @@ func redisAt(ctx context.Context, d *deps, name string) (address string, credent
 	if o == nil {
 		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.command("up"))
 	}
-	return joinPort(o.Address, o.Port), redis.Credentials{User: o.Username, Password: o.Password}, out.ClientTLS(out.Redis.TLS), nil
+	return joinPort(o.Address, o.Port), redis.Credentials{User: o.Username, Password: o.Password}, out.ClientTLS(out.Endpoint.TLS), nil
 }
 
 // answerText formats an answer as text, with nested values indented.

@@ -261,7 +261,7 @@ func hostLabel(out *stacks.Outputs) string {
 }
 
 func writeServer(d *deps, format output.Format, out *stacks.Outputs, status api.RedisServerStatus) error {
-	s := newServerView(out.Redis.Address, status)
+	s := newServerView(out.Endpoint.Address, status)
 	return output.Write(d.streams.Out, format, s, func(w io.Writer) error {
 		g := output.NewGrid()
 		g.Row("url", s.URL)
@@ -291,7 +291,7 @@ func runRedisList(ctx context.Context, d *deps, format output.Format) error {
 		}
 		all := []serverView{}
 		for _, s := range found {
-			all = append(all, newServerView(out.Redis.Address, s))
+			all = append(all, newServerView(out.Endpoint.Address, s))
 		}
 		return output.Write(d.streams.Out, format, all, func(w io.Writer) error {
 			if len(all) == 0 {
@@ -321,7 +321,7 @@ func runRedisDelete(ctx context.Context, d *deps, name string, format output.For
 		}
 		d.say("Deleted Redis server %s.", name)
 		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: api.ServerDeleting, TLS: found[0].TLS}
-		return output.Write(d.streams.Out, format, newServerView(out.Redis.Address, gone), func(io.Writer) error { return nil })
+		return output.Write(d.streams.Out, format, newServerView(out.Endpoint.Address, gone), func(io.Writer) error { return nil })
 	})
 }
 

@@ -267,7 +267,7 @@ func preflight(ctx context.Context, d *deps) (*stacks.Spec, error) {
 // writeUp prints the result of `up`: how to reach the stack and what to try.
 func writeUp(w io.Writer, d *deps, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
 	s := d.outStyle()
-	redis := out.Redis.Port > 0
+	redis := out.Endpoint.Port > 0
 	head := fmt.Sprintf("Stack %s is up: %d nodes", s.Bold(st.Stack), len(st.Nodes))
 	if !changed {
 		head = fmt.Sprintf("No changes: stack %s is up, %d nodes", s.Bold(st.Stack), len(st.Nodes))
@@ -275,7 +275,7 @@ func writeUp(w io.Writer, d *deps, spec *stacks.Spec, out *stacks.Outputs, st ap
 	reach := output.NewGrid()
 	if redis {
 		head += fmt.Sprintf(", %d Redis shards", len(st.Redis.Shards))
-		reach.Row("  Redis endpoint", s.Good(joinPort(out.Redis.Address, out.Redis.Port)))
+		reach.Row("  Redis endpoint", s.Good(joinPort(out.Endpoint.Address, out.Endpoint.Port)))
 	}
 	reach.Row("  Stats page", out.StatsURL)
 	if spec.Page.Port > 0 {
@@ -287,7 +287,7 @@ func writeUp(w io.Writer, d *deps, spec *stacks.Spec, out *stacks.Outputs, st ap
 	for _, service := range st.Services {
 		for _, port := range service.Ports {
 			if port.Published > 0 {
-				reach.Row("  "+service.Name, fmt.Sprintf("%s:%d", out.Redis.Address, port.Published))
+				reach.Row("  "+service.Name, fmt.Sprintf("%s:%d", out.Endpoint.Address, port.Published))
 			}
 		}
 	}

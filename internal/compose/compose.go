@@ -450,7 +450,7 @@ func (l *reader) refuseVolumes(all []Service) {
 
 // conflicts reports ports and names that two services want.
 func (l *reader) conflicts(all []Service, spec *stacks.Spec) {
-	owners, optional := portsOf(spec), optionalPorts(spec)
+	owners, optional := portsOf(spec), spec.OptionalPorts()
 	aliases := map[string]string{} // the services that have them
 	for _, s := range all {
 		for _, name := range s.Aliases {

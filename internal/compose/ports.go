@@ -70,19 +70,5 @@ func Publish(spec *stacks.Spec, env []string) error {
 
 // portsOf returns the ports of the workers that are already taken, and who uses them.
 func portsOf(spec *stacks.Spec) map[int]string {
-	d := api.Deployment{
-		Balancer: api.BalancerSpec{Port: spec.RedisPort(), StatsPort: spec.Endpoint.StatsPort, Shards: spec.ShardPorts()}, MrRedis: spec.MrRedis.Port,
-	}
-	if spec.Page.Port > 0 {
-		d.Page = &api.PageSpec{Port: spec.Page.Port}
-	}
-	if spec.Provider != stacks.ProviderLocal {
-		d.Endpoint.Platform = api.Platform(spec.Provider)
-	}
-	return containers.TakenPorts(d)
-}
-
-// optionalPorts returns the taken ports that users can turn off, with their keys in the spec.
-func optionalPorts(spec *stacks.Spec) map[int]string {
-	return map[int]string{spec.Page.Port: "devctl:page", spec.MrRedis.Port: "devctl:mrRedis"}
+	return containers.TakenPorts(spec.Deployment(api.ServiceImages{}, nil))
 }

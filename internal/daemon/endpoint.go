@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
@@ -16,7 +15,7 @@ import (
 	"devctl/internal/clouds/facts"
 	"devctl/internal/discovery"
 	"devctl/internal/endpoint"
-	"devctl/internal/pki"
+	"devctl/internal/haproxy"
 )
 
 // runEndpoint keeps the stack's address at this worker while it should be there. keepalived decides that.
@@ -39,7 +38,7 @@ func runEndpoint(ctx context.Context, get getter, log *slog.Logger) error {
 		g.Go(func() error { return holdWhileElected(ctx, n, keeper, get(endpoint.KeyStatsPort), log) })
 		return g.Wait()
 	}
-	keeper.Serves = endpoint.Serves(get(endpoint.KeyStatsPort))
+	keeper.Serves = haproxy.Serves(get(endpoint.KeyStatsPort))
 	keeper.Elsewhere = func() bool { return endpoint.Reported(api.EndpointHolderFile) != "" }
 	notify(log, "watching keepalived")
 	shrink(log)
@@ -83,7 +82,7 @@ func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, stats
 	elect := func(ctx context.Context, elected func(context.Context) error) error {
 		return discovery.Elect(ctx, cli, discovery.EndpointKey, n.Identity.Name, elected)
 	}
-	return endpoint.WhileElected(ctx, elect, endpoint.Serves(statsPort), keeper.Hold, log)
+	return endpoint.WhileElected(ctx, elect, haproxy.Serves(statsPort), keeper.Hold, log)
 }
 
 // marked reports whether keepalived wants this machine to hold the address.
@@ -98,14 +97,4 @@ func marked() (bool, error) {
 		}
 	}
 	return false, nil
-}
-
-// clientTLS returns the TLS configuration for calls to the stack's etcd and controllers, with a certificate of this
-// node. It stays valid when the agent renews the certificate.
-func clientTLS(dir, name string) (*tls.Config, error) {
-	ca, err := os.ReadFile(api.PKIDir + "/ca.crt")
-	if err != nil {
-		return nil, fmt.Errorf("read the stack's authority: %w", err)
-	}
-	return pki.StoredClientTLS(string(ca), dir, name)
 }

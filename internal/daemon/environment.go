@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/pki"
 	"devctl/units"
 )
 
@@ -128,4 +130,14 @@ func parseMains(text string) ([]api.Peer, error) {
 		mains = append(mains, api.Peer{Name: name, Address: address})
 	}
 	return mains, nil
+}
+
+// clientTLS returns the TLS configuration for calls to the stack's etcd and controllers, with a certificate of this
+// node. It stays valid when the agent renews the certificate.
+func clientTLS(dir, name string) (*tls.Config, error) {
+	ca, err := os.ReadFile(api.PKIDir + "/ca.crt")
+	if err != nil {
+		return nil, fmt.Errorf("read the stack's authority: %w", err)
+	}
+	return pki.StoredClientTLS(string(ca), dir, name)
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"net/http"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -63,12 +61,8 @@ func holdWhileMarked(ctx context.Context, marked func() (bool, error), hold func
 	return nil
 }
 
-const (
-	// serveTimeout is how long a load balancer may take to answer a check.
-	serveTimeout = 250 * time.Millisecond
-	// serveInterval is how often it is checked. After the second failure in a row, it counts as dead.
-	serveInterval = 500 * time.Millisecond
-)
+// serveInterval is how often a load balancer is checked. After the second failure in a row, it counts as dead.
+const serveInterval = 500 * time.Millisecond
 
 var errDead = errors.New("this machine's load balancer does not work")
 
@@ -117,26 +111,5 @@ func watchServing(ctx context.Context, serves func(context.Context) error) error
 		} else if failures++; failures == 2 {
 			return fmt.Errorf("%w: %w", errDead, err)
 		}
-	}
-}
-
-// Serves returns a function that checks whether HAProxy on this machine serves.
-func Serves(statsPort string) func(context.Context) error {
-	client := &http.Client{Transport: &http.Transport{Proxy: nil, DisableKeepAlives: true}, Timeout: serveTimeout}
-	return func(ctx context.Context) error {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:"+statsPort+"/livez", nil)
-		if err != nil {
-			return err
-		}
-		resp, err := client.Do(req)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = resp.Body.Close() }()
-		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<10))
-		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("HAProxy responded with %s", resp.Status)
-		}
-		return nil
 	}
 }

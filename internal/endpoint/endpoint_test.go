@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -402,28 +400,6 @@ func TestOneFailureIsForgiven(t *testing.T) {
 			t.Errorf("%v after %d questions", err, asked)
 		}
 	})
-}
-
-func TestServes(t *testing.T) {
-	t.Parallel()
-	status := make(chan int, 1)
-	hang := make(chan struct{})
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if code := <-status; code != 0 && r.URL.Path == "/livez" {
-			w.WriteHeader(code)
-			return
-		}
-		<-hang
-	}))
-	defer s.Close()
-	defer close(hang)
-	_, port, _ := strings.Cut(strings.TrimPrefix(s.URL, "http://"), ":")
-	for code, want := range map[int]string{200: "", 503: "HAProxy responded with 503 Service Unavailable", 0: "Client.Timeout exceeded"} {
-		status <- code
-		if err := Serves(port)(t.Context()); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%d: %v, want %q", code, err, want)
-		}
-	}
 }
 
 func TestFiles(t *testing.T) {

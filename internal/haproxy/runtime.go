@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -219,4 +220,28 @@ func ask(ctx context.Context, sock, line string) (string, error) {
 		return "", fmt.Errorf("ask HAProxy to %s: %w", line, err)
 	}
 	return string(answer), nil
+}
+
+// serveTimeout is how long a load balancer may take to answer a check.
+const serveTimeout = 250 * time.Millisecond
+
+// Serves returns a function that checks whether HAProxy on this machine serves.
+func Serves(statsPort string) func(context.Context) error {
+	client := &http.Client{Transport: &http.Transport{Proxy: nil, DisableKeepAlives: true}, Timeout: serveTimeout}
+	return func(ctx context.Context) error {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:"+statsPort+"/livez", nil)
+		if err != nil {
+			return err
+		}
+		resp, err := client.Do(req)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = resp.Body.Close() }()
+		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<10))
+		if resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("HAProxy responded with %s", resp.Status)
+		}
+		return nil
+	}
 }

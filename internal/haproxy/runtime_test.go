@@ -2,6 +2,8 @@ package haproxy
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -104,4 +106,26 @@ func FuzzParseSlots(f *testing.F) {
 			t.Error(fmt.Errorf("empty %q: %w", text, err))
 		}
 	})
+}
+
+func TestServes(t *testing.T) {
+	t.Parallel()
+	status := make(chan int, 1)
+	hang := make(chan struct{})
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if code := <-status; code != 0 && r.URL.Path == "/livez" {
+			w.WriteHeader(code)
+			return
+		}
+		<-hang
+	}))
+	defer s.Close()
+	defer close(hang)
+	_, port, _ := strings.Cut(strings.TrimPrefix(s.URL, "http://"), ":")
+	for code, want := range map[int]string{200: "", 503: "HAProxy responded with 503 Service Unavailable", 0: "Client.Timeout exceeded"} {
+		status <- code
+		if err := Serves(port)(t.Context()); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%d: %v, want %q", code, err, want)
+		}
+	}
 }

@@ -93,9 +93,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 // installed returns the versions in each image, by package. A local stack runs the images of this machine. Those in the
 // bucket of a cloud can be older, so there only the written versions count.
 func (u Updates) installed(ctx context.Context, update bool) (map[string]map[string]string, error) {
-	tracked := slices.DeleteFunc(slices.Clone(u.Images.Services), func(i images.Image) bool {
-		return i.Name == images.Etcd || i.Name == "keepalived" && facts.Of(u.Spec.Provider).BlocksVRRP // not used there
-	})
+	tracked := slices.DeleteFunc(u.Images.On(facts.Of(u.Spec.Provider)).Services, func(i images.Image) bool { return i.Name == images.Etcd })
 	local := u.Spec.Provider == stacks.ProviderLocal
 	if local {
 		tracked = append(tracked, u.Images.Node)

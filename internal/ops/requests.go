@@ -112,7 +112,7 @@ func (s Stack) WaitServer(ctx context.Context, title string, out *stacks.Outputs
 	s.Show.Start(title)
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	address, login := net.JoinHostPort(out.Redis.Address, strconv.Itoa(wanted.Port)), redis.Credentials{User: ServerUser, Password: wanted.Password}
+	address, login := net.JoinHostPort(out.Endpoint.Address, strconv.Itoa(wanted.Port)), redis.Credentials{User: ServerUser, Password: wanted.Password}
 	for now := wanted; ; {
 		if found, err := s.API.RedisServers(limited, wanted.Name); err == nil {
 			now = found[0]

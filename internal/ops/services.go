@@ -133,7 +133,7 @@ func vaultOf(out *stacks.Outputs) *compose.Vault {
 	if out == nil {
 		return &compose.Vault{Key: []byte(rand.Text())} // what is printed must not help to guess a value
 	}
-	return &compose.Vault{Key: []byte(cmp.Or(out.ServiceKey, out.Secrets[api.SecretRedisAdmin]))}
+	return &compose.Vault{Key: []byte(out.VaultKey())}
 }
 
 // remoteVault returns a vault for an operator. Only the controllers have its key.

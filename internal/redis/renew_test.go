@@ -31,14 +31,13 @@ func TestPasswordsChangeWhileClientsWork(t *testing.T) {
 	// set gives both members files in which these passwords are valid.
 	set := func(creds Credentials, valid func(secret string) []string) {
 		t.Helper()
-		spec := c.spec
 		hashes := map[string][]string{}
 		for _, secret := range users {
 			for _, one := range valid(secret) {
 				hashes[secret] = append(hashes[secret], hash(one))
 			}
 		}
-		files, _ := Files(spec, 1, api.Identity{Name: "data-1", Address: network + ".1"}, hashes)
+		files, _ := Files(c.spec, 1, api.Identity{Name: "data-1", Address: network + ".1"}, hashes)
 		for i := range files {
 			files[i].Content = strings.ReplaceAll(files[i].Content, "${secret:"+api.SecretRedisReplication+"}", valid(api.SecretRedisReplication)[0])
 		}

@@ -3,7 +3,6 @@ package dodriver
 
 import (
 	"context"
-	"slices"
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 
@@ -42,8 +41,7 @@ func resources(spec *stacks.Spec, daemon components.Daemon, set *images.Set, kee
 		Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
 		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID, HostedZone: do.HostedZone,
 		Daemon: daemon,
-		// DigitalOcean has no VRRP. There the load balancers elect one of them in etcd.
-		Images: slices.DeleteFunc(set.Refs(), func(ref string) bool { return ref == set.Deployed().Keepalived }),
+		Images: set.On(facts.Of(spec.Provider)).Refs(),
 		Keep:   keep,
 	})
 }
