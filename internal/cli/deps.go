@@ -104,9 +104,6 @@ type environment interface {
 type cluster interface {
 	ops.Controllers
 	Mark(ctx context.Context, req api.MarkRequest) error
-	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
-	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
-	DeleteRedis(ctx context.Context, name string) error
 	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
 	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
 	Access(ctx context.Context) ([]api.Access, error)

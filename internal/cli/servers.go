@@ -76,7 +76,7 @@ On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl
 		Args:              exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return applyServer(cmd.Context(), d, "Creating", cluster.CreateRedis, api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}, timeout, format)
+			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}, timeout, format)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
@@ -151,7 +151,7 @@ keep their connections, unless their primary is one of the copies that go.`,
 			if req.Replicas == nil && memory == 0 {
 				return usagef(cmd, "--memory or --replicas is missing:\n%s", cmd.Example)
 			}
-			return applyServer(cmd.Context(), d, "Updating", cluster.UpdateRedis, req, timeout, format)
+			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
@@ -235,16 +235,11 @@ func withServer(ctx context.Context, d *deps, name string, use func(out *stacks.
 }
 
 // applyServer creates or updates a server, waits until it answers, and prints how to use it.
-func applyServer(ctx context.Context, d *deps, action string, apply func(cluster, context.Context, api.RedisServerRequest) (api.RedisServerStatus, error),
-	req api.RedisServerRequest, timeout time.Duration, format output.Format) error {
+func applyServer(ctx context.Context, d *deps, action string, change ops.ServerChange, req api.RedisServerRequest, timeout time.Duration, format output.Format) error {
 	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
-		wanted, err := apply(c, ctx, req)
-		if err != nil {
-			return err
-		}
 		show := d.display()
 		defer show.Close()
-		ready, err := d.stack(c).WaitServer(ctx, action+" Redis server "+wanted.Name, out, wanted, timeout)
+		ready, err := d.stack(c).ApplyServer(ctx, action, change, req, out, timeout)
 		if err != nil {
 			return err
 		}

@@ -31,14 +31,10 @@ type Rotation struct {
 
 // Check refuses a rotation that cannot work. trusted is the bundle in the stack's state.
 func (r Rotation) Check(trusted pki.Bundle) error {
-	switch {
-	case r.Finish && !trusted.Rotated():
+	if r.Finish && !trusted.Rotated() {
 		return WithNext(fmt.Errorf("finish the rotation of stack %q: none has begun", r.Spec.Stack), "%s", "ca rotate")
-	case r.Spec.Redis.Shards > 0 && r.Spec.Redis.Replicas == 0:
-		return WithNext(fmt.Errorf("replace the CA of stack %q: this replaces all machines, and Redis has no replicas to keep its data", r.Spec.Stack),
-			"set devctl:redis.replicas above 0, then run %s again", "ca rotate")
 	}
-	return nil
+	return r.checkCopies()
 }
 
 // Run begins or continues a rotation, and returns the phase that it has reached. If clients check the certificate of the

@@ -5,15 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
-	"devctl/internal/redis"
 	"devctl/stacks"
 )
 
@@ -98,48 +95,6 @@ func (s Stack) Run(ctx context.Context, name string) error {
 		select {
 		case <-ctx.Done():
 			return WithNext(ctx.Err(), name+" continues: %s shows its output", "logs "+name+" -f")
-		case <-s.After(pollEvery):
-		}
-	}
-}
-
-// ServerUser is the user of every Redis server, so that clients can log in with the password alone.
-const ServerUser = "default"
-
-// WaitServer waits until a Redis server and its replicas run as requested, and the server answers at its address. title
-// says what is done with it.
-func (s Stack) WaitServer(ctx context.Context, title string, out *stacks.Outputs, wanted api.RedisServerStatus, timeout time.Duration) (api.RedisServerStatus, error) {
-	s.Show.Start(title)
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	address, login := net.JoinHostPort(out.Endpoint.Address, strconv.Itoa(wanted.Port)), redis.Credentials{User: ServerUser, Password: wanted.Password}
-	for now := wanted; ; {
-		if found, err := s.API.RedisServers(limited, wanted.Name); err == nil {
-			now = found[0]
-		}
-		if now.State == api.ServerRunning && now.Problem == "" { // its replicas run too
-			_, err := redis.Ask(limited, address, login, out.ClientTLS(now.TLS), "PING")
-			if err == nil {
-				s.Show.Done("Redis server " + wanted.Name + " is ready")
-				return now, nil
-			}
-			now.Problem = err.Error()
-		}
-		waiting := "its first answer"
-		if now.Problem != "" {
-			waiting += " (" + now.Problem + ")"
-		}
-		s.Show.Wait(waiting)
-		select {
-		case <-limited.Done():
-			err := fmt.Errorf("wait for Redis server %s: it does not answer yet: %s", wanted.Name, cmp.Or(now.Problem, "it starts"))
-			if ctx.Err() != nil {
-				err = errors.Join(ctx.Err(), err)
-			}
-			if now.State == api.ServerRunning && len(out.Disks) > 0 {
-				return now, WithNext(err, "it runs, but only addresses in devctl:endpoint.clientCidrs reach it: %s prints its URL", "redis show "+wanted.Name+" --show-secrets")
-			}
-			return now, WithNext(err, "it starts as soon as it can: %s", "redis show "+wanted.Name)
 		case <-s.After(pollEvery):
 		}
 	}

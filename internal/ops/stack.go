@@ -17,6 +17,7 @@ import (
 
 // Controllers is the part of the controllers' API that operations use.
 type Controllers interface {
+	Servers
 	Status(ctx context.Context) (api.Status, error)
 	Assignments(ctx context.Context) (api.Assigned, error)
 	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)
@@ -28,14 +29,11 @@ type Controllers interface {
 	Drain(ctx context.Context, req api.DrainRequest) (api.DrainResponse, error)
 	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
 	Volume(ctx context.Context, req api.VolumeRequest) error
-	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
 	Backup(ctx context.Context) (api.BackupTask, error)
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
 	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
-	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
-	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
 	Close()
 }
 

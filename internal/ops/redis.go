@@ -1,0 +1,122 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/redis"
+	"devctl/stacks"
+)
+
+// Servers is the part of the controllers' API for Redis servers on request.
+type Servers interface {
+	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)
+	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
+	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
+	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
+	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
+	DeleteRedis(ctx context.Context, name string) error
+}
+
+// ServerUser is the user of every Redis server, so that clients can log in with the password alone.
+const ServerUser = "default"
+
+// ServerChange is Servers.CreateRedis or Servers.UpdateRedis.
+type ServerChange func(Servers, context.Context, api.RedisServerRequest) (api.RedisServerStatus, error)
+
+// ApplyServer creates or updates a Redis server. It waits until the server and its replicas run as requested, and the server answers
+// at its address. action says what is done with it.
+func (s Stack) ApplyServer(ctx context.Context, action string, change ServerChange, req api.RedisServerRequest, out *stacks.Outputs, timeout time.Duration) (api.RedisServerStatus, error) {
+	wanted, err := change(s.API, ctx, req)
+	if err != nil {
+		return wanted, err
+	}
+	s.Show.Start(action + " Redis server " + wanted.Name)
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	address, login := net.JoinHostPort(out.Endpoint.Address, strconv.Itoa(wanted.Port)), redis.Credentials{User: ServerUser, Password: wanted.Password}
+	for now := wanted; ; {
+		if found, err := s.API.RedisServers(limited, wanted.Name); err == nil {
+			now = found[0]
+		}
+		if now.State == api.ServerRunning && now.Problem == "" { // its replicas run too
+			_, err := redis.Ask(limited, address, login, out.ClientTLS(now.TLS), "PING")
+			if err == nil {
+				s.Show.Done("Redis server " + wanted.Name + " is ready")
+				return now, nil
+			}
+			now.Problem = err.Error()
+		}
+		waiting := "its first answer"
+		if now.Problem != "" {
+			waiting += " (" + now.Problem + ")"
+		}
+		s.Show.Wait(waiting)
+		select {
+		case <-limited.Done():
+			err := fmt.Errorf("wait for Redis server %s: it does not answer yet: %s", wanted.Name, cmp.Or(now.Problem, "it starts"))
+			if ctx.Err() != nil {
+				err = errors.Join(ctx.Err(), err)
+			}
+			if now.State == api.ServerRunning && len(out.Disks) > 0 {
+				return now, WithNext(err, "it runs, but only addresses in devctl:endpoint.clientCidrs reach it: %s prints its URL", "redis show "+wanted.Name+" --show-secrets")
+			}
+			return now, WithNext(err, "it starts as soon as it can: %s", "redis show "+wanted.Name)
+		case <-s.After(pollEvery):
+		}
+	}
+}
+
+// Drain moves Redis data away from the data nodes that are about to be deleted. The controllers get the current deployment
+// without these nodes, and no other change of the spec.
+func (s Stack) Drain(ctx context.Context, losses []Loss) error {
+	nodes := deleted(losses, api.RoleData)
+	if len(nodes) == 0 || networkGoes(losses) { // then there is nowhere to move the data
+		return nil
+	}
+	what := strings.Join(nodes, ", ")
+	fail := func(err error) error {
+		return WithNext(fmt.Errorf("move the Redis data of %s to other nodes, no machine was changed: %w", what, err), "%s shows what is missing", "status")
+	}
+	now, err := s.API.Assignments(ctx)
+	if err != nil {
+		return fail(err)
+	}
+	if now.Deployment == nil { // nothing was ever deployed
+		return nil
+	}
+	staying := *now.Deployment
+	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
+	staying.Nodes, staying.Spares = slices.DeleteFunc(slices.Clone(staying.Nodes), goes), slices.DeleteFunc(slices.Clone(staying.Spares), goes)
+	deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: staying})
+	if err != nil {
+		return fail(err)
+	}
+	s.Show.Start("Moving the Redis data of " + what + " to other nodes")
+	_, err = s.wait(ctx, wait{who: what, until: "it has moved", timeout: healTimeout, fits: func(st api.Status) bool {
+		return st.Deployed == deployed.Revision && st.Settled && st.Healthy
+	}})
+	if err != nil {
+		return fail(err)
+	}
+	s.Show.Done("Moved the Redis data of " + what + " to other nodes")
+	return nil
+}
+
+// checkCopies refuses a rotation that would lose the data of the Redis Cluster.
+func (r Rotation) checkCopies() error {
+	if r.Spec.Redis.Shards > 0 && r.Spec.Redis.Replicas == 0 {
+		return WithNext(fmt.Errorf("replace the CA of stack %q: this replaces all machines, and Redis has no replicas to keep its data", r.Spec.Stack),
+			"set devctl:redis.replicas above 0, then run %s again", "ca rotate")
+	}
+	return nil
+}
