@@ -32,11 +32,7 @@ type accessFile struct {
 }
 
 // accessible are the commands that need nothing but the controllers. "deploy" also needs the project.
-var accessible = []string{
-	"deploy",
-	"status", "logs", "run", "service list", "service show", "service mark",
-	"redis create", "redis list", "redis show", "redis update", "redis delete", "redis send",
-}
+var accessible = append([]string{"deploy", "status", "logs", "run", "service list", "service show", "service mark"}, accessibleForServers...)
 
 // outputs returns the stack's outputs, as far as the file has them.
 func (f accessFile) outputs() *stacks.Outputs {

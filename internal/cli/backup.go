@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/api"
 	"devctl/internal/backup"
 	"devctl/internal/cli/output"
 	"devctl/internal/clouds"
@@ -361,4 +362,22 @@ func backupsLeft(d *deps, stack string, all []backup.Info) string {
 		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
 		count(len(all), "backup", "backups"), d.backups.Where(stack), age(d.now().Sub(all[0].Time)), keyCount(all[0].Keys()),
 		d.command("up"), d.command("backup restore --latest"), localcloud.BackupVolume(stack))
+}
+
+// backupText says how old the latest backups are.
+func backupText(b api.BackupStatus, now time.Time) string {
+	text := "none of Redis"
+	if b.Last != nil {
+		text = fmt.Sprintf("Redis %s ago (%s, %s)", age(now.Sub(b.Last.Time)), keyCount(b.Last.Keys), kib(b.Last.Size))
+	}
+	switch {
+	case b.Restore.Running():
+		text += ", restoring one: " + b.Restore.Progress()
+	case b.Backup.Running():
+		text += ", taking one: " + b.Backup.Progress()
+	}
+	if b.Snapshot.IsZero() {
+		return text + ", none of etcd"
+	}
+	return text + fmt.Sprintf(", etcd %s ago", age(now.Sub(b.Snapshot)))
 }

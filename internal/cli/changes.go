@@ -32,19 +32,7 @@ func statusChanges(a, b api.Status) []string {
 	if a.Etcd != b.Etcd {
 		say("etcd: %d of %d members healthy, leader %s", b.Etcd.Healthy, b.Etcd.Members, orNone(b.Etcd.Leader))
 	}
-	if a.Redis.State != b.Redis.State || a.Redis.SlotsAssigned != b.Redis.SlotsAssigned ||
-		a.Redis.Primaries != b.Redis.Primaries || a.Redis.Replicas != b.Redis.Replicas {
-		say("redis: %s", redisText(b.Redis, b.Redis.State))
-	}
-	primaries := map[string]string{}
-	for _, shard := range a.Redis.Shards {
-		primaries[shard.Slots] = shard.Primary.Node
-	}
-	for _, shard := range b.Redis.Shards {
-		if was, known := primaries[shard.Slots]; known && was != shard.Primary.Node {
-			say("redis: the primary of slots %s moved from %s to %s", shard.Slots, orNone(was), orNone(shard.Primary.Node))
-		}
-	}
+	shardChanges(a, b, say)
 	if a.Endpoint.Holder != b.Endpoint.Holder {
 		say("endpoint: %s moved from %s to %s", b.Endpoint.Address, orNone(a.Endpoint.Holder), orNone(b.Endpoint.Holder))
 	}

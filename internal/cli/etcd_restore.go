@@ -195,8 +195,8 @@ func restore(ctx context.Context, d *deps, spec *stacks.Spec, out *stacks.Output
 	}
 	show.Done("Found the other nodes of stack " + spec.Stack)
 	show.Close()
-	d.say("Restored the main nodes of stack %s from snapshot %s: %d nodes, %d Redis shards, deployment %s.",
-		spec.Stack, chosen.Name, len(st.Nodes), len(st.Redis.Shards), st.Deployed)
+	d.say("Restored the main nodes of stack %s from snapshot %s: %d nodes, %s, deployment %s.",
+		spec.Stack, chosen.Name, len(st.Nodes), shardCount(st), st.Deployed)
 	return nil
 }
 

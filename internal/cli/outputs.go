@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"net/url"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -21,28 +20,14 @@ const statsUser = "stats"
 
 // outputsView is the output of `devctl outputs`: everything that a client of the stack needs.
 type outputsView struct {
-	Stack    string       `json:"stack"`
-	Redis    *redisView   `json:"redis,omitempty"` // nil if the stack has no Redis
+	Stack string `json:"stack"`
+	clusterView
 	Endpoint endpointView `json:"endpoint"`
 	Stats    statsView    `json:"stats"`
 	API      []string     `json:"api"` // URLs of the controllers
 	CA       string       `json:"ca"`  // the certificate (PEM) with which clients check the endpoint
 	// Instances are the addresses of Redis servers on request, for programs and users without devctl.
 	Instances instancesView `json:"instances,omitzero"`
-}
-
-type instancesView struct {
-	Page    string `json:"page,omitempty"`
-	MrRedis string `json:"mrRedis,omitempty"`
-}
-
-type redisView struct {
-	Address  string `json:"address"`
-	Port     int    `json:"port"`
-	Username string `json:"username"`
-	Password string `json:"password"`
-	URL      string `json:"url"`              // contains all of these; encrypted if the stack requires it
-	TLSURL   string `json:"tlsUrl,omitempty"` // the same with TLS, if the stack has it
 }
 
 type endpointView struct {
@@ -87,31 +72,16 @@ func runOutputs(ctx context.Context, d *deps, opts outputsOptions) error {
 	if err != nil {
 		return err
 	}
-	v := publicOutputs(spec.Stack, out, opts.showSecrets)
-	v.Instances = instancesView{openURL(out, spec.Page.Port), openURL(out, spec.MrRedis.Port)}
+	v := publicOutputs(spec, out, opts.showSecrets)
 	return output.Write(d.streams.Out, opts.format, v, func(w io.Writer) error {
 		g := output.NewGrid()
-		if v.Redis == nil {
+		if !v.clusterView.addRows(d, g) {
 			g.Row("endpoint", v.Endpoint.Address)
-		} else {
-			g.Row("redis", joinPort(v.Redis.Address, v.Redis.Port))
-			g.Row("  user", v.Redis.Username)
-			g.Row("  password", v.Redis.Password)
-			g.Row("  url", v.Redis.URL)
-			if v.Redis.TLSURL != "" {
-				g.Row("  with TLS", v.Redis.TLSURL)
-				g.Row("  certificate", d.command("outputs -o json")+" | jq -r .ca")
-			}
 		}
 		g.Row("stats", v.Stats.URL)
 		g.Row("  user", v.Stats.Username)
 		g.Row("  password", v.Stats.Password)
-		if v.Instances.Page != "" {
-			g.Row("page", v.Instances.Page)
-		}
-		if v.Instances.MrRedis != "" {
-			g.Row("mr-redis", v.Instances.MrRedis)
-		}
+		v.Instances.addRows(g, "", "page")
 		for i, address := range v.API {
 			g.Row(map[bool]string{true: "api", false: " "}[i == 0], address)
 		}
@@ -120,55 +90,23 @@ func runOutputs(ctx context.Context, d *deps, opts outputsOptions) error {
 }
 
 // publicOutputs returns the stack's outputs without internal ones. It contains passwords only if showSecrets is set.
-func publicOutputs(stack string, o *stacks.Outputs, showSecrets bool) outputsView {
-	secret := func(name string) string {
-		if showSecrets {
-			return o.Secrets[name]
-		}
-		return masked
-	}
+func publicOutputs(spec *stacks.Spec, o *stacks.Outputs, showSecrets bool) outputsView {
 	v := outputsView{
-		Stack:    stack,
-		Endpoint: endpointView{Address: o.Endpoint.Address, Port: o.Endpoint.Port},
-		Stats:    statsView{URL: o.StatsURL, Username: statsUser, Password: secret(api.SecretStats)},
-		API:      []string{},
-		CA:       o.CACert,
+		Stack:       spec.Stack,
+		clusterView: newClusterView(o, showSecrets),
+		Instances:   newInstancesView(spec, o),
+		Endpoint:    endpointView{Address: o.Endpoint.Address, Port: o.Endpoint.Port},
+		Stats:       statsView{URL: o.StatsURL, Username: statsUser, Password: masked},
+		API:         []string{},
+		CA:          o.CACert,
 	}
-	if o.Endpoint.Port > 0 {
-		login := func(scheme string) string {
-			return loginURL(scheme, o.Endpoint.Address, o.Endpoint.Port, o.Endpoint.Username, o.Secrets[api.SecretRedisApp], showSecrets)
-		}
-		v.Redis = &redisView{
-			Address: o.Endpoint.Address, Port: o.Endpoint.Port, Username: o.Endpoint.Username, Password: secret(api.SecretRedisApp), URL: login("redis"),
-		}
-		if o.Endpoint.TLS != "" {
-			v.Redis.TLSURL = login("rediss")
-		}
-		if o.Endpoint.TLS == api.TLSRequired {
-			v.Redis.URL = v.Redis.TLSURL
-		}
+	if showSecrets {
+		v.Stats.Password = o.Secrets[api.SecretStats]
 	}
 	for _, address := range o.Controllers {
 		v.API = append(v.API, "https://"+address)
 	}
 	return v
-}
-
-// loginURL returns the URL for clients of a Redis server. It contains the password only if show is set.
-func loginURL(scheme, address string, port int, user, password string, show bool) string {
-	u := url.URL{Scheme: scheme, Host: joinPort(address, port), User: url.UserPassword(user, password)}
-	if show {
-		return u.String()
-	}
-	return u.Redacted()
-}
-
-// openURL returns the address of something that needs no login, or "" if it is off.
-func openURL(out *stacks.Outputs, port int) string {
-	if port == 0 {
-		return ""
-	}
-	return "http://" + joinPort(out.Endpoint.Address, port)
 }
 
 // joinPort returns host:port, or only the host if the port is 0.

@@ -113,7 +113,7 @@ func redisAt(ctx context.Context, d *deps, name string) (address string, credent
 	if err != nil {
 		return "", credentials, nil, err
 	}
-	o := publicOutputs(spec.Stack, out, true).Redis
+	o := newClusterView(out, true).Redis
 	if o == nil {
 		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.command("up"))
 	}

@@ -12,7 +12,6 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
-	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
@@ -179,7 +178,7 @@ func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string 
 			}
 		}
 		if len(names) > 0 {
-			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+planview.NoticedOfRoll(role, spec.Redis.Replicas))
+			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+inputOf(spec).NoticedOfRoll(role))
 		}
 	}
 	return lines

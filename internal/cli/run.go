@@ -13,7 +13,6 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -255,12 +254,4 @@ func onStack(d *deps, outputs func() (*stacks.Outputs, error), use func(ops.Stac
 	}
 	defer s.API.Close()
 	return withCopies(d, use(s, out))
-}
-
-// withCopies says how Redis gets more copies, if an operation failed because of the only one.
-func withCopies(d *deps, err error) error {
-	if only := (*rediscluster.OnlyCopyError)(nil); errors.As(err, &only) {
-		return fmt.Errorf("%w: set devctl:redis.replicas above 0, run %q, then try again", err, d.command("deploy"))
-	}
-	return err
 }

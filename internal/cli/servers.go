@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,9 @@ import (
 )
 
 const serverTimeout = 2 * time.Minute
+
+// accessibleForServers is part of accessible.
+var accessibleForServers = []string{"redis create", "redis list", "redis show", "redis update", "redis delete", "redis send"}
 
 // serverView is a Redis server in the output of commands.
 type serverView struct {
@@ -40,14 +44,9 @@ type serverView struct {
 func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 	v := serverView{
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
-		URL: loginURL("redis", endpoint, s.Port, ops.ServerUser, s.Password, s.Password != ""), Created: s.Created,
+		Created: s.Created,
 	}
-	if s.TLS != "" {
-		v.TLSURL = loginURL("rediss", endpoint, s.Port, ops.ServerUser, s.Password, s.Password != "")
-	}
-	if s.TLS == api.TLSRequired {
-		v.URL = v.TLSURL
-	}
+	v.URL, v.TLSURL = loginURLs(joinPort(endpoint, s.Port), url.UserPassword(ops.ServerUser, s.Password), s.TLS, s.Password != "")
 	return v
 }
 

@@ -181,7 +181,7 @@ func runServiceShow(ctx context.Context, d *deps, name string, format output.For
 		if err != nil {
 			return ops.WithNext(err, d.command("status")+" shows more")
 		}
-		v := serviceView{ServiceStatus: s, Endpoint: published(st, s), Inside: []string{}, Where: []instanceView{}}
+		v := serviceView{ServiceStatus: s, Endpoint: published(st.Endpoint.Address, s), Inside: []string{}, Where: []instanceView{}}
 		for _, port := range s.Ports {
 			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d", s.Name, port.Target))
 		}

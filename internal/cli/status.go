@@ -190,12 +190,7 @@ func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	if c := st.Certificate; c.Owner != "" { // older controllers do not say
 		lines = append(lines, fmt.Sprintf("tls       next certificate expires on %s (%s)", c.Expires.Format(time.DateOnly), c.Owner))
 	}
-	if st.Deployed == "" || st.Endpoint.Port > 0 { // otherwise the stack has no Redis
-		lines = append(lines, "redis     "+redisText(st.Redis, redisState(st.Redis.State, s)))
-	}
-	if len(st.Redis.Shards) > 0 {
-		lines = append(lines, shardGrid(st.Redis.Shards, s).Lines()...)
-	}
+	lines = append(lines, shardLines(st, s)...)
 	if len(st.Services) > 0 {
 		lines = append(lines, "")
 		lines = append(lines, serviceGrid(st, now, s).Lines()...)
@@ -225,60 +220,20 @@ func serviceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 		if service.Trigger != nil {
 			ready = runText(service, now, s)
 		}
-		g.Row(service.Name, ready, strings.Join(published(st, service), ", "))
+		g.Row(service.Name, ready, strings.Join(published(st.Endpoint.Address, service), ", "))
 	}
 	return g
 }
 
 // published returns where clients reach a service.
-func published(st api.Status, s api.ServiceStatus) []string {
+func published(endpoint string, s api.ServiceStatus) []string {
 	out := []string{}
 	for _, port := range s.Ports {
 		if port.Published > 0 {
-			out = append(out, fmt.Sprintf("%s:%d", st.Endpoint.Address, port.Published))
+			out = append(out, fmt.Sprintf("%s:%d", endpoint, port.Published))
 		}
 	}
 	return out
-}
-
-func shardGrid(shards []api.ShardStatus, s output.Style) *output.Grid {
-	g := output.NewGrid("  SLOTS", "PRIMARY", "REPLICAS")
-	for _, shard := range shards {
-		var replicas []string
-		for _, r := range shard.Replicas {
-			text := member(r)
-			if !r.InSync {
-				text += s.Warn(" (not in sync)")
-			}
-			replicas = append(replicas, text)
-		}
-		g.Row("  "+shard.Slots, member(shard.Primary), strings.Join(replicas, ", "))
-	}
-	return g
-}
-
-// backupText says how old the latest backups are.
-func backupText(b api.BackupStatus, now time.Time) string {
-	text := "none of Redis"
-	if b.Last != nil {
-		text = fmt.Sprintf("Redis %s ago (%s, %s)", age(now.Sub(b.Last.Time)), keyCount(b.Last.Keys), kib(b.Last.Size))
-	}
-	switch {
-	case b.Restore.Running():
-		text += ", restoring one: " + b.Restore.Progress()
-	case b.Backup.Running():
-		text += ", taking one: " + b.Backup.Progress()
-	}
-	if b.Snapshot.IsZero() {
-		return text + ", none of etcd"
-	}
-	return text + fmt.Sprintf(", etcd %s ago", age(now.Sub(b.Snapshot)))
-}
-
-// redisText describes the Redis cluster in one line. state is its formatted state.
-func redisText(r api.RedisStatus, state string) string {
-	return fmt.Sprintf("%s, %d of 16384 slots, %s, %s in sync", state, r.SlotsAssigned,
-		count(r.Primaries, "primary", "primaries"), count(r.Replicas, "replica", "replicas"))
 }
 
 func strengthen(healthy, of int, s output.Style) string {
@@ -287,20 +242,6 @@ func strengthen(healthy, of int, s output.Style) string {
 		return s.Warn(text)
 	}
 	return text
-}
-
-func redisState(state string, s output.Style) string {
-	if state == "ok" {
-		return s.Good(state)
-	}
-	return s.Bad(state)
-}
-
-func member(m api.ShardMember) string {
-	if m.Node == "" {
-		return "none"
-	}
-	return fmt.Sprintf("%s/%s %s", m.Node, m.Zone, m.Address)
 }
 
 func ago(d time.Duration) string {

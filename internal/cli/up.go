@@ -274,21 +274,14 @@ func writeUp(w io.Writer, d *deps, spec *stacks.Spec, out *stacks.Outputs, st ap
 	}
 	reach := output.NewGrid()
 	if redis {
-		head += fmt.Sprintf(", %d Redis shards", len(st.Redis.Shards))
+		head += ", " + shardCount(st)
 		reach.Row("  Redis endpoint", s.Good(joinPort(out.Endpoint.Address, out.Endpoint.Port)))
 	}
 	reach.Row("  Stats page", out.StatsURL)
-	if spec.Page.Port > 0 {
-		reach.Row("  Get A Redis", openURL(out, spec.Page.Port))
-	}
-	if spec.MrRedis.Port > 0 {
-		reach.Row("  mr-redis", openURL(out, spec.MrRedis.Port))
-	}
+	newInstancesView(spec, out).addRows(reach, "  ", "Get A Redis")
 	for _, service := range st.Services {
-		for _, port := range service.Ports {
-			if port.Published > 0 {
-				reach.Row("  "+service.Name, fmt.Sprintf("%s:%d", out.Endpoint.Address, port.Published))
-			}
+		for _, address := range published(out.Endpoint.Address, service) {
+			reach.Row("  "+service.Name, address)
 		}
 	}
 	try := output.NewGrid()

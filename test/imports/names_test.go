@@ -22,23 +22,17 @@ var names = []struct {
 			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/containers", "internal/kinds/rediscluster",
 			"internal/kinds/redisservers", "internal/kinds/redisbackups",
 			"internal/redis", "internal/rdb", "internal/haproxy", "internal/keepalived", "internal/getaredis", "internal/mrredis",
-			"internal/cli/redis.go", "internal/cli/servers.go", "internal/cli/backup.go", "internal/ops/backup.go", // the commands of kinds
+			// The wire types, operations, commands and output of kinds.
+			"internal/api/rediscluster.go", "internal/api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
+			"internal/cli/redis.go", "internal/cli/redis_views.go", "internal/cli/servers.go", "internal/cli/backup.go",
+			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go",
 		},
 		exceptions: []string{
-			"components/access.go", "components/aws/policy.go", "ignition/ignition.go",
-			"internal/api/backups.go", "internal/api/client.go", "internal/api/paths.go", "internal/api/redis.go",
-			"internal/api/status.go", "internal/api/types.go",
-			"internal/cli/access.go", "internal/cli/changes.go", "internal/cli/cli.go", "internal/cli/config.go",
-			"internal/cli/deps.go", "internal/cli/etcd_restore.go", "internal/cli/machine.go", "internal/cli/noderows.go",
-			"internal/cli/offline.go", "internal/cli/outputs.go", "internal/cli/planview/builder.go",
-			"internal/cli/planview/deployment.go", "internal/cli/planview/machines.go", "internal/cli/roll.go",
-			"internal/cli/run.go", "internal/cli/status.go", "internal/cli/up.go",
-			"internal/compose/ports.go",
-			"internal/controller/records.go", "internal/controller/spares.go", "internal/controller/state.go",
-			"internal/daemon/endpoint.go", "internal/digitalocean/dodriver/dodriver.go", "internal/endpoint/decide.go",
-			"internal/ops/authority.go", "internal/ops/drain.go", "internal/ops/outdated.go", "internal/ops/redeployment.go",
-			"internal/ops/requests.go", "internal/ops/services.go", "internal/ops/stack.go", "internal/ops/strays.go",
-			"internal/plan/next.go", "units/firewall.go",
+			"internal/api/types.go", "internal/api/status.go", // older versions read the kinds' fields in these messages
+			"components/access.go", "units/firewall.go", // each firewall is one list, so that you can review it
+			"internal/cli/cli.go",                                // lists the command "redis"
+			"internal/cli/machine.go", "internal/cli/offline.go", // each names one key of the spec
+			"internal/cli/up.go", // its last lines suggest what to try with Redis
 		},
 	},
 	{

@@ -206,22 +206,6 @@ func replacedNetwork(c Change) bool {
 	return c.Op == engine.OpReplace && slices.Contains([]string{"Network", "Vpc", "Subnet"}, kind(c.Type))
 }
 
-// passwordNotice says how new passwords affect users. Nothing restarts, but each HAProxy reloads its own passwords.
-func passwordNotice(changes []Change) (Notice, string) {
-	changed := func(names ...string) bool {
-		return slices.ContainsFunc(changes, func(c Change) bool {
-			return kind(c.Type) == "Password" && c.Op != engine.OpCreate && slices.Contains(names, c.Name)
-		})
-	}
-	switch {
-	case changed(api.SecretRedisCheck, api.SecretStats):
-		return NoticeReconnect, "each HAProxy loads the new password, and closes its connections 30 seconds later"
-	case changed(api.SecretRedisApp):
-		return NoticeAccess, fmt.Sprintf("clients must use the new password within %.0f hours", api.KeepPasswords.Hours())
-	}
-	return NoticeNothing, ""
-}
-
 // asset describes a local file that becomes an object. It only shows the hash if the other asset has a different one.
 // The file's local path and build are not part of the change.
 func asset(value, other string) string {

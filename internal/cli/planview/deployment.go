@@ -10,7 +10,6 @@ import (
 	"devctl/ignition/diff"
 	"devctl/internal/api"
 	"devctl/internal/ops"
-	"devctl/internal/redis"
 	"devctl/units"
 )
 
@@ -117,13 +116,8 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 			case !touched, units.IsImage(p.Name): // downloaded while services run
 			case p.Kind == diff.File && strings.Contains(p.Name, units.ServicesProxyName): // it reloads them
 			case p.Kind == kindService, strings.Contains(p.Name, api.InstancePrefix): // a service may have any name
-			case p.Kind == diff.File && redis.Renews(p.Before, p.After): // it gets them while it runs
-			case strings.Contains(p.Name, "redis") && replicas == 0:
-				notice, because = NoticeFailover, "changed Redis instances restart, and there are no replicas: their keys are unavailable meanwhile"
-			case strings.Contains(p.Name, "redis"):
-				notice, because = NoticePause, "changed Redis instances restart, and a primary hands over to a replica first; "+paused
-			case strings.Contains(p.Name, "haproxy"), strings.Contains(p.Name, "keepalived"):
-				notice, because = NoticeReconnect, "clients of the endpoint reconnect when their load balancer restarts or the address moves"
+			default:
+				notice, because = restartNotice(p, replicas)
 			}
 			if notice.worse(worst) {
 				worst, why = notice, because

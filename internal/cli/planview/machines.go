@@ -387,8 +387,8 @@ func (b *builder) notice(role api.Role, fates []Machines) (Notice, string) {
 }
 
 // NoticedOfRoll describes the effect on users when machines of a role are shut down cleanly and replaced one by one.
-func NoticedOfRoll(role api.Role, replicas int) string {
-	b := builder{in: Input{Replicas: replicas}}
+func (in Input) NoticedOfRoll(role api.Role) string {
+	b := builder{in: in}
 	notice, why := b.noticeOf(role, Machines{Action: ActionReplace, Order: oneByOne}, 0)
 	return Group{Notice: notice, Why: why}.sentence()
 }
@@ -411,21 +411,8 @@ func (b *builder) noticeOf(role api.Role, m Machines, down int) (Notice, string)
 		return NoticeReconnect, "when the group shrinks, clients of a removed load balancer reconnect"
 	case role == api.RoleWorker:
 		return NoticeReconnect, "clients reconnect when the endpoint's address moves to another worker"
-	case role == api.RoleData && atOnce && m.Action == ActionReplace && len(m.Nodes) > 1:
-		return NoticeDataLoss, "all data nodes are replaced at the same time, so Redis loses its data"
-	case role == api.RoleData && b.in.Replicas == 0 && atOnce:
-		return NoticeDataLoss, "Redis has no replicas: the data on a node is lost with it"
-	case role == api.RoleData && b.in.Replicas == 0:
-		return NoticeDataLoss, "Redis has no replicas, so the data on a node would be lost: devctl removes no data node until devctl:redis.replicas is at least 1"
-	case role == api.RoleData && m.Action == ActionRemove:
-		return NoticePause, "the Redis data moves to other nodes first, and each primary hands over; " + paused
-	case role == api.RoleData && m.Action == ActionRestart:
-		return NoticeFailover, "the machine stops without warning, and its primaries fail over: their keys reject writes for some seconds"
 	case role == api.RoleData:
-		return NoticePause, "each primary hands over to a replica before its node is replaced; " + paused
+		return dataNodeNotice(m, b.in.Replicas)
 	}
 	return NoticeNothing, ""
 }
-
-// paused is the effect on clients of a clean failover.
-const paused = "its keys reject writes for less than a second, and its clients reconnect"

@@ -1,0 +1,62 @@
+package planview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/ignition/diff"
+	"devctl/internal/api"
+	"devctl/internal/engine"
+	"devctl/internal/redis"
+)
+
+// paused is the effect on clients of a clean failover.
+const paused = "its keys reject writes for less than a second, and its clients reconnect"
+
+// dataNodeNotice returns what clients of the Redis Cluster notice of an action on data nodes.
+func dataNodeNotice(m Machines, replicas int) (Notice, string) {
+	switch atOnce := m.Order == together; {
+	case atOnce && m.Action == ActionReplace && len(m.Nodes) > 1:
+		return NoticeDataLoss, "all data nodes are replaced at the same time, so Redis loses its data"
+	case replicas == 0 && atOnce:
+		return NoticeDataLoss, "Redis has no replicas: the data on a node is lost with it"
+	case replicas == 0:
+		return NoticeDataLoss, "Redis has no replicas, so the data on a node would be lost: devctl removes no data node until devctl:redis.replicas is at least 1"
+	case m.Action == ActionRemove:
+		return NoticePause, "the Redis data moves to other nodes first, and each primary hands over; " + paused
+	case m.Action == ActionRestart:
+		return NoticeFailover, "the machine stops without warning, and its primaries fail over: their keys reject writes for some seconds"
+	}
+	return NoticePause, "each primary hands over to a replica before its node is replaced; " + paused
+}
+
+// restartNotice returns what clients notice if a part of a member or of a load balancer changes.
+func restartNotice(p Part, replicas int) (Notice, string) {
+	switch {
+	case p.Kind == diff.File && redis.Renews(p.Before, p.After): // it gets them while it runs
+	case strings.Contains(p.Name, "redis") && replicas == 0:
+		return NoticeFailover, "changed Redis instances restart, and there are no replicas: their keys are unavailable meanwhile"
+	case strings.Contains(p.Name, "redis"):
+		return NoticePause, "changed Redis instances restart, and a primary hands over to a replica first; " + paused
+	case strings.Contains(p.Name, "haproxy"), strings.Contains(p.Name, "keepalived"):
+		return NoticeReconnect, "clients of the endpoint reconnect when their load balancer restarts or the address moves"
+	}
+	return NoticeNothing, ""
+}
+
+// passwordNotice says how new passwords affect users. Nothing restarts, but each HAProxy reloads its own passwords.
+func passwordNotice(changes []Change) (Notice, string) {
+	changed := func(names ...string) bool {
+		return slices.ContainsFunc(changes, func(c Change) bool {
+			return kind(c.Type) == "Password" && c.Op != engine.OpCreate && slices.Contains(names, c.Name)
+		})
+	}
+	switch {
+	case changed(api.SecretRedisCheck, api.SecretStats):
+		return NoticeReconnect, "each HAProxy loads the new password, and closes its connections 30 seconds later"
+	case changed(api.SecretRedisApp):
+		return NoticeAccess, fmt.Sprintf("clients must use the new password within %.0f hours", api.KeepPasswords.Hours())
+	}
+	return NoticeNothing, ""
+}

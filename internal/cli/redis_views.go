@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"devctl/internal/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/kinds/rediscluster"
+	"devctl/stacks"
+)
+
+// shardLines returns the Redis Cluster's section of the status.
+func shardLines(st api.Status, s output.Style) (lines []string) {
+	color := s.Bad
+	if st.Redis.State == "ok" {
+		color = s.Good
+	}
+	if st.Deployed == "" || st.Endpoint.Port > 0 { // otherwise the stack has no Redis
+		lines = append(lines, "redis     "+redisText(st.Redis, color(st.Redis.State)))
+	}
+	if len(st.Redis.Shards) > 0 {
+		lines = append(lines, shardGrid(st.Redis.Shards, s).Lines()...)
+	}
+	return lines
+}
+
+// redisText describes the Redis cluster in one line. state is its formatted state.
+func redisText(r api.RedisStatus, state string) string {
+	return fmt.Sprintf("%s, %d of 16384 slots, %s, %s in sync", state, r.SlotsAssigned,
+		count(r.Primaries, "primary", "primaries"), count(r.Replicas, "replica", "replicas"))
+}
+
+func shardGrid(shards []api.ShardStatus, s output.Style) *output.Grid {
+	g := output.NewGrid("  SLOTS", "PRIMARY", "REPLICAS")
+	for _, shard := range shards {
+		var replicas []string
+		for _, r := range shard.Replicas {
+			text := member(r)
+			if !r.InSync {
+				text += s.Warn(" (not in sync)")
+			}
+			replicas = append(replicas, text)
+		}
+		g.Row("  "+shard.Slots, member(shard.Primary), strings.Join(replicas, ", "))
+	}
+	return g
+}
+
+func member(m api.ShardMember) string {
+	if m.Node == "" {
+		return "none"
+	}
+	return fmt.Sprintf("%s/%s %s", m.Node, m.Zone, m.Address)
+}
+
+// shardChanges says what changed in the Redis Cluster.
+func shardChanges(a, b api.Status, say func(format string, args ...any)) {
+	if a.Redis.State != b.Redis.State || a.Redis.SlotsAssigned != b.Redis.SlotsAssigned ||
+		a.Redis.Primaries != b.Redis.Primaries || a.Redis.Replicas != b.Redis.Replicas {
+		say("redis: %s", redisText(b.Redis, b.Redis.State))
+	}
+	primaries := map[string]string{}
+	for _, shard := range a.Redis.Shards {
+		primaries[shard.Slots] = shard.Primary.Node
+	}
+	for _, shard := range b.Redis.Shards {
+		if was, known := primaries[shard.Slots]; known && was != shard.Primary.Node {
+			say("redis: the primary of slots %s moved from %s to %s", shard.Slots, orNone(was), orNone(shard.Primary.Node))
+		}
+	}
+}
+
+func shardCount(st api.Status) string { return fmt.Sprintf("%d Redis shards", len(st.Redis.Shards)) }
+
+// withCopies says how Redis gets more copies, if an operation failed because of the only one.
+func withCopies(d *deps, err error) error {
+	if only := (*rediscluster.OnlyCopyError)(nil); errors.As(err, &only) {
+		return fmt.Errorf("%w: set devctl:redis.replicas above 0, run %q, then try again", err, d.command("deploy"))
+	}
+	return err
+}
+
+// clusterView is the Redis Cluster's part of the outputs.
+type clusterView struct {
+	Redis *redisView `json:"redis,omitempty"` // nil if the stack has none
+}
+
+type redisView struct {
+	Address  string `json:"address"`
+	Port     int    `json:"port"`
+	Username string `json:"username"`
+	Password string `json:"password"`
+	URL      string `json:"url"`              // contains all of these; encrypted if the stack requires it
+	TLSURL   string `json:"tlsUrl,omitempty"` // the same with TLS, if the stack has it
+}
+
+func newClusterView(o *stacks.Outputs, showSecrets bool) clusterView {
+	e, password := o.Endpoint, o.Secrets[api.SecretRedisApp]
+	if e.Port == 0 {
+		return clusterView{}
+	}
+	v := &redisView{Address: e.Address, Port: e.Port, Username: e.Username, Password: masked}
+	v.URL, v.TLSURL = loginURLs(joinPort(e.Address, e.Port), url.UserPassword(e.Username, password), e.TLS, showSecrets)
+	if showSecrets {
+		v.Password = password
+	}
+	return clusterView{v}
+}
+
+// addRows reports whether there is a cluster.
+func (v clusterView) addRows(d *deps, g *output.Grid) bool {
+	if v.Redis == nil {
+		return false
+	}
+	g.Row("redis", joinPort(v.Redis.Address, v.Redis.Port))
+	g.Row("  user", v.Redis.Username)
+	g.Row("  password", v.Redis.Password)
+	g.Row("  url", v.Redis.URL)
+	if v.Redis.TLSURL != "" {
+		g.Row("  with TLS", v.Redis.TLSURL)
+		g.Row("  certificate", d.command("outputs -o json")+" | jq -r .ca")
+	}
+	return true
+}
+
+// loginURLs returns the URLs for Redis clients. tls is as in api.BalancerSpec. They contain the password only if show is set.
+func loginURLs(host string, user *url.Userinfo, tls string, show bool) (usual, encrypted string) {
+	u := url.URL{Host: host, User: user}
+	rest := u.Redacted()
+	if show {
+		rest = u.String()
+	}
+	switch tls {
+	case "":
+		return "redis:" + rest, ""
+	case api.TLSRequired:
+		return "rediss:" + rest, "rediss:" + rest
+	}
+	return "redis:" + rest, "rediss:" + rest
+}
+
+type instancesView struct {
+	Page    string `json:"page,omitempty"`
+	MrRedis string `json:"mrRedis,omitempty"`
+}
+
+func newInstancesView(spec *stacks.Spec, out *stacks.Outputs) instancesView {
+	return instancesView{openURL(out, spec.Page.Port), openURL(out, spec.MrRedis.Port)}
+}
+
+// addRows adds the addresses that are on. page is the label of the page.
+func (v instancesView) addRows(g *output.Grid, indent, page string) {
+	if v.Page != "" {
+		g.Row(indent+page, v.Page)
+	}
+	if v.MrRedis != "" {
+		g.Row(indent+"mr-redis", v.MrRedis)
+	}
+}
+
+// openURL returns the address of something that needs no login, or "" if it is off.
+func openURL(out *stacks.Outputs, port int) string {
+	if port == 0 {
+		return ""
+	}
+	return "http://" + joinPort(out.Endpoint.Address, port)
+}
