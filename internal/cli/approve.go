@@ -34,11 +34,7 @@ func approve(ctx context.Context, d *deps, env environment, spec *stacks.Spec, a
 	if err := guard(spec, plan.losses, allowed); err != nil || plan.idle {
 		return plan, err
 	}
-	found := previewDeployment(ctx, d, spec)
-	if len(plan.losses) == 0 && spec.Provider != stacks.ProviderLocal { // a local worker is not a loss, but may have volumes
-		return plan, found.Incompatible
-	}
-	return plan, found.Check()
+	return plan, previewDeployment(ctx, d, spec).CheckConfirmed(spec, plan.losses)
 }
 
 // approveSaved compares an approved plan with the current one.

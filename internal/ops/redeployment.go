@@ -52,6 +52,14 @@ func (r Redeployment) Check() error {
 		"undo the change in the spec, or destroy the stack and create it again")
 }
 
+// CheckConfirmed is Check for an update that was confirmed without a preview. Obstacles only stop it if it can lose data.
+func (r Redeployment) CheckConfirmed(spec *stacks.Spec, losses []Loss) error {
+	if len(losses) == 0 && spec.Provider != stacks.ProviderLocal { // a local worker is not a loss, but may have volumes
+		return r.Incompatible
+	}
+	return r.Check()
+}
+
 // Redeploy compares the spec's deployment with the assignments that the controllers report. It never fails. Without
 // outputs, the stack is not up.
 func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, out *stacks.Outputs, connect func(*stacks.Outputs) (Stack, error)) (r Redeployment) {
