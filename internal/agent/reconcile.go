@@ -260,11 +260,12 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			}
 		case install:
 			o, had := owned[t.Unit]
+			text := r.unitText(t.Unit)
 			// systemd finds a new unit by itself. A reload would read all others again.
-			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || r.unitText(t.Unit) != r.desired[t.Unit].Text)
+			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || text != r.desired[t.Unit].Text)
 			// Own the unit before its first file exists. If it is unassigned during the installation, its files must be found
 			// again.
-			begin[t.Unit], o.Renews = r.way(t.Unit, o)
+			begin[t.Unit], o.Renews = r.way(r.desired[t.Unit], o, text)
 			o.Hash, o.Files = "", union(o.Files, paths(r.files[t.Unit]))
 			owned[t.Unit], installs = o, append(installs, t.Unit)
 		}
@@ -294,10 +295,9 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 	}
 }
 
-// way returns how a unit gets its new files. It restarts only if it has to. o is what the agent created for the unit before. renews is
-// set if the unit gets them while it runs.
-func (r *reconciler) way(unit string, o applied) (begin func(context.Context, string) error, renews bool) {
-	a, text := r.desired[unit], r.unitText(unit)
+// way returns how a unit gets its new files. It restarts only if it has to. o is what the agent created for the unit before, and text
+// is its unit file on disk. renews is set if the unit gets the files while it runs.
+func (r *reconciler) way(a api.Assignment, o applied, text string) (begin func(context.Context, string) error, renews bool) {
 	if o.Hash != "" || o.Renews {
 		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
 		if i >= 0 {
@@ -318,10 +318,10 @@ func (r *reconciler) way(unit string, o applied) (begin func(context.Context, st
 
 // renewable reports whether a kind of service can give a running unit all of its new files. text is its unit file on disk.
 func (r *reconciler) renewable(k kind.Kind, a api.Assignment, o applied, text string) bool {
-	if text != a.Text && !k.Renews(a, text, a.Text) {
+	if text != a.Text && !k.Renews(a, text, r.unitFile(a)) {
 		return false
 	}
-	return r.allFiles(a, o, func(f api.File, before string) bool { return k.Renews(a, before, f.Content) })
+	return r.allFiles(a, o, func(f api.File, before string) bool { return k.Renews(a, before, f) })
 }
 
 // allFiles reports whether a unit has the same files as before, and all of them have a property. before is the content on disk.
@@ -346,6 +346,10 @@ func (r *reconciler) renew(ctx context.Context, k kind.Kind, unit string) error 
 		return errors.Join(err, r.systemd.start(ctx, unit))
 	}
 	return nil
+}
+
+func (r *reconciler) unitFile(a api.Assignment) api.File {
+	return api.File{Path: filepath.Join(r.unitDir, a.Unit), Mode: 0o644, Content: a.Text}
 }
 
 // unitText returns the unit file on disk, or "" if it cannot be read.
@@ -375,7 +379,7 @@ func (r *reconciler) write(unit string, stale []string) error {
 			}
 		}
 	}
-	return writeFile(api.File{Path: filepath.Join(r.unitDir, unit), Mode: 0o644, Content: a.Text})
+	return writeFile(r.unitFile(a))
 }
 
 // remove removes a stopped unit from the node. It keeps folders with data.

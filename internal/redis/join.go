@@ -35,10 +35,10 @@ const (
 	doubtTime = 5 * time.Second
 )
 
-// joinFile is in the folder of a copy's unit. sentinelsFile is the same for all copies, which do not restart if it changes.
 const (
-	joinFile      = "join.json"
-	sentinelsFile = api.ServicesDir + "/services-proxy.service/sentinels.json"
+	joinFile = "join.json" // in the folder of a copy's unit
+	// SentinelsPath is the same for all copies, which do not restart if the file changes.
+	SentinelsPath = api.ServicesDir + "/services-proxy.service/sentinels.json"
 )
 
 // JoinFile returns the file from which a copy's unit learns how to join the others.
@@ -50,11 +50,8 @@ func JoinFile(unit, server, address string) api.File {
 // SentinelsFile returns the file with the addresses of the Sentinels (host:port).
 func SentinelsFile(sentinels []string) api.File {
 	text, _ := json.Marshal(sentinels) // it is plain data
-	return api.File{Path: sentinelsFile, Mode: 0o444, Content: string(text) + "\n"}
+	return api.File{Path: SentinelsPath, Mode: 0o444, Content: string(text) + "\n"}
 }
-
-// ListsSentinels reports whether a text is the content of a SentinelsFile.
-func ListsSentinels(text string) bool { return json.Unmarshal([]byte(text), new([]string)) == nil }
 
 // JoinUnit lets the copy of the given unit join the others, as described in its files.
 func JoinUnit(ctx context.Context, unit string, log *slog.Logger) error {
@@ -67,7 +64,7 @@ func JoinUnit(ctx context.Context, unit string, log *slog.Logger) error {
 
 // NodeSentinels returns the addresses of the Sentinels, as this node knows them.
 func NodeSentinels() (sentinels []string, err error) {
-	err = readJSON(sentinelsFile, &sentinels)
+	err = readJSON(SentinelsPath, &sentinels)
 	return sentinels, err
 }
 

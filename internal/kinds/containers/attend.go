@@ -50,12 +50,12 @@ func (r *router) attend(ctx context.Context, n kind.Node) error {
 }
 
 // renews reports whether two versions of a file only differ in a server's size, or in a proxy's routes or Sentinels.
-func renews(a api.Assignment, before, after string) bool {
+func renews(a api.Assignment, before string, after api.File) bool {
 	if api.IsRedisServer(a.Service) && !a.Once() {
-		return redis.Resizes(before, after)
+		return redis.Resizes(before, after.Content)
 	}
-	id := haproxy.ConfigID(after)
-	return a.Service == api.ServiceProxy && (before == after || redis.ListsSentinels(after) || id != "" && id == haproxy.ConfigID(before))
+	id := haproxy.ConfigID(after.Content)
+	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == redis.SentinelsPath || id != "" && id == haproxy.ConfigID(before))
 }
 
 // renew gives a server its new size, or the proxy its new routes.

@@ -40,7 +40,7 @@ type Kind struct {
 	Attend func(ctx context.Context, n Node) error
 	// Renews reports whether a running unit can get the new content of a file, or of its unit file, without a restart. Renew then
 	// gives it its new files. It returns ErrRefused if only a restart helps.
-	Renews func(a api.Assignment, before, after string) bool
+	Renews func(a api.Assignment, before string, after api.File) bool
 	Renew  func(ctx context.Context, n Node, a api.Assignment, files []api.File) error
 	// Keeper is called once by each controller.
 	Keeper   func(c Controller) Keeper

@@ -32,8 +32,8 @@ var Kind = kind.Kind{
 	Reserves:  reserves,
 	Correct:   correct,
 	Attend:    attend,
-	Renews: func(a api.Assignment, before, after string) bool {
-		return a.Shard > 0 && redis.Renews(before, after)
+	Renews: func(a api.Assignment, before string, after api.File) bool {
+		return a.Shard > 0 && redis.Renews(before, after.Content)
 	},
 	Renew:    renew,
 	Commands: commands,
