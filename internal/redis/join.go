@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -98,19 +99,15 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 			if fields["loading"] == "0" && ready.IsZero() {
 				ready = heard
 			}
-			var waits string
-			if waits, err = c.step(ctx, self, fields, heard.Sub(ready) > doubtTime, sentinels); waits == "" && err == nil {
+			if err = c.step(ctx, self, fields, heard.Sub(ready) > doubtTime, sentinels); err == nil {
 				return nil
 			}
-			if err != nil {
-				waits = err.Error()
-			}
-			if strings.HasPrefix(waits, copying) {
+			if errors.Is(err, errCopying) {
 				pause = max(pause, copyLook)
 			}
-			if waits != told {
-				log.Info("not in its place yet", "server", c.Server, "reason", waits)
-				told = waits
+			if err.Error() != told {
+				told = err.Error()
+				log.Info("not in its place yet", "server", c.Server, "reason", told)
 			}
 		}
 		if time.Since(heard) > joinPatience {
@@ -124,62 +121,66 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 	}
 }
 
-// copying begins the reason of a replica that waits for its data.
-const copying = "it copies "
+// errCopying means that a replica waits for its data.
+var errCopying = errors.New("it copies")
 
-// step does what is possible now. It returns what the copy waits for, or "" if it has its place. late means that no other copy has taken
+// step does what is possible now. It returns what the copy waits for, or nil if it has its place. late means that no other copy has taken
 // over for a while.
-func (c ServerCopy) step(ctx context.Context, self *client, info map[string]string, late bool, find func() ([]string, error)) (waits string, err error) {
+func (c ServerCopy) step(ctx context.Context, self *client, info map[string]string, late bool, find func() ([]string, error)) error {
 	if info["loading"] != "0" {
-		return "it reads its data", nil
+		return errors.New("it reads its data")
 	}
 	sentinels, err := find()
 	if err != nil {
-		return "", err
+		return err
 	}
 	known, errs := askAll(ctx, sentinels, c.Password, command{"SENTINEL", "MASTER", c.Server})
 	views := viewsOf(known, c.Server)
 	primary := agreed(views, len(sentinels))
 	switch {
 	case primary == "":
-		return "most Sentinels do not name a primary", errors.Join(errs...)
+		return cmp.Or(errors.Join(errs...), errors.New("most Sentinels do not name a primary"))
 	case primary != c.Address && info["role"] == "master" && slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.primary == c.Address }):
-		return "a Sentinel lets it take over", nil
+		return errors.New("a Sentinel lets it take over")
 	case primary != c.Address:
 		host, port, err := net.SplitHostPort(primary)
 		if err != nil {
-			return "", err
+			return err
 		}
+		copying := fmt.Errorf("%w %s", errCopying, primary)
 		if info["master_host"] != host || info["master_port"] != port {
 			_, err := self.do(ctx, command{"REPLICAOF", host, port})
-			return copying + primary, err
+			return cmp.Or(err, copying)
 		}
 		if info["master_link_status"] != "up" || info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
-			return copying + primary, nil
+			return copying
 		}
 	case info["role"] == "master":
 	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):
-		return "the Sentinels may replace it", nil
+		return errors.New("the Sentinels may replace it")
 	case !HasKeys(info):
 		holder, err := c.holder(ctx, sentinels)
 		if err != nil {
-			return "", err
+			return err
 		}
 		if holder != "" {
 			at := slices.IndexFunc(views, func(v view) bool { return v.primary == c.Address })
-			return "it has lost its data, and " + holder + " has a copy", failover(ctx, sentinels[at], Manager(c.Password), c.Server)
+			err := failover(ctx, sentinels[at], Manager(c.Password), c.Server)
+			return cmp.Or(err, fmt.Errorf("it has lost its data, and %s has a copy", holder))
 		}
 		fallthrough
 	default:
 		if _, err := self.do(ctx, command{"REPLICAOF", "NO", "ONE"}); err != nil {
-			return "", err
+			return err
 		}
 	}
-	if primary != c.Address && slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
-		waits = "a Sentinel knows no replica yet"
+	if _, err := self.do(ctx, mayTakeOver); err != nil {
+		return err
 	}
-	_, err = self.do(ctx, mayTakeOver)
-	return waits, err
+	if primary != c.Address && slices.ContainsFunc(views, func(v view) bool { return v.primary == primary && v.replicas == 0 }) {
+		return errors.New("a Sentinel knows no replica yet")
+	}
+	return nil
 }
 
 // holder returns the address of another copy that has data, or "" if all others are empty. Copies that have just started may not take
