@@ -46,7 +46,7 @@ func (b *bench) crowd() (section, error) {
 		return s, err
 	}
 	all, err := turns(serverTurns, b.measured("devctl, one more", b.visit, func() error { return backoff.Sleep(b.ctx, 3*time.Second) }),
-		b.measured("podman, one more", func() error { return b.podmanRedis(1, 0) }, b.podmanStop))
+		b.measured("podman, one more", func() error { return b.podmanRedis(1, 0, 0) }, b.podmanStop))
 	if err != nil {
 		return s, err
 	}

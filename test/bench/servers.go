@@ -38,28 +38,33 @@ func (b *bench) servers() (section, error) {
 	s := section{
 		title: "Redis servers on request",
 		text: fmt.Sprintf("The time from the request until each server has confirmed a `SET`, and has all replicas in sync. The competitor is `podman run` with\n"+
-			"the same image, a volume and an append-only file, on the same workers. All containers start at once. %d turns.", serverTurns),
+			"the same image, a volume and an append-only file, on the same workers. With replicas, devctl also starts three Sentinels.\n"+
+			"The last row leaves them out of the competitor. All containers start at once. %d turns.", serverTurns),
 		head: []string{"what", "devctl", "podman run", "ratio", "bound", ""},
 	}
 	if err := b.serveOld(); err != nil {
 		return s, err
 	}
 	for _, c := range []struct {
-		what            string
-		count, replicas int
-		most            float64
+		what                       string
+		count, replicas, sentinels int
+		most                       float64 // 0 means no bound
 	}{
-		{"one server", 1, 0, maxOne},
-		{fmt.Sprintf("%d servers at once", manyServers), manyServers, 0, maxMany},
-		{fmt.Sprintf("one server with %d replicas", manyCopies-1), 1, manyCopies - 1, maxMany},
+		{"one server", 1, 0, 0, maxOne},
+		{fmt.Sprintf("%d servers at once", manyServers), manyServers, 0, 0, maxMany},
+		{fmt.Sprintf("one server with %d replicas", manyCopies-1), 1, manyCopies - 1, 3, maxMany},
+		{"the same, against no Sentinels", 1, manyCopies - 1, 0, 0},
 	} {
 		all, err := turns(serverTurns, b.measured("devctl, "+c.what, func() error { return b.request(c.count, c.replicas) }, b.dismiss),
-			b.measured("podman, "+c.what, func() error { return b.podmanRedis(c.count, c.replicas) }, b.podmanStop))
+			b.measured("podman, "+c.what, func() error { return b.podmanRedis(c.count, c.replicas, c.sentinels) }, b.podmanStop))
 		if err != nil {
 			return s, err
 		}
-		each := ratios(all[0], all[1])
-		s.rows = append(s.rows, append([]string{c.what, seconds(median(all[0])), seconds(median(all[1])), spread(each)}, atMost(median(each), c.most)...))
+		each, verdict := ratios(all[0], all[1]), unbounded()
+		if c.most > 0 {
+			verdict = atMost(median(each), c.most)
+		}
+		s.rows = append(s.rows, append([]string{c.what, seconds(median(all[0])), seconds(median(all[1])), spread(each)}, verdict...))
 	}
 	return s, nil
 }
@@ -90,7 +95,7 @@ func (b *bench) serversIdle() (section, error) {
 	if err != nil {
 		return s, err
 	}
-	bareMemory, bareProcessor, err := cost(func() error { return b.podmanRedis(manyServers, 0) }, b.podmanStop)
+	bareMemory, bareProcessor, err := cost(func() error { return b.podmanRedis(manyServers, 0, 0) }, b.podmanStop)
 	if err != nil {
 		return s, err
 	}
@@ -236,8 +241,14 @@ func (b *bench) dismiss() error {
 
 var workers = []string{"worker-1", "worker-2"}
 
+// bareSentinel starts a Sentinel with a port, an image, and the primary that it watches.
+const bareSentinel = `. /run/devctl/platform.env
+podman run --detach --rm --name bench-%[1]d --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
+	--read-only --cap-drop all --entrypoint sh %[2]s \
+	-c 'echo sentinel monitor bench %[3]s 2 >/tmp/conf && exec redis-server /tmp/conf --sentinel --port %[1]d' >/dev/null`
+
 // podmanRedis starts containers at the same time, and waits until all of them work. With replicas, they copy the first one.
-func (b *bench) podmanRedis(count, replicas int) error {
+func (b *bench) podmanRedis(count, replicas, sentinels int) error {
 	const script = `. /run/devctl/platform.env
 run() {
 	podman run --detach --rm --name "bench-$1" --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
@@ -261,6 +272,12 @@ wait`
 			_, err := b.onNode(workers[0], fmt.Sprintf(script, image, strconv.Itoa(barePort), ""))
 			return err
 		})
+		for i := range sentinels {
+			all.Go(func() error {
+				_, err := b.onNode(workers[i%len(workers)], fmt.Sprintf(bareSentinel, barePort-1-i, image, first))
+				return err
+			})
+		}
 	}
 	for i, worker := range workers {
 		all.Go(func() error {
