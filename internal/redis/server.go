@@ -85,8 +85,9 @@ user default reset on %s
 	return b.String()
 }
 
-// resizable matches what depends on a server's memory and replicas: in its configuration, its JoinFile and its unit.
-var resizable = regexp.MustCompile(`(?m)^((#|maxmemory |masterauth |min-replicas-to-write |replicaof |replica-priority |MemoryMax=|ExecStartPost=).*)?\n` +
+// resizable matches what depends on a server's memory and replicas: in its configuration, its JoinFile and its unit. It also
+// matches podman's own settings, which can wait for the next start.
+var resizable = regexp.MustCompile(`(?m)^((#|maxmemory |masterauth |min-replicas-to-write |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=).*)?\n` +
 	`| \+config\|get|"server":"[^"]*"`)
 
 // Resizes reports whether a running copy of a server can get the new version of its file without a restart.

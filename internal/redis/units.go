@@ -55,7 +55,8 @@ func ServerUnit(server api.Service, number int) units.Unit {
 	s.Documentation = "https://redis.io/docs/latest/operate/oss_and_stack/management/replication/"
 	s.Host(server)
 	// podman ends after a moment, and would spend a fifth of it collecting garbage. The limit leaves room in the smallest unit.
-	s.Environment = []string{"GOGC=off", "GOMEMLIMIT=40MiB"}
+	// A second thread only costs time when many copies start at once.
+	s.Environment = []string{"GOGC=off", "GOMEMLIMIT=40MiB", "GOMAXPROCS=1"}
 	s.StartTimeout = "infinity" // loading the data may take long
 	if server.Instances > 1 {
 		s.StartPost = units.Command{api.Daemon, "join", "%n"}
