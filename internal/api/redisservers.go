@@ -74,13 +74,13 @@ func Saved(all []RedisServer) []SavedServer {
 // Copies returns how many copies the server has now. One that is the primary stays until another one is.
 func (s RedisServer) Copies() int { return 1 + max(s.Replicas, s.Primary-1) }
 
-// TLSWith returns whether the server's clients use TLS, as in a BalancerSpec. The clients of the page and of mr-redis know no TLS,
-// so their servers never require it.
+// TLSWith returns whether the server's clients may or must use TLS. The clients of the page and of mr-redis know no TLS, so their
+// servers never require it.
 func (s RedisServer) TLSWith(b BalancerSpec) string {
-	if b.TLS == TLSRequired && (s.Open || !s.Expires.IsZero()) {
-		return TLSOptional
+	if b.TLS == TLSRequired && !s.Open && s.Expires.IsZero() {
+		return TLSRequired
 	}
-	return b.TLS
+	return TLSOptional
 }
 
 // Service returns the name of the server's service and volume. Names of services from Compose files have no underscore.

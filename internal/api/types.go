@@ -182,11 +182,6 @@ func (d *Deployment) Service(name string) *Service {
 	return nil
 }
 
-// Certified reports whether something shows clients the certificate of the endpoint.
-func (d *Deployment) Certified() bool {
-	return d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, func(s Service) bool { return s.Certificate == EndpointCertificate }))
-}
-
 // ElasticWorkers are workers that a cloud's group creates and removes. A machine belongs to them if it has the role's
 // certificate, an address in the network and the name that is derived from its ID.
 type ElasticWorkers struct {
@@ -346,6 +341,12 @@ type Assigned struct {
 	Passwords map[string][]string `json:"passwords,omitempty"`
 	// Worked are the services from Compose files that worked last. They may have to run again.
 	Worked []Service `json:"worked,omitempty"`
+}
+
+// Certified reports whether something shows clients the certificate of the endpoint.
+func (a Assigned) Certified() bool {
+	d, shows := a.Deployment, func(s Service) bool { return s.Certificate == EndpointCertificate }
+	return len(a.Servers) > 0 || d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, shows))
 }
 
 // DeployRequest is the body of PUT /v1/deployment.

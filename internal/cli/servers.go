@@ -36,7 +36,7 @@ type serverView struct {
 	Address  string      `json:"address"`
 	Port     int         `json:"port"`
 	URL      string      `json:"url"`
-	TLSURL   string      `json:"tlsUrl,omitempty"` // the same with TLS, if the stack has it
+	TLSURL   string      `json:"tlsUrl,omitempty"` // the same with TLS
 	Created  time.Time   `json:"created"`
 }
 

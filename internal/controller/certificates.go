@@ -20,7 +20,7 @@ import (
 // keepCertificate creates the certificate that the load balancers show to clients, and replaces it in time. The agents read it twice
 // a minute.
 func (l *leader) keepCertificate(ctx context.Context, s state) error {
-	if !s.deployment.Certified() {
+	if s.deployment == nil {
 		return nil
 	}
 	names := append([]string{s.deployment.Endpoint.Address}, s.deployment.Endpoint.Names...)
@@ -66,7 +66,7 @@ func (s state) certificates(authority time.Time, client *x509.Certificate) []api
 	if !slices.Contains(client.Subject.Organization, orgUser) { // a user's access is meant to end soon
 		all = append(all, api.CertificateStatus{Owner: api.OwnerAdmin, Expires: client.NotAfter})
 	}
-	if expires, err := s.endpoint.Expires(); err == nil && s.deployment.Certified() {
+	if expires, err := s.endpoint.Expires(); err == nil {
 		all = append(all, api.CertificateStatus{Owner: api.OwnerEndpoint, Expires: expires})
 	}
 	for _, n := range s.nodes {

@@ -98,7 +98,7 @@ func (r Rotation) spread(ctx context.Context) (trusted pki.Bundle, checked bool,
 	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	assigned, err := s.API.Assignments(limited)
-	return trusted, assigned.Deployment.Certified(), err
+	return trusted, assigned.Certified(), err
 }
 
 // replace replaces the main and data nodes that an update has left outdated. Clouds replace workers by themselves.

@@ -53,6 +53,18 @@ func TestRedisServers(t *testing.T) {
 	answers := func(want string, command ...string) func() error { return s.redisAnswers(t, "cache", want, command...) }
 	poll.Until(t, "it takes a key", answers("OK", "SET", "greeting", "hello"))
 	kept := answers("hello", "GET", "greeting")
+	for _, scheme := range []string{"redis", "rediss"} {
+		options, err := redis.ParseURL(regexp.MustCompile(scheme + `://\S+`).FindString(created))
+		if err != nil {
+			t.Fatalf("create prints no %s URL: %v\n%s", scheme, err, created)
+		}
+		if options.TLSConfig != nil {
+			options.TLSConfig = s.trust(t)
+		}
+		client := redis.NewClient(options)
+		poll.Until(t, "its "+scheme+" URL works", func() error { return client.Get(t.Context(), "greeting").Err() })
+		_ = client.Close()
+	}
 
 	const unit = "app-cache_redis-1.service"
 	worker := home(t, s.healthy(t, nodes), unit)

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -78,7 +79,7 @@ func serverPorts(d api.Deployment, copies []instance) haproxy.Servers {
 	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
 		return haproxy.Servers{}
 	}
-	out := haproxy.Servers{First: api.FirstServerPort, Last: api.FirstServerPort + portBlock - 1, TLS: d.Balancer.TLS, Routes: map[int]haproxy.Route{}}
+	out := haproxy.Servers{First: api.FirstServerPort, Last: api.FirstServerPort + portBlock - 1, TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
 	for _, i := range copies {
 		s := i.server
 		r := out.Routes[s.Port]
