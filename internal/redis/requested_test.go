@@ -57,14 +57,14 @@ func TestServer(t *testing.T) {
 		t.Errorf("after a kill, the key has %q: %v", got, err)
 	}
 
-	for _, allowed := range []string{"CONFIG GET maxmemory", "INFO", "KEYS *", "DBSIZE", "CLIENT LIST", "SLOWLOG GET", "MEMORY USAGE key", "ACL WHOAMI", "SCAN 0", "FLUSHALL"} {
+	for _, allowed := range []string{"CONFIG GET maxmemory", "INFO", "KEYS *", "DBSIZE", "CLIENT LIST", "SLOWLOG GET", "MEMORY USAGE key", "SCAN 0", "FLUSHALL"} {
 		if err := client.Do(t.Context(), words(allowed)...).Err(); err != nil {
 			t.Errorf("%s: %v", allowed, err)
 		}
 	}
 	for _, refused := range []string{
 		"CONFIG SET maxmemory 0", "CONFIG REWRITE", "REPLICAOF 127.0.0.1 1", "SLAVEOF 127.0.0.1 1", "MIGRATE 127.0.0.1 1 key 0 1", "MODULE LIST",
-		"DEBUG SLEEP 0", "SHUTDOWN NOSAVE", "ACL LIST", "ACL SETUSER x", "SAVE", "BGREWRITEAOF", "SYNC", "PSYNC ? -1", "FAILOVER",
+		"DEBUG SLEEP 0", "SHUTDOWN NOSAVE", "ACL LIST", "ACL WHOAMI", "ACL SETUSER x", "SAVE", "BGREWRITEAOF", "SYNC", "PSYNC ? -1", "FAILOVER",
 	} {
 		if err := client.Do(t.Context(), words(refused)...).Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM ") && !strings.HasPrefix(err.Error(), "ERR DEBUG command not allowed") {
 			t.Errorf("%s is not refused: %v", refused, err)

@@ -40,7 +40,7 @@ func Server(s api.RedisServer, image string) api.Service {
 
 // serverRules are what clients may do: everything with keys, and look at the server. They may not manage it, or make it connect to
 // others. On the channel __sentinel__:hello, a client could name another primary to the Sentinels.
-const serverRules = "~* &* +@all -@admin -migrate +client|list +client|kill +client|no-evict +slowlog +latency +lastsave +monitor +acl|whoami" +
+const serverRules = "~* &* +@all -@admin -acl -migrate +client|list +client|kill +client|no-evict +slowlog +latency +lastsave +monitor" +
 	" -publish (+publish &[^_]* &_[^_]* &__[^s]* &__s[^e]* &__se[^n]*)"
 
 // readConfig is the rule for CONFIG GET. With replicas, this command would show the manager's password.
