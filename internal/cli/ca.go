@@ -41,7 +41,7 @@ up" does. Then it takes three steps. Each of them replaces all machines, one by 
 2. The new CA signs all certificates. Files from "devctl access grant" stop working.
 3. The nodes no longer trust the old CA.
 
-If clients use TLS, the command stops after step 1. Give them both CAs, and then run it with --finish.
+If clients can use TLS, the command stops after step 1. Give them both CAs, and then run it with --finish.
 
 If the command fails or is interrupted, the stack keeps working, and the error says how to continue.`,
 		Example: `  devctl ca rotate

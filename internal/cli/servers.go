@@ -75,7 +75,7 @@ On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl
 		Args:              exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}, timeout, format)
+			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}, timeout, format, true)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
@@ -150,7 +150,7 @@ keep their connections, unless their primary is one of the copies that go.`,
 			if req.Replicas == nil && memory == 0 {
 				return usagef(cmd, "--memory or --replicas is missing:\n%s", cmd.Example)
 			}
-			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format)
+			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
@@ -192,11 +192,12 @@ runs on the server's node.`,
 
 func newRedisDeleteCommand(d *deps) *cobra.Command {
 	var format output.Format
+	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:     "delete NAME",
 		Aliases: []string{"rm"},
 		Short:   "Delete a Redis server and its data",
-		Long:    "Deletes a Redis server and all its data, after you have confirmed it.",
+		Long:    "Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.",
 		Example: `  devctl redis delete cache
   devctl redis delete cache --yes`,
 		Args:              exactly("NAME"),
@@ -205,9 +206,10 @@ func newRedisDeleteCommand(d *deps) *cobra.Command {
 			if err := mayAsk(cmd, d); err != nil {
 				return err
 			}
-			return runRedisDelete(cmd.Context(), d, args[0], format)
+			return runRedisDelete(cmd.Context(), d, args[0], timeout, format)
 		},
 	}
+	addTimeout(cmd, &timeout, serverTimeout, "how long to wait until the data is deleted")
 	addFormat(cmd, &format)
 	return cmd
 }
@@ -233,14 +235,17 @@ func withServer(ctx context.Context, d *deps, name string, use func(out *stacks.
 	})
 }
 
-// applyServer creates or updates a server, waits until it answers, and prints how to use it.
-func applyServer(ctx context.Context, d *deps, action string, change ops.ServerChange, req api.RedisServerRequest, timeout time.Duration, format output.Format) error {
+// applyServer creates or updates a server, waits until it answers, and prints how to use it. secrets shows the password.
+func applyServer(ctx context.Context, d *deps, action string, change ops.ServerChange, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
 	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
 		show := d.display()
 		defer show.Close()
 		ready, err := d.stack(c).ApplyServer(ctx, action, change, req, out, timeout)
 		if err != nil {
 			return err
+		}
+		if !secrets {
+			ready.Password = ""
 		}
 		return writeServer(d, format, out, ready)
 	})
@@ -301,7 +306,7 @@ func runRedisList(ctx context.Context, d *deps, format output.Format) error {
 	})
 }
 
-func runRedisDelete(ctx context.Context, d *deps, name string, format output.Format) error {
+func runRedisDelete(ctx context.Context, d *deps, name string, timeout time.Duration, format output.Format) error {
 	return withServers(ctx, d, func(c cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
@@ -310,11 +315,12 @@ func runRedisDelete(ctx context.Context, d *deps, name string, format output.For
 		if err := confirm(ctx, d, fmt.Sprintf("Delete Redis server %s, with all its data?", name)); err != nil {
 			return err
 		}
-		if err := c.DeleteRedis(ctx, name); err != nil {
+		show := d.display()
+		defer show.Close()
+		if err := d.stack(c).DeleteServer(ctx, found[0].RedisServer, timeout); err != nil {
 			return err
 		}
-		d.say("Deleted Redis server %s.", name)
-		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: api.ServerDeleting, TLS: found[0].TLS}
+		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: "deleted", TLS: found[0].TLS}
 		return output.Write(d.streams.Out, format, newServerView(out.Endpoint.Address, gone), func(io.Writer) error { return nil })
 	})
 }

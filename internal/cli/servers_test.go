@@ -66,7 +66,7 @@ func TestRedisServers(t *testing.T) {
 	}
 	has(w.run("redis", "show", "cache", "--show-secrets").want(t, 0), "redis://default:geheim@"+address)
 	has(w.run("redis", "send", "--to", "cache", "PING").want(t, 0), "PONG")
-	has(w.run("redis", "update", "cache", "--memory", "2GiB").want(t, 0), "2GiB")
+	has(w.run("redis", "update", "cache", "--memory", "2GiB").want(t, 0), "2GiB", "default:xxxxx@")
 	w.run("redis", "update", "cache").want(t, exitUsage, "--memory or --replicas is missing")
 	has(w.run("redis", "update", "cache", "--replicas", "1").want(t, 0), "2GiB")
 	w.run("redis", "update", "other", "--memory", "2GiB").want(t, 1, "there is no Redis server other")
@@ -80,10 +80,10 @@ func TestRedisServers(t *testing.T) {
 	w.run("redis", "send", "PING").want(t, 1, `stack "local" has no Redis Cluster`, "--to NAME")
 	w.run("redis", "create", "x", "--memory", "64").want(t, exitUsage, `--memory does not take "64"`)
 	w.run("redis", "delete", "cache").want(t, exitUsage, "needs confirmation")
-	has(w.run("redis", "delete", "cache", "--yes").want(t, 0, "Deleted Redis server cache."))
+	has(w.run("redis", "delete", "cache", "--yes").want(t, 0, "Deleted Redis server cache"))
 	w.run("redis", "show", "cache").want(t, 1, "there is no Redis server cache")
 	w.run("redis", "create", "brief").want(t, 0)
-	has(w.run("redis", "delete", "brief", "--yes", "-o", "json").want(t, 0), `"name": "brief"`, `"state": "deleting"`, "default:xxxxx@")
+	has(w.run("redis", "delete", "brief", "--yes", "-o", "json").want(t, 0), `"name": "brief"`, `"state": "deleted"`, "default:xxxxx@")
 	w.cluster.refuse = &api.Error{Message: "no worker has 2048 MiB of memory"}
 	w.run("redis", "create", "large", "--memory", "2GiB").want(t, 1, "no worker has 2048 MiB of memory")
 

@@ -76,6 +76,30 @@ func (s Stack) ApplyServer(ctx context.Context, action string, change ServerChan
 	}
 }
 
+// DeleteServer deletes a Redis server. It waits until the data is gone, and the name is free again.
+func (s Stack) DeleteServer(ctx context.Context, server api.RedisServer, timeout time.Duration) error {
+	if err := s.API.DeleteRedis(ctx, server.Name); err != nil {
+		return err
+	}
+	s.Show.Start("Deleting Redis server " + server.Name)
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		all, err := s.API.RedisServers(limited, "")
+		if err == nil && !slices.ContainsFunc(all, func(o api.RedisServerStatus) bool { return o.Name == server.Name && o.Created.Equal(server.Created) }) {
+			s.Show.Done("Deleted Redis server " + server.Name)
+			return nil
+		}
+		s.Show.Wait("its nodes to delete the data")
+		select {
+		case <-limited.Done():
+			err := errors.Join(ctx.Err(), fmt.Errorf("wait for Redis server %s: its data is not deleted yet", server.Name))
+			return WithNext(err, "the deletion continues, and %s shows nodes that do not respond", "status")
+		case <-s.After(pollEvery):
+		}
+	}
+}
+
 // Drain moves Redis data away from the data nodes that are about to be deleted. The controllers get the current deployment
 // without these nodes, and no other change of the spec.
 func (s Stack) Drain(ctx context.Context, losses []Loss) error {

@@ -105,13 +105,10 @@ func TestRedisServers(t *testing.T) {
 	s.must(t, "exec", worker.Name, "--", "sh", "-c",
 		"podman create --cgroups=disabled --volume=cache_redis:/data $(podman images --quiet localhost/devctl/redis | head -n 1)")
 	s.must(t, "redis", "delete", "cache", "--yes")
-	poll.Until(t, "its data is deleted", func() error {
-		volumes := s.must(t, "exec", worker.Name, "--", "podman", "volume", "ls", "--quiet").stdout
-		if list := s.must(t, "redis", "list").stdout; strings.Contains(list+volumes, "cache") {
-			return errors.New(list + volumes)
-		}
-		return nil
-	})
+	volumes := s.must(t, "exec", worker.Name, "--", "podman", "volume", "ls", "--quiet").stdout
+	if list := s.must(t, "redis", "list").stdout; strings.Contains(list+volumes, "cache") {
+		t.Fatalf("the deleted server or its data is still there:\n%s%s", list, volumes)
+	}
 	s.must(t, "redis", "create", "cache")
 	poll.Until(t, "a new server of the same name is empty", answers("0", "DBSIZE"))
 	s.must(t, "backup", "restore", "--latest", "--server", "cache")
