@@ -23,7 +23,7 @@ func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTas
 	if err != nil {
 		return task, err
 	}
-	task, err = s.follow(ctx, "Backing up stack "+s.Name, timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Backup })
+	task, err = s.follow(ctx, "Backing up stack "+s.Name, "Backed up stack "+s.Name, timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Backup })
 	if err == nil && task.Missing != "" {
 		err = errors.New(task.Missing)
 	}
@@ -92,7 +92,7 @@ func (s Stack) restoreStored(ctx context.Context, name string, timeout time.Dura
 	if err != nil {
 		return err
 	}
-	task, err = s.follow(ctx, s.restoring(name), timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Restore })
+	task, err = s.follow(ctx, s.restoring(name), "Restored backup "+name, timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Restore })
 	return afterRestore(err, name, task.Writing)
 }
 
@@ -109,7 +109,7 @@ func afterRestore(err error, name string, writing bool) error {
 }
 
 // follow waits until a task of the controllers has ended. The function of selects it in their status.
-func (s Stack) follow(ctx context.Context, title string, timeout time.Duration, task api.BackupTask, of func(api.BackupStatus) *api.BackupTask) (api.BackupTask, error) {
+func (s Stack) follow(ctx context.Context, title, done string, timeout time.Duration, task api.BackupTask, of func(api.BackupStatus) *api.BackupTask) (api.BackupTask, error) {
 	s.Show.Start(title)
 	s.Show.Wait("the leading controller")
 	_, err := s.wait(ctx, wait{who: title, until: "it is complete", timeout: timeout, fits: func(st api.Status) bool {
@@ -134,7 +134,7 @@ func (s Stack) follow(ctx context.Context, title string, timeout time.Duration, 
 	case task.Problem != "":
 		return task, fmt.Errorf("backup %s: %s", task.Backup, task.Problem)
 	}
-	s.Show.Done(title)
+	s.Show.Done(done)
 	return task, nil
 }
 
@@ -156,7 +156,7 @@ func (s Stack) send(ctx context.Context, dir backup.Dir, info backup.Info) error
 		}
 		req.Before += file.Keys
 	}
-	s.Show.Done(s.restoring(info.Name))
+	s.Show.Done("Restored backup " + info.Name)
 	return nil
 }
 
