@@ -119,7 +119,22 @@ func (s state) serviceProblems() []string {
 			out = append(out, fmt.Sprintf("%s is drained and gets no instances; `devctl drain %[1]s --undo` ends this", name))
 		}
 	}
-	return slices.Concat(out, s.unitProblems(true), s.assignmentProblems(true))
+	return slices.Concat(out, s.volumeProblems(), s.unitProblems(true), s.assignmentProblems(true))
+}
+
+// volumeProblems returns the services that cannot move away from a silent node, because it has their data.
+func (s state) volumeProblems() []string {
+	var out []string
+	d := s.target()
+	for _, service := range d.Services {
+		for _, v := range service.Volumes {
+			node, _ := api.SplitLocation(d.Volumes[v.Name])
+			if _, live := s.node(node); node != "" && !live {
+				out = append(out, fmt.Sprintf("%s waits for %s, which has its volume %s", service.Name, node, v.Name))
+			}
+		}
+	}
+	return out
 }
 
 // services returns the state of the services from Compose files.

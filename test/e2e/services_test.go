@@ -172,8 +172,16 @@ func TestServices(t *testing.T) {
 	t.Run("a lost machine's services come back with their data", func(t *testing.T) {
 		home := home(t, s.healthy(t, 8), "app-store-1.service")
 		s.must(t, "run", "store", "--", "note", "kept")
-		begun := time.Now()
+		begun, supervisor := time.Now(), "devctl-"+s.name+"-supervisor"
+		pause(t, supervisor) // it would replace the machine at once
 		remove(t, home.ID)
+		poll.Until(t, "a deployment says what it waits for", func() error {
+			if r := s.run(t, "deploy", "--timeout", "5s"); r.code != 1 || !strings.Contains(r.stderr, "store waits for "+home.Name+", which has its volume data") {
+				return fmt.Errorf("exit %d\n%s", r.code, r.stderr)
+			}
+			return nil
+		})
+		docker(t, "unpause", supervisor)
 		poll.Until(t, "web answers", func() error {
 			_, err := fetch(http.DefaultClient, web)
 			return err
@@ -190,7 +198,21 @@ func TestServices(t *testing.T) {
 		})
 	})
 
-	t.Run("a service that takes too much memory starts again", func(t *testing.T) {
+	t.Run("a service that takes too much memory starts again, and harms nothing else", func(t *testing.T) {
+		home := home(t, s.healthy(t, 8), "app-store-1.service")
+		others := func() string {
+			return docker(t, "exec", home.ID, "systemctl", "show", "--property=Id,MainPID", "devctl-agent", "haproxy", "services-proxy")
+		}
+		before, logs := others(), s.start(t, "logs", "store", "--follow")
+		starts := func(least int) func() error {
+			return func() error {
+				if strings.Count(logs.said.String(), " started") < least {
+					return fmt.Errorf("it has printed:\n%s", &logs.said)
+				}
+				return nil
+			}
+		}
+		poll.Until(t, "logs --follow shows the first start", starts(1))
 		if text, err := fetch(http.DefaultClient, web+"/store/eat"); err == nil {
 			t.Errorf("it has more memory than it may: %q", text)
 		}
@@ -198,6 +220,10 @@ func TestServices(t *testing.T) {
 			_, err := fetch(http.DefaultClient, web+"/store/")
 			return err
 		})
+		poll.Until(t, "logs --follow shows the second start", starts(2))
+		if after := others(); after != before {
+			t.Errorf("the node's own services were\n%s\nand are\n%s", before, after)
+		}
 	})
 
 	t.Run("a volume comes back from its backup", func(t *testing.T) {
@@ -243,6 +269,16 @@ func TestServices(t *testing.T) {
 		for _, command := range [][]string{{"config", "check"}, {"deploy"}, {"up", "--yes"}} {
 			if r := s.run(t, command...); r.code == 0 || !strings.Contains(r.stderr, "team.yaml:17") {
 				t.Errorf("%v: exit %d\n%s", command, r.code, r.stderr)
+			}
+		}
+		for service, want := range map[string][]string{
+			"{build: ./web, mem_limit: 9000g}":     {"the memory limit of other", "worker-1 has", "worker-2 has"},
+			`{build: ./web, ports: ["8443:8080"]}`: {"8443", "store", "other"},
+		} {
+			s.write(t, "stacks/team.yaml", strings.Replace(team, "services:\n", "services:\n  other: "+service+"\n", 1))
+			r := s.run(t, "deploy")
+			if r.code == 0 || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(r.stderr, text) }) {
+				t.Errorf("%s must be refused with %q: exit %d\n%s", service, want, r.code, r.stderr)
 			}
 		}
 		if after := s.status(t).Deployed; after != before {
