@@ -239,7 +239,7 @@ func TestSizes(t *testing.T) {
 			}
 			t.Logf("%s %s: %s, %d of %d bytes, room for %d", p, role, got.Form, len(got.Data), facts.Of(p).UserData, got.Room)
 			if got.Form != Plain {
-				t.Errorf("%s %s: user data is %s: a person who looks at the machine cannot read it", p, role, got.Form)
+				t.Errorf("%s %s: user data is %s: users cannot read it", p, role, got.Form)
 			}
 			if got.Room < room(facts.Of(p).UserData) || got.Room != facts.Of(p).UserData-len(got.Data) {
 				t.Errorf("%s %s: room for %d bytes", p, role, got.Room)

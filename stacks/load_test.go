@@ -49,7 +49,7 @@ func badSpecs() []badSpec {
 		{"no provider", "config:\n  aws:region: eu-central-1\n", "2:3: devctl:provider: is missing, must be local, aws or digitalocean", true},
 		{"misspelt key of Pulumi", "encryptionslat: v1:abc\n" + local, "1:1: encryptionslat: unknown key in a stack file: did you mean encryptionsalt?", true},
 		{"unlike any key of Pulumi", "environment: [a]\n" + local, "1:1: environment: unknown key in a stack file; valid: config, secretsprovider, encryptedkey, encryptionsalt", true},
-		{"key beside config", "devctl:domain: a.test\n" + local, "1:1: devctl:domain: is at the top of the file, must be under config", true},
+		{"key outside config", "devctl:domain: a.test\n" + local, "1:1: devctl:domain: is at the top of the file, must be under config", true},
 
 		// Names of keys.
 		{"misspelt key", local + "  devctl:rediss: {}\n", "3:3: devctl:rediss: unknown devctl key: did you mean devctl:redis?", true},

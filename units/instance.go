@@ -40,8 +40,8 @@ func InstanceName(s api.Service, number int) string {
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
 }
 
-// Instance returns the unit of one instance of a service from a Compose file. Numbers start at 1. The container has a
-// network of its own on the node. Each of the service's ports is reachable at the given port of the node's address.
+// Instance returns the unit of one instance of a service from a Compose file. Numbers start at 1. The container has
+// its own network on the node. Each of the service's ports is reachable at the given port of the node's address.
 func Instance(s api.Service, number int, address string, ports map[int]int) Unit {
 	name := InstanceName(s, number)
 	options := []string{

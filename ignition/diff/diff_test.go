@@ -128,7 +128,7 @@ func TestParseAsksForWhatTheMachineFetches(t *testing.T) {
 		t.Errorf("there are differences: %+v", changes)
 	}
 	if got := parse(t, text).Parts; len(got) != 1 || got[0].Name != "replaced by s3://bucket/main.ign" {
-		t.Errorf("a layer that nobody knows is %+v", got)
+		t.Errorf("an unknown layer is %+v", got)
 	}
 }
 

@@ -32,10 +32,10 @@ func TestTelling(t *testing.T) {
 		entries string
 		want    []string
 	}{
-		"one try":                       {try, once},
-		"many tries":                    {strings.Repeat(try, 5), once},
-		"a program that is not there":   {entry("(podman)", "3", "Failed at step EXEC spawning /usr/bin/podman: No such file or directory"), []string{"Failed at step EXEC spawning /usr/bin/podman: No such file or directory"}},
-		"what is no text, and no entry": {`{"MESSAGE":[27,91],"SYSLOG_IDENTIFIER":"redis-1","PRIORITY":"6"}` + "\n{\n" + entry("redis-1", "6", "text\n"), []string{"text"}},
+		"one try":                            {try, once},
+		"many tries":                         {strings.Repeat(try, 5), once},
+		"a program that is not there":        {entry("(podman)", "3", "Failed at step EXEC spawning /usr/bin/podman: No such file or directory"), []string{"Failed at step EXEC spawning /usr/bin/podman: No such file or directory"}},
+		"binary messages and broken entries": {`{"MESSAGE":[27,91],"SYSLOG_IDENTIFIER":"redis-1","PRIORITY":"6"}` + "\n{\n" + entry("redis-1", "6", "text\n"), []string{"text"}},
 		"JSON of etcd": {entry("redis-1", "6", `{"level":"info","ts":"2026-12-20T05:05:52.101Z","msg":"initialized peer connections"}`) +
 			entry("redis-1", "6", `{"level":"fatal","msg":"failed to commit tx","error":"no space left on device","stacktrace":"go.etcd.io"}`),
 			[]string{"failed to commit tx: no space left on device"}},

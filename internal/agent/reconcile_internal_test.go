@@ -334,7 +334,7 @@ func TestReconcileWithoutAnAnswerChangesNothing(t *testing.T) {
 		t.Errorf("got error %v, want redis-1.service: %s", err, want)
 	}
 	if len(calls) > 0 {
-		t.Errorf("systemd was told %v", calls)
+		t.Errorf("systemd got the calls %v", calls)
 	}
 	status := []api.UnitStatus{{Name: "redis-1.service", Active: "active", Sub: "running", Hash: "h1", Message: want}}
 	if d := cmp.Diff(status, b.units); d != "" {
@@ -415,7 +415,7 @@ func TestReconcileReloadFails(t *testing.T) {
 		t.Errorf("got error %v, want %s", err, want)
 	}
 	if !slices.Equal(calls, []string{"reload"}) {
-		t.Errorf("systemd was told %v", calls)
+		t.Errorf("systemd got the calls %v", calls)
 	}
 }
 

@@ -112,6 +112,6 @@ func TestCreateReplacesNothing(t *testing.T) {
 	}
 	left, err := os.ReadDir(dir)
 	if now, _ := os.ReadFile(path); string(now) != string(first) || len(left) != 1 || err != nil {
-		t.Errorf("now %q, beside %v, %v", now, left, err)
+		t.Errorf("now %q, other files %v, %v", now, left, err)
 	}
 }

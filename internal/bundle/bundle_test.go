@@ -99,7 +99,7 @@ func (b *buckets) store(t *testing.T) (s *Store, saved *int) {
 		Save: func(_ context.Context, ref string, w io.Writer, _ func(string)) error {
 			*saved++
 			if ref != image {
-				t.Errorf("an archive of %s is wanted", ref)
+				t.Errorf("it asks for an archive of %s", ref)
 			}
 			_, err := w.Write(archive)
 			return err
@@ -258,7 +258,7 @@ func TestErrors(t *testing.T) {
 	b.refuse = http.MethodHead
 	s.Buckets = open
 	if _, err := s.Exists(t.Context(), at(name)); err == nil || !strings.HasPrefix(err.Error(), "look for image bundle machines/"+name+": ") {
-		t.Errorf("error = %v, want it to tell that nobody knows", err)
+		t.Errorf("error = %v, want it to say that this is unknown", err)
 	}
 	if *saved != 0 {
 		t.Errorf("made %d archives for nothing", *saved)

@@ -93,7 +93,7 @@ func newAccessGrantCommand(d *deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "grant NAME",
 		Short: "Write a file that lets a user use the stack",
-		Long: `Writes a file that lets a user use the stack. Send it over a safe channel, because whoever has the file has the
+		Long: `Writes a file that lets a user use the stack. Send it over a safe channel, because anyone with the file has the
 access. If the user already has access, the old file no longer works.`,
 		Example: `  devctl access grant alice
   devctl access grant bob@example.com --role operator --for 720h --file bob.json`,
@@ -173,7 +173,7 @@ func newAccessListCommand(d *deps) *cobra.Command {
 			}
 			return output.Write(d.streams.Out, format, all, func(w io.Writer) error {
 				if len(all) == 0 {
-					_, err := fmt.Fprintln(w, "Nobody else has access.")
+					_, err := fmt.Fprintln(w, "No other user has access.")
 					return err
 				}
 				g := output.NewGrid("NAME", "ROLE", "CREATED", "EXPIRES")

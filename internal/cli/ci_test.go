@@ -131,7 +131,7 @@ func TestGitHubWorkflows(t *testing.T) {
 					t.Errorf("%s uses %q", at, action)
 				}
 				if strings.Contains(script, "${{") {
-					t.Errorf("%s puts an expression into a script: whoever names a branch could run commands", at)
+					t.Errorf("%s puts an expression into a script: the name of a branch could run commands", at)
 				}
 				if _, given := step["with"]; given && !isAction {
 					t.Errorf("%s has inputs for no action", at)
@@ -181,7 +181,7 @@ func TestGitLabPipeline(t *testing.T) {
 		}
 		for _, line := range texts(job["script"]) {
 			if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "map[") {
-				t.Errorf("job %s: a line of its script is no text: %q", id, line)
+				t.Errorf("job %s: a line of its script is not a string: %q", id, line)
 			}
 		}
 	}

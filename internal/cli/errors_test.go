@@ -17,7 +17,7 @@ func TestExitCodeAndMessage(t *testing.T) {
 	t.Parallel()
 	spec := &stacks.SpecError{Problems: []stacks.Problem{
 		{File: "stacks/Pulumi.local.yaml", Line: 6, Column: 12, Path: "devctl:nodes.main.count", Value: "4", Message: "is 4, must be an odd number"},
-		{File: "stacks/Pulumi.local.yaml", Line: 9, Path: "devctl:rediss", Message: "is no key of devctl"},
+		{File: "stacks/Pulumi.local.yaml", Line: 9, Path: "devctl:rediss", Message: "unknown key"},
 	}}
 	for name, tc := range map[string]struct {
 		err  error
@@ -30,7 +30,7 @@ func TestExitCodeAndMessage(t *testing.T) {
 		"wrapped":                 {fmt.Errorf("bring up: %w", ops.WithNext(errors.New("boom"), "devctl doctor")), 1, "error: bring up: boom\nnext: devctl doctor\n"},
 		"the first advice stands": {ops.WithNext(ops.WithNext(errors.New("boom"), "devctl doctor"), "devctl up"), 1, "error: boom\nnext: devctl doctor\n"},
 		"usage":                   {&usageError{command: "devctl stack", err: errors.New("bad")}, 2, "error: bad\nnext: bin/devctl stack --help\n"},
-		"spec":                    {fmt.Errorf("load: %w", spec), 2, "error: 2 problems in the spec, nothing was changed:\n  stacks/Pulumi.local.yaml:6:12: devctl:nodes.main.count: is 4, must be an odd number\n  stacks/Pulumi.local.yaml:9: devctl:rediss: is no key of devctl\nnext: bin/devctl config schema describes every key, bin/devctl config check stacks/Pulumi.local.yaml checks the file again\n"},
+		"spec":                    {fmt.Errorf("load: %w", spec), 2, "error: 2 problems in the spec, nothing was changed:\n  stacks/Pulumi.local.yaml:6:12: devctl:nodes.main.count: is 4, must be an odd number\n  stacks/Pulumi.local.yaml:9: devctl:rediss: unknown key\nnext: bin/devctl config schema describes every key, bin/devctl config check stacks/Pulumi.local.yaml checks the file again\n"},
 		"declined":                {&cancelledError{what: "nothing was changed"}, 130, "cancelled: nothing was changed\n"},
 		"interrupted":             {fmt.Errorf("get status: %w", context.Canceled), 130, "cancelled: interrupted\n"},
 		"interrupted with advice": {ops.WithNext(context.Canceled, "devctl up"), 130, "cancelled: interrupted\nnext: devctl up\n"},

@@ -56,10 +56,10 @@ func TestUpUpdatesOnlyWhatIsToBeUpdated(t *testing.T) {
 		preview []engine.Event
 		want    []string
 	}{
-		"nothing":               {testOutputs(), nil, []string{"open", "preview", "supervise"}},
-		"an output":             {moved, nil, []string{"open", "preview", "up", "supervise"}},
-		"a resource":            {testOutputs(), []engine.Event{event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}, []string{"open", "preview", "up", "supervise"}},
-		"what nobody knows yet": {nil, nil, []string{"open", "preview", "up", "supervise"}},
+		"nothing":        {testOutputs(), nil, []string{"open", "preview", "supervise"}},
+		"an output":      {moved, nil, []string{"open", "preview", "up", "supervise"}},
+		"a resource":     {testOutputs(), []engine.Event{event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}, []string{"open", "preview", "up", "supervise"}},
+		"unknown values": {nil, nil, []string{"open", "preview", "up", "supervise"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -93,7 +93,7 @@ func TestStatusWatchSaysOnceThatNobodyAnswers(t *testing.T) {
 	}
 	r := w.runContext(ctx, "status", "--watch", "-o", "json").want(t, 0)
 	if n := strings.Count(r.err, "no controller answered"); n != 1 {
-		t.Errorf("said %d times that nobody answers:\n%s", n, r.err)
+		t.Errorf("said %d times that no controller answers:\n%s", n, r.err)
 	}
 	var got api.Status
 	if err := json.Unmarshal([]byte(r.out), &got); err != nil {

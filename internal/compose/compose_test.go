@@ -202,7 +202,7 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 			"team.yaml:1:26: services.a.ports: publishes port 20000, must not be from 20000 to 31999: devctl uses these ports itself\n"},
 		"a variable's name": {"services: {a: {image: a, environment: {\"$${secret:x}\": y}}}",
 			"team.yaml:1:26: services.a.environment: has the name \"$${secret:x}\", must be letters, digits and underscores\n"},
-		"a name that is no host name": {"services: {My_App: {image: a}}",
+		"an invalid host name": {"services: {My_App: {image: a}}",
 			"team.yaml:1:12: services.My_App: must be at most 40 lower-case letters, digits and hyphens, and start with a letter: other services use it as a host name\n"},
 		"a singleton with two instances": {"services:\n  a:\n    image: a\n    scale: 2\n    x-devctl: {singleton: true}\n",
 			"team.yaml:5:16: services.a.x-devctl.singleton: only works for a service that runs all the time, in one instance, and without start-first\n"},
@@ -375,7 +375,7 @@ secrets: {db: {external: true}}
 	}
 }
 
-// TestForeignSecrets checks that nobody can read devctl's own secrets with a placeholder.
+// TestForeignSecrets checks that no service can read devctl's own secrets with a placeholder.
 func TestForeignSecrets(t *testing.T) {
 	t.Parallel()
 	const sneaky = "${secret:redis-admin}"

@@ -194,7 +194,7 @@ func TestJoin(t *testing.T) {
 		"main":           {id: node(api.RoleMain, 2, 10, nil), holder: "bootstrap-main", status: 403, want: "main nodes create their own certificates"},
 		"other role":     {id: node(api.RoleData, 1, 100, nil), holder: "bootstrap-worker", status: 403, want: `the certificate of \"bootstrap-worker\" is not for nodes of role \"data\"`},
 		"root":           {id: node(api.RoleWorker, 1, 20, func(i *api.Identity) { i.Name = "root" }), status: 403, want: `\"root\" is not a valid name for role \"worker\"`},
-		"other address":  {id: node(api.RoleWorker, 1, 20, nil), from: "127.0.0.99", status: 403, want: "worker-1 sent its request from 127.0.0.99, but wants a certificate for 127.0.0.21"},
+		"other address":  {id: node(api.RoleWorker, 1, 20, nil), from: "127.0.0.99", status: 403, want: "worker-1 sent its request from 127.0.0.99, but asks for a certificate for 127.0.0.21"},
 		"no address":     {id: node(api.RoleWorker, 1, 20, func(i *api.Identity) { i.Address = "here" }), from: "127.0.0.21", status: 403, want: `\"here\" is not an IPv4 address`},
 		"another's name": {id: node(api.RoleWorker, 2, 20, func(i *api.Identity) { i.Address = "127.0.0.77" }), status: 409, want: "the deployment has worker-2 at 127.0.0.22, not at 127.0.0.77"},
 		"another's address": {id: node(api.RoleWorker, 3, 20, func(i *api.Identity) { i.Address = "127.0.0.101" }), status: 409,

@@ -210,7 +210,7 @@ func TestFailedUnit(t *testing.T) {
 	}
 	eventuallyStatus(t, cli, func(st api.Status) error {
 		if !slices.Contains(st.Problems, "haproxy.service on worker-1 is failed (failed)") {
-			return errors.New("the failed unit is no problem")
+			return errors.New("the problems do not list the failed unit")
 		}
 		if st.Settled || st.Nodes[0].State != "degraded" {
 			return fmt.Errorf("settled %v, %s is %s", st.Settled, st.Nodes[0].Name, st.Nodes[0].State)

@@ -74,7 +74,7 @@ func checkJoin(stack, bootstrap, peer string, id api.Identity) error {
 		return refuse("%q is not an IPv4 address", id.Address)
 	}
 	if from, err := netip.ParseAddr(peer); err != nil || from.Unmap() != asked {
-		return refuse("%s sent its request from %s, but wants a certificate for %s", id.Name, peer, id.Address)
+		return refuse("%s sent its request from %s, but asks for a certificate for %s", id.Name, peer, id.Address)
 	}
 	return nil
 }

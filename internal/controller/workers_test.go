@@ -84,7 +84,7 @@ func TestScaleWorkers(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if d := cmp.Diff(tc.asked, group.asked); d != "" {
-			t.Errorf("%s: the group was told otherwise (-want +got):\n%s", name, d)
+			t.Errorf("%s: calls to the group (-want +got):\n%s", name, d)
 		}
 		if d := cmp.Diff(tc.answer, answer); d != "" {
 			t.Errorf("%s: answer (-want +got):\n%s", name, d)

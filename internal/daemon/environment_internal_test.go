@@ -51,7 +51,7 @@ func TestParseNode(t *testing.T) {
 			}
 		})
 	}
-	t.Run("worker without an etcd of its own", func(t *testing.T) {
+	t.Run("worker without its own etcd", func(t *testing.T) {
 		t.Parallel()
 		env := maps.Clone(complete)
 		env["DEVCTL_ROLE"], env["DEVCTL_ETCD"] = "worker", ""

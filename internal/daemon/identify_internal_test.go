@@ -78,7 +78,7 @@ func TestIdentify(t *testing.T) {
 			cloud: &fakeCloud{machine: aws, founds: true},
 			want:  []setting{{keyInstance, "i-0123456789abcdef0"}, {keyEtcd, "new"}},
 		}, {
-			name:    "main with etcd's data, whoever could answer",
+			name:    "main with etcd's data, even if others answer",
 			env:     map[string]string{keyRole: "main", keyNode: "main-2", keyZone: "eu-central-1b", keyAddress: "10.20.0.4", keyMains: mains},
 			cloud:   &fakeCloud{machine: aws, founds: true},
 			founded: true,
@@ -106,7 +106,7 @@ func TestIdentify(t *testing.T) {
 			cloud: &fakeCloud{machine: aws},
 			err:   "DEVCTL_ZONE is eu-central-1a in the machine's configuration, but the cloud reports eu-central-1b",
 		}, {
-			name:  "mains of before this machine",
+			name:  "mains that are older than this machine",
 			env:   map[string]string{keyRole: "main", keyNode: "main-2", keyMainNames: names},
 			cloud: &fakeCloud{machine: droplet, mains: strings.ReplaceAll(mains, "10.20.0.4", "10.20.0.44"), founds: true},
 			err:   "DEVCTL_MAINS still has main-2 at 10.20.0.44, but this machine is at 10.20.0.4",
@@ -116,7 +116,7 @@ func TestIdentify(t *testing.T) {
 			cloud: &fakeCloud{machine: droplet, mains: "main-1=10.20.0.3,main-2=10.20.0.4", founds: true},
 			err:   "DEVCTL_MAINS contains main-1, main-2, but the main nodes are main-1, main-2, main-3",
 		}, {
-			name:  "more mains than this machine was told of",
+			name:  "more mains than this machine knows",
 			env:   map[string]string{keyRole: "worker", keyMainNames: names},
 			cloud: &fakeCloud{machine: droplet, mains: mains + ",main-4=10.20.0.6,main-5=10.20.0.7"},
 			want: []setting{{keyInstance, "412345678"}, {keyNode, "worker-12345678"}, {keyZone, "fra1"}, {keyAddress, "10.20.0.4"},
@@ -137,7 +137,7 @@ func TestIdentify(t *testing.T) {
 			cloud: &fakeCloud{machine: droplet, mains: "main-1=,main-2=10.20.0.3,main-3=10.20.0.5"},
 			err:   `DEVCTL_MAINS has "main-1=", want NAME=ADDRESS`,
 		}, {
-			name:  "a main that nobody expects",
+			name:  "an unexpected main",
 			env:   map[string]string{keyRole: "main", keyNode: "main-9", keyMainNames: names},
 			cloud: &fakeCloud{machine: droplet, mains: mains, founds: true},
 			err:   "main-9 is not a main node: the main nodes are main-1, main-2, main-3",

@@ -30,7 +30,7 @@ func TestSilences(t *testing.T) {
 			{silence - 1, map[string]int64{"data-1": 7}, nil},
 			{1, map[string]int64{"data-1": 7}, []string{"data-1"}},
 		}},
-		{"a beat starts it anew", []look{
+		{"a heartbeat resets it", []look{
 			{0, map[string]int64{"data-1": 7}, nil},
 			{silence - 1, map[string]int64{"data-1": 7}, nil},
 			{1, map[string]int64{"data-1": 8}, nil},

@@ -198,7 +198,7 @@ func TestTwoWantTheAddress(t *testing.T) {
 	for name, tc := range map[string]struct {
 		failing int
 		cut     []int         // from etcd
-		late    time.Duration // the second wants the address so much later
+		late    time.Duration // delay until the second one claims the address
 	}{
 		"both serve":                   {},
 		"the first fails":              {failing: 1},
@@ -370,7 +370,7 @@ func TestWhileElected(t *testing.T) {
 		set(dead)
 		h.is(t, "HAProxy died", false, 1)
 		set(nil)
-		h.is(t, "HAProxy is back, somebody else is elected", false, 1)
+		h.is(t, "HAProxy is back, another node is elected", false, 1)
 		turn <- struct{}{}
 		set(nil)
 		h.is(t, "elected again", true, 2)

@@ -134,7 +134,7 @@ func Lead(ctx context.Context, sock string, routes map[string]Route, primaries m
 	return nil
 }
 
-// target returns where a slot must lead. It only moves between the server's own copies if the Sentinels say so.
+// target returns where a slot must lead. It only moves between the server's own copies if the Sentinels report that.
 func (r Route) target(now netip.AddrPort, primary string) netip.AddrPort {
 	named, _ := netip.ParseAddrPort(primary) // no copy has an invalid address
 	switch {

@@ -46,8 +46,8 @@ const balanceRequests = `    mode http
 // servicesCertificate is the file with the certificate for clients and its key.
 const servicesCertificate = api.ServicesDir + "/services-proxy.service/endpoint.pem"
 
-// ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a process of
-// its own: a mistake in somebody's service cannot harm the way to Redis.
+// ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a separate
+// process, so a mistake in a service cannot affect the clients of Redis.
 func ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	var b strings.Builder
 	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.

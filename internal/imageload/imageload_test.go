@@ -137,7 +137,7 @@ func TestLoadOnce(t *testing.T) {
 		}
 	}
 	b.clean()
-	b.answer = func(http.ResponseWriter, *http.Request) { t.Error("the bucket is asked for what is there") }
+	b.answer = func(http.ResponseWriter, *http.Request) { t.Error("it downloads an image that the node has") }
 	if err := b.loader.Load(t.Context(), image, b.url); err != nil {
 		t.Error(err)
 	}
@@ -187,7 +187,7 @@ func TestOldImagesGo(t *testing.T) {
 		t.Errorf("images (-want +got):\n%s", diff)
 	}
 	if !strings.Contains(b.told.String(), "in use by a container") {
-		t.Errorf("nothing is told of the image that stays:\n%s", b.told.String())
+		t.Errorf("it does not report the image that stays:\n%s", b.told.String())
 	}
 }
 

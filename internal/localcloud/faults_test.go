@@ -69,7 +69,7 @@ func TestNetworkConflicts(t *testing.T) {
 	}
 }
 
-// TestNetworkInUse connects a container of somebody else to the stack's network.
+// TestNetworkInUse connects a foreign container to the stack's network.
 func TestNetworkInUse(t *testing.T) {
 	c := connect(t, alpha, beta)
 	if err := c.EnsureNetwork(t.Context(), alpha.name, alpha.cidr()); err != nil {
@@ -246,7 +246,7 @@ func TestChangedConfigRollsOneByOne(t *testing.T) {
 	c.Healthy = nil
 	after, lines := converge(t, c, g, true)
 	if len(lines) != 2 || lines[0] != "data-3: replacing" {
-		t.Errorf("going on did %v, want to replace data-3 only", lines)
+		t.Errorf("the next run did %v, want to replace data-3 only", lines)
 	}
 	if after["data-3"].ID == before["data-3"].ID {
 		t.Error("data-3 is the old one")

@@ -50,7 +50,7 @@ func TestStopFinishesTheNodeInWork(t *testing.T) {
 	c.Stop = nil
 	_, lines := converge(t, c, g, true)
 	if len(lines) != 4 || lines[0] != "data-2: replacing" || lines[2] != "data-3: replacing" {
-		t.Errorf("going on did %v, want to replace data-2 and data-3", lines)
+		t.Errorf("the next run did %v, want to replace data-2 and data-3", lines)
 	}
 }
 

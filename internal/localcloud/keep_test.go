@@ -51,10 +51,10 @@ func TestRepairs(t *testing.T) {
 			[]Node{node(0, func(n *Node) { n.Running = false }), node(1, func(n *Node) { n.Running = false }), node(2, func(n *Node) { n.Running = false })},
 			nil, []string{"start main-1", "start main-2", "start main-3"},
 		},
-		"paused by a person": {
+		"paused by the user": {
 			[]Node{node(0, right), node(1, func(n *Node) { n.Running, n.Paused = false, true }), node(2, right)}, nil, nil,
 		},
-		"paused by a person, and of another config": {
+		"paused by the user, and of another config": {
 			[]Node{node(0, right), node(1, func(n *Node) { n.Running, n.Paused, n.Fingerprint = false, true, "then" }), node(2, right)}, nil, nil,
 		},
 		"of another config": {
@@ -167,7 +167,7 @@ func TestGroupKeepsItsSize(t *testing.T) {
 		t.Errorf("data-2 is in %s, want b 198.18.240.102", got)
 	}
 	if !after["data-3"].Paused {
-		t.Error("the node that a person paused was touched")
+		t.Error("the node that the user paused was touched")
 	}
 
 	details, err := c.docker.ContainerInspect(t.Context(), s.id)

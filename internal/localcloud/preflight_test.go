@@ -41,7 +41,7 @@ func FuzzParseRoutes(f *testing.F) {
 	f.Fuzz(func(t *testing.T, table string) {
 		for _, r := range parseRoutes(table) {
 			if !r.prefix.IsValid() || r.prefix.Bits() == 0 {
-				t.Errorf("route %v claims what is no range", r.prefix)
+				t.Errorf("route %v claims an invalid range", r.prefix)
 			}
 		}
 	})

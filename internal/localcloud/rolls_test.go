@@ -30,6 +30,6 @@ func TestRollsEndTogether(t *testing.T) {
 	again, end := r.begin(t.Context())
 	defer end(nil)
 	if again.Err() != nil {
-		t.Errorf("the next run is stopped by the one before: %v", context.Cause(again))
+		t.Errorf("the next run is stopped by the previous one: %v", context.Cause(again))
 	}
 }

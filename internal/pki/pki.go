@@ -150,7 +150,7 @@ func (ca Pair) certify(public any, p Profile, now time.Time) (string, error) {
 		return "", fmt.Errorf("read authority: %w", err)
 	}
 	if !issuer.IsCA {
-		return "", fmt.Errorf("certificate of %q is no authority", issuer.Subject.CommonName)
+		return "", fmt.Errorf("certificate of %q is not a CA", issuer.Subject.CommonName)
 	}
 	if !now.Before(issuer.NotAfter) {
 		return "", fmt.Errorf("authority %q expired at %s", issuer.Subject.CommonName, issuer.NotAfter.Format(time.RFC3339))
@@ -263,7 +263,7 @@ func (p Pair) privateKey() (*ecdsa.PrivateKey, error) {
 	}
 	key, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
-		return nil, errors.New("parse private key: it is no PKCS #8 key") // the cause could quote the key
+		return nil, errors.New("parse private key: it is not a PKCS #8 key") // the cause could quote the key
 	}
 	ec, ok := key.(*ecdsa.PrivateKey)
 	if !ok {

@@ -213,7 +213,7 @@ func TestOnlyAnAuthoritySigns(t *testing.T) {
 		issuer pki.Pair
 		want   string
 	}{
-		{"leaf", leaf, `certificate of "worker-1" is no authority`},
+		{"leaf", leaf, `certificate of "worker-1" is not a CA`},
 		{"expired", old, `authority "devctl old" expired at `},
 		{"no key", pki.Pair{Cert: ca.Cert}, "read authority: no PEM block, want a PRIVATE KEY"},
 		{"nothing", pki.Pair{}, "read authority: no PEM block, want a CERTIFICATE"},

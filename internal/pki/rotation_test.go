@@ -31,7 +31,7 @@ func TestRotation(t *testing.T) {
 		}
 		seen[b.Fingerprint()] = true
 		if err := errors.Join(connect(t, before.Pair, next.Pair), connect(t, next.Pair, before.Pair)); err != nil {
-			t.Errorf("step %d does not work with the one before: %v", i+1, err)
+			t.Errorf("step %d does not work with the previous one: %v", i+1, err)
 		}
 		if want == pki.Single && connect(t, next.Pair, all[i-1].Pair) == nil { // this client trusts both
 			t.Errorf("step %d still accepts the old authority", i+1)

@@ -63,7 +63,7 @@ func TestElasticBalancers(t *testing.T) {
 		{"not another's network", []api.Identity{stranger, e}, nil, "", "e", 1},
 		{"who has one keeps it", []api.Identity{a, b, c, e}, nil, "c e", "c e", 0},
 		{"a holder is silent, another worker can", []api.Identity{a, e}, []api.Identity{c}, "c e", "a e", 2},
-		{"a holder is silent, and nobody else is there", []api.Identity{e}, []api.Identity{c}, "c e", "c e", 0},
+		{"a holder is silent, and there is no other worker", []api.Identity{e}, []api.Identity{c}, "c e", "c e", 0},
 		{"silent ones that hold nothing do not count", []api.Identity{e}, []api.Identity{b, c}, "c e", "c e", 0},
 		{"all are silent", nil, []api.Identity{b, c, e}, "c e", "c e", 0},
 		{"one of two silent holders can be replaced", []api.Identity{a}, []api.Identity{c, e}, "c e", "a c", 2},

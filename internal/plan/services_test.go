@@ -249,7 +249,7 @@ func TestNextServices(t *testing.T) {
 	}
 	cases := map[string]nextCase{
 		"the proxies come first": {running(2), both, nil, []string{"put services-proxy worker-1", "put services-proxy worker-2"}},
-		"everything new starts at once, beside the change of the proxies": {running(2, web(2)), both, nil, []string{
+		"everything new starts at once, while the proxies change": {running(2, web(2)), both, nil, []string{
 			"put services-proxy worker-1", "put services-proxy worker-2", "put app-api-1 worker-1", "put app-api-2 worker-2",
 		}},
 		"also while the proxies load an earlier change": {running(2, web(2)), both, func(o *Observed) {

@@ -156,7 +156,7 @@ func TestCompareNamesWhatMovedOn(t *testing.T) {
 			"operations: the plan would update data nodes (config), which is no longer needed"}},
 		"another kind of operation": {func(f *File) { f.Operations[0].Op = "replace" }, []string{
 			"operations: the plan would update data nodes, and now it would be a replace (config)"}},
-		"inside of an operation": {func(f *File) {
+		"inside an operation": {func(f *File) {
 			f.Operations[0].Diff = map[string]Change{"image": {Old: "a", New: "b"}}
 		}, []string{
 			"operations: update data nodes: config no longer changes",
@@ -175,7 +175,7 @@ func TestCompareNamesWhatMovedOn(t *testing.T) {
 			"deployment: would delete redis-2.service on data-2, which is not in the plan"}},
 		"a deployment that is done": {func(f *File) { f.Deployment = nil }, []string{
 			"deployment: the plan would put redis-1.service on data-1, which is no longer needed"}},
-		"a deployment that nobody knows": {func(f *File) { f.Deployment, f.DeploymentKnown = nil, false }, nil},
+		"an unknown deployment": {func(f *File) { f.Deployment, f.DeploymentKnown = nil, false }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

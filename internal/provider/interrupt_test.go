@@ -85,7 +85,7 @@ func TestInterruptLetsNodesFinish(t *testing.T) {
 	l.up(changed, map[engine.Op]int{engine.OpSame: 4, engine.OpUpdate: 1})
 	after := l.ready()
 	if after["data-1"] != rolled["data-1"] || after["data-2"] == rolled["data-2"] {
-		t.Errorf("going on made %v of %v, want data-2 new only", after, rolled)
+		t.Errorf("the next run made %v of %v, want data-2 new only", after, rolled)
 	}
 }
 

@@ -72,9 +72,9 @@ func TestPasswords(t *testing.T) {
 		{"nothing new", nil, 0, drawn},
 		{"given", pulumi.String("first-first-first"), 1, "first-first-first"},
 		{"given again", pulumi.String("first-first-first"), 0, "first-first-first"},
-		{"given anew", pulumi.String("second-second-second"), 1, "second-second-second"},
+		{"a new value", pulumi.String("second-second-second"), 1, "second-second-second"},
 		{"no longer given", nil, 0, "second-second-second"},
-		{"what there is", pulumi.String("second-second-second"), 0, "second-second-second"},
+		{"the same value", pulumi.String("second-second-second"), 0, "second-second-second"},
 	} {
 		changes, got, differences := run(step.given)
 		if changes[engine.OpUpdate] != step.updates || changes[engine.OpReplace] != 0 || got != step.want {

@@ -59,7 +59,7 @@ func TestFailover(t *testing.T) {
 		{"before gossip noticed", func(m []Member, seen map[string]observation) {
 			change(seen, m[2], func(o *observation) { o.nodes[0].address = m[0].Address })
 		}, "its primary a was replaced by an empty member; data-2 (198.18.0.102:7101) has its keys and takes over now", "198.18.0.102:7101"},
-		{"empty replica beside a copy", func(m []Member, seen map[string]observation) {
+		{"empty replica and a copy", func(m []Member, seen map[string]observation) {
 			change(seen, m[1], func(o *observation) { o.keys, o.offset, o.open = 0, 0, false })
 		}, "its primary a was replaced by an empty member; data-3 (198.18.0.103:7101) has its keys and takes over now", "198.18.0.103:7101"},
 		{"no copy at all", func(m []Member, seen map[string]observation) {

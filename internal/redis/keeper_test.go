@@ -36,11 +36,11 @@ func TestKeeperWaits(t *testing.T) {
 		after time.Duration
 		due   bool
 	}{
-		{"it has stopped since, its votes are of before", old, again, order("FAILOVER"), 4 * time.Second, false},
+		{"it has stopped since, its votes are old", old, again, order("FAILOVER"), 4 * time.Second, false},
 		{"it has stopped since", old, again, order("FAILOVER"), 6 * time.Second, true},
 		{"it has just handed over", drawn(slotRange{0, 5460}), drawn(), order("FAILOVER"), 15 * time.Second, false},
 		{"it is still there", drawn(slotRange{0, 5460}), drawn(), order("FAILOVER"), 17 * time.Second, true},
-		{"its votes are of before", drawn(slotRange{0, 5460}), drawn(), order("FAILOVER", "FORCE"), 4 * time.Second, false},
+		{"its votes are old", drawn(slotRange{0, 5460}), drawn(), order("FAILOVER", "FORCE"), 4 * time.Second, false},
 		{"it needs new votes", drawn(slotRange{0, 5460}), drawn(), order("FAILOVER", "FORCE"), 6 * time.Second, true},
 		{"without votes", drawn(slotRange{0, 5460}), drawn(), order("FAILOVER", "TAKEOVER"), 0, true},
 		{"another step", drawn(slotRange{0, 5460}), drawn(), order("FORGET", "two"), 0, true},

@@ -121,7 +121,7 @@ func Primaries(ctx context.Context, sentinels, groups []string) map[string]strin
 	answers := make(chan []string, len(sentinels))
 	for _, address := range sentinels {
 		go func() {
-			replies, _ := once(ctx, address, Credentials{User: "default"}, questions...) // no answer is no vote
+			replies, _ := once(ctx, address, Credentials{User: "default"}, questions...) // a Sentinel that does not respond has no vote
 			answers <- replies
 		}()
 	}

@@ -145,7 +145,7 @@ func (s *server) kill() {
 	_ = s.process.Wait() // "signal: killed"
 	poll.Until(s.t, s.address+" and its children are gone", func() error {
 		if err := syscall.Kill(group, 0); !errors.Is(err, syscall.ESRCH) {
-			return fmt.Errorf("some are there: %v", err)
+			return fmt.Errorf("some exist: %v", err)
 		}
 		return nil
 	})

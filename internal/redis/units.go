@@ -38,7 +38,7 @@ func MemberUnit(shard int, image string) units.Unit {
 // ServerSocket is where a Redis server on request also listens, inside its container.
 const ServerSocket = "/tmp/redis.sock"
 
-// ServerUnit returns the unit of one copy of a Redis server on request. It uses the node's network: a network of its own would take
+// ServerUnit returns the unit of one copy of a Redis server on request. It uses the node's network: a separate network would take
 // longer to create than the container.
 func ServerUnit(server api.Service, number int) units.Unit {
 	name := units.InstanceName(server, number)

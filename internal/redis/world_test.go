@@ -300,7 +300,7 @@ func (w *world) do(s step) {
 	n := w.nodes[s.address]
 	unsafe := func(why string) { w.t.Errorf("%v on %s (%s): %s", s.command, s.address, s.reason, why) }
 	if !n.alive {
-		unsafe("it gave no answer")
+		unsafe("it does not respond")
 		return
 	}
 	switch s.command[1] {
@@ -331,7 +331,7 @@ func (w *world) do(s step) {
 	case "REPLICATE":
 		target := w.byID(s.command[2])
 		if _, known := n.view[s.command[2]]; !known || target == nil || !target.alive || !target.self.primary || len(target.self.slots) == 0 {
-			unsafe("the target is no living primary that it knows")
+			unsafe("the target is not a living primary that it knows")
 			return
 		}
 		if len(n.self.slots) > 0 || n.keys > 0 && (n.self.primary || target.keys == 0) {

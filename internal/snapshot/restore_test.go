@@ -118,7 +118,7 @@ func TestAllMembersLost(t *testing.T) {
 		t.Errorf("revision %d comes after %d", kept.Header.Revision, forgotten.Header.Revision)
 	}
 	if got, err := cli.Get(ctx, "written after it"); err != nil || len(got.Kvs) != 0 {
-		t.Errorf("what the snapshot cannot have is there: %v, %v", got, err)
+		t.Errorf("a key that is newer than the snapshot exists: %v, %v", got, err)
 	}
 	if got, err := cli.Get(ctx, "new/", clientv3.WithPrefix()); err != nil || len(got.Kvs) != 2 || string(got.Kvs[0].Value)+string(got.Kvs[1].Value) != "23" {
 		t.Errorf("the amended keys are %v: %v", got, err)
@@ -135,7 +135,7 @@ func TestAllMembersLost(t *testing.T) {
 	poll.Until(t, "the lease ends", func() error {
 		got, err := cli.Get(ctx, "leased")
 		if err == nil && len(got.Kvs) > 0 {
-			err = errors.New("a key of a lease that nobody renews is still there")
+			err = errors.New("the key of an abandoned lease still exists")
 		}
 		return err
 	})

@@ -22,7 +22,7 @@ func TestPrimaryLost(t *testing.T) {
 	s := newStack(t, "e2esafe", "198.18.84.0/24")
 	s.editSpec(t, three, four)
 	s.must(t, "up", "--yes")
-	t.Run("a node is wanted no more", func(t *testing.T) { loseWanted(t, s) })
+	t.Run("a node leaves the spec", func(t *testing.T) { loseWanted(t, s) })
 	t.Run("the primary hangs while its replica is far behind", func(t *testing.T) { hangBeforeReplica(t, s) })
 
 	for i, fault := range []struct {

@@ -59,14 +59,14 @@ func TestDiskFull(t *testing.T) {
 		room(t, home, "redis-1", 128)
 		s.healthyAgain(t, home.Name)
 	})
-	t.Run("the replica's is full: the primary serves on", func(t *testing.T) {
+	t.Run("the replica's is full: the primary continues", func(t *testing.T) {
 		room(t, spare, "redis-1", 3)
 		if err := f.write(t, 60); err != nil {
 			t.Fatal(err)
 		}
 		s.complains(t, full(spare))
 	})
-	t.Run("both are: the shard refuses writes, and says so", func(t *testing.T) {
+	t.Run("both are full: the shard refuses writes, and reports it", func(t *testing.T) {
 		room(t, home, "redis-1", 3)
 		f.writeUntilRefused(t)
 		s.complains(t, full(home), full(spare), fmt.Sprintf("%s (%s) cannot write its log: No space left on device; "+
@@ -79,7 +79,7 @@ func TestDiskFull(t *testing.T) {
 		room(t, spare, "redis-1", 128)
 		s.healthyAgain(t, home.Name)
 	})
-	t.Run("the log of who had no room can be read again", func(t *testing.T) {
+	t.Run("a log from a full disk can be read again", func(t *testing.T) {
 		docker(t, "exec", home.ID, "systemctl", "kill", "--signal=KILL", "redis-1")
 		killed := time.Now()
 		poll.Until(t, "Redis has read it", func() error {

@@ -30,7 +30,7 @@ const drained = `services:
 volumes: {data: }
 `
 
-// TestDrain moves instances under load. No request may fail, not even a POST, which nobody can repeat.
+// TestDrain moves instances under load. No request may fail, not even a POST, which a proxy cannot repeat.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2edrain", "198.18.53.0/24")

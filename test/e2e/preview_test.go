@@ -20,7 +20,7 @@ func TestPreviewsOfARunningStack(t *testing.T) {
 	s.must(t, "up", "--yes")
 	before, secrets := s.status(t), s.secrets(t)
 
-	t.Run("inside of what runs", func(t *testing.T) {
+	t.Run("changes in config files", func(t *testing.T) {
 		s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 65MiB")
 		s.editSpec(t, "statsPort: 7020", "statsPort: 7021")
 		previewed(t, s, secrets, "- maxmemory 67108864", "+ maxmemory 68157440",

@@ -1,4 +1,4 @@
-// Package schemas checks the schemas in internal/standin/schemas. It is a module of its own, because the SDKs take
+// Package schemas checks the schemas in internal/standin/schemas. It is a separate module, because the SDKs take
 // minutes to compile. Run it after you change a schema or the version of a provider.
 package schemas
 

@@ -77,7 +77,7 @@ func (s *screen) Write(p []byte) (int, error) {
 		}
 	}
 	if current != nil {
-		return 0, fmt.Errorf("a write ends inside of a line: %q", string(current))
+		return 0, fmt.Errorf("a write ends inside a line: %q", string(current))
 	}
 	return len(p), nil
 }
