@@ -43,7 +43,10 @@ func files(t *testing.T, content map[string]string) []string {
 
 // team returns the spec of a local stack with these Compose files.
 func team(files []string) *stacks.Spec {
-	return &stacks.Spec{Stack: "team", Provider: stacks.ProviderLocal, Services: files, Redis: stacks.Redis{Shards: 3}, Endpoint: stacks.Endpoint{Port: 7010, StatsPort: 7020}}
+	return &stacks.Spec{
+		Stack: "team", Provider: stacks.ProviderLocal, Services: files, Network: stacks.Network{CIDR: "198.18.0.0/24", Zones: []string{"a"}},
+		Redis: stacks.Redis{Shards: 3}, Endpoint: stacks.Endpoint{Port: 7010, StatsPort: 7020},
+	}
 }
 
 func TestLoad(t *testing.T) {
