@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,13 +39,19 @@ func TestSecretsExample(t *testing.T) {
 // TestSecretsAreComplete checks that the list contains all secrets of deployments and outputs, with their descriptions.
 func TestSecretsAreComplete(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("../internal/api/types.go")
+	files, err := filepath.Glob("../internal/api/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var declared []string
-	for _, match := range regexp.MustCompile(`(?m)^\s+Secret\w+\s+= "([^"]+)"`).FindAllStringSubmatch(string(source), -1) {
-		declared = append(declared, match[1])
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range regexp.MustCompile(`(?m)^\s+Secret\w+\s+= "([^"]+)"`).FindAllStringSubmatch(string(source), -1) {
+			declared = append(declared, match[1])
+		}
 	}
 	seen := map[string]bool{}
 	for _, s := range Secrets() {
