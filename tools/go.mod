@@ -293,6 +293,8 @@ replace (
 	cloud.google.com/go => ./stubs/cloud // contains packages of cloud.google.com/go/kms and others, so that Go needs no such modules
 	github.com/ProtonMail/go-crypto => ./stubs/openpgp
 	github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs => ./stubs/cloudwatchlogs
+	github.com/ccojocar/zxcvbn-go => ./stubs/zxcvbn/ccojocar
+	github.com/nbutton23/zxcvbn-go => ./stubs/zxcvbn/nbutton23
 	github.com/pb33f/libopenapi => ./stubs/libopenapi
 	gocloud.dev/secrets/hashivault => ./stubs/hashivault
 	google.golang.org/api => ./stubs/api
