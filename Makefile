@@ -7,7 +7,7 @@ PLATFORMS := linux/amd64 linux/arm64 darwin/arm64
 
 # The names and packages of the pinned tools. tools/go.mod defines their versions.
 TOOLS           := pulumi etcd etcdctl etcdutl
-TEST_TOOLS      := ignition-validate staticcheck gotestsum
+TEST_TOOLS      := ignition-validate gotestsum
 pulumi_pkg      := github.com/pulumi/pulumi/pkg/v3/cmd/pulumi
 etcd_pkg        := go.etcd.io/etcd/server/v3
 etcdctl_pkg     := go.etcd.io/etcd/etcdctl/v3
@@ -52,7 +52,7 @@ tools: $(TOOLS:%=$(BIN)/%)
 test-tools: $(TEST_TOOLS:%=$(BIN)/%)
 
 # The Automation API rejects a pulumi without a version. The other flags only reduce the size.
-$(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS)): $(BIN)/%: tools/go.mod tools/go.sum
+$(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mod tools/go.sum
 	$(STEP) "build $*" go build -C tools -o ../$@ -ldflags "-s -w $(if $(filter pulumi,$*),\
 	  -X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=$$(sed -n 's|.*pulumi/pulumi/pkg/v3 v||p' tools/go.mod | head -n 1 | cut -d ' ' -f 1))" $($*_pkg)
 	@touch $@
@@ -69,22 +69,22 @@ dist: ## Build the archives of a release into dist/
 
 up: ## Install missing packages, build devctl, and start the local stack
 	@scripts/prerequisites up
-	@$(MAKE) --no-print-directory devctl
-	@# The first time, this takes less than a minute of one processor. If it fails, `devctl up` tries again and says why.
-	@$(BIN)/devctl images >/dev/null 2>&1 & \
-	  $(MAKE) --no-print-directory tools || { kill $$!; exit 1; }
+	@$(MAKE) --silent devctl $(filter-out %/pulumi,$(TOOLS:%=$(BIN)/%))
+	@# The images are built while pulumi is compiled. If that fails, `devctl up` tries again and says why.
+	@$(MAKE) --silent --question tools || { $(BIN)/devctl images >/dev/null 2>&1 & \
+	  $(MAKE) --silent tools || { kill $$!; exit 1; }; }
 	@$(BIN)/devctl up --yes
 
-test: ## Install missing packages, lint, and run all tests
+test: ## Install missing packages, and run all tests
 	@scripts/prerequisites test
-	@$(MAKE) --no-print-directory build test-tools lint
-	@# The end-to-end tests need the whole machine: they run whole clusters.
-	$(BIN)/gotestsum --format testname -- -count 1 -vet off -timeout 60m $$(go list ./... | grep -v /test/e2e$$)
+	@$(MAKE) --silent build test-tools
+	@# Many tests wait for servers, so one more package runs than there are processors. End-to-end tests need the whole machine.
+	$(BIN)/gotestsum --format testname -- -count 1 -vet off -timeout 60m -p $$(($$(nproc) + 1)) $$(go list ./... | grep -v /test/e2e$$)
 	$(BIN)/gotestsum --format testname -- -count 1 -vet off -timeout 75m ./test/e2e
 
 soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repeats the faults of a seed
 	@scripts/prerequisites test
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --silent build
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
 	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire|TestSingleton)'
 	@# These need the whole machine.
@@ -101,7 +101,7 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 
 bench: ## Measure speed and memory, and write docs/benchmarks.md
 	@scripts/prerequisites test
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --silent build
 	go run ./test/bench -o docs/benchmarks.md
 
 schemas: ## Compare our schemas of the clouds with the providers' Go SDKs; this takes minutes

@@ -126,28 +126,6 @@ func (s *Set) With(packages Packages) *Set {
 	return set
 }
 
-// Sources returns the base image, and those that contain no program that devctl compiles. They can be built first.
-func Sources(packages Packages) (base Image, others []Image, err error) {
-	if base, err = load(nil, "base", nil); err != nil {
-		return base, nil, err
-	}
-	base = base.named(Suite, packages)
-	names := []string{"node"}
-	for _, s := range services {
-		if len(s.binaries) == 0 {
-			names = append(names, s.name)
-		}
-	}
-	for _, name := range names {
-		image, err := load(nil, name, nil)
-		if err != nil {
-			return base, nil, err
-		}
-		others = append(others, image.named(base.Ref, packages))
-	}
-	return base, others, nil
-}
-
 // named returns the image with its name, which depends on its parent, its sources and the versions of its packages.
 func (i Image) named(parent string, packages Packages) Image {
 	i.Versions = packages.hash(i.Name)

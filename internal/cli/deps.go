@@ -40,6 +40,8 @@ type deps struct {
 	after   func(time.Duration) <-chan time.Time
 
 	images func() (*images.Set, error)
+	// artifacts builds what local nodes need from a set of images, unless it exists.
+	artifacts func(ctx context.Context, set *images.Set, log func(string)) error
 	// hold locks a stack until release is called. Commands lock the stack before they read it, so it cannot change
 	// before they act.
 	hold func(stack, command string) (release func(), err error)

@@ -55,6 +55,14 @@ func realDeps(s Streams) *deps {
 		}
 		return set, nil
 	})
+	d.artifacts = func(ctx context.Context, set *images.Set, log func(string)) error {
+		docker, err := localcloud.Connect()
+		if err != nil {
+			return err
+		}
+		defer docker.Close()
+		return docker.EnsureArtifacts(ctx, set, log)
+	}
 	d.open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (environment, error) {
 		return d.openStack(ctx, stack, spec, allowed, "", nil)
 	}
