@@ -170,10 +170,7 @@ runs on the server's node.`,
   devctl redis connect cache < commands.txt
   devctl redis connect cache --bigkeys`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return exactly("NAME")(cmd, args)
-			}
-			return nil
+			return exactly("NAME")(cmd, args[:min(1, len(args))])
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -80,6 +80,11 @@ func TestRedisServers(t *testing.T) {
 	w.run("redis", "send", "PING").want(t, 1, `stack "local" has no Redis Cluster`, "--to NAME")
 	w.run("redis", "create", "x", "--memory", "64").want(t, exitUsage, `--memory does not take "64"`)
 	w.run("redis", "delete", "cache").want(t, exitUsage, "needs confirmation")
+	for _, command := range []string{"delete", "show", "connect"} {
+		w.run("--yes", "redis", command, "").want(t, exitUsage, "NAME is empty")
+	}
+	w.run("redis", "send", "--to", "", "FLUSHALL").want(t, exitUsage, "--to is empty")
+	w.run("-s", "", "redis", "delete", "cache", "--yes").want(t, exitUsage, "--stack is empty")
 	has(w.run("redis", "delete", "cache", "--yes").want(t, 0, "Deleted Redis server cache"))
 	w.run("redis", "show", "cache").want(t, 1, "there is no Redis server cache")
 	w.run("redis", "create", "brief").want(t, 0)

@@ -118,6 +118,9 @@ func (d *deps) remember(p *stacks.Project, stack string) error {
 // bind completes the global flags from the environment and sets the selected stack.
 func (d *deps) bind(cmd *cobra.Command) error {
 	d.global.selected, d.running = defaultStack, cmd.CommandPath()
+	if err := refuseEmptyFlags(cmd); err != nil {
+		return err
+	}
 	if err := bindEnvironment(cmd, d.getenv); err != nil {
 		return err
 	}

@@ -182,7 +182,7 @@ func readInput(d *deps, file string) ([]byte, error) {
 // atMostOne accepts one argument or none.
 func atMostOne(name string) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) > 1 {
+		if len(args) > 0 {
 			return exactly(name)(cmd, args)
 		}
 		return nil

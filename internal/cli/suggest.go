@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/agext/levenshtein"
@@ -88,6 +89,8 @@ func exactly(names ...string) cobra.PositionalArgs {
 			return usagef(cmd, "%s is missing: usage: %s", names[len(args)], cmd.UseLine())
 		case len(args) > len(names):
 			return usagef(cmd, "unexpected argument %q: usage: %s", args[len(names)], cmd.UseLine())
+		case slices.Contains(args, ""): // in a script, a variable may be unset
+			return usagef(cmd, "%s is empty: usage: %s", names[slices.Index(args, "")], cmd.UseLine())
 		}
 		return nil
 	}
@@ -114,4 +117,15 @@ func nearest(name string, known []string) string {
 		}
 	}
 	return best
+}
+
+// refuseEmptyFlags refuses flags with an empty value, such as from an unset variable. Most of them would fall back to a default:
+// another stack, or an update without its plan.
+func refuseEmptyFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if f.Value.String() == "" {
+			err = usagef(cmd, "--%s is empty: give it a value, or leave it out", f.Name)
+		}
+	})
+	return err
 }
