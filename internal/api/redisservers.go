@@ -18,6 +18,12 @@ const (
 	LastServerPort  = 31999
 )
 
+// EndOfBlock returns the last port that the proxies open together with a server's port. Only opening a block takes a reload.
+func EndOfBlock(port int) int {
+	const block = 100
+	return port - port%block + block - 1
+}
+
 // Paths of the controller's API for Redis servers.
 const (
 	PathRedis     = "/v1/redis"      // POST or PUT RedisServerRequest, GET, GET ?name=NAME, DELETE ?name=NAME

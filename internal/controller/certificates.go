@@ -20,7 +20,7 @@ import (
 // keepCertificate creates the certificate that the load balancers show to clients, and replaces it in time. The agents read it twice
 // a minute.
 func (l *leader) keepCertificate(ctx context.Context, s state) error {
-	if s.deployment == nil {
+	if s.deployment == nil || s.deployment.Endpoint.Address == "" {
 		return nil
 	}
 	names := append([]string{s.deployment.Endpoint.Address}, s.deployment.Endpoint.Names...)

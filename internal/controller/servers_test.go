@@ -306,6 +306,7 @@ func TestMrRedis(t *testing.T) {
 	ask(http.MethodPost, "/v1/CREATE/Cache_1/32/1/0", "Request Accepted")
 	ask(http.MethodPost, "/v1/CREATE/Cache_1/32/1/0", "already exist, cannot be created")
 	ask(http.MethodPost, "/v1/CREATE/null/32/1/0", "use a name")
+	ask(http.MethodPost, "/v1/CREATE/%FF/32/1/0", "use a name")
 	ask(http.MethodPost, "/v1/CREATE/small/1/1/0", "too little memory")
 	stop()
 	c.control(1, nil)

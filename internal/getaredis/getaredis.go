@@ -47,7 +47,7 @@ type Server struct {
 
 // Usage is the state of a server.
 type Usage struct {
-	Used    int64     `json:"used"`   // bytes
+	Used    int64     `json:"used"`   // bytes; 0 if the server does not answer
 	Memory  int64     `json:"memory"` // maximum in bytes
 	Expires time.Time `json:"expires"`
 }

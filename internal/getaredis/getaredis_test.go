@@ -16,6 +16,7 @@ type fake struct {
 	err     error // of all methods but Request
 	request func(ctx context.Context, caller string) (Server, error)
 	deleted atomic.Bool
+	busy    atomic.Bool // it does not say how much memory it uses
 }
 
 var (
@@ -41,7 +42,11 @@ func (f *fake) Usage(_ context.Context, port int, password string) (*Usage, erro
 	if f.deleted.Load() || port != server.Port || password != server.Password {
 		return nil, f.err
 	}
-	return &Usage{Used: 1 << 20, Memory: 5 << 20, Expires: expires}, f.err
+	usage := Usage{Used: 1 << 20, Memory: 5 << 20, Expires: expires}
+	if f.busy.Load() {
+		usage.Used = 0
+	}
+	return &usage, f.err
 }
 
 func (f *fake) handler() http.Handler {

@@ -87,6 +87,11 @@ func TestPage(t *testing.T) {
 				t.Errorf("the page requested %d servers", n)
 			}
 
+			servers.busy.Store(true)
+			p.eval("document.dispatchEvent(new Event('visibilitychange'))")
+			p.shows("11 h ", "all its connections are in use")
+			p.picture(name + "-busy")
+
 			servers.deleted.Store(true)
 			p.eval("document.dispatchEvent(new Event('visibilitychange'))")
 			p.shows("Your Redis was deleted.", "Get A Redis")

@@ -51,4 +51,42 @@ func TestRoom(t *testing.T) {
 			t.Errorf("%s: %s, want %s", tc.name, got, tc.want)
 		}
 	}
+	d.Volumes = map[string]string{"large_redis": "worker-2"}
+	const want = "the data of large is on worker-2, which has only 800 MiB for it"
+	if got := containers.NoRoom(d, current, api.RedisServer{Name: "large", Memory: 801 * mib}); got != want {
+		t.Errorf("more memory: %s, want %s", got, want)
+	}
+}
+
+// TestReplicaIsApart checks that the second of two workers gets a server's replica, unless it is drained.
+func TestReplicaIsApart(t *testing.T) {
+	t.Parallel()
+	const mib = 1 << 20
+	server := api.RedisServer{Name: "queue", Memory: 100 * mib, Replicas: 1}
+	for name, tc := range map[string]struct {
+		change func(*api.Deployment)
+		want   string // the workers of the copies, or the refusal
+	}{
+		"silent":  {func(d *api.Deployment) { d.Silent = []string{"worker-2"} }, "worker-1 worker-2"},
+		"full":    {func(d *api.Deployment) { d.Sizes["worker-2"] = 50 * mib }, "the workers have no room for 2 copies of 100 MiB: worker-1 has 1000 MiB, worker-2 has 50 MiB"},
+		"drained": {func(d *api.Deployment) { d.Drained = []string{"worker-2"} }, "worker-1 worker-1"},
+	} {
+		d := running(2)
+		d.Sizes = map[string]int64{"worker-1": 1000 * mib}
+		tc.change(&d)
+		got := containers.NoRoom(d, nil, server)
+		if got == "" {
+			d.Servers = []api.RedisServer{server}
+			var nodes []string
+			for _, op := range Assignments(d, nil) {
+				if op.Assignment.Service == server.Service() {
+					nodes = append(nodes, op.Assignment.Node)
+				}
+			}
+			got = strings.Join(nodes, " ")
+		}
+		if got != tc.want {
+			t.Errorf("%s: %s, want %s", name, got, tc.want)
+		}
+	}
 }

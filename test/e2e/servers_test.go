@@ -213,10 +213,29 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 	poll.Until(t, "all copies are in sync again", whole)
 	primary := show().Node
 	lost := machine(primary)
+	options, err := redis.ParseURL(first.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := redis.NewClient(options)
+	defer client.Close()
+	mains := s.mains(t)
+	controllers := func(action string) {
+		for _, id := range mains {
+			docker(t, "exec", id, "systemctl", action, "devctl-controller")
+		}
+	}
+	controllers("stop")
 	begun = time.Now()
 	remove(t, lost)
-	poll.Until(t, "the key is there after the loss of a machine", kept)
+	poll.Until(t, "the key is there after the loss of a machine, without controllers", func() error {
+		if value, err := client.Get(t.Context(), "greeting").Result(); value != "hello" {
+			return fmt.Errorf("it is %q: %w", value, err)
+		}
+		return nil
+	})
 	note(t, "another worker took over in %v", time.Since(begun).Round(10*time.Millisecond))
+	controllers("start")
 	s.healthy(t, nodes, begun)
 
 	s.must(t, "redis", "update", "queue", "--memory", "32MiB")

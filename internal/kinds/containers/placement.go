@@ -88,7 +88,7 @@ func (p *placer) open(n api.Identity) bool {
 	return !slices.Contains(p.d.Silent, n.Name) && !slices.Contains(p.d.Drained, n.Name)
 }
 
-// avoids reports whether an instance should be on another node. Nobody waits for a silent node to get a server. Only a singleton
+// avoids reports whether an instance should be on another node. A new server does not wait for a silent node. Only a singleton
 // leaves such a node, because it ends there before it can start elsewhere.
 func (p *placer) avoids(i *instance, n api.Identity) bool {
 	s := &i.service
@@ -144,7 +144,8 @@ func (p *placer) choose(i *instance) bool {
 
 // best returns the best of these nodes for an instance. It has enough memory, and few instances of the service are in its zone
 // and on it. Apart from that, a server takes the fullest node, so that the others have room for a large one. Other instances take the
-// emptiest.
+// emptiest. A server's first replica is never next to its primary if there is another node, even a silent or a full one: copies
+// do not move later.
 func (p *placer) best(i *instance, nodes []api.Identity) api.Identity {
 	rank := func(n api.Identity) []int {
 		size, known := p.d.Sizes[n.Name]
@@ -156,7 +157,9 @@ func (p *placer) best(i *instance, nodes []api.Identity) api.Identity {
 		if i.server != nil && len(p.d.Sizes) > 0 {
 			lacks, last = free < i.reserved(), int(free)
 		}
-		return []int{bit(p.avoids(i, n)), bit(lacks), inZone, p.instances[spot{service: i.service.Name, node: n.Name}], last}
+		avoided, onNode := p.avoids(i, n), p.instances[spot{service: i.service.Name, node: n.Name}]
+		drained, together := avoided && slices.Contains(p.d.Drained, n.Name), i.server != nil && i.number == 2 && onNode > 0
+		return []int{bit(drained), bit(together), bit(avoided), bit(lacks), inZone, onNode, last}
 	}
 	return slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
 }

@@ -71,15 +71,12 @@ func (i instance) copyUnit() kind.Unit {
 	return kind.Unit{Assignment: i.assignment(unit, files), Image: i.service.Image, Reason: fmt.Sprintf("copy %d of %d", i.number, i.service.Instances)}
 }
 
-// portBlock is how many ports the proxies open at once. Only this takes a reload.
-const portBlock = 100
-
 // serverPorts returns where the ports of the Redis servers lead.
 func serverPorts(d api.Deployment, copies []instance) haproxy.Servers {
 	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
 		return haproxy.Servers{}
 	}
-	out := haproxy.Servers{First: api.FirstServerPort, Last: api.FirstServerPort + portBlock - 1, TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
+	out := haproxy.Servers{First: api.FirstServerPort, Last: api.EndOfBlock(api.FirstServerPort), TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
 	for _, i := range copies {
 		s := i.server
 		r := out.Routes[s.Port]
@@ -90,7 +87,7 @@ func serverPorts(d api.Deployment, copies []instance) haproxy.Servers {
 		if r.Copies = slices.Insert(r.Copies, at, i.address()); s.Copies() > 1 {
 			r.Group = s.Group
 		}
-		out.Routes[s.Port], out.Last = r, max(out.Last, s.Port-s.Port%portBlock+portBlock-1)
+		out.Routes[s.Port], out.Last = r, max(out.Last, api.EndOfBlock(s.Port))
 		if i.number == 1 && s.TLSWith(d.Balancer) != out.TLS {
 			out.Plain = append(out.Plain, s.Port)
 		}
@@ -143,14 +140,18 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	without := d.Servers
 	d.Servers = append(d.Servers, s)
 	all := place()
-	if !slices.ContainsFunc(all, func(i instance) bool {
+	at := slices.IndexFunc(all, func(i instance) bool {
 		return i.service.Name == s.Service() && d.Sizes[i.node.Name] > 0 && room(d, all, i.node.Name) < 0
-	}) {
+	})
+	if at < 0 {
 		return ""
 	}
 	const mib = 1 << 20
 	d.Servers = without
 	others := place()
+	if i := all[at]; d.Volumes[i.service.Volumes[0].Name] != "" {
+		return fmt.Sprintf("the data of %s is on %s, which has only %d MiB for it", s.Name, i.node.Name, max(0, room(d, others, i.node.Name))/mib)
+	}
 	var free []string
 	for _, w := range d.VolumeNodes() {
 		if d.Sizes[w.Name] > 0 {

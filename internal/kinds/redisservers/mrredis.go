@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
 
@@ -157,7 +158,7 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas 
 // instanceName reports whether clients of mr-redis may use a name. The project's older version also took names like "null".
 func instanceName(name string) bool {
 	odd := func(r rune) bool { return r <= ' ' || r == 0x7f }
-	return name != "" && name != "null" && name != "undefined" && len(name) <= 100 && strings.IndexFunc(name, odd) < 0
+	return name != "" && name != "null" && name != "undefined" && len(name) <= 100 && utf8.ValidString(name) && strings.IndexFunc(name, odd) < 0
 }
 
 func (i instances) Delete(ctx context.Context, name string) error {
@@ -194,5 +195,5 @@ func (i instances) change(ctx context.Context, name string, req api.RedisServerR
 	if !found {
 		return noServer(name)
 	}
-	return i.storeServer(ctx, s, &one, req, (*List).replace)
+	return i.updateServer(ctx, s, &one, req)
 }

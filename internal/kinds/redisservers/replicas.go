@@ -68,7 +68,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 				news = append(news, api.Event{Level: kind.Info, Message: fmt.Sprintf("Redis server %s has another primary: copy %d", one.Name, number)})
 			}
 		}
-		if primary := primaries[one.Group]; slices.Contains(leaving, primary) {
+		if primary := primaries[one.Group]; slices.Contains(leaving, primary) && s.hasSuccessor(one.RedisServer) {
 			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, leaving))
 		}
 	}
@@ -86,4 +86,13 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 		return nil, fmt.Errorf("store the primaries of the Redis servers: %w", err)
 	}
 	return news, errors.Join(errs...)
+}
+
+// hasSuccessor reports whether a copy that stays could take over now. Without one, a handover would only pause the clients, and keep
+// the copies that leave from replacing a failed primary.
+func (s state) hasSuccessor(one api.RedisServer) bool {
+	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+		_, live := s.Node(a.Node)
+		return a.Service == one.Service() && !a.Once() && a.Instance.Number <= 1+one.Replicas && live && s.Units[a.Node][a.Unit].Ready()
+	})
 }

@@ -32,8 +32,9 @@ type server struct {
 
 // List contains all Redis servers on request, as stored in etcd.
 type List struct {
-	Started int64    `json:"started"` // from the page, so far
-	All     []server `json:"all"`
+	Started  int64    `json:"started"` // from the page, so far
+	All      []server `json:"all"`
+	LastPort int      `json:"lastPort,omitempty"` // that a new server got
 	// Gone are the instances that clients of mr-redis have deleted. They expect to see them.
 	Gone []mrredis.Instance `json:"gone,omitempty"`
 }
@@ -75,11 +76,53 @@ func (k *keeper) storeServer(ctx context.Context, s state, one *server, req api.
 		return err
 	}
 	return k.changeServers(ctx, func(all *List) error {
-		if err := put(all, one); err != nil {
+		before, _ := all.find(one.Name) // a new server had nothing
+		if err := put(all, one); err != nil || one.Memory <= before.Memory && one.Copies() <= before.Copies() {
 			return err
 		}
 		return s.checkRoom(all, one.RedisServer)
 	})
+}
+
+// updateServer changes an existing server. What the request leaves out stays as it is stored, because another request may have
+// changed it meanwhile.
+func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api.RedisServerRequest) error {
+	if silent := s.silentHost(one.RedisServer); silent != "" && req.Memory > one.Memory {
+		return &api.Error{Status: http.StatusConflict, Hint: "Try again when `devctl status` lists it as ready.",
+			Message: fmt.Sprintf("Redis server %s has data on %s, which does not respond, so its free memory is unknown", one.Name, silent)}
+	}
+	return k.storeServer(ctx, s, one, req, func(all *List, one *server) error {
+		at := slices.IndexFunc(all.All, func(o server) bool { return o.Hash == one.Hash && !o.Deleted })
+		if at < 0 {
+			return noServer(one.Name)
+		}
+		stored := &all.All[at]
+		stored.apply(req)
+		stored.Manager = one.Manager
+		*one = *stored
+		return nil
+	})
+}
+
+// silentHost returns a node that has a copy of the server and does not respond, or "" if there is none.
+func (s state) silentHost(one api.RedisServer) string {
+	for _, a := range s.Assignments {
+		if _, live := s.Node(a.Node); a.Service == one.Service() && !live {
+			return a.Node
+		}
+	}
+	return ""
+}
+
+// apply sets the memory and the replicas that a request names.
+func (one *server) apply(req api.RedisServerRequest) {
+	one.Memory = cmp.Or(req.Memory, one.Memory)
+	if req.Replicas != nil {
+		if one.Copies() == 1 && *req.Replicas > 0 { // the Sentinels may remember replicas that it had before
+			one.Group = one.Name + "-" + strings.ToLower(rand.Text()[:8])
+		}
+		one.Replicas = *req.Replicas
+	}
 }
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
@@ -91,13 +134,7 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
 		}
 	}
-	one.Memory = cmp.Or(req.Memory, one.Memory)
-	if req.Replicas != nil {
-		if one.Copies() == 1 && *req.Replicas > 0 { // the Sentinels may remember replicas that it had before
-			one.Group = one.Name + "-" + strings.ToLower(rand.Text()[:8])
-		}
-		one.Replicas = *req.Replicas
-	}
+	one.apply(req)
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
 	}
@@ -144,23 +181,11 @@ func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := k.storeServer(r.Context(), s, &wanted, req, (*List).replace); err != nil {
+	if err := k.updateServer(r.Context(), s, &wanted, req); err != nil {
 		return err
 	}
 	k.Record(r, "Redis server %s changed", wanted.Name)
 	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: wanted.RedisServer, State: api.ServerStarting, Password: wanted.Password})
-	return nil
-}
-
-// replace gives a server the memory and the replicas of wanted, which it completes.
-func (all List) replace(wanted *server) error {
-	now, err := all.find(wanted.Name)
-	if err != nil {
-		return err
-	}
-	now.Memory, now.Replicas, now.Manager, now.Group = wanted.Memory, wanted.Replicas, wanted.Manager, wanted.Group
-	all.All[slices.IndexFunc(all.All, func(one server) bool { return one.Port == now.Port })] = now
-	*wanted = now
 	return nil
 }
 
@@ -187,23 +212,36 @@ func (all *List) add(one *server) error {
 	no := func(hint, format string, args ...any) error {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...), Hint: hint}
 	}
-	taken := map[int]bool{}
 	for _, other := range all.All {
-		switch taken[other.Port] = true; {
+		switch {
 		case other.Name == one.Name && other.Deleted:
 			return no("Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
 		case other.Name == one.Name:
 			return no(fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
 		}
 	}
-	free := func(port int) bool { return port >= api.FirstServerPort && port <= api.LastServerPort && !taken[port] }
-	for port := api.FirstServerPort; !free(one.Port); port++ {
-		if one.Port = port; port > api.LastServerPort {
-			return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
+	if one.Port = all.freePort(one.Port); one.Port == 0 {
+		return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
+	}
+	all.All, all.LastPort = append(all.All, *one), one.Port
+	return nil
+}
+
+// freePort returns the preferred port if it is free, or else another one, or 0 if there is none. The open ports take turns, because
+// clients of a deleted server may still try its port.
+func (all List) freePort(preferred int) int {
+	taken, open := map[int]bool{}, api.EndOfBlock(api.FirstServerPort)
+	for _, one := range all.All {
+		taken[one.Port], open = true, max(open, api.EndOfBlock(one.Port))
+	}
+	for _, ports := range [][2]int{{preferred, preferred}, {all.LastPort + 1, open}, {api.FirstServerPort, api.LastServerPort}} {
+		for port := max(ports[0], api.FirstServerPort); port <= min(ports[1], api.LastServerPort); port++ {
+			if !taken[port] {
+				return port
+			}
 		}
 	}
-	all.All = append(all.All, *one)
-	return nil
+	return 0
 }
 
 // checkServer refuses a server that cannot run in the stack.
@@ -335,9 +373,9 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	case one.Deleted:
 		st.State = api.ServerDeleting
 	case st.Node == "":
-		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.startingSpares()
+		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.awaited()
 	case copies != 1+one.Replicas:
-		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.startingSpares()
+		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.awaited()
 	}
 	return st
 }
@@ -426,9 +464,15 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 	return nil
 }
 
-// startingSpares returns the end of a sentence about a server that lacks copies, or "" if no spare is starting.
-func (s state) startingSpares() string {
-	names := slices.DeleteFunc(slices.Clone(s.Spares), func(name string) bool {
+// awaited returns the end of a sentence about a server that lacks copies, or "" if all nodes for servers respond.
+func (s state) awaited() string {
+	names := slices.Clone(s.Spares)
+	if s.Deployment != nil {
+		for _, n := range s.Deployment.VolumeNodes() {
+			names = append(names, n.Name)
+		}
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
 		_, live := s.Node(name)
 		return live
 	})

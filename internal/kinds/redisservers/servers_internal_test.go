@@ -1,14 +1,18 @@
 package redisservers
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/getaredis"
+	"devctl/internal/kinds/kind"
 )
 
 func TestPageLimits(t *testing.T) {
@@ -34,6 +38,66 @@ func TestPageLimits(t *testing.T) {
 	one.Caller = "198.18.0.1"
 	if err := all.grant(&one, limits); err != nil || all.Started != 4 {
 		t.Errorf("after one has ended: %v, and %d were started", err, all.Started)
+	}
+}
+
+func TestFreePort(t *testing.T) {
+	t.Parallel()
+	upTo := func(last int) (all []server) {
+		for port := api.FirstServerPort; port <= last; port++ {
+			all = append(all, server{RedisServer: api.RedisServer{Port: port}})
+		}
+		return all
+	}
+	for name, tc := range map[string]struct {
+		all             List
+		preferred, want int
+	}{
+		"the first":                        {List{}, 0, 30000},
+		"not that of a deleted server":     {List{LastPort: 30000}, 0, 30001},
+		"no new block while one is free":   {List{All: upTo(30001), LastPort: 30099}, 0, 30002},
+		"a new block":                      {List{All: upTo(30099), LastPort: 30099}, 0, 30100},
+		"a block that has closed again":    {List{LastPort: 30150}, 0, 30000},
+		"the port of a restored server":    {List{LastPort: 30005}, 30002, 30002},
+		"unless another server has it now": {List{All: upTo(30005), LastPort: 30005}, 30002, 30006},
+		"all are taken":                    {List{All: upTo(api.LastServerPort)}, 0, 0},
+	} {
+		if got := tc.all.freePort(tc.preferred); got != tc.want {
+			t.Errorf("%s: port %d, want %d", name, got, tc.want)
+		}
+	}
+}
+
+// TestUpdateServer changes a server that another request has changed since the state was read.
+func TestUpdateServer(t *testing.T) {
+	t.Parallel()
+	seen := newServer(api.RedisServerRequest{Name: "cache", Memory: 16 << 20}, time.Now())
+	stored := List{All: []server{seen}}
+	stored.All[0].Replicas, stored.All[0].Group = 2, "cache-a"
+	text, _ := json.Marshal(stored) // it is plain data
+	k := &keeper{Controller: kind.Controller{Store: func(_ context.Context, _ string, change func([]byte) ([]byte, error)) (err error) {
+		text, err = change(text)
+		return err
+	}}}
+	d := api.Deployment{Sizes: map[string]int64{"worker-1": 1 << 30}}
+	s := state{manager: "secret", State: kind.State{Deployment: &d, Target: func() api.Deployment { return d }}}
+	one := seen
+	if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: 32 << 20}); err != nil {
+		t.Fatal(err)
+	}
+	if one.Memory != 32<<20 || one.Replicas != 2 || one.Group != "cache-a" {
+		t.Errorf("one of the changes is lost: %+v", one)
+	}
+	s.Assignments = []api.Assignment{{Node: "worker-1", Service: one.Service(), Instance: &api.Instance{Number: 1}}}
+	if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: 1 << 40}); err == nil || !strings.Contains(err.Error(), "worker-1, which does not respond") {
+		t.Errorf("more memory on a silent node: %v", err)
+	}
+	if s.hasSuccessor(one.RedisServer) {
+		t.Error("a copy on a silent node counts as a successor")
+	}
+	d.Sizes["worker-1"] = 1 << 20
+	if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: 8 << 20}); err != nil {
+		t.Errorf("less memory on a full node: %v", err)
 	}
 }
 
