@@ -49,7 +49,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
-	l := &reader{env: types.NewMapping(env), computed: map[string]bool{}, vault: vault}
+	l := &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, vault: vault}
 	var details types.ConfigDetails
 	for _, name := range files {
 		content, err := os.ReadFile(name)
@@ -108,6 +108,7 @@ type reader struct {
 	project   *types.Project
 	written   types.Services  // as in the files, without the content of env_file
 	computed  map[string]bool // texts that contain values of variables
+	literal   map[string]bool // texts that are in the files
 	vault     *Vault
 	egress    []string // of services without their own
 	problems  []stacks.Problem
@@ -287,8 +288,9 @@ func networks(s types.ServiceConfig) []string {
 // public reports whether a variable's value is written in a Compose file, where everybody can read it. A value from an
 // env_file, or from a variable of this machine, may be a password.
 func (l *reader) public(service, name, value string) bool {
-	written := l.written[service].Environment[name]
-	return written != nil && !l.computed[value] && !l.computed[name+"="+value]
+	// For a name without a value, Compose's library may put in that of this machine.
+	literal := l.literal[value] || l.literal[name+"="+value]
+	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
 }
 
 // file adds a config or a secret as a file of the service's containers. keep returns its content for the deployment.

@@ -179,6 +179,8 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 `},
 		"networks that separate": {"services:\n  a: {image: a, networks: [x]}\n  b: {image: b}\n  c: {image: c, networks: [x, default]}\nnetworks: {x: , default: }\n",
 			"team.yaml:2:17: services.a.networks: keeps a and b apart, but all services of a stack share one network: give both a common one\n"},
+		"ports that do not exist": {"services:\n  a: {image: a, ports: [{target: 80, published: \"70000\"}]}\n  b: {image: b, expose: [0]}\n",
+			"team.yaml:2:3: services.a: has the port 70000, must be from 1 to 65535\nteam.yaml:3:3: services.b: has the port 0, must be from 1 to 65535\n"},
 		"a name twice": {"services: {a: {image: a, container_name: web}, web: {image: b}}",
 			"team.yaml:1:12: services.a: has the other name \"web\", must be a host name that no other service has\n"},
 		"an alias twice": {"services:\n  a: {image: a, container_name: db}\n  b: {image: b, networks: {default: {aliases: [db]}}}\nnetworks: {default: }\n",
@@ -403,8 +405,9 @@ func TestHiddenValues(t *testing.T) {
 	t.Parallel()
 	paths := files(t, map[string]string{
 		"a.yaml":    "include: [sub/c.yml]\nx-token: &token \"${TOKEN}\"\nservices: {a: {image: a, environment: {A: dev, B: *token}}}\n",
-		"b.yaml":    "services: {a: {environment: {A: \"${TOKEN}\"}}}\n",
-		"sub/c.yml": "services: {c: {image: c, env_file: vars}}\n",
+		"b.yaml":    "services: {a: {environment: {A: \"${TOKEN}\", TOKEN: }}, b: {image: b, environment: [TOKEN]}}\n",
+		"sub/c.yml": "services: {c: {image: c, env_file: vars, environment: [OWN]}}\n",
+		"sub/.env":  "OWN=geheim\n",
 		"sub/vars":  "C=geheim\n",
 	})
 	services, err := Load(team(paths), []string{"TOKEN=geheim"}, &Vault{})
@@ -419,8 +422,8 @@ func TestHiddenValues(t *testing.T) {
 			}
 		}
 	}
-	if values != 3 {
-		t.Errorf("%d variables, want 3: %+v", values, services)
+	if values != 6 {
+		t.Errorf("%d variables, want 6: %+v", values, services)
 	}
 }
 

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,6 +47,13 @@ func (l *reader) ports(out *Service, s types.ServiceConfig) {
 		}
 		if !slices.ContainsFunc(out.Ports, func(p api.ServicePort) bool { return p.Target == port }) {
 			out.Ports = append(out.Ports, api.ServicePort{Target: port})
+		}
+	}
+	for _, p := range out.Ports {
+		for _, port := range slices.Compact([]int{p.Target, cmp.Or(p.Published, p.Target)}) {
+			if port < 1 || port > math.MaxUint16 {
+				l.report("services."+s.Name, "has the port %d, must be from 1 to %d", port, math.MaxUint16)
+			}
 		}
 	}
 }

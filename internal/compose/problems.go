@@ -51,6 +51,7 @@ func (l *reader) read(name string, content []byte, base bool) {
 	}
 	d := document{filepath.Clean(name), root.Content[0], base}
 	l.documents = append(l.documents, d)
+	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
 	for _, entry := range valueAt(d.root, "include").Content {
 		if entry.Kind == yaml.MappingNode {
 			entry = valueAt(entry, "path")
