@@ -10,7 +10,8 @@ type wanted struct {
 	Hash    string // of the assignment
 	Content string // hash of what has to be on disk, with the secrets filled in
 	// Broken means that the files cannot be created now, for example because a secret is missing. The unit stays as it is.
-	Broken bool
+	Broken  bool
+	Volumes []string
 }
 
 // applied is what the agent created for an assignment. The agent removes only what it owns.
@@ -21,8 +22,9 @@ type applied struct {
 	// Renews is set while a running unit gets new files without a restart.
 	Renews bool `json:"renews,omitempty"`
 	// The agent needs these even when etcd does not respond.
-	Shard    int    `json:"shard,omitempty"`
-	Endpoint string `json:"endpoint,omitempty"`
+	Shard    int      `json:"shard,omitempty"`
+	Endpoint string   `json:"endpoint,omitempty"`
+	Volumes  []string `json:"volumes,omitempty"`
 }
 
 // unitState is what systemd reports about a unit.
@@ -57,17 +59,21 @@ type task struct {
 
 // diff compares the wanted units with those that the agent owns, and with the state in systemd. Units to remove come
 // first, because a port may pass from one unit to the next. It does not wait: a later diff removes a unit that has to
-// stop first.
+// stop first. A new unit is only installed when those with its volumes have stopped.
 //
 // With again set, it also starts wanted units that do not run. systemd itself restarts crashed units. So such a unit
 // was stopped by hand, or systemd gave up.
 func diff(want map[string]wanted, owned map[string]applied, live map[string]unitState, again bool) []task {
 	var tasks []task
+	var inUse []string // volumes of the units that have to stop
 	for _, unit := range slices.Sorted(maps.Keys(owned)) {
 		if _, ok := want[unit]; ok {
 			continue
 		}
 		state := live[unit]
+		if !state.rests() {
+			inUse = append(inUse, owned[unit].Volumes...)
+		}
 		switch {
 		case state.rests():
 			tasks = append(tasks, task{remove, unit, "it is no longer assigned and has stopped"})
@@ -83,6 +89,7 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 		o, ok := owned[unit]
 		state := live[unit]
 		switch {
+		case !ok && slices.ContainsFunc(w.Volumes, func(name string) bool { return slices.Contains(inUse, name) }):
 		case !ok:
 			tasks = append(tasks, task{install, unit, "it is new on this node"})
 		case o.Hash == "":

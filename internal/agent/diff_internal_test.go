@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -84,6 +85,20 @@ func TestDiffOrder(t *testing.T) {
 	want := []string{"remove redis-8.service", "stop redis-9.service", "install redis-1.service", "install redis-2.service"}
 	if d := cmp.Diff(want, order); d != "" {
 		t.Errorf("order (-want +got):\n%s", d)
+	}
+}
+
+// TestDiffOfARenamedService checks that two containers never have the same volume.
+func TestDiffOfARenamedService(t *testing.T) {
+	t.Parallel()
+	const old, renamed = "app-db-1.service", "app-postgres-1.service"
+	want := map[string]wanted{renamed: {Hash: "h", Volumes: []string{"data"}}}
+	owned := map[string]applied{old: {Hash: "h", Volumes: []string{"data"}}}
+	for state, installs := range map[unitState]bool{running: false, stopping: false, stopped: true} {
+		tasks := diff(want, owned, map[string]unitState{old: state}, true)
+		if slices.ContainsFunc(tasks, func(x task) bool { return x.Kind == install }) != installs {
+			t.Errorf("while the old unit is %s, the tasks are %v", state.Active, tasks)
+		}
 	}
 }
 

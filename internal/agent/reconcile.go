@@ -219,8 +219,11 @@ func (r *reconciler) render(ctx context.Context) {
 		if err != nil {
 			r.problems[unit] = err.Error()
 		}
-		r.want[unit] = wanted{Hash: a.Hash, Content: content, Broken: err != nil}
-		r.files[unit] = files
+		w := wanted{Hash: a.Hash, Content: content, Broken: err != nil}
+		if a.Instance != nil {
+			w.Volumes = a.Instance.Volumes
+		}
+		r.want[unit], r.files[unit] = w, files
 	}
 }
 
@@ -287,7 +290,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			continue
 		}
 		a, w := r.desired[unit], r.want[unit]
-		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint}
+		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes}
 	}
 	r.owned = owned
 	if err := saveOwned(r.stateFile, owned); err != nil {

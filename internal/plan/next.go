@@ -43,6 +43,7 @@ func (o Observed) down(a api.Assignment) bool {
 //   - Any other service changes node by node. The node with the endpoint is the last.
 //   - A singleton is only assigned to a node when no other node has it.
 //   - A service that is no longer wanted ends when all new and changed services are ready. Instances without clients end at once.
+//     So do those whose volume a new service takes, and that service waits.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Nothing
 // changes on nodes that do not respond. A copy of a shard is only deleted while another one works.
@@ -109,6 +110,9 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 	if op.alone() && slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == op.Assignment.Service && refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once()
 	}) {
+		return true
+	}
+	if slices.ContainsFunc(ops, op.displaces) {
 		return true
 	}
 	if needs := (ref{op.Assignment.Node, op.Assignment.Needs}); needs.unit != "" {
@@ -231,11 +235,25 @@ func (o Operation) alone() bool {
 	return o.Assignment.Instance != nil && o.Assignment.Instance.Singleton
 }
 
-// yields reports whether the operation ends an instance for which a singleton waits.
+// yields reports whether the operation ends an instance for which another one waits.
 func yields(op Operation, ops []Operation) bool {
 	return op.Kind == Delete && op.Assignment.Instance != nil && slices.ContainsFunc(ops, func(o Operation) bool {
-		return o.Kind == Put && o.alone() && o.Assignment.Service == op.Assignment.Service
+		return o.Kind == Put && o.alone() && o.Assignment.Service == op.Assignment.Service || o.displaces(op)
 	})
+}
+
+// displaces reports whether the operation creates an instance that must not run together with the one that other deletes. After a
+// service is renamed, both would write to its volume, or both would be its singleton.
+func (o Operation) displaces(other Operation) bool {
+	if other.Kind != Delete || !o.Creates() {
+		return false
+	}
+	a, b := o.Assignment, other.Assignment
+	if a.Instance == nil || b.Instance == nil || a.Once() || b.Once() || a.Service == b.Service {
+		return false
+	}
+	shared := func(volume string) bool { return slices.Contains(b.Instance.Volumes, volume) }
+	return o.alone() && other.alone() || slices.ContainsFunc(a.Instance.Volumes, shared)
 }
 
 // succeeds reports whether the operation creates the successor of an instance that other deletes. The successor of a singleton
