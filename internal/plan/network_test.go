@@ -52,3 +52,15 @@ func TestEndpointFromServices(t *testing.T) {
 	}
 	t.Error("there is no proxy")
 }
+
+// TestSSHPortOnClouds checks that the proxy leaves port 22 to the machine.
+func TestSSHPortOnClouds(t *testing.T) {
+	t.Parallel()
+	git, other := service("git", 1), service("other", 1)
+	git.Ports, other.Ports = []api.ServicePort{{Target: 22, Published: 2222}}, []api.ServicePort{{Target: 22}}
+	d := with(running(1, git, other), func(d *api.Deployment) { d.Endpoint.Platform = facts.AWS })
+	config := apps(Assignments(d, nil))[0].Assignment.Files[0].Content
+	if strings.Contains(config, ":22\n") || strings.Contains(config, "other-22") || !strings.Contains(config, "bind :2222\n") {
+		t.Errorf("the proxy has the configuration:\n%s", config)
+	}
+}

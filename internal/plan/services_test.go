@@ -297,11 +297,65 @@ func TestNextServices(t *testing.T) {
 		"a proxy that has failed holds back nothing": {both, running(2, web(2)), func(o *Observed) {
 			set(*o, "worker-2", "services-proxy.service", "failed", "")
 		}, []string{"delete app-api-1 worker-1"}},
+		"a renamed service waits until the old one has left its volume": {
+			running(1, withVolume(service("db", 1), "data")), running(1, withVolume(service("pg", 1), "data")),
+			func(o *Observed) { o.Changed = []string{"pg"} }, []string{"put services-proxy worker-1"},
+		},
 		"not before a changed one works": {both, running(2, changed(web(2))...), func(o *Observed) { o.Changed = []string{"web"} }, []string{
 			"put app-web-1 worker-1",
 		}},
 	}
 	checkNext(t, cases)
+}
+
+// TestRenameOneAtATime renames services that must not run twice. The old name must end first, and the new one must come.
+func TestRenameOneAtATime(t *testing.T) {
+	t.Parallel()
+	singleton := service("db", 1)
+	singleton.Singleton = true
+	for _, s := range []api.Service{withVolume(service("db", 1), "data"), singleton} {
+		d := running(2, s)
+		current := apply(nil, Assignments(d, nil))
+		d.Services[0].Name = "pg"
+		for step := 0; len(Assignments(d, current)) > 0; step++ {
+			now := healthy(current)
+			now.Changed = []string{"pg"}
+			current = apply(current, Next(Assignments(d, current), current, now))
+			if len(ports(current)) > 1 || step > 10 {
+				t.Fatalf("after step %d, these instances run: %v", step, ports(current))
+			}
+		}
+	}
+}
+
+// TestRenameKeepsTLS checks that a published port stays encrypted while the service with the old name still runs.
+func TestRenameKeepsTLS(t *testing.T) {
+	t.Parallel()
+	d := running(1, service("shop", 1, 443))
+	d.Services[0].Certificate = api.EndpointCertificate
+	current := apply(nil, Assignments(d, nil))
+	d.Services[0].Name = "store"
+	if config := apps(Assignments(d, current))[0].Assignment.Files[0].Content; !strings.Contains(config, "bind :443 ssl crt ") {
+		t.Errorf("the proxy has the configuration:\n%s", config)
+	}
+}
+
+// TestVolumesStayTogether has a task that needs the volumes of two other services.
+func TestVolumesStayTogether(t *testing.T) {
+	t.Parallel()
+	nightly := withVolume(service("nightly", 0), "data", "uploads")
+	nightly.Trigger = &api.Trigger{Attempts: 1}
+	d := running(2, withVolume(service("app", 1), "uploads"), withVolume(service("db", 1), "data"), nightly)
+	d.Runs = []api.Run{{Service: "nightly", Number: 1, Node: "worker-2"}}
+	var nodes []string
+	for _, op := range Assignments(d, nil) {
+		if op.Assignment.Instance != nil {
+			nodes = append(nodes, op.Assignment.Node)
+		}
+	}
+	if want := []string{"worker-1", "worker-1", "worker-1"}; !slices.Equal(nodes, want) {
+		t.Errorf("they run on %v, want %v", nodes, want)
+	}
 }
 
 // TestNoGap changes services step by step. Port 80 must lead to a ready instance all the time.

@@ -42,6 +42,8 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 	return cron.ParseStandard(text)
 }
 
+const sshPort = 22
+
 // TakenPorts returns the ports of workers that no service can publish, and who uses them.
 func TakenPorts(d api.Deployment) map[int]string {
 	taken := map[int]string{d.Balancer.StatsPort: "the stats page", api.AgentPort: "the agent"}
@@ -55,7 +57,7 @@ func TakenPorts(d api.Deployment) map[int]string {
 		taken[d.MrRedis] = "the interface of mr-redis (devctl:mrRedis)"
 	}
 	if d.Endpoint.Platform.Cloud() {
-		taken[22] = "SSH"
+		taken[sshPort] = "SSH"
 	}
 	for shard := range d.Balancer.Shards {
 		taken[api.RedisPort(shard+1)] = "Redis"

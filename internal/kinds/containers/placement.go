@@ -10,11 +10,7 @@ import (
 	"devctl/units"
 )
 
-// placeInstances chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
-func placeInstances(d api.Deployment, current []api.Assignment) []instance {
-	return newPlacer(d, current).place(current)
-}
-
+// place chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
 func (p *placer) place(current []api.Assignment) []instance {
 	d := p.d
 	requested := map[string]*api.RedisServer{} // by service
@@ -48,6 +44,7 @@ type placer struct {
 	had       map[spot]bool               // nodes with an instance of a service
 	nodes     map[string][]api.Identity   // that can run a service
 	volumes   map[string]string           // their nodes
+	sharing   []api.Service               // those with several volumes
 	addresses map[string]string           // by service
 	taken     map[any]bool                // addresses and ports
 	address   netip.Addr                  // those before it are taken
@@ -79,6 +76,11 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 	}
 	for name, location := range d.Volumes {
 		p.volumes[name], _ = api.SplitLocation(location)
+	}
+	for _, s := range d.Services {
+		if len(s.Volumes) > 1 {
+			p.sharing = append(p.sharing, s)
+		}
 	}
 	return p
 }
@@ -123,10 +125,8 @@ func (p *placer) keep(i *instance) {
 // that of its volumes, it would start without its data.
 func (p *placer) choose(i *instance) bool {
 	nodes, kept := p.nodes[i.service.Name], i.node.Name
-	for _, v := range i.service.Volumes {
-		if has := p.volumes[v.Name]; has != "" {
-			nodes = slices.DeleteFunc(slices.Clone(p.nodes[i.service.Name]), func(n api.Identity) bool { return n.Name != has })
-		}
+	if home := p.home(i.service); home != "" {
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool { return n.Name != home })
 	}
 	switch {
 	case len(nodes) == 0:
@@ -140,6 +140,41 @@ func (p *placer) choose(i *instance) bool {
 		p.count(i)
 	}
 	return true
+}
+
+// home returns the node that a service's volumes tie it to, or "" if there is none yet.
+func (p *placer) home(s api.Service) string {
+	return VolumeHome(p.sharing, p.volumes, s.Volumes...)
+}
+
+// VolumeHome returns the node of one of these volumes. If none has a node, it returns that of a volume which some service mounts
+// together with them, or else "". nodes are by volume.
+func VolumeHome(services []api.Service, nodes map[string]string, volumes ...api.Volume) string {
+	for seen := 0; seen < len(volumes); seen++ {
+		name := volumes[seen].Name
+		if nodes[name] != "" {
+			return nodes[name]
+		}
+		for _, s := range services {
+			for _, v := range s.Volumes {
+				if mounts(s.Volumes, name) && !mounts(volumes, v.Name) {
+					volumes = append(slices.Clip(volumes), v)
+				}
+			}
+		}
+	}
+	return ""
+}
+
+func mounts(volumes []api.Volume, name string) bool {
+	return slices.ContainsFunc(volumes, func(v api.Volume) bool { return v.Name == name })
+}
+
+// claimVolumes puts the volumes of an instance on its node.
+func (p *placer) claimVolumes(i *instance) {
+	for _, v := range i.service.Volumes {
+		i.reach.Volumes, p.volumes[v.Name] = append(i.reach.Volumes, v.Name), i.node.Name
+	}
 }
 
 // best returns the best of these nodes for an instance. It has enough memory, and few instances of the service are in its zone
@@ -182,9 +217,7 @@ func (p *placer) connect(i *instance) {
 	}
 	had := i.reach.Ports
 	i.reach = api.Instance{Number: i.number, Address: p.addresses[s.Name], Ports: map[int]int{}, Listens: s.Ports, Singleton: s.Singleton}
-	for _, v := range s.Volumes {
-		i.reach.Volumes, p.volumes[v.Name] = append(i.reach.Volumes, v.Name), i.node.Name
-	}
+	p.claimVolumes(i)
 	i.setDisk(p.d)
 	for _, port := range s.Ports {
 		switch {

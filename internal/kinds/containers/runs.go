@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -14,8 +15,9 @@ import (
 )
 
 // runs returns the units of the runs that are due. Each service runs once at a time, in the order of its runs. A run that has
-// begun continues as it is. all are the instances of the other services.
-func runs(d api.Deployment, all []instance, current []api.Assignment) []kind.Unit {
+// begun continues as it is. The instances must have their places.
+func (p *placer) runs(current []api.Assignment) []kind.Unit {
+	d := p.d
 	var out []kind.Unit
 	busy := map[string]bool{}
 	for _, run := range d.Runs {
@@ -26,17 +28,12 @@ func runs(d api.Deployment, all []instance, current []api.Assignment) []kind.Uni
 		busy[run.Service] = true
 		i := instance{service: *service, node: api.Identity{Name: run.Node}, reach: api.Instance{Run: run.Number}}
 		if len(service.Volumes) > 0 && d.Endpoint.Platform.Cloud() {
-			i.node = diskNode(d, all, *service)
+			i.node = append(nodesFor(d, *service), api.Identity{})[0] // the first with a disk, if there is one
 		}
-		for _, v := range i.service.Volumes {
-			i.reach.Volumes = append(i.reach.Volumes, v.Name)
-			if has := d.Volumes[v.Name]; has != "" {
-				i.node.Name, _ = api.SplitLocation(has)
-			}
-		}
-		if i.node.Name == "" { // no worker is alive
+		if i.node.Name = cmp.Or(p.home(*service), i.node.Name); i.node.Name == "" { // no worker is alive
 			continue
 		}
+		p.claimVolumes(&i)
 		if at := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 && current[at].Node == i.node.Name {
 			begun := current[at]
 			if image := slices.IndexFunc(current, func(a api.Assignment) bool {
@@ -66,17 +63,4 @@ func runs(d api.Deployment, all []instance, current []api.Assignment) []kind.Uni
 		out = append(out, kind.Unit{Assignment: i.assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.service.Image, Reason: run.Reason})
 	}
 	return out
-}
-
-// diskNode returns the node for a run's new volumes on a cloud: that of an instance with one of them, or else the first with a disk.
-func diskNode(d api.Deployment, all []instance, s api.Service) api.Identity {
-	for _, i := range all {
-		if slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return slices.Contains(i.reach.Volumes, v.Name) }) {
-			return i.node
-		}
-	}
-	if nodes := nodesFor(d, s); len(nodes) > 0 {
-		return nodes[0]
-	}
-	return api.Identity{}
 }

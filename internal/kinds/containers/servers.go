@@ -135,7 +135,7 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	place := func() []instance {
 		with := d
 		with.Services = slices.Concat(d.Services, servers(d))
-		return placeInstances(with, current)
+		return newPlacer(with, current).place(current)
 	}
 	without := d.Servers
 	d.Servers = append(d.Servers, s)

@@ -36,7 +36,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	if len(d.Services) == 0 && d.Page == nil && d.MrRedis == 0 {
 		return append(out, disks(d, "")...)
 	}
-	all := placeInstances(d, current)
+	p := newPlacer(d, current)
+	all := p.place(current)
 	own, copies := all, []instance(nil) // the servers are the last services
 	if first := slices.IndexFunc(all, func(i instance) bool { return i.server != nil }); first >= 0 {
 		own, copies = all[:first], all[first:]
@@ -48,7 +49,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	})
 	watchers, watching := sentinels(d, current)
 	out = append(out, watchers...)
-	routes := slices.Concat(listeners(reachable), pages(d), toEndpoint(d, current))
+	routes := slices.Concat(withoutSSH(d, listeners(reachable)), pages(d), toEndpoint(d, current))
 	shared := hosts(reachable)
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(watching))
@@ -83,7 +84,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		}
 		out = append(out, u)
 	}
-	return append(out, runs(d, all, current)...)
+	return append(out, p.runs(current)...)
 }
 
 // assignment returns what the instance's node runs.
@@ -137,10 +138,10 @@ func listeners(all []instance) []haproxy.Listener {
 			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.service.Name && l.Port == port.Target })
 			if at < 0 {
 				at = len(out)
-				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target, Certificate: i.service.Certificate})
+				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target})
 			}
 			l := &out[at]
-			l.HTTP = l.HTTP || port.HTTP
+			l.HTTP, l.Certificate = l.HTTP || port.HTTP, cmp.Or(l.Certificate, i.service.Certificate) // an instance that leaves has none
 			if !slices.Contains(l.Instances, server) {
 				l.Instances = append(l.Instances, server)
 			}
@@ -150,10 +151,22 @@ func listeners(all []instance) []haproxy.Listener {
 				l.Published = append(l.Published, port.Published)
 			default:
 				out[heir].Instances = append(out[heir].Instances, server)
+				out[heir].Certificate = cmp.Or(out[heir].Certificate, i.service.Certificate)
 			}
 		}
 	}
 	return out
+}
+
+// withoutSSH takes port 22 off the addresses of services on clouds. The machine's SSH server has it on all addresses, so the proxy
+// would not start. Its published ports still work.
+func withoutSSH(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+	for i := range all {
+		if d.Endpoint.Platform.Cloud() && all[i].Port == sshPort {
+			all[i].Address = ""
+		}
+	}
+	return slices.DeleteFunc(all, func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) == 0 })
 }
 
 // toEndpoint returns the ports of the Redis Cluster for services on clouds. From there, the endpoint's public address leads nowhere,
