@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
+	"devctl/internal/compose"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -162,7 +163,11 @@ func runVolumeBackup(ctx context.Context, d *deps, name, file string) error {
 
 func runVolumeRestore(ctx context.Context, d *deps, name, file string) error {
 	return withVolumes(ctx, d, func(spec *stacks.Spec, volumes ops.Volumes) error {
-		node, err := volumes.Restore(ctx, spec, name, file)
+		services, err := d.services().Render(ctx, spec, &compose.Vault{})
+		if err != nil {
+			d.say("%sthe Compose files cannot be read, so the volume may get another node than the other volumes of its service.", d.errStyle().Warn("warning: "))
+		}
+		node, err := volumes.Restore(ctx, spec, services, name, file)
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 	"devctl/units"
 )
@@ -62,10 +64,11 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 // Scripts that run on the node of a volume. $1 is its name.
 const (
 	// copyVolume pauses the units in the other arguments. It fails if one of them did not wait: a health check may have
-	// given up.
+	// given up. The fence of a singleton must continue, or systemd kills the unit.
 	copyVolume = `volume=$1; shift
 pids() { systemctl show --property=MainPID --value "$@"; }
 [ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
+pkill -CONT -f "^` + api.Daemon + ` fence " || true
 podman volume export "$volume"
 [ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
 	fillVolume = `podman volume create "$1" >/dev/null; podman volume import "$1" - || { podman volume rm "$1" >&2; exit 1; }`
@@ -102,8 +105,9 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 	return nil
 }
 
-// Restore creates a volume from a file, on the node with the fewest volumes, and returns this node.
-func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, name, file string) (node string, err error) {
+// Restore creates a volume from a file, and returns its node. That is the node of a volume that one of the services needs with it, or
+// else the one with the fewest volumes.
+func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.Service, name, file string) (node string, err error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return "", fmt.Errorf("restore volume %s: %w", name, err)
@@ -112,19 +116,21 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, name, file stri
 	if err := wholeArchive(f); err != nil {
 		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
 	}
-	counts := map[string]int{}
+	counts, homes := map[string]int{}, map[string]string{}
 	for _, other := range v.All {
 		if other.Name == name {
 			return "", WithNext(fmt.Errorf("stack %q already has a volume %s, and its data would be lost", spec.Stack, name),
 				"restore it under another name, or delete it: %s", "volume rm "+name)
 		}
 		counts[other.Node]++
+		homes[other.Name] = other.Node
 	}
 	nodes := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker && v.disks[n.Name].ID == "" })
 	if len(nodes) == 0 {
 		return "", WithNext(fmt.Errorf("restore volume %s: stack %q has no disks for volumes", name, spec.Stack), "set devctl:nodes.data.disk in the spec, and run %s", "up")
 	}
-	node = slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] }).Name
+	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
+	node = cmp.Or(containers.VolumeHome(services, homes, api.Volume{Name: name}), emptiest.Name)
 	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+fillVolume, f, io.Discard, name); err != nil {
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}

@@ -42,11 +42,15 @@ func TestVolumes(t *testing.T) {
 	if err := volumes.Copy(t.Context(), volumes.All[0], file); err != nil {
 		t.Error(err)
 	}
-	if node, err := volumes.Restore(t.Context(), spec, "new", file); err != nil || node != "worker-1" || c.assigned.Volumes["new"] != node {
+	if node, err := volumes.Restore(t.Context(), spec, nil, "new", file); err != nil || node != "worker-1" || c.assigned.Volumes["new"] != node {
 		t.Errorf("restored on %q: %v", node, err)
 	}
+	both := []api.Service{{Name: "db", Volumes: []api.Volume{{Name: "data"}, {Name: "log"}}}}
+	if node, err := volumes.Restore(t.Context(), spec, both, "log", file); err != nil || node != "worker-2" {
+		t.Errorf("the second volume of a service is restored on %q: %v", node, err)
+	}
 	c.refuse = errors.New("no leader") // then the worker must not keep the data
-	if _, err := volumes.Restore(t.Context(), spec, "unknown", file); !errors.Is(err, c.refuse) {
+	if _, err := volumes.Restore(t.Context(), spec, nil, "unknown", file); !errors.Is(err, c.refuse) {
 		t.Error(err)
 	}
 	complaint = "no space left"
@@ -60,10 +64,10 @@ func TestVolumes(t *testing.T) {
 	if err := os.Truncate(file, 2048); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := volumes.Restore(t.Context(), spec, "half", file); err == nil || !strings.Contains(err.Error(), "its end is missing") {
+	if _, err := volumes.Restore(t.Context(), spec, nil, "half", file); err == nil || !strings.Contains(err.Error(), "its end is missing") {
 		t.Error(err)
 	}
-	did := []string{"worker-2 data app-db-1.service", "worker-1 new", "worker-1 unknown", "worker-1 unknown", "worker-2 data app-db-1.service"}
+	did := []string{"worker-2 data app-db-1.service", "worker-1 new", "worker-2 log", "worker-1 unknown", "worker-1 unknown", "worker-2 data app-db-1.service"}
 	if diff := cmp.Diff(did, ran); diff != "" {
 		t.Errorf("the nodes ran (-want +got):\n%s", diff)
 	}
