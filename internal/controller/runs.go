@@ -50,11 +50,19 @@ func (s state) ended() []string {
 		return nil
 	}
 	for _, service := range s.deployment.Services {
-		if service.Trigger != nil && s.runs.Succeeded[service.Name] == versionOf(service) {
+		if service.Trigger != nil && s.succeeded(s.runs, service) {
 			out = append(out, service.Name)
 		}
 	}
 	return out
+}
+
+// succeeded reports whether this version of a service has ended with success. A rollback does not repeat the version that worked
+// last: an old migration may fail on the data of a newer one.
+func (s state) succeeded(r runs, service api.Service) bool {
+	version := versionOf(service)
+	worked := func(old api.Service) bool { return old.Name == service.Name && versionOf(old) == version }
+	return r.Succeeded[service.Name] == version || service.Trigger.Once() && s.worked != nil && slices.ContainsFunc(s.worked.Services, worked)
 }
 
 // tick is the time until which a schedule was obeyed.
@@ -160,7 +168,7 @@ func (r *runs) versions(s state, now time.Time) {
 			continue
 		}
 		version := versionOf(service)
-		if r.Succeeded[service.Name] == version || r.Last[service.Name].Version == version {
+		if s.succeeded(*r, service) || r.Last[service.Name].Version == version {
 			continue
 		}
 		if !slices.ContainsFunc(r.Due, func(run api.Run) bool { return run.Service == service.Name && run.Version == version }) {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -213,6 +214,17 @@ func TestOncePerVersion(t *testing.T) {
 	}
 	s.state.deployment.Services[0].Image = "image:1"
 	s.expect("with the version that worked", s.step(time.Second))
+
+	s.state.worked = &worked{Services: slices.Clone(s.state.deployment.Services)}
+	s.state.deployment.Services[0].Image = "image:3"
+	s.expect("with the next version", s.step(time.Second), "migrate")
+	s.report("migrate", "active", "exited", "")
+	s.expect("when this one has ended", s.step(time.Second))
+	s.state.deployment.Services = s.state.worked.Services
+	s.expect("after a rollback", s.step(time.Second))
+	if diff := cmp.Diff([]string{"migrate"}, s.state.ended()); diff != "" {
+		t.Errorf("ended after a rollback (-want +got):\n%s", diff)
+	}
 }
 
 // watchedStory returns a story in which web is up, and its watcher knows that.
