@@ -34,8 +34,14 @@ func (c *controller) putServices(w http.ResponseWriter, r *http.Request) error {
 		return &api.Error{Status: http.StatusBadRequest, Message: "the request has no base: the revision of the deployment that it changes"}
 	}
 	problems := containers.Refusals(*s.deployment, req.Services)
+	known := s.deployment.Services
+	if s.worked != nil {
+		known = slices.Concat(known, s.worked.Services)
+	}
 	for name := range req.Secrets {
-		if !containers.SecretName.MatchString(name) {
+		// The URL of an image is in the environment of a unit that runs as root.
+		isArchive := func(s api.Service) bool { return s.Archive == "${secret:"+name+"}" }
+		if !containers.SecretName.MatchString(name) || slices.ContainsFunc(known, isArchive) {
 			problems = append(problems, fmt.Sprintf("%q is not a secret of a service", name))
 		}
 	}
