@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -218,8 +219,13 @@ func (j journals) request(opts logsOptions, node string, names []string) api.Log
 			// journalctl fails if it gets only a pattern, and no unit matches.
 			req.Units = append(req.Units, units.RunName(unit, "0"), units.RunName(unit, "*"))
 		}
-		for n := range j.services[i].Instances {
-			name := fmt.Sprintf("%s%s-%d", api.InstancePrefix, unit, n+1)
+		// An instance may have a higher number: a global service keeps its numbers, and the file may differ from the deployment.
+		numbers := []string{"[1-9]", "[1-9][0-9]"}
+		for n := range max(1, j.services[i].Instances) { // a pattern does not follow instances that start later
+			numbers = append(numbers, strconv.Itoa(n+1))
+		}
+		for _, number := range numbers {
+			name := api.InstancePrefix + unit + "-" + number
 			req.Units = append(req.Units, name+".service", name+"-??????.service") // see units.InstanceName
 		}
 	}

@@ -276,6 +276,12 @@ func instanceOf(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, oth
 	switch {
 	case len(others) == 0:
 		return found, service, ops.WithNext(fmt.Errorf("stack %q runs no services of its own", spec.Stack), "name a Compose file as devctl:services in the spec, and run "+d.command("deploy"))
+	case found.Instance == nil && now.Deployment.Service(name) != nil:
+		err := fmt.Errorf("service %s has no container now, so there is none to enter or to copy", name)
+		if now.Deployment.Service(name).Trigger != nil {
+			return found, service, ops.WithNext(err, "it ends by itself: %s runs it with its own command", "run "+name)
+		}
+		return found, service, ops.WithNext(err, "%s shows its instances", "service show "+name)
 	case found.Instance == nil:
 		return found, service, usagef(cmd, "stack %q has no %q%s (%s)", spec.Stack, name, didYouMean(name, others), strings.Join(others, ", "))
 	}
