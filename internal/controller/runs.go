@@ -118,7 +118,7 @@ func (r runs) next(s state, now time.Time) (runs, []api.Event) {
 	return r, news
 }
 
-// end removes the runs that have ended, or whose service is gone.
+// end removes the runs that have ended, or whose service or version is gone.
 func (r *runs) end(s state, now time.Time) []api.Event {
 	var news []api.Event
 	last, succeeded := map[string]api.RunResult{}, map[string]string{}
@@ -132,12 +132,13 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 		}
 	}
 	r.Due = slices.DeleteFunc(r.Due, func(run api.Run) bool {
-		if service := s.deployment.Service(run.Service); service == nil || service.Trigger == nil {
+		service := s.deployment.Service(run.Service)
+		if service == nil || service.Trigger == nil {
 			return true
 		}
 		at := slices.IndexFunc(s.assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
-		if at < 0 {
-			return false
+		if at < 0 { // it has not started, and would now start another version than the one that it stands for
+			return service.Trigger.Once() && run.Version != versionOf(*service)
 		}
 		a := s.assignments[at]
 		u, known := s.units[a.Node][a.Unit]

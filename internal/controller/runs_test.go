@@ -225,6 +225,14 @@ func TestOncePerVersion(t *testing.T) {
 	if diff := cmp.Diff([]string{"migrate"}, s.state.ended()); diff != "" {
 		t.Errorf("ended after a rollback (-want +got):\n%s", diff)
 	}
+
+	next := []api.Service{{Name: "migrate", Image: "image:4", Trigger: &api.Trigger{Attempts: 1}}}
+	s.state.deployment.Services = next
+	s.expect("with a version that has to wait", s.step(time.Second), "migrate")
+	s.state.deployment.Services, s.state.assignments = s.state.worked.Services, nil
+	s.expect("after a rollback before its start", s.step(time.Second))
+	s.state.deployment.Services = next
+	s.expect("when it is deployed again", s.step(time.Second), "migrate")
 }
 
 // watchedStory returns a story in which web is up, and its watcher knows that.
