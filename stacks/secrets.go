@@ -138,7 +138,10 @@ func (s *Spec) FindSecret(key string) (Secret, error) {
 			return Secret{}, fmt.Errorf("%s is for stacks on %s; %q is on %s", key, strings.Join(secret.Providers, ", "), s.Stack, s.Provider)
 		}
 	}
-	return Secret{}, fmt.Errorf("unknown secret %q%s", shorten(key), hint(key, keys))
+	if closest(key, keys) == "" { // it may be a value, in the wrong place
+		return Secret{}, fmt.Errorf("unknown secret%s", hint(key, keys))
+	}
+	return Secret{}, fmt.Errorf("unknown secret %q%s", key, hint(key, keys))
 }
 
 // SecretValue is a value in a secrets file.

@@ -109,6 +109,7 @@ func TestParseSecretsProblems(t *testing.T) {
 		"empty file":       {"# nothing\n", "f: has no line KEY=VALUE; secrets.example shows every key"},
 		"no key":           {value, "f:1: must be KEY=VALUE"},
 		"unknown":          {"redis-ap=" + value, `f:1: unknown secret "redis-ap": did you mean redis-app?`},
+		"only a value":     {value + "==", "f:1: unknown secret; valid: "},
 		"other provider":   {"DIGITALOCEAN_TOKEN=" + value, `f:1: DIGITALOCEAN_TOKEN is for stacks on digitalocean; "test" is on local`},
 		"placeholder":      {"\nredis-app=" + Placeholder, "f:2: redis-app: is still the placeholder of secrets.example: give a value, or leave the line out and devctl generates one"},
 		"part placeholder": {"redis-app=replace-me-with-16-letters", "f:1: redis-app: is still the placeholder"},
