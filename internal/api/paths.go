@@ -82,3 +82,6 @@ const (
 
 // KeyRoot is the prefix of all keys of devctl in etcd. It contains the version, so that two versions can exist side by side.
 const KeyRoot = "/devctl/v1/"
+
+// DeploymentKey contains the Deployment.
+const DeploymentKey = KeyRoot + "deployment"

@@ -15,7 +15,7 @@ const (
 	SecretsPrefix     = root + "secrets/"     // <key>: the secret itself, not JSON
 	EventsPrefix      = root + "events/"      // <seq, 16 digits>: api.Event
 	ChangesPrefix     = root + "changes/"     // <time>: what a user has just changed, not JSON; only for controllers
-	DeploymentKey     = root + "deployment"   // api.Deployment
+	DeploymentKey     = api.DeploymentKey     // api.Deployment
 	PlacementKey      = root + "placement"    // api.Placement
 	ServicesKey       = root + "services"     // which services from Compose files worked last
 	RunsKey           = root + "runs"         // services that run once; only for controllers

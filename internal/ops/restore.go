@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -78,6 +79,22 @@ func CheckLost(ctx context.Context, spec *stacks.Spec, mains MainNodes, connect 
 		"%s replaces missing main nodes; --force "+spec.Stack+" deletes the running ones", "up")
 }
 
+// checkOwner refuses the snapshot of another stack. The nodes would obey its assignments.
+func checkOwner(file, stack string) error {
+	text, err := amend.Value(file, api.DeploymentKey)
+	if err != nil || text == nil {
+		return err
+	}
+	var d api.Deployment
+	if err := json.Unmarshal(text, &d); err != nil {
+		return fmt.Errorf("read the deployment in the snapshot: %w", err)
+	}
+	if d.Stack != stack {
+		return WithNext(fmt.Errorf("restore etcd of stack %q: the snapshot is of stack %q", stack, d.Stack), "%s shows this stack's snapshots", "etcd snapshot list")
+	}
+	return nil
+}
+
 // PackMembers creates the etcd data of each main node from a snapshot. It packs each into an archive in the new folder
 // dir and returns the files by node. read calls its argument with the snapshot. servers are the latest keys of the Redis
 // servers, if they are known.
@@ -94,6 +111,9 @@ func PackMembers(ctx context.Context, spec *stacks.Spec, chosen snapshot.Info, r
 		}
 		return err
 	})
+	if err == nil {
+		err = checkOwner(file, spec.Stack)
+	}
 	if err == nil && servers != nil {
 		err = amend.Replace(file, servers.Pattern, servers.Values)
 	}

@@ -88,6 +88,9 @@ func TestAllMembersLost(t *testing.T) {
 	if err := amend.Replace(file, "^new/", map[string]string{"new/added": "2", "new/changed": "3"}); err != nil {
 		t.Fatal(err)
 	}
+	if value, err := amend.Value(file, "new/changed"); string(value) != "3" {
+		t.Errorf("the snapshot has %q: %v", value, err)
+	}
 	r := snapshot.Restoration{Etcdutl: program.Built(t, "etcdutl"), File: file, Token: "again"}
 	for _, m := range members {
 		r.Members = append(r.Members, snapshot.Member{Name: m.Name, Peer: m.Peer})

@@ -22,6 +22,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/discovery"
 	"devctl/internal/snapshot"
+	"devctl/internal/snapshot/amend"
 	"devctl/test/poll"
 )
 
@@ -137,6 +138,16 @@ func restoredServers(t *testing.T, s *stack) {
 		return exec.Command("docker", "exec", s.mains(t)[0], "grep", "-q", "late_redis", path.Join(api.SnapshotsDir, snapshot.LatestFile)).Run()
 	})
 	s.loseMains(t)
+	foreign := filepath.Join(t.TempDir(), "foreign.db")
+	if out, err := exec.Command("cp", file, foreign).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if err := amend.Replace(foreign, "^"+api.DeploymentKey+"$", map[string]string{api.DeploymentKey: `{"stack": "alpha"}`}); err != nil {
+		t.Fatal(err)
+	}
+	if r := s.run(t, "etcd", "snapshot", "restore", foreign, "--yes"); r.code != 1 || !strings.Contains(r.stderr, `the snapshot is of stack "alpha"`) {
+		t.Errorf("the snapshot of another stack: exit %d\n%s", r.code, r.stderr)
+	}
 	s.must(t, "etcd", "snapshot", "restore", file, "--yes")
 	poll.Until(t, "the new server runs on, and the deleted one is gone", func() error {
 		info, list := s.run(t, "redis", "send", "--to", "late", "INFO"), s.must(t, "redis", "list").stdout

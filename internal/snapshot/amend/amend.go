@@ -1,4 +1,4 @@
-// Package amend changes keys in a snapshot of etcd. After the restore it would be too late: agents obey what they read first.
+// Package amend reads and changes keys in a snapshot of etcd. After the restore it would be too late: agents obey what they read first.
 package amend
 
 import (
@@ -16,6 +16,30 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 )
+
+// Value returns the latest value of a key in the snapshot in a file, or nil if it has none.
+func Value(file, key string) (latest []byte, err error) {
+	db, err := bbolt.Open(file, 0, &bbolt.Options{ReadOnly: true})
+	if err != nil {
+		return nil, fmt.Errorf("open the snapshot: %w", err)
+	}
+	defer db.Close()
+	err = db.View(func(tx *bbolt.Tx) error {
+		history := tx.Bucket([]byte("key"))
+		if history == nil {
+			return nil
+		}
+		return history.ForEach(func(_, value []byte) error {
+			var kv mvccpb.KeyValue
+			err := proto.Unmarshal(value, &kv)
+			if string(kv.Key) == key {
+				latest = kv.Value
+			}
+			return err
+		})
+	})
+	return latest, err
+}
 
 // Replace removes all keys that match from the snapshot in a file, and adds the given ones. After an error, the file is useless.
 func Replace(file, pattern string, with map[string]string) (err error) {
