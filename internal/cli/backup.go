@@ -358,7 +358,7 @@ func runBackupRestore(ctx context.Context, d *deps, name string, servers []strin
 
 // backupsLeft says where the backups of a destroyed stack are, and what to do with them.
 func backupsLeft(d *deps, stack string, all []backup.Info) string {
-	return fmt.Sprintf("Its data is in %s in %s, the latest %s old with %s.\n"+
+	return fmt.Sprintf("Its Redis data is in %s in %s, the latest %s old with %s.\n"+
 		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
 		count(len(all), "backup", "backups"), d.backups.Where(stack), age(d.now().Sub(all[0].Time)), keyCount(all[0].Keys()),
 		d.command("up"), d.command("backup restore --latest"), localcloud.BackupVolume(stack))

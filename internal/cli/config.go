@@ -60,9 +60,12 @@ value and what is valid. If there are problems, the exit code is 2.`,
 }
 
 func checkStack(d *deps) error {
-	spec, err := d.spec()
+	project, spec, err := d.project()
 	if err != nil {
 		return err
+	}
+	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
+		return &stacks.SpecError{Problems: overlaps}
 	}
 	if _, err := d.services().Load(spec, &compose.Vault{}); err != nil {
 		return err
@@ -78,6 +81,9 @@ func checkFile(d *deps, file string) error {
 	spec, err := stacks.Parse(name, data, stackOf(file, d.global.stack))
 	if err != nil {
 		return err
+	}
+	if len(spec.Services) > 0 {
+		d.say("This does not check its Compose files: %s does.", d.command("config check"))
 	}
 	return checked(d, name, spec)
 }

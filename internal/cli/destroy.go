@@ -56,6 +56,9 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	if spec != nil {
 		what = count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 	}
+	if spec != nil && len(spec.Services) > 0 {
+		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.command("volume backup") + " saves one"
+	}
 	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)
 	if err := confirmName(ctx, d, question, stack); err != nil {
 		return err

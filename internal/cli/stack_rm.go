@@ -82,7 +82,7 @@ func runStackRemove(ctx context.Context, d *deps, stack string, opts stackRemove
 		}
 		d.say("Removed %s.", file)
 	}
-	if d.global.selected == stack {
+	if d.global.selected == stack && stack != defaultStack {
 		if err := d.remember(project, defaultStack); err != nil {
 			return err
 		}
