@@ -174,7 +174,8 @@ func (l *loader) validateDigitalOcean() {
 	}
 }
 
-// spaceless are the regions of DigitalOcean without Spaces.
+// spaceless are the regions of DigitalOcean without Spaces. Its table of March 2026 marks nyc1, nyc2 and ric1 as such, and no longer
+// lists ams2 and sfo1: https://docs.digitalocean.com/products/spaces/details/availability/
 var spaceless = []string{"ams2", "nyc1", "nyc2", "ric1", "sfo1"}
 
 var (
