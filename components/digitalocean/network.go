@@ -12,10 +12,13 @@ import (
 	"devctl/internal/api"
 )
 
+// Description returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.
+func Description(stack string) string { return "Stack " + stack + " of devctl" }
+
 // Network creates the VPC, the project, and a firewall for each role. A firewall applies to all machines with the
 // role's tag. This includes machines that a pool creates later, and traffic inside the VPC.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
-	c.id, c.description = args.ID, pulumi.Sprintf("Stack %s of devctl, %s", args.Stack, args.ID)
+	c.id, c.description = args.ID, pulumi.Sprintf("%s, %s", Description(args.Stack), args.ID)
 	var err error
 	c.project, err = register(ctx, "digitalocean:index/project:Project", "project", pulumi.Map{
 		"name":        pulumi.String(c.options.Project),

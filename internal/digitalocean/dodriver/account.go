@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	program "devctl/components/digitalocean"
 	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
@@ -122,7 +123,7 @@ func (a Account) bucket(ctx context.Context, spec *stacks.Spec, id string, saved
 		case p.Created.After(created):
 		case strings.HasSuffix(p.Description, id):
 			found = []driver.Resource{{Type: typeBucket, Name: "bucket", ID: bucketID(spec)}}
-		case strings.HasPrefix(p.Description, "Stack "+spec.Stack+" of devctl"):
+		case strings.HasPrefix(p.Description, program.Description(spec.Stack)):
 			return nil, nil
 		}
 	}
