@@ -50,6 +50,9 @@ type Options struct {
 	Only string
 	// Refresh makes Preview, Up and Destroy first update the state from the real resources.
 	Refresh bool
+	// SaveOnce saves the state only when a run ends, so a killed run loses its progress. It is for tests: saving after each step
+	// takes most of their time.
+	SaveOnce bool
 	// Kill stops a run at once when it is closed. To stop a run cleanly, cancel its context.
 	Kill <-chan struct{}
 	// PassphraseCreated is called with the path of the passphrase when it is generated. This happens once per Home.

@@ -84,6 +84,7 @@ func (h home) environment(o Options) []string {
 		"PULUMI_FALLBACK_TO_STATE_SECRETS_MANAGER=true",
 		"PULUMI_SKIP_UPDATE_CHECK=true",
 		"PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION="+strconv.FormatBool(!o.Download),
+		"PULUMI_SKIP_CHECKPOINTS="+strconv.FormatBool(o.SaveOnce),
 		"PULUMI_IGNORE_AMBIENT_PLUGINS=true",
 		"PULUMI_SUPPRESS_NEO_LINK=true",
 		"OTEL_SDK_DISABLED=true",
