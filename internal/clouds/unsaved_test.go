@@ -8,22 +8,29 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/components"
 	"devctl/internal/aws"
 	"devctl/internal/aws/awsdriver"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/digitalocean"
 	"devctl/internal/digitalocean/dodriver"
+	"devctl/internal/pki"
 	"devctl/stacks"
 )
 
-// answering returns an account on each cloud with fixed answers, by the action and the path of a request.
+// answering returns an account on each cloud with fixed answers, by the action and the path of a request. Its first filter may follow.
 func answering(t *testing.T, answers map[string]string) (awsdriver.Account, dodriver.Account) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		text, found := answers[r.FormValue("Action")+r.URL.Path+r.FormValue("page")]
+		request := r.FormValue("Action") + r.URL.Path + r.FormValue("page")
+		text, found := answers[request+r.FormValue("Filter.1.Value.1")]
+		if !found {
+			text, found = answers[request]
+		}
 		if !found {
 			w.WriteHeader(http.StatusNotFound)
 		}
@@ -63,6 +70,9 @@ func TestPartsOfOthers(t *testing.T) {
 		{Type: "aws:ec2/routeTable:RouteTable", Name: "public", ID: "rtb-1"},
 		{Type: "aws:ec2/eip:Eip", Name: "endpoint", ID: "eipalloc-1", Properties: map[string]any{"publicIp": "203.0.113.7"}},
 	}
+	record := func(id string) driver.Resource {
+		return driver.Resource{Type: "aws:route53/record:Record", Name: "endpoint", ID: id}
+	}
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, Domain: "a.example.com"}
 	spec.AWS.HostedZone = "Z1"
 	for name, tc := range map[string]struct {
@@ -71,6 +81,8 @@ func TestPartsOfOthers(t *testing.T) {
 		want            []string
 	}{
 		"our name":                    {saved, "a.example.com.", "203.0.113.7", []string{"Z1_a.example.com_A"}},
+		"our name, which is saved":    {append(saved, record("Z1_a.example.com_A")), "a.example.com.", "203.0.113.7", nil},
+		"our new name":                {append(saved, record("Z1_old.example.com_A")), "a.example.com.", "203.0.113.7", []string{"Z1_a.example.com_A"}},
 		"another address":             {saved, "a.example.com.", "203.0.113.8", nil},
 		"the next name":               {saved, "b.example.com.", "203.0.113.7", nil},
 		"the default rule of a group": {saved[1:], "", "", []string{"sg-1", "sg-1_egress_-1_0_0_0.0.0.0/0"}},
@@ -162,6 +174,45 @@ func TestUntaggedOfOthers(t *testing.T) {
 		}
 		if strings.Join(got, " ") != tc.want || err != nil {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, tc.want)
+		}
+	}
+}
+
+// TestUntaggedBucket checks when a bucket without the stack's tag on AWS counts as the stack's.
+func TestUntaggedBucket(t *testing.T) {
+	t.Parallel()
+	ca, err := pki.NewAuthority("prod", time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved := []driver.Resource{{Type: components.AuthorityType, Name: "authority", Properties: map[string]any{"caCert": ca.Cert}}}
+	const ours, later, earlier = "devctl-prod-files", "2026-01-01T12:00:05.000Z", "2026-01-01T11:59:00.000Z"
+	for name, tc := range map[string]struct {
+		bucket, created, answer, neighbour string
+		want                               bool
+	}{
+		"our bucket":                 {ours, later, "", "prod-2", true},
+		"a stack with the same name": {ours, later, "", "prod", false},
+		"an older bucket":            {ours, earlier, "", "", false},
+		"another account's bucket":   {ours, "", "", "", false},
+		"a bucket with another name": {"photos", later, "", "", false},
+		"a bucket with data":         {ours, later, "<Contents><Key>data</Key></Contents>", "", false},
+		"our tag":                    {"photos", "", "<Tag><Key>devctl:made</Key><Value>0123/artifacts</Value></Tag>", "", true},
+		"another stack's tag":        {ours, later, "<Tag><Key>devctl:made</Key><Value>89ab/artifacts</Value></Tag>", "", false},
+	} {
+		answers := map[string]string{
+			"DescribeAutoScalingGroups/": "<R/>", "DescribeTags/": "<R/>", "/" + tc.bucket: "<R>" + tc.answer + "</R>",
+			"DescribeTags/devctl:stack": "<R><tagSet><item><resourceType>vpc</resourceType><resourceId>vpc-9</resourceId><value>" +
+				tc.neighbour + "</value></item></tagSet></R>",
+		}
+		if tc.created != "" {
+			answers["/"] = "<R><Buckets><Bucket><Name>" + tc.bucket + "</Name><CreationDate>" + tc.created + "</CreationDate></Bucket></Buckets></R>"
+		}
+		account, _ := answering(t, answers)
+		spec := &stacks.Spec{Stack: "prod"}
+		spec.AWS.Bucket = tc.bucket
+		if found, err := account.Unsaved(t.Context(), spec, "0123", saved); driver.HasID(found, tc.bucket) != tc.want || err != nil {
+			t.Errorf("%s: got %v, %v", name, found, err)
 		}
 	}
 }

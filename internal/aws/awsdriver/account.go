@@ -2,22 +2,27 @@ package awsdriver
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"devctl/components"
 	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/pki"
 	"devctl/stacks"
 )
 
 // Account implements driver.Account.
 type Account struct{ Client aws.Client }
 
-// Unmarked names the stack's bucket, which gets its tags with a second request.
+// Unmarked names the stack's bucket if it has no tags and may belong to someone else, see ownsUntagged.
 func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver.Resource, _ bool) ([]driver.Unmarked, error) {
 	return driver.UnmarkedBucket(ctx, spec.AWS.Bucket, "run `aws s3 rb s3://"+spec.AWS.Bucket+"`", known, a.Client.EmptyBucket)
 }
+
+const typeBucket = "aws:s3/bucketV2:BucketV2"
 
 // ec2Types are the types of the program's resources by their names in EC2.
 var ec2Types = map[string]string{
@@ -61,7 +66,7 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 		driver.Resource
 		tag func(ctx context.Context, name, key string) (string, error)
 	}
-	all := []named{{driver.Resource{Type: "aws:s3/bucketV2:BucketV2", Name: "artifacts", ID: spec.AWS.Bucket}, client.BucketTag}}
+	all := []named{{driver.Resource{Type: typeBucket, Name: "artifacts", ID: spec.AWS.Bucket}, client.BucketTag}}
 	for _, role := range api.Roles() {
 		name := api.ResourceName(spec.Stack, string(role))
 		all = append(all, named{driver.Resource{Type: "aws:iam/role:Role", Name: string(role), ID: name}, client.RoleTag},
@@ -72,13 +77,44 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 			continue
 		}
 		value, err := r.tag(ctx, r.ID, components.TagMade)
+		ours := value == components.Made(id, r.Name)
+		if err == nil && value == "" && r.Type == typeBucket {
+			ours, err = a.ownsUntagged(ctx, spec, made, saved)
+		}
 		if err != nil {
 			return nil, err
 		}
-		if value == components.Made(id, r.Name) {
+		if ours {
 			made = append(made, r.Resource)
 		}
 	}
 	parts, err := a.parts(ctx, spec, prefix, made, saved)
 	return driver.Unsaved(append(made, parts...), saved), err
+}
+
+// ownsUntagged reports whether the stack has created the spec's bucket, which gets its tags with a second request. The bucket must be
+// empty, have the stack's name in its own, and be newer than the stack's authority. No other stack with this name may have a
+// network in the region. made are the stack's own resources.
+func (a Account) ownsUntagged(ctx context.Context, spec *stacks.Spec, made, saved []driver.Resource) (bool, error) {
+	name := spec.AWS.Bucket
+	i := slices.IndexFunc(saved, func(r driver.Resource) bool { return r.Type == components.AuthorityType })
+	if i < 0 || !strings.HasPrefix(name, api.ResourceName(spec.Stack)+"-") {
+		return false, nil
+	}
+	if empty, err := a.Client.EmptyBucket(ctx, name); !empty {
+		return false, err
+	}
+	cert, _ := saved[i].Properties["caCert"].(string)
+	expires, err := pki.Pair{Cert: cert}.Expires()
+	if err != nil {
+		return false, fmt.Errorf("read the stack's authority: %w", err)
+	}
+	if created, err := a.Client.BucketCreated(ctx, name); err != nil || created.Before(expires.Add(-pki.AuthorityValidity)) {
+		return false, err
+	}
+	all, err := a.Client.Resources(ctx, components.TagStack, spec.Stack)
+	foreign := func(r aws.Resource) bool {
+		return r.Type == "vpc" && r.Value == spec.Stack && !driver.HasID(made, r.ID)
+	}
+	return err == nil && !slices.ContainsFunc(all, foreign), err
 }
