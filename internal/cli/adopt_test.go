@@ -36,8 +36,8 @@ func (fakeAccount) Unmarked(context.Context, *stacks.Spec, []driver.Resource, bo
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	group := driver.Resource{Type: "aws:autoscaling/group:Group", Name: "data-1", ID: "devctl-aws-data-1"}
-	second := driver.Resource{Type: "aws:ec2/vpc:Vpc", Name: "network-vpc-1", ID: "vpc-1"}
-	existing := func(r driver.Resource) engine.Existing { return engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID} }
+	second := driver.Resource{Type: "aws:ec2/vpc:Vpc", Name: "network", ID: "vpc-1", Extra: true}
+	both := []engine.Existing{{Type: group.Type, Name: group.Name, ID: group.ID}, {Type: second.Type, Name: "network@vpc-1", ID: second.ID}}
 	for name, tc := range map[string]struct {
 		command string
 		found   []driver.Resource
@@ -48,10 +48,9 @@ func TestAdopt(t *testing.T) {
 	}{
 		"nothing":    {"up", nil, nil, 0, []string{"may have left behind the empty bucket b. ", "delete it in the cloud's console"}, nil},
 		"what stays": {"destroy", nil, nil, 0, []string{"If nothing else needs it, delete it in the cloud's console.", "stay, because their owner is not known: the empty bucket b."}, nil},
-		"up": {"up", []driver.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "},
-			[]engine.Existing{existing(group)}},
-		"destroy":   {"destroy", []driver.Resource{group, second}, nil, 0, nil, []engine.Existing{existing(group), existing(second)}},
-		"no answer": {"up", nil, errors.New("timeout"), 1, []string{"nothing was changed: timeout"}, nil},
+		"up":         {"up", []driver.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "}, both},
+		"destroy":    {"destroy", []driver.Resource{group, second}, nil, 0, nil, both},
+		"no answer":  {"up", nil, errors.New("timeout"), 1, []string{"nothing was changed: timeout"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

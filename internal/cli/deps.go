@@ -90,6 +90,7 @@ type environment interface {
 	previewer
 	// Adopt adds resources to the state that exist, but are not in it.
 	Adopt(ctx context.Context, found []engine.Existing) error
+	DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 	Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 	// Made sends the outputs of an update as soon as they are known, while the update still runs.
 	Made() <-chan *stacks.Outputs

@@ -112,6 +112,10 @@ func (e *fakeEnvironment) Adopt(_ context.Context, found []engine.Existing) erro
 	return nil
 }
 
+func (e *fakeEnvironment) DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+	return e.run(ctx, "cleanup", e.destroy, each)
+}
+
 func (e *fakeEnvironment) Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
 	return e.run(ctx, "up", e.up, each)
 }

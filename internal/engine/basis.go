@@ -24,6 +24,8 @@ type BasisResource struct {
 	URN, Type, Name string
 	// Replaced is set if there is a newer resource with the same URN, and an interrupted run has not deleted this one.
 	Replaced bool
+	// Deleted is set if an interrupted run has deleted the resource, and has not saved its replacement.
+	Deleted bool
 	// Properties are the ID, the inputs, and the outputs that are not inputs or differ from them.
 	Properties map[string]Output
 }
@@ -59,6 +61,7 @@ func (b *Basis) read(deployment []byte, keyOutput string) error {
 			Type    string         `json:"type"`
 			ID      string         `json:"id"`
 			Delete  bool           `json:"delete"`
+			Pending bool           `json:"pendingReplacement"`
 			Inputs  map[string]any `json:"inputs"`
 			Outputs map[string]any `json:"outputs"`
 		} `json:"resources"`
@@ -82,7 +85,7 @@ func (b *Basis) read(deployment []byte, keyOutput string) error {
 		case strings.HasPrefix(r.Type, "pulumi:providers:"):
 			continue
 		}
-		found := BasisResource{URN: r.URN, Type: r.Type, Name: urnName(r.URN), Replaced: r.Delete, Properties: inputs}
+		found := BasisResource{URN: r.URN, Type: r.Type, Name: urnName(r.URN), Replaced: r.Delete, Deleted: r.Pending, Properties: inputs}
 		for name, value := range outputs {
 			input, isInput := inputs[name]
 			switch {

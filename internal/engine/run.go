@@ -65,13 +65,17 @@ func (s *Stack) Refresh(ctx context.Context, each func(Event)) (Summary, error) 
 // Destroy deletes all resources of the stack. If it cannot delete one, it continues with the others. The empty stack is
 // kept until Remove. For events see Preview.
 func (s *Stack) Destroy(ctx context.Context, each func(Event)) (Summary, error) {
-	return s.run(ctx, "destroy", each, func(ctx context.Context, stack *auto.Stack, stream chan<- events.EngineEvent, log io.Writer) error {
+	return s.destroy(ctx, "destroy", each)
+}
+
+func (s *Stack) destroy(ctx context.Context, op string, each func(Event), more ...optdestroy.Option) (Summary, error) {
+	return s.run(ctx, op, each, func(ctx context.Context, stack *auto.Stack, stream chan<- events.EngineEvent, log io.Writer) error {
 		opts := []optdestroy.Option{optdestroy.EventStreams(stream), optdestroy.ProgressStreams(log), optdestroy.ErrorProgressStreams(log),
 			optdestroy.Parallel(s.options.Parallel), optdestroy.Color("never"), optdestroy.SuppressOutputs(), optdestroy.ContinueOnError()}
 		if s.options.Refresh {
 			opts = append(opts, optdestroy.Refresh())
 		}
-		_, err := stack.Destroy(ctx, opts...)
+		_, err := stack.Destroy(ctx, append(opts, more...)...)
 		return err
 	})
 }

@@ -101,6 +101,10 @@ func (t *translator) pre(m apitype.StepEventMetadata, planning bool) (Event, boo
 	}
 	e, ok := t.resource(k, m)
 	logical := m.Op == apitype.OpReplace
+	if _, replaced := t.started[string(OpReplace)+e.URN]; planning && e.Op == OpDeleteReplaced && m.Old != nil && m.Old.Delete && !replaced {
+		// An interrupted run has only created the new resource. This run completes the replacement.
+		e.Op, logical, m.New = OpReplace, true, m.Old
+	}
 	if !ok || planning && e.Op == OpReplace && !logical || planning && e.Op == OpDeleteReplaced || !planning && logical {
 		return Event{}, false
 	}

@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ type State interface {
 	Exists() bool
 	Basis(ctx context.Context, keyOutput string) (engine.Basis, error)
 	Adopt(ctx context.Context, found []engine.Existing) error
+	DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 }
 
 // KeyOutput is a secret that a stack keeps until it is destroyed, or until an update changes its authority. It is the key for
@@ -63,7 +65,9 @@ func (l Leftovers) read(ctx context.Context) (saved, error) {
 	basis, err := l.State.Basis(ctx, KeyOutput)
 	s := saved{secrets: basis.Secrets}
 	for _, r := range basis.Resources {
-		s.resources = append(s.resources, resourceOf(r))
+		if !r.Deleted {
+			s.resources = append(s.resources, resourceOf(r))
+		}
 		if cert, _ := r.Properties["caCert"].Value.(string); cert != "" {
 			s.id = components.StackID(cert)
 		}
@@ -74,7 +78,7 @@ func (l Leftovers) read(ctx context.Context) (saved, error) {
 // Adopt adds resources to the state that an interrupted update has created, but not saved. The next run then continues with them.
 // Otherwise it would create them again, or fail because their names are taken. It only names resources whose owner is not known.
 //
-// Set all before the stack is destroyed. It then also adopts a second network, which an update must not delete.
+// Set all before the stack is destroyed. It then also names a second address, see driver.Account.
 func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err error) {
 	if l.Spec == nil || l.Spec.Provider == stacks.ProviderLocal || !l.State.Exists() {
 		return nil, nil
@@ -102,8 +106,8 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 	var existing []engine.Existing
 	var names []string
 	for _, r := range found {
-		if second := strings.HasSuffix(r.Name, r.ID); second && strings.HasSuffix(r.Type, ":Vpc") && !all {
-			continue
+		if r.Extra {
+			r.Name = engine.Extra(r.Name, r.ID)
 		}
 		existing = append(existing, engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID})
 		names = append(names, l.Noun(r.Type, r.Name))
@@ -113,6 +117,28 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 	}
 	l.Say("Found what an interrupted update has left behind: %s.", strings.Join(names, ", "))
 	return unmarked, WithNext(l.State.Adopt(ctx, existing), "try again; if this fails again, delete these resources in the cloud's console")
+}
+
+// extrasFirst returns an operation that deletes the extras in the state, and then runs op. See engine.Extra.
+func (l Leftovers) extrasFirst(ctx context.Context, op Operation) (Operation, error) {
+	if l.Spec == nil || l.Spec.Provider == stacks.ProviderLocal || !l.State.Exists() {
+		return op, nil
+	}
+	state, err := l.read(ctx)
+	if err != nil || !slices.ContainsFunc(state.resources, func(r driver.Resource) bool { return engine.IsExtra(r.Name) }) {
+		return op, err
+	}
+	return func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		first, err := l.State.DeleteExtras(ctx, each)
+		if err != nil && !errors.Is(err, engine.ErrCancelled) { // op tries again when it has deleted everything else
+			l.Say("Could not delete what an interrupted update has left behind, continuing: %v", err)
+		}
+		summary, err := op(ctx, each)
+		if n := first.Changes[engine.OpDelete]; n > 0 {
+			summary.Changes[engine.OpDelete] += n
+		}
+		return summary, err
+	}, nil
 }
 
 // Tags are the tags of a stack on a cloud with a driver.Sweeper. They belong to the account, so the engine does not delete them.

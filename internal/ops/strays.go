@@ -34,7 +34,7 @@ func (l Leftovers) strays(ctx context.Context) (found []driver.Stray, cloud driv
 type Operation func(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 
 // Sweeping returns an operation that runs op and deletes the strays, and whether there are any. If check is set, it returns
-// an error if one of them may have data.
+// an error if one of them may have data. The operation also deletes the extras that Adopt has found.
 //
 // The strays are deleted after the engine's first event, when it holds the stack's lock. By then, they may have joined the stack,
 // or an update from another machine may have saved them. So they are checked again.
@@ -53,6 +53,9 @@ func (l Leftovers) Sweeping(ctx context.Context, op Operation, check func([]driv
 		}
 		return WithNext(fmt.Errorf("an interrupted update has left behind %s, nothing was changed: %w", strings.Join(names, ", "), err),
 			"wait until the other nodes have all data, delete them in "+facts.Of(l.Spec.Provider).Console+", then %s", "up")
+	}
+	if op, err = l.extrasFirst(ctx, op); err != nil {
+		return nil, false, err
 	}
 	first, _, err := l.strays(ctx)
 	if err != nil || len(first) == 0 {

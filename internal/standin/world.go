@@ -18,9 +18,9 @@ type World struct {
 	made   map[string]int // number of creations by URN: part of the seed for IDs
 	faults []*fault
 	calls  []string
-	lost   map[string]func() error // answers to creations, by type
-	first  func() error            // see AnswerFirst
-	seen   map[resource.URN]bool   // resources that got this answer
+	lost   map[string]func() error        // answers to creations, by type
+	first  func(token, name string) error // see AnswerFirst
+	seen   map[resource.URN]bool          // resources that got this answer
 }
 
 // Thing is a resource that exists in a World.
@@ -59,8 +59,8 @@ func (w *World) Answer(token string, answer func() error) {
 	w.lost[token] = answer
 }
 
-// AnswerFirst is Answer for the next creation of each resource. nil turns it off.
-func (w *World) AnswerFirst(answer func() error) {
+// AnswerFirst is Answer for the next creation of each resource. It gets the type and the name. nil turns it off.
+func (w *World) AnswerFirst(answer func(token, name string) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.first, w.seen = answer, map[resource.URN]bool{}
@@ -72,8 +72,8 @@ func (w *World) answered(urn resource.URN) error {
 	w.mu.Lock()
 	answer := w.lost[token]
 	delete(w.lost, token)
-	if answer == nil && w.first != nil && !w.seen[urn] {
-		answer, w.seen[urn] = w.first, true
+	if first := w.first; answer == nil && first != nil && !w.seen[urn] {
+		answer, w.seen[urn] = func() error { return first(token, urn.Name()) }, true
 	}
 	w.mu.Unlock()
 	if answer == nil {

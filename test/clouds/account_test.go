@@ -108,7 +108,7 @@ func (a account) list(kind string) []map[string]any {
 	rule := func(to string) any { return map[string]any{"destinations": map[string]any{"addresses": []string{to}}} }
 	all := []map[string]any{{
 		"id": foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
-		"created_at": "2026-02-01T00:00:00Z", "ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
+		"created_at": "2100-02-01T00:00:00Z", "ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
 	}}
 	for _, t := range a.world.Things() {
 		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {
@@ -135,8 +135,8 @@ func (a account) list(kind string) []map[string]any {
 	return all
 }
 
-// created is when all resources were created.
-const created = "2026-01-01T00:00:00Z"
+// created is when all resources were created. It is after the stack's authority, which has the real time.
+const created = "2100-01-01T00:00:00Z"
 
 // foreign is the ID of another stack's resources.
 const foreign = "7"
@@ -268,9 +268,12 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 		}), true
 	}
 	if r.Method == http.MethodGet && r.URL.RequestURI() == "/" {
-		return items("Buckets", "SpacesBucket", "region", "fra1", func(t standin.Thing) string {
-			return element("Bucket", element("Name", t.ID)+element("CreationDate", created))
-		}), true
+		for _, t := range a.world.Things() {
+			if kind := shortType(t.Type); kind == "SpacesBucket" || kind == "BucketV2" {
+				answer += element("Bucket", element("Name", t.ID)+element("CreationDate", created))
+			}
+		}
+		return element("Buckets", answer), true
 	}
 	if strings.HasSuffix(r.URL.Path, "/rrset") {
 		return items("ResourceRecordSets", "Record", "name", r.Form.Get("name"), func(t standin.Thing) string {

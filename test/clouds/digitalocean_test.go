@@ -26,7 +26,7 @@ func digitalOceanOptions(spec *stacks.Spec, images []string) digitalocean.Option
 	}
 }
 
-const typeDroplet = "digitalocean:index/droplet:Droplet"
+const typeDroplet, typeAddress = "digitalocean:index/droplet:Droplet", "digitalocean:index/reservedIp:ReservedIp"
 
 func TestDigitalOcean(t *testing.T) {
 	t.Parallel()

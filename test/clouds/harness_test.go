@@ -95,7 +95,7 @@ func newStack(t *testing.T, pkg string, known map[string]string, cloud func(*tes
 		s.served.Wait()
 		<-done
 	})
-	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin,
+	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin, SaveOnce: true,
 		Providers: map[string]int{provider.Name: port, pkg: s.served.Ports[pkg]}}
 	return s
 }
@@ -280,16 +280,20 @@ func (s *stack) changesImages(v setting, etcd ...string) {
 	}
 }
 
-// destroys destroys the stack, and checks that nothing is left. Bundles disappear with their bucket.
-func (s *stack) destroys(v setting) {
+// destroys destroys the stack, and checks that only one resource of each given type is left. Bundles disappear with their bucket.
+func (s *stack) destroys(v setting, stay ...string) {
 	s.t.Helper()
-	if _, _, err := s.run(destroy, v); err != nil {
+	if _, _, err := s.run(s.sweeping(destroy, v), v); err != nil {
 		s.t.Fatal(err)
 	}
 	if s.options.Stack == stacks.ProviderDigitalOcean {
 		s.removesTags(api.Roles()...)
 	}
-	if left := s.counts(); len(left) > 0 {
+	var left []string
+	for _, t := range s.world.Things() {
+		left = append(left, shortType(t.Type))
+	}
+	if !slices.Equal(left, stay) {
 		s.t.Errorf("destroy left %v", left)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
+	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
 	"devctl/components"
 	amazonapi "devctl/internal/aws"
@@ -65,7 +67,7 @@ func (c checkedState) Adopt(ctx context.Context, found []engine.Existing) error 
 	return c.Stack.Adopt(ctx, found)
 }
 
-// adopts adds resources to the state that exist, but are not in it. It deletes those that devctl only names, as you would.
+// adopts adds resources to the state that exist, but are not in it. devctl may only name a reserved IP of the stack instead.
 func (s *stack) adopts(v setting) {
 	s.t.Helper()
 	names, err := s.leftovers(v).Adopt(s.t.Context(), false)
@@ -73,30 +75,51 @@ func (s *stack) adopts(v setting) {
 		s.t.Fatal(err)
 	}
 	for _, name := range names {
-		if !slices.ContainsFunc(s.world.Things(), func(t standin.Thing) bool { return strings.HasSuffix(name, " "+t.ID) && s.world.Lose(t.Type, t.Name) }) {
-			s.t.Errorf("%s is not the stack's", name)
+		if !slices.ContainsFunc(s.world.Things(), func(t standin.Thing) bool { return t.Type == typeAddress && strings.HasSuffix(name, " "+t.ID) }) {
+			s.t.Errorf("%s is only named", name)
 		}
 	}
 }
 
-// losesAnswers creates a stack. The first request for each resource takes effect, but gets an error as its answer. So the
-// engine's order does not decide which answers are lost. again counts, by type, what must be deleted and created again.
-func (s *stack) losesAnswers(v setting, again map[string]int) {
-	s.t.Helper()
-	s.options.Parallel = 200 // a run starts nothing after its first error, so this saves runs
-	var lost atomic.Int64
-	s.world.AnswerFirst(func() error { lost.Add(1); return errors.New("500 InternalError") })
-	defer s.world.AnswerFirst(nil)
-	sweeping := func(opened *engine.Stack, ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		update, _, err := s.leftovers(v).Sweeping(ctx, opened.Up, nil)
+// sweeping returns a method that also deletes strays and extras, as the commands do.
+func (s *stack) sweeping(do method, v setting) method {
+	return func(opened *engine.Stack, ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		op, _, err := s.leftovers(v).Sweeping(ctx, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+			return do(opened, ctx, each)
+		}, nil)
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		return update(ctx, each)
+		return op(ctx, each)
 	}
+}
+
+var everyAnswer = flag.Bool("every-answer", false, "lose the answer for each resource, not only for a few")
+
+var errLost = errors.New("500 InternalError")
+
+// losesAnswers updates a stack. The first request for some resources, such as "Vpc network", takes effect, but gets an error as its
+// answer. So the engine's order does not decide which answers are lost. again are the types that must then be created twice.
+func (s *stack) losesAnswers(v setting, some []string, again ...string) {
+	s.t.Helper()
+	s.options.Parallel = 200 // a run starts nothing after its first error, so this saves runs
+	loses := func(token, name string) bool { return *everyAnswer || slices.Contains(some, shortType(token)+" "+name) }
+	var lost atomic.Int64
+	s.world.Calls()
+	s.world.AnswerFirst(func(token, name string) error {
+		if !loses(token, name) {
+			return nil
+		}
+		if shortType(token) == "BucketV2" { // its tags need a second request
+			s.world.Change(token, name, "tags", property.New(property.Map{}))
+		}
+		lost.Add(1)
+		return errLost
+	})
+	defer s.world.AnswerFirst(nil)
 	for {
 		before := lost.Load()
-		_, _, err := s.run(sweeping, v)
+		_, _, err := s.run(s.sweeping(up, v), v)
 		if err == nil {
 			break
 		}
@@ -106,20 +129,55 @@ func (s *stack) losesAnswers(v setting, again map[string]int) {
 		s.adopts(v)
 	}
 	s.knowsNothingElse(s.options.Stack)
-	if all := len(s.world.Things()); int(lost.Load()) != all {
-		s.t.Errorf("%d of %d answers were lost", lost.Load(), all)
-	}
-	twice := map[string]int{}
-	calls := slices.Sorted(slices.Values(s.world.Calls()))
-	for i, call := range calls[1:] {
-		if words := strings.Fields(call); words[0] == "create" && call == calls[i] {
-			twice[shortType(words[1])]++
+	got, want, all := map[string]int{}, map[string]int{}, 0 // creations, by resource
+	for _, call := range s.world.Calls() {
+		words := strings.Fields(call)
+		if words[0] != "create" {
+			continue
+		}
+		if got[call]++; got[call] > 1 {
+			continue
+		}
+		want[call] = 1
+		if loses(words[1], words[2]) {
+			all++
+			if slices.Contains(again, shortType(words[1])) {
+				want[call] = 2
+			}
 		}
 	}
-	if diff := cmp.Diff(again, twice); diff != "" {
-		s.t.Errorf("created twice (-want +got):\n%s", diff)
+	if int(lost.Load()) != all || all < len(some) {
+		s.t.Errorf("%d of %d answers were lost, for %q", lost.Load(), all, some)
 	}
-	s.savesIDFirst(v)
+	if diff := cmp.Diff(want, got); diff != "" {
+		s.t.Errorf("creations (-want +got):\n%s", diff)
+	}
+}
+
+// losesReplacements is losesAnswers for a new network. Nothing may be left of the old one, or of the lost replacements.
+func (s *stack) losesReplacements(moved setting, some []string, again ...string) {
+	s.t.Helper()
+	before := s.counts()
+	s.losesAnswers(moved, some, again...)
+	if diff := cmp.Diff(before, s.counts()); diff != "" {
+		s.t.Errorf("in the new network (-want +got):\n%s", diff)
+	}
+	s.plans("the new network", moved)
+}
+
+// stopsMoving loses the answer for one resource in a new network, and adopts it. The plan must still show that the network is
+// replaced. Otherwise, up would try to protect the nodes in the old one.
+func (s *stack) stopsMoving(moved setting, token string) {
+	s.t.Helper()
+	s.world.Answer(token, func() error { return errLost })
+	if _, _, err := s.run(up, moved); err == nil {
+		s.t.Fatal("the answer was not lost")
+	}
+	s.adopts(moved)
+	ops, _, err := s.run(preview, moved)
+	if n := perType(ops); err != nil || n["replace Vpc"] != 1 || n["delete "+shortType(token)] != 1 {
+		s.t.Errorf("the plan after a lost replacement: %v, %v", n, err)
+	}
 }
 
 // savesIDFirst checks that the cloud's resources wait for the authority, in whatever order the engine works. Without the stack's ID
@@ -168,18 +226,17 @@ func TestAWSUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
 	v := shipped(t, "aws").withDisks(t).edit(t, "# hostedZone", "hostedZone", "203.0.113.0/24", "203.0.113.0/24, 192.0.2.0/24")
-	s.losesAnswers(v, map[string]int{})
+	s.losesAnswers(v, []string{"Vpc network", "BucketV2 artifacts", "Record endpoint", "Group main-2"})
+	s.savesIDFirst(v)
 	s.forgets(v, "aws:ec2/securityGroupRule:SecurityGroupRule") // their IDs have many forms
 	s.adopts(v)
 	s.plans("what is adopted", v)
 
-	const dataSize = "count: 3\n      machineType: t3.medium"
-	more := v.edit(t, dataSize, strings.Replace(dataSize, "3", "4", 1))
 	// A provider may repeat a failed request by itself. Then there are two addresses, and one is in the state.
 	before := s.counts()
 	s.world.Lose(awsEIP, "main-2")
 	s.does("refresh after a loss", refresh, v, "delete Eip main-2")
-	s.world.Answer(awsEIP, func() error { return errors.New("500 InternalError") })
+	s.world.Answer(awsEIP, func() error { return errLost })
 	if _, _, err := s.run(up, v); err == nil {
 		t.Fatal("the answer was not lost")
 	}
@@ -187,15 +244,22 @@ func TestAWSUnsaved(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.adopts(v)
-	if _, _, err := s.run(up, v); err != nil {
+	if _, _, err := s.run(s.sweeping(up, v), v); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(before, s.counts()); diff != "" {
 		t.Errorf("after a repeated request (-want +got):\n%s", diff)
 	}
 
+	v = v.edit(t, "10.10.", "10.11.")
+	s.losesReplacements(v, []string{"Route internet", "SubnetCidrReservation eu-central-1b", "NetworkInterface data-1", "Group data-1"},
+		"InternetGateway", "NetworkInterface", "Route", "RouteTable", "RouteTableAssociation", "SecurityGroup", "Subnet", "SubnetCidrReservation",
+		"Volume", "Vpc", "VpcEndpoint")
+
+	const dataSize = "count: 3\n      machineType: t3.medium"
+	more := v.edit(t, dataSize, strings.Replace(dataSize, "3", "4", 1))
 	kill, ended := make(chan struct{}), make(chan struct{})
-	s.options.Kill = kill
+	s.options.Kill, s.options.SaveOnce = kill, false
 	s.world.Answer(awsGroup, func() error {
 		close(kill)
 		<-ended
@@ -205,11 +269,12 @@ func TestAWSUnsaved(t *testing.T) {
 		t.Fatalf("killed up: %v", err)
 	}
 	close(ended)
-	s.options.Kill = nil
+	s.options.Kill, s.options.SaveOnce = nil, true
 	if s.ids("Group")["data-4"] == "" {
 		t.Fatal("the group of data-4 does not exist")
 	}
 	s.adopts(more)
+	s.stopsMoving(more.edit(t, "10.11.", "10.12."), "aws:ec2/subnet:Subnet")
 	s.destroys(more)
 }
 
@@ -217,8 +282,23 @@ func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").withDisks(t).edit(t, "# hostedZone", "hostedZone")
-	s.losesAnswers(v, map[string]int{"Droplet": 9, "DropletAutoscale": 1, "ReservedIp": 1, "SpacesKey": 1})
+	s.losesAnswers(v, []string{"Project project", "SpacesBucket bucket", "ReservedIp endpoint", "Droplet main-2", "DropletAutoscale worker"},
+		"Droplet", "DropletAutoscale", "ReservedIp", "SpacesKey")
+	s.savesIDFirst(v)
 	s.plans("what is adopted", v)
 	s.plans("the zone's own name", v.edit(t, "hostedZone: example.com", "hostedZone: do.example.com"), "replace DnsRecord endpoint: domain name")
-	s.destroys(v)
+
+	v = v.edit(t, "10.20.0.0/20", "10.21.0.0/20")
+	s.losesReplacements(v, []string{"Vpc network", "Droplet data-1"}, "Droplet", "DropletAutoscale", "Volume", "Vpc")
+	s.stopsMoving(v.edit(t, "10.21.0.0/20", "10.22.0.0/20"), typeVolume)
+
+	// The lost address has blocked nothing. It is all that you must delete.
+	names, err := s.leftovers(v).Adopt(t.Context(), true)
+	if err != nil || len(names) != 1 {
+		t.Fatalf("destroy names %q: %v", names, err)
+	}
+	s.destroys(v, "ReservedIp")
+	if left := s.ids("ReservedIp")["endpoint"]; !strings.HasSuffix(names[0], " "+left) {
+		t.Errorf("destroy names %s, and leaves %s", names[0], left)
+	}
 }

@@ -61,7 +61,7 @@ const deleteUnsaved = "if an interrupted update has left this resource behind, d
 
 var remedies = map[string]string{
 	"VolumeInUse": driver.DetachDisk,
-	// devctl does not continue with these if you created them, or if the state still has the resource that they replace.
+	// devctl does not continue with these if you created them, or if it cannot delete them.
 	"InvalidPermission.Duplicate": deleteUnsaved + "under VPC, Security groups, the rule that the error names",
 	"RouteAlreadyExists":          deleteUnsaved + "under VPC, Route tables, the route to 0.0.0.0/0 in the stack's new table",
 	"Resource.AlreadyAssociated":  deleteUnsaved + "under VPC, Route tables, the association of this subnet",

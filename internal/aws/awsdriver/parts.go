@@ -25,7 +25,8 @@ const (
 const anywhere = "0.0.0.0/0"
 
 // parts finds resources without tags through the resources that they belong to. made are those with the stack's tag, whose
-// value begins with prefix. The provider imports parts by other IDs than it saves, so their names show whether they are in the state.
+// value begins with prefix. The provider imports parts by other IDs than it saves, so their names or parents show whether they are
+// in the state. While a parent is replaced, the old and the new one both have a part with the same name.
 func (a Account) parts(ctx context.Context, spec *stacks.Spec, prefix string, made, saved []driver.Resource) ([]driver.Resource, error) {
 	var all []driver.Resource
 	for _, r := range made {
@@ -35,12 +36,13 @@ func (a Account) parts(ctx context.Context, spec *stacks.Spec, prefix string, ma
 		switch {
 		case r.Type == ec2Types["security-group"]:
 			parts, err = a.rules(ctx, r, prefix, i < 0)
+			parts = slices.DeleteFunc(parts, func(r driver.Resource) bool { return driver.Has(saved, r.Type, r.Name) })
 		case i < 0: // the engine saves a resource before it creates its parts
 		case r.Type == ec2Types["route-table"]:
-			parts, err = a.routes(ctx, r, made)
-		case r.Type == ec2Types["subnet"] && !driver.Has(saved, typeReservation, r.Name):
+			parts, err = a.routes(ctx, r, made, saved)
+		case r.Type == ec2Types["subnet"] && !hasPart(saved, typeReservation, "subnetId", r):
 			parts, err = a.reservations(ctx, r)
-		case r.Name == "endpoint" && spec.AWS.HostedZone != "" && !driver.Has(saved, typeRecord, r.Name):
+		case r.Name == "endpoint" && spec.AWS.HostedZone != "": // a record is saved by the ID that imports it
 			parts, err = a.record(ctx, spec, saved[i])
 		}
 		if err != nil {
@@ -48,7 +50,12 @@ func (a Account) parts(ctx context.Context, spec *stacks.Spec, prefix string, ma
 		}
 		all = append(all, parts...)
 	}
-	return slices.DeleteFunc(all, func(r driver.Resource) bool { return driver.Has(saved, r.Type, r.Name) }), nil
+	return all, nil
+}
+
+// hasPart reports whether a saved resource of the type names the parent in a property.
+func hasPart(saved []driver.Resource, typ, property string, parent driver.Resource) bool {
+	return slices.ContainsFunc(saved, func(r driver.Resource) bool { return r.Type == typ && r.Properties[property] == parent.ID })
 }
 
 // rules returns the rules of a group whose descriptions begin with prefix. AWS lists a rule once for each of its sources.
@@ -83,14 +90,14 @@ func (a Account) rules(ctx context.Context, group driver.Resource, prefix string
 	return found, err
 }
 
-// routes returns a table's route to the internet, and its associations with the stack's own subnets.
-func (a Account) routes(ctx context.Context, table driver.Resource, made []driver.Resource) (found []driver.Resource, err error) {
+// routes returns a table's route to the internet, and its associations with the stack's own subnets, unless they are saved.
+func (a Account) routes(ctx context.Context, table driver.Resource, made, saved []driver.Resource) (found []driver.Resource, err error) {
 	now, err := a.Client.RouteTable(ctx, table.ID)
-	if slices.Contains(now.Destinations, anywhere) {
+	if slices.Contains(now.Destinations, anywhere) && !hasPart(saved, typeRoute, "routeTableId", table) {
 		found = append(found, driver.Resource{Type: typeRoute, Name: "internet", ID: table.ID + "_" + anywhere})
 	}
 	for _, subnet := range made {
-		if slices.Contains(now.Subnets, subnet.ID) {
+		if slices.Contains(now.Subnets, subnet.ID) && !hasPart(saved, typeAssociation, "subnetId", subnet) {
 			found = append(found, driver.Resource{Type: typeAssociation, Name: subnet.Name, ID: subnet.ID + "/" + table.ID})
 		}
 	}

@@ -49,6 +49,9 @@ func losses(changes []Change, events []engine.Event) []ops.Loss {
 		if !isPrecious || c.Op != engine.OpDelete && c.Op != engine.OpReplace {
 			continue
 		}
+		if part := of(c.Type).Part; engine.IsExtra(c.Name) && (part == driver.PartNetwork || part == driver.PartInterface) {
+			continue // they have no data, and the cloud refuses to delete one that a machine uses
+		}
 		if name == "" {
 			if c.Role != api.RoleMain && c.Role != api.RoleData {
 				continue

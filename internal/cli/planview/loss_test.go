@@ -72,6 +72,11 @@ func TestLosses(t *testing.T) {
 		}, []string{"network is replaced (cidrBlock)", "data-2 is replaced (name, privateIps, subnetId)", "data-10 is deleted", "disk-data-10 is deleted", "bucket is deleted"},
 			"network is replaced (cidrBlock), data-2 is replaced (name, privateIps, subnetId), data-10 is deleted, disk-data-10 is deleted, bucket is deleted: " +
 				"up does this only with --allow-replace network,data-2,data-10,disk-data-10,bucket"},
+		"lost replacements": {[]engine.Event{
+			planned(engine.OpDelete, "aws:ec2/vpc:Vpc", engine.Extra("network", "vpc-1")),
+			tagged(engine.OpDelete, "aws:ec2/networkInterface:NetworkInterface", engine.Extra("data-1", "eni-1"), "data", "data-1"),
+			tagged(engine.OpDelete, "aws:ebs/volume:Volume", engine.Extra("disk-data-1", "vol-1"), "data", "data-1"),
+		}, []string{"disk-data-1@vol-1 is deleted"}, "disk-data-1@vol-1 is deleted: up does this only with --allow-replace disk-data-1@vol-1"},
 		"several droplets": {[]engine.Event{
 			tagged(engine.OpReplace, "digitalocean:index/droplet:Droplet", "main-1", "main", "main-1", forced("userData")),
 			tagged(engine.OpReplace, "digitalocean:index/droplet:Droplet", "main-2", "main", "main-2", forced("userData")),

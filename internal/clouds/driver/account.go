@@ -11,6 +11,9 @@ import (
 type Resource struct {
 	Type, Name, ID string
 	Properties     map[string]any // if it is in the state
+	// Extra is set if the state has another resource with this name. A repeated request has created this one, or it is a
+	// replacement whose answer was lost.
+	Extra bool
 }
 
 // Account finds resources in the account of a stack.
@@ -30,8 +33,7 @@ type Unmarked struct {
 	Remedy string // how to delete it
 }
 
-// Unsaved returns the resources that are not in the state. If the state has another resource with the same name, the name
-// gets the ID as a suffix. The next update then deletes the resource, because the program does not contain it.
+// Unsaved returns the resources that are not in the state. It marks the extras.
 func Unsaved(made, saved []Resource) []Resource {
 	var left []Resource
 	for _, r := range made {
@@ -39,9 +41,7 @@ func Unsaved(made, saved []Resource) []Resource {
 		if slices.ContainsFunc(saved, same) {
 			continue
 		}
-		if Has(saved, r.Type, r.Name) || Has(left, r.Type, r.Name) {
-			r.Name += "-" + r.ID
-		}
+		r.Extra = Has(saved, r.Type, r.Name) || Has(left, r.Type, r.Name)
 		left = append(left, r)
 	}
 	return left
