@@ -132,24 +132,25 @@ func step(path resource.PropertyPath, to any) resource.PropertyPath {
 // elements returns the differences between the elements of two lists. It leaves out those that are in both, and pairs
 // the others by likeness. Positions are those of the new list, or of the old one for elements that are removed.
 func elements(path resource.PropertyPath, old, value []any) []PropertyChange {
-	left := slices.Clone(old)
-	take := func(element any, fits func(a, b any) bool) (found any) {
-		i := slices.IndexFunc(left, func(v any) bool { return v != nil && fits(v, element) })
-		if i >= 0 {
-			found, left[i] = left[i], nil
-		}
-		return found
-	}
-	equal := func(a, b any) bool { return canonical(a) == canonical(b) }
-	var changed []int
-	for i, element := range value {
-		if take(element, equal) == nil {
-			changed = append(changed, i)
+	left, paired := slices.Clone(old), make([]any, len(value))
+	// The closest pairs come first. Otherwise a new element could take the place of a changed one.
+	for _, fits := range []func(a, b any) bool{
+		func(a, b any) bool { return canonical(a) == canonical(b) },
+		func(a, b any) bool { same, all := common(a, b); return same > 0 && same == all-1 },
+		func(a, b any) bool { same, all := common(a, b); return 2*same >= all },
+	} {
+		for i, element := range value {
+			if paired[i] != nil {
+				continue
+			}
+			if j := slices.IndexFunc(left, func(v any) bool { return v != nil && fits(v, element) }); j >= 0 {
+				paired[i], left[j] = left[j], nil
+			}
 		}
 	}
 	var changes []PropertyChange
-	for _, i := range changed {
-		changes = append(changes, property(step(path, i), take(value[i], alike), value[i])...)
+	for i, element := range value {
+		changes = append(changes, property(step(path, i), paired[i], element)...)
 	}
 	for i, element := range left {
 		changes = append(changes, property(step(path, i), element, nil)...)
@@ -157,15 +158,17 @@ func elements(path resource.PropertyPath, old, value []any) []PropertyChange {
 	return changes
 }
 
-// alike reports whether two elements of a list are probably the same one, changed. Objects must have at least half of
-// their fields in common.
-func alike(a, b any) bool {
+// common counts the fields that two elements of a list have in common, and all their fields. Values without fields are alike, but
+// not like an object.
+func common(a, b any) (same, all int) {
 	one, isMap := plainMap(a)
 	other, areMaps := plainMap(b)
-	if !isMap || !areMaps {
-		return isMap == areMaps
+	if isMap != areMaps {
+		return 0, 1
 	}
-	same, all := 0, 0
+	if !isMap {
+		return 0, 0
+	}
 	for _, name := range keysOf(one, other) {
 		before, after := canonical(one[name]), canonical(other[name])
 		if before+after != "" {
@@ -175,7 +178,7 @@ func alike(a, b any) bool {
 			same++
 		}
 	}
-	return 2*same >= all
+	return same, all
 }
 
 // plainMap returns a map without secrets around it.

@@ -81,3 +81,20 @@ func TestRefreshWithoutADifference(t *testing.T) {
 		}
 	}
 }
+
+// TestNewRuleIsNotAChangedOne checks that a changed element is paired with its old version, although a new one is like that too.
+func TestNewRuleIsNotAChangedOne(t *testing.T) {
+	t.Parallel()
+	redis := func(tags ...any) object {
+		r := rule("7010", "192.0.2.0/24")
+		r["sourceTags"] = tags
+		return r
+	}
+	want := []PropertyChange{
+		{Path: "[0]", Kind: ChangeAdd, New: `{"portRange":"80","protocol":"tcp","sourceAddresses":["192.0.2.0/24"]}`},
+		{Path: "[1].sourceTags[0]", Kind: ChangeAdd, New: "data"},
+	}
+	if d := cmp.Diff(want, elements(nil, []any{redis("worker")}, []any{rule("80", "192.0.2.0/24"), redis("data", "worker")})); d != "" {
+		t.Errorf("(-want +got):\n%s", d)
+	}
+}
