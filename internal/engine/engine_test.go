@@ -332,20 +332,6 @@ func TestPassphraseLost(t *testing.T) {
 	}
 }
 
-func TestExport(t *testing.T) {
-	t.Parallel()
-	b := newBench(t)
-	s := b.open(t, declare(thingNamed("a")))
-	run(t, s.Up)
-	data, err := s.Export(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !json.Valid(data) || !bytes.Contains(data, []byte("test:index:Thing")) || bytes.Contains(data, []byte(password)) {
-		t.Errorf("export: %s", data)
-	}
-}
-
 func TestOpenErrors(t *testing.T) {
 	t.Parallel()
 	good := engine.Options{Project: "test", Stack: "alpha", Home: t.TempDir(), BinDir: binDir(t)}

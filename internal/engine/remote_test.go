@@ -263,15 +263,18 @@ func TestNoAnswerIsNotNo(t *testing.T) {
 // TestBucketThatHangs checks that a request to a backend ends with its context.
 func TestBucketThatHangs(t *testing.T) {
 	done := make(chan struct{})
-	hanging := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-done }))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	hanging := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		cancel()
+		<-done
+	}))
 	t.Cleanup(hanging.Close)
 	t.Cleanup(func() { close(done) })
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	b := newBench(t)
 	b.options.Backend = "s3://states?region=eu-central-1&s3ForcePathStyle=true&disableSSL=true&endpoint=" + hanging.URL
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
 	if _, err := engine.Open(ctx, b.options); err == nil || !strings.HasPrefix(err.Error(), `ask s3://states for stack "alpha": no answer`) {
 		t.Errorf("error: %v", err)
 	}

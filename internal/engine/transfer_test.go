@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 	"devctl/internal/engine"
 )
 
-func TestImport(t *testing.T) {
+func TestExportAndImport(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	s := b.open(t, declare(thingNamed("a")))
@@ -23,6 +24,9 @@ func TestImport(t *testing.T) {
 	state, err := s.Export(t.Context())
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !json.Valid(state) || !bytes.Contains(state, []byte("test:index:Thing")) || bytes.Contains(state, []byte(password)) {
+		t.Errorf("export: %s", state)
 	}
 	if n, err := s.CheckState(state); n < 2 || err != nil {
 		t.Errorf("check its own state: %d resources, %v", n, err)

@@ -58,23 +58,15 @@ func TestAWS(t *testing.T) {
 		"RouteTableAssociation": 3, "SecurityGroup": 4, "SecurityGroupRule": 33, "Subnet": 3, "SubnetCidrReservation": 3, "Vpc": 1, "VpcEndpoint": 2,
 	})
 
-	published := v
-	published.published = []int{8080}
 	const dataSize = "count: 3\n      machineType: t3.medium"
-	for _, change := range []struct {
-		name string
-		to   setting
-		want []string
-	}{
-		{"nothing", v, nil},
-		{"one more data node", v.edit(t, dataSize, strings.Replace(dataSize, "3", "4", 1)), each("create % data-4", "NetworkInterface", "LaunchTemplate", "Group")},
-		{"room for more workers", v.edit(t, "max: 6", "max: 7"), []string{"update Group worker: maxSize"}},
-		{"release", v.edit(t, release, nextRelease), relaunched("imageId userData", all...)},
-		{"a port of the team's services", published, []string{"create SecurityGroupRule worker-port-8080-from-clients"}},
-		{"who may connect", v.edit(t, "203.0.113.0/24", "198.51.100.0/24"), each("replace SecurityGroupRule worker-%-from-clients: cidrBlocks[]", "redis", "shards")},
-	} {
-		s.plans(change.name, change.to, change.want...)
-	}
+	s.plansAll(v,
+		change{"nothing", editing(t), nil},
+		change{"one more data node", editing(t, dataSize, strings.Replace(dataSize, "3", "4", 1)), each("create % data-4", "NetworkInterface", "LaunchTemplate", "Group")},
+		change{"room for more workers", editing(t, "max: 6", "max: 7"), []string{"update Group worker: maxSize"}},
+		change{"a port of the team's services", publishing, []string{"create SecurityGroupRule worker-port-8080-from-clients"}},
+		change{"who may connect", editing(t, "203.0.113.0/24", "198.51.100.0/24"), each("replace SecurityGroupRule worker-%-from-clients: cidrBlocks[]", "redis", "shards")},
+	)
+	s.plans("release", v.edit(t, release, nextRelease), relaunched("imageId userData", all...)...)
 	s.changesImages(v, relaunched("userData", mains...)...)
 	v = v.edit(t, "t3.medium", "t3.large")
 	s.does("up with another machine type", up, v, relaunched("instanceType userData", data...)...)

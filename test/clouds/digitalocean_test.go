@@ -50,26 +50,20 @@ func TestDigitalOcean(t *testing.T) {
 	if key, _ := outputs["reader"].Value.(map[string]any); !outputs["reader"].Secret || key["id"] == nil || key["secret"] == nil {
 		t.Errorf("the key that signs the URLs of images is %+v", outputs["reader"])
 	}
-	published := v
-	published.published = []int{8080}
-	for _, change := range []struct {
-		name string
-		to   setting
-		want []string
-	}{
-		{"nothing", v, nil},
-		{"one more data node", v.edit(t, "count: 6", "count: 7"), slices.Concat(dataMoved, []string{"create Droplet data-7"})},
-		{"one more worker", v.edit(t, "min: 2", "min: 3"), []string{"update DropletAutoscale worker: config.targetNumberInstances"}},
-		{"machine type of data nodes", v.edit(t, "s-2vcpu-4gb", "s-4vcpu-8gb"), slices.Concat(dataMoved, each("replace Droplet %: size userData", data...),
+	s.plansAll(v,
+		change{"nothing", editing(t), nil},
+		change{"one more data node", editing(t, "count: 6", "count: 7"), slices.Concat(dataMoved, []string{"create Droplet data-7"})},
+		change{"one more worker", editing(t, "min: 2", "min: 3"), []string{"update DropletAutoscale worker: config.targetNumberInstances"}},
+		change{"a port of the team's services", publishing, []string{"update Firewall worker: inboundRules[]"}},
+	)
+	s.plansAll(v,
+		change{"machine type of data nodes", editing(t, "s-2vcpu-4gb", "s-4vcpu-8gb"), slices.Concat(dataMoved, each("replace Droplet %: size userData", data...),
 			each("replace SpacesBucketObject %: content key", "data-config"))},
-		{"release", v.edit(t, "44.20260802.3.1", "44.20260902.3.1"), slices.Concat(mainMoved, dataMoved,
-			each("replace Droplet %: image userData", mains...), each("replace Droplet %: image userData", data...), configs,
-			[]string{"replace CustomImage coreos: url", "update DropletAutoscale worker: dropletTemplate.image dropletTemplate.userData"})},
-		{"a port of the team's services", published, []string{"update Firewall worker: inboundRules[]"}},
-		{"who may connect", v.edit(t, "203.0.113.0/24", "198.51.100.0/24"), []string{"update Firewall worker: inboundRules[].sourceAddresses[]"}},
-	} {
-		s.plans(change.name, change.to, change.want...)
-	}
+		change{"who may connect", editing(t, "203.0.113.0/24", "198.51.100.0/24"), []string{"update Firewall worker: inboundRules[].sourceAddresses[]"}},
+	)
+	s.plans("release", v.edit(t, "44.20260802.3.1", "44.20260902.3.1"), slices.Concat(mainMoved, dataMoved,
+		each("replace Droplet %: image userData", mains...), each("replace Droplet %: image userData", data...), configs,
+		[]string{"replace CustomImage coreos: url", "update DropletAutoscale worker: dropletTemplate.image dropletTemplate.userData"})...)
 
 	s.changesImages(v, slices.Concat(mainMoved, each("replace Droplet %: userData", mains...), []string{"replace SpacesBucketObject main-config: content key"})...)
 	s.changesPassword(v)

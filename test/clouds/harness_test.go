@@ -4,6 +4,7 @@ package clouds
 
 import (
 	"context"
+	"flag"
 	"maps"
 	"os"
 	"path/filepath"
@@ -26,6 +27,9 @@ import (
 	"devctl/internal/standin"
 	"devctl/stacks"
 )
+
+// Each run of the engine takes about a second of processor time, so only `make soak` sets this.
+var exhaustive = flag.Bool("exhaustive", false, "lose the answer for each resource, preview each change alone, and save the state after each step")
 
 // setting is everything that a stack is created from.
 type setting struct {
@@ -95,7 +99,7 @@ func newStack(t *testing.T, pkg string, known map[string]string, cloud func(*tes
 		s.served.Wait()
 		<-done
 	})
-	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin, SaveOnce: true,
+	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin, SaveOnce: !*exhaustive,
 		Providers: map[string]int{provider.Name: port, pkg: s.served.Ports[pkg]}}
 	return s
 }
@@ -195,6 +199,38 @@ func (s *stack) plans(what string, v setting, want ...string) {
 	s.does("preview of "+what, preview, v, want...)
 }
 
+// change is a change of a setting, and the operations that it causes.
+type change struct {
+	name string
+	edit func(setting) setting
+	want []string
+}
+
+// editing returns a function that calls setting.edit.
+func editing(t *testing.T, oldnew ...string) func(setting) setting {
+	return func(v setting) setting { return v.edit(t, oldnew...) }
+}
+
+// publishing publishes a port of the stack's own services.
+func publishing(v setting) setting {
+	v.published = []int{8080}
+	return v
+}
+
+// plansAll previews changes of different resources in one run. With -exhaustive, it also previews each one alone.
+func (s *stack) plansAll(v setting, changes ...change) {
+	s.t.Helper()
+	all := v
+	var names, want []string
+	for _, c := range changes {
+		if *exhaustive {
+			s.plans(c.name, c.edit(v), c.want...)
+		}
+		all, names, want = c.edit(all), append(names, c.name), append(want, c.want...)
+	}
+	s.plans(strings.Join(names, ", "), all, want...)
+}
+
 // createsInTwoGoes creates the stack. In the first run, the cloud refuses the second creation of a type. In the end,
 // there must be exactly the wanted number of resources of each type, each created once.
 func (s *stack) createsInTwoGoes(v setting, token, refusal string, want map[string]int) {
@@ -264,10 +300,12 @@ func (s *stack) changesPassword(v setting) {
 // is deployed. Only etcd's image is part of machines, which causes the given operations.
 func (s *stack) changesImages(v setting, etcd ...string) {
 	s.t.Helper()
-	for _, service := range []string{"redis", "haproxy", "keepalived"} {
-		s.plans("another image of "+service, v.withImage(service, "two"), "replace Bundle "+service+": image key")
+	image := func(service string, machines ...string) change {
+		return change{"another image of " + service, func(v setting) setting { return v.withImage(service, "two") },
+			append(machines, "replace Bundle "+service+": image key")}
 	}
-	s.plans("another image of etcd", v.withImage("etcd", "two"), append(etcd, "replace Bundle etcd: image key")...)
+	s.plansAll(v, image("redis"), image("haproxy"), image("keepalived"))
+	s.plans("another image of etcd", v.withImage("etcd", "two"), image("etcd", etcd...).want...)
 	s.does("up with another image of redis", up, v.withImage("redis", "two"), "replace Bundle redis: image key")
 	s.does("up with the image before", up, v, "replace Bundle redis: image key")
 	var held []string

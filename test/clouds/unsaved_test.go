@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -94,16 +93,15 @@ func (s *stack) sweeping(do method, v setting) method {
 	}
 }
 
-var everyAnswer = flag.Bool("every-answer", false, "lose the answer for each resource, not only for a few")
-
 var errLost = errors.New("500 InternalError")
 
 // losesAnswers updates a stack. The first request for some resources, such as "Vpc network", takes effect, but gets an error as its
 // answer. So the engine's order does not decide which answers are lost. again are the types that must then be created twice.
+// With -exhaustive, all resources lose an answer.
 func (s *stack) losesAnswers(v setting, some []string, again ...string) {
 	s.t.Helper()
 	s.options.Parallel = 200 // a run starts nothing after its first error, so this saves runs
-	loses := func(token, name string) bool { return *everyAnswer || slices.Contains(some, shortType(token)+" "+name) }
+	loses := func(token, name string) bool { return *exhaustive || slices.Contains(some, shortType(token)+" "+name) }
 	var lost atomic.Int64
 	s.world.Calls()
 	s.world.AnswerFirst(func(token, name string) error {
@@ -226,7 +224,7 @@ func TestAWSUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
 	v := shipped(t, "aws").withDisks(t).edit(t, "# hostedZone", "hostedZone", "203.0.113.0/24", "203.0.113.0/24, 192.0.2.0/24")
-	s.losesAnswers(v, []string{"Vpc network", "BucketV2 artifacts", "Record endpoint", "Group main-2"})
+	s.losesAnswers(v, []string{"Vpc network", "BucketV2 artifacts"})
 	s.savesIDFirst(v)
 	s.forgets(v, "aws:ec2/securityGroupRule:SecurityGroupRule") // their IDs have many forms
 	s.adopts(v)
@@ -252,7 +250,7 @@ func TestAWSUnsaved(t *testing.T) {
 	}
 
 	v = v.edit(t, "10.10.", "10.11.")
-	s.losesReplacements(v, []string{"Route internet", "SubnetCidrReservation eu-central-1b", "NetworkInterface data-1", "Group data-1"},
+	s.losesReplacements(v, []string{"Route internet", "NetworkInterface data-1", "Group data-1"},
 		"InternetGateway", "NetworkInterface", "Route", "RouteTable", "RouteTableAssociation", "SecurityGroup", "Subnet", "SubnetCidrReservation",
 		"Volume", "Vpc", "VpcEndpoint")
 
@@ -269,7 +267,7 @@ func TestAWSUnsaved(t *testing.T) {
 		t.Fatalf("killed up: %v", err)
 	}
 	close(ended)
-	s.options.Kill, s.options.SaveOnce = nil, true
+	s.options.Kill, s.options.SaveOnce = nil, !*exhaustive
 	if s.ids("Group")["data-4"] == "" {
 		t.Fatal("the group of data-4 does not exist")
 	}
@@ -282,7 +280,7 @@ func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").withDisks(t).edit(t, "# hostedZone", "hostedZone")
-	s.losesAnswers(v, []string{"Project project", "SpacesBucket bucket", "ReservedIp endpoint", "Droplet main-2", "DropletAutoscale worker"},
+	s.losesAnswers(v, []string{"SpacesBucket bucket", "ReservedIp endpoint", "Droplet main-2"},
 		"Droplet", "DropletAutoscale", "ReservedIp", "SpacesKey")
 	s.savesIDFirst(v)
 	s.plans("what is adopted", v)
