@@ -135,7 +135,7 @@ func (s *stack) previewsWithoutCloud(v setting) {
 		s.t.Errorf("offline nobody knows %q", got)
 	}
 	all := []string{"main-1", "main-2", "main-3", "data-1", "data-2", "data-3", "worker"}
-	offline.plans("a release that nobody has looked up, offline", v.edit(s.t, release, nextRelease), relaunched("imageId userData", all...)...)
+	offline.plans("a release that was not looked up, offline", v.edit(s.t, release, nextRelease), relaunched("imageId userData", all...)...)
 	if got := served.Unknown(); !slices.Equal(got, []string{awsNextImage}) {
 		s.t.Errorf("offline nobody knows %q", got)
 	}

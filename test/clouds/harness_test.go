@@ -244,7 +244,7 @@ func (s *stack) createsInTwoGoes(v setting, token, refusal string, want map[stri
 		s.t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, s.counts()); diff != "" {
-		s.t.Errorf("what there is (-want +got):\n%s", diff)
+		s.t.Errorf("resources (-want +got):\n%s", diff)
 	}
 	calls := s.world.Calls()
 	slices.Sort(calls)
