@@ -86,6 +86,7 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	@scripts/prerequisites test
 	@$(MAKE) --silent build
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
+	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
 	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire|TestSingleton)'
 	@# These need the whole machine.
 	$(if $(SEED),,$(SOAK) -run 'TestUpgrade|TestDrain')

@@ -81,7 +81,7 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 		if o.Home, err = os.MkdirTemp("", "devctl-preview-"); err != nil {
 			return nil, fmt.Errorf("create a folder for the preview: %w", err)
 		}
-		o.Backend, o.SecretsProvider = "", ""
+		o.Backend, o.SecretsProvider, o.SaveOnce = "", "", true
 	}
 	s.home = o.Home
 	baseSet := set

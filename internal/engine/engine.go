@@ -50,8 +50,8 @@ type Options struct {
 	Only string
 	// Refresh makes Preview, Up and Destroy first update the state from the real resources.
 	Refresh bool
-	// SaveOnce saves the state only when a run ends, so a killed run loses its progress. It is for tests: saving after each step
-	// takes most of their time.
+	// SaveOnce saves the state only when a run ends, which is much faster. A killed run loses its progress, so this is only for
+	// temporary states.
 	SaveOnce bool
 	// Kill stops a run at once when it is closed. To stop a run cleanly, cancel its context.
 	Kill <-chan struct{}
