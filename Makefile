@@ -19,8 +19,8 @@ gotestsum_pkg   := gotest.tools/gotestsum
 export CGO_ENABLED := 0
 
 # Programs, tests and linters use the same flags, to share the compiled code. Without data for debuggers, Go compiles in four
-# fifths of the time.
-SHARED_FLAGS := -trimpath -gcflags=all=-dwarf=false
+# fifths of the time. Without inlining, it saves another fifth for Pulumi and its libraries, which mostly wait.
+SHARED_FLAGS := -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/...=-dwarf=false -l'
 export GOFLAGS := $(filter-out $(SHARED_FLAGS),$(GOFLAGS)) $(SHARED_FLAGS)
 
 GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
