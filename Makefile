@@ -72,7 +72,7 @@ up: ## Install missing packages, build devctl, and start the local stack
 	@$(MAKE) --silent devctl $(filter-out %/pulumi,$(TOOLS:%=$(BIN)/%))
 	@# The images are built while pulumi is compiled. If that fails, `devctl up` tries again and says why.
 	@$(MAKE) --silent --question tools || { $(BIN)/devctl images >/dev/null 2>&1 & \
-	  $(MAKE) --silent tools || { kill $$!; exit 1; }; }
+	  nice $(MAKE) --silent tools || { kill $$!; exit 1; }; }
 	@$(BIN)/devctl up --yes
 
 test: ## Install missing packages, and run all tests
