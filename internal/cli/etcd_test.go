@@ -13,6 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+
 	"devctl/internal/api"
 	"devctl/internal/snapshot"
 	"devctl/stacks"
@@ -139,9 +143,52 @@ func TestSnapshotSave(t *testing.T) {
 	w.run("etcd", "snapshot", "save").want(t, 1, "etcd has no quorum", "next: devctl status shows whether etcd has a quorum")
 }
 
+// snapshotOf returns a snapshot that only contains the deployment of a stack.
+func snapshotOf(t *testing.T, stack string) []byte {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	db, err := bbolt.Open(file, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		history, err := tx.CreateBucket([]byte("key"))
+		if err != nil {
+			return err
+		}
+		value, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte(api.DeploymentKey), Value: fmt.Appendf(nil, `{"stack": %q}`, stack)})
+		return errors.Join(err, history.Put([]byte("revision"), value))
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	database, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := sha256.Sum256(database)
+	return append(database, sum[:]...)
+}
+
+// hold replaces the content of all snapshots.
+func (f *fakeSnapshots) hold(content []byte) {
+	f.content = content
+	for i := range f.infos {
+		f.infos[i].SHA256 = fmt.Sprintf("%x", sha256.Sum256(content))
+	}
+}
+
+// restoreWorld is etcdWorld with snapshots that a restore can read.
+func restoreWorld(t *testing.T) (*world, *fakeSnapshots, map[string]string) {
+	t.Helper()
+	w, f, handed := etcdWorld(t)
+	f.hold(snapshotOf(t, "local"))
+	return w, f, handed
+}
+
 func TestRestore(t *testing.T) {
 	t.Parallel()
-	w, _, handed := etcdWorld(t)
+	w, _, handed := restoreWorld(t)
 	w.run("etcd", "snapshot", "restore", "--latest", "--yes").want(t, 0,
 		"Restored the main nodes of stack local from snapshot 20261121T115900.000Z: 8 nodes, 3 Redis shards, deployment ")
 	if got := strings.Join(w.env.calls, ", "); got != "revive, remove main nodes, up" {
@@ -158,10 +205,10 @@ func TestRestore(t *testing.T) {
 
 func TestRestoreOfAFile(t *testing.T) {
 	t.Parallel()
-	w, f, handed := etcdWorld(t)
+	w, f, handed := restoreWorld(t)
 	f.infos = nil
 	file := filepath.Join(t.TempDir(), "mine.db")
-	if err := os.WriteFile(file, snapshotContent(), 0o600); err != nil {
+	if err := os.WriteFile(file, f.content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	w.run("etcd", "snapshot", "restore", file, "--yes").want(t, 0, "from snapshot "+file)
@@ -172,6 +219,7 @@ func TestRestoreOfAFile(t *testing.T) {
 
 func TestRestoreIsRefused(t *testing.T) {
 	t.Parallel()
+	foreign := snapshotOf(t, "alpha")
 	for name, tc := range map[string]struct {
 		args   []string
 		change func(*world, *fakeSnapshots)
@@ -193,14 +241,15 @@ func TestRestoreIsRefused(t *testing.T) {
 		}, 1, []string{"a quorum of its main nodes answers"}},
 		"not what it was": {[]string{"--latest", "--yes"}, func(_ *world, f *fakeSnapshots) { f.infos[0].SHA256 = strings.Repeat("0", 64) }, 1,
 			[]string{"snapshot 20261121T115900.000Z is damaged: its SHA-256 is "}},
-		"damaged": {[]string{"--latest", "--yes"}, func(_ *world, f *fakeSnapshots) { f.content[3]++ }, 1, []string{"it is damaged"}},
+		"of another stack": {[]string{"--latest", "--yes"}, func(_ *world, f *fakeSnapshots) { f.hold(foreign) }, 1, []string{`the snapshot is of stack "alpha"`}},
+		"damaged":          {[]string{"--latest", "--yes"}, func(_ *world, f *fakeSnapshots) { f.content[3]++ }, 1, []string{"it is damaged"}},
 		"etcdutl fails": {[]string{"--latest", "--yes"}, func(w *world, _ *fakeSnapshots) {
 			_ = os.WriteFile(filepath.Join(w.environ["DEVCTL_BIN_DIR"], "etcdutl"), []byte("#!/bin/sh\necho no space left >&2; exit 3\n"), 0o755)
 		}, 1, []string{"create the data of etcd member main-1: exit status 3\n", "no space left"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w, f, _ := etcdWorld(t)
+			w, f, _ := restoreWorld(t)
 			if tc.change != nil {
 				tc.change(w, f)
 			}
@@ -214,14 +263,14 @@ func TestRestoreIsRefused(t *testing.T) {
 
 func TestRestoreByForce(t *testing.T) {
 	t.Parallel()
-	w, f, _ := etcdWorld(t)
+	w, f, _ := restoreWorld(t)
 	f.mains, f.running = []string{"main-1", "main-2", "main-3"}, 3
 	w.run("etcd", "snapshot", "restore", "--latest", "--yes", "--force", "local").want(t, 0, "Restored the main nodes")
 }
 
 func TestInterruptedRestore(t *testing.T) {
 	t.Parallel()
-	w, _, _ := etcdWorld(t)
+	w, _, _ := restoreWorld(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	revive := w.deps.revive

@@ -407,12 +407,18 @@ func TestServiceCommands(t *testing.T) {
 	}
 }
 
-// TestImages builds the images that can be built before other programs are compiled.
+// TestImages checks that the command builds the same images as up.
 func TestImages(t *testing.T) {
 	t.Parallel()
-	w, store := withServices(t)
-	w.run("images").want(t, 0)
-	if d := cmp.Diff([]string{"base", "node", "haproxy", "keepalived", "redis"}, store.built); d != "" {
+	w := newWorld(t)
+	var built []string
+	w.deps.artifacts = func(_ context.Context, set *images.Set, log func(string)) error {
+		built = set.Refs()
+		log("image store: filled")
+		return nil
+	}
+	w.run("images").want(t, 0, "image store: filled")
+	if d := cmp.Diff(testImages().Refs(), built); d != "" {
 		t.Errorf("images (-want +got):\n%s", d)
 	}
 }
