@@ -125,10 +125,9 @@ func (s state) serviceProblems() []string {
 // volumeProblems returns the services that cannot move away from a silent node, because it has their data.
 func (s state) volumeProblems() []string {
 	var out []string
-	d := s.target()
-	for _, service := range d.Services {
+	for _, service := range s.deployment.Services {
 		for _, v := range service.Volumes {
-			node, _ := api.SplitLocation(d.Volumes[v.Name])
+			node, _ := api.SplitLocation(s.volumes[v.Name])
 			if _, live := s.node(node); node != "" && !live {
 				out = append(out, fmt.Sprintf("%s waits for %s, which has its volume %s", service.Name, node, v.Name))
 			}
