@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -332,7 +331,7 @@ func PurgeCache(ctx context.Context) error {
 
 // lockCache prevents two devctl processes of one user from building the same artifacts. The lock ends with the process.
 func (c *Cloud) lockCache(ctx context.Context, log func(string)) (unlock func(), err error) {
-	path := filepath.Join(os.TempDir(), "devctl-cache-"+strconv.Itoa(os.Getuid())+".lock")
+	path := "/tmp/devctl-cache-" + strconv.Itoa(os.Getuid()) + ".lock" // processes with another TMPDIR use the same Docker
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock the image cache: %w", err)

@@ -116,7 +116,6 @@ func TestStacksWithOtherImages(t *testing.T) {
 
 // TestWaitForOwnBuild checks that the message does not blame another devctl, because the same one may hold the lock.
 func TestWaitForOwnBuild(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
 	var c Cloud
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -125,7 +124,7 @@ func TestWaitForOwnBuild(t *testing.T) {
 		said = append(said, line)
 		cancel()
 	}
-	unlock, err := c.lockCache(ctx, log)
+	unlock, err := c.lockCache(t.Context(), func(string) {}) // another test may build images
 	if err != nil {
 		t.Fatal(err)
 	}

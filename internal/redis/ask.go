@@ -43,10 +43,10 @@ func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.C
 // askMember sends commands over a new connection and returns the reply to the last one.
 func askMember(ctx context.Context, address string, creds Credentials, encryption *tls.Config, commands []command) (reply any, err error) {
 	var conn net.Conn
-	if dialer := (&net.Dialer{Timeout: answerTimeout}); encryption != nil {
-		conn, err = (&tls.Dialer{NetDialer: dialer, Config: encryption}).DialContext(ctx, "tcp", address)
+	if encryption != nil { // through the endpoint, so there is no other address to try
+		conn, err = (&tls.Dialer{Config: encryption}).DialContext(ctx, "tcp", address)
 	} else {
-		conn, err = dialer.DialContext(ctx, "tcp", address)
+		conn, err = (&net.Dialer{Timeout: answerTimeout}).DialContext(ctx, "tcp", address)
 	}
 	if err != nil {
 		return nil, err

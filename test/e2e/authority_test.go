@@ -21,7 +21,7 @@ func TestRotateCA(t *testing.T) {
 	s := newStack(t, "e2eca", "198.18.74.0/24")
 	s.editSpec(t, "    statsPort: 7020\n", "    statsPort: 7020\n    tls: required\n")
 	s.must(t, "up", "--yes")
-	stolen := pki.Pair{Cert: s.authority(t), Key: docker(t, "exec", node(t, s.status(t), "main-1").ID, "cat", api.PKIDir+"/ca.key")}
+	stolen := pki.Pair{Cert: s.authority(t), Key: docker(t, "exec", node(t, s.complete(t), "main-1").ID, "cat", api.PKIDir+"/ca.key")}
 	old, alice := s.trust(t), filepath.Join(t.TempDir(), "alice.json")
 	s.must(t, "access", "grant", "alice", "--file", alice)
 	client := func() *redis.ClusterClient {

@@ -34,7 +34,7 @@ func TestCertificatesOpenOnlyTheirOwn(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2ecert", "198.18.85.0/24")
 	s.must(t, "up", "--yes")
-	st, ca := s.status(t), s.authority(t)
+	st, ca := s.healthy(t, 8), s.authority(t)
 	worker, data := s.pair(t, "worker-1", "node"), s.pair(t, "data-1", "node")
 
 	t.Run("a node in etcd", func(t *testing.T) {
@@ -151,7 +151,7 @@ func TestCertificatesExpire(t *testing.T) {
 	begun := time.Now()
 	for round := 1; time.Since(begun) < *soakFor; round++ {
 		var last time.Time
-		for _, n := range s.status(t).Nodes {
+		for _, n := range s.complete(t).Nodes {
 			if expires := certificateExpires(t, n); expires.After(last) {
 				last = expires
 			}
@@ -163,7 +163,7 @@ func TestCertificatesExpire(t *testing.T) {
 			return nil
 		})
 		killed := fmt.Sprint("main-", 1+round%3)
-		docker(t, "exec", node(t, s.status(t), killed).ID, "systemctl", "kill", "--signal=KILL", "etcd")
+		docker(t, "exec", node(t, s.complete(t), killed).ID, "systemctl", "kill", "--signal=KILL", "etcd")
 		healthy(time.Now())
 		writer.more(t, 20)
 		note(t, "%v, %d generations of certificates: the stack works", time.Since(begun).Round(time.Second), round)
@@ -503,7 +503,7 @@ func call(t *testing.T, client *http.Client, c apiCall) (status int, text string
 // pair returns a certificate of a node and its key. of is "node", or on mains also "etcd" or "controller".
 func (s *stack) pair(t *testing.T, name, of string) pki.Pair {
 	t.Helper()
-	id := node(t, s.status(t), name).ID
+	id := node(t, s.complete(t), name).ID
 	read := func(end string) string { return docker(t, "exec", id, "cat", api.NodePKIDir+"/"+of+end) + "\n" }
 	return pki.Pair{Cert: read(".crt"), Key: read(".key")}
 }
@@ -511,7 +511,7 @@ func (s *stack) pair(t *testing.T, name, of string) pki.Pair {
 // authority returns the certificate of the stack's authority.
 func (s *stack) authority(t *testing.T) string {
 	t.Helper()
-	return docker(t, "exec", node(t, s.status(t), "main-1").ID, "cat", api.PKIDir+"/ca.crt") + "\n"
+	return docker(t, "exec", node(t, s.complete(t), "main-1").ID, "cat", api.PKIDir+"/ca.crt") + "\n"
 }
 
 // etcd returns a client of the stack's etcd that uses the certificate.

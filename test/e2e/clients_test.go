@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -229,18 +230,17 @@ func (l *ledger) check(t *testing.T) {
 }
 
 // shardKey returns a key prefix that belongs to the shard of the primary at the address.
-func shardKey(t *testing.T, c *redis.ClusterClient, name, address string) string {
+func shardKey(t *testing.T, c *redis.ClusterClient, name, address string) (prefix string) {
 	t.Helper()
-	for n := range 1000 {
-		prefix := fmt.Sprintf("%s{%d}-", name, n)
-		primary, err := c.MasterForKey(t.Context(), prefix)
-		if err != nil {
-			t.Fatal(err)
+	poll.Until(t, "a key belongs to "+address, func() error {
+		for n := range 1000 {
+			prefix = fmt.Sprintf("%s{%d}-", name, n)
+			if primary, err := c.MasterForKey(t.Context(), prefix); err != nil || primary.Options().Addr == address {
+				return err
+			}
 		}
-		if primary.Options().Addr == address {
-			return prefix
-		}
-	}
-	t.Fatalf("no key belongs to %s", address)
-	return ""
+		c.ReloadState(t.Context())
+		return errors.New("it is not a primary")
+	})
+	return prefix
 }

@@ -105,6 +105,7 @@ func (s *stack) arriving(t *testing.T) func(context.Context, int) error {
 		<-next.C
 		c := redis.NewClusterClient(options)
 		defer c.Close()
+		_, _ = c.MasterForKey(ctx, "new") // on a busy machine the endpoint may move, which resets one connection
 		return settingAndGetting(c, "new-")(ctx, i)
 	}
 }

@@ -91,7 +91,7 @@ func loseWanted(t *testing.T, s *stack) {
 		}
 		s.editSpec(t, count, three)
 	}
-	sameMachines(t, before, s.status(t))
+	sameMachines(t, before, s.complete(t))
 
 	up := s.must(t, "up", "--yes", "--allow-replace", "data-4")
 	if want := "Moved the Redis data of data-4 to other nodes"; !strings.Contains(up.stderr, want) {
@@ -109,7 +109,7 @@ func loseWanted(t *testing.T, s *stack) {
 // hangBeforeReplica disconnects a shard's replica for 20 s. Soon after, it pauses the primary's machine for 5 s. The
 // replica must not take over, because only the primary has the writes of that time.
 func hangBeforeReplica(t *testing.T, s *stack) {
-	before := s.status(t)
+	before := s.healthy(t, 8)
 	shard := before.Redis.Shards[0]
 	primary, replica := node(t, before, shard.Primary.Node), node(t, before, shard.Replicas[0].Node)
 	c := s.client(t)
@@ -150,16 +150,14 @@ func clusterID(t *testing.T, c *redis.ClusterClient, address string) string {
 }
 
 // clusterNodes returns the CLUSTER NODES output of the member at an address.
-func clusterNodes(t *testing.T, c *redis.ClusterClient, address string) string {
+func clusterNodes(t *testing.T, c *redis.ClusterClient, address string) (known string) {
 	t.Helper()
 	member := redis.NewClient(&redis.Options{Addr: address, Username: c.Options().Username, Password: c.Options().Password})
 	defer member.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	known, err := member.ClusterNodes(ctx).Result()
-	if err != nil {
-		t.Fatalf("CLUSTER NODES of %s: %v", address, err)
-	}
+	poll.Until(t, "CLUSTER NODES of "+address, func() (err error) {
+		known, err = member.ClusterNodes(t.Context()).Result()
+		return err
+	})
 	return known
 }
 

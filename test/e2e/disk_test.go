@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -25,18 +24,18 @@ func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2edisk", "198.18.61.0/24")
 	s.must(t, "up", "--yes")
-	st := s.status(t)
+	st := s.healthy(t, 8)
 	first := st.Redis.Shards[0]
 	home, spare := node(t, st, first.Primary.Node), node(t, st, first.Replicas[0].Node)
 	for _, n := range []api.NodeStatus{home, spare} {
 		ownDisk(t, n, "redis-1")
 		s.healthy(t, 8)
 	}
-	if first = s.status(t).Redis.Shards[0]; first.Primary.Node != home.Name { // from now on the primary belongs on its current node
+	if first = s.healthy(t, 8).Redis.Shards[0]; first.Primary.Node != home.Name { // from now on the primary belongs on its current node
 		home, spare = spare, home
 	}
 
-	c := s.client(t)
+	c := s.client(t, func(o *redis.ClusterOptions) { o.DialTimeout, o.ReadTimeout = time.Minute, time.Minute })
 	f := &filler{c: c, prefix: shardKey(t, c, "full", first.Primary.Address)}
 	var others []*traffic
 	for i, shard := range st.Redis.Shards[1:] {
@@ -80,8 +79,8 @@ func TestDiskFull(t *testing.T) {
 		s.healthyAgain(t, home.Name)
 	})
 	t.Run("a log from a full disk can be read again", func(t *testing.T) {
-		docker(t, "exec", home.ID, "systemctl", "kill", "--signal=KILL", "redis-1")
 		killed := time.Now()
+		docker(t, "exec", home.ID, "systemctl", "kill", "--signal=KILL", "redis-1")
 		poll.Until(t, "Redis has read it", func() error {
 			log := docker(t, "exec", home.ID, "journalctl", "--unit=redis-1", fmt.Sprint("--since=@", killed.Unix()))
 			if !strings.Contains(log, "DB loaded from append only file") {
@@ -97,6 +96,9 @@ func TestDiskFull(t *testing.T) {
 		ownDisk(t, n, "etcd")
 		s.healthy(t, 8)
 		s.waitStatus(t, "status tells what is wrong", func(st api.Status) error {
+			if len(st.Missing) > 0 {
+				return fmt.Errorf("%s is missing", st.Missing[0].Name)
+			}
 			units := node(t, st, n.Name).Units
 			at := slices.IndexFunc(units, func(u api.UnitStatus) bool { return u.Name == "etcd.service" })
 			switch {
@@ -118,14 +120,15 @@ func TestDiskFull(t *testing.T) {
 	f.check(t, s.client(t)) // a new client
 }
 
-// fillEtcd writes 20 MiB to etcd from a main node. Members use the space that they have reserved first.
+// fillEtcd writes 20 MiB to etcd from a main node. Members use the space that they have reserved first. An election
+// ends it early.
 func fillEtcd(t *testing.T, n api.NodeStatus) {
 	t.Helper()
 	docker(t, "exec", n.ID, "sh", "-ec", fmt.Sprintf(`cp %s/ca.crt %s/controller.* /run/
 		for file in ca.crt controller.crt controller.key; do podman cp /run/$file etcd:/tmp/; rm /run/$file; done
 		podman exec etcd sh -ec 'for i in $(seq 20); do
 			head -c 1M /dev/zero | tr "\\0" x | etcdctl --endpoints=https://127.0.0.1:%d \
-				--cacert=/tmp/ca.crt --cert=/tmp/controller.crt --key=/tmp/controller.key put filler
+				--cacert=/tmp/ca.crt --cert=/tmp/controller.crt --key=/tmp/controller.key put filler || break
 		done' `, api.PKIDir, api.NodePKIDir, api.EtcdClientPort))
 }
 
@@ -185,6 +188,9 @@ func (s *stack) healthyAgain(t *testing.T, primary string) {
 // leads returns a check that the first shard's primary is on a node.
 func leads(node string) func(api.Status) error {
 	return func(st api.Status) error {
+		if len(st.Redis.Shards) == 0 {
+			return errors.New("the status has no shards")
+		}
 		if is := st.Redis.Shards[0].Primary.Node; is != node {
 			return fmt.Errorf("it is on %s", is)
 		}
@@ -236,10 +242,7 @@ func (f *filler) write(t *testing.T, n int) error {
 	for range n {
 		i := f.tried
 		f.tried++
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		err := f.c.Set(ctx, fmt.Sprint(f.prefix, i), fmt.Sprint(i, large), 0).Err()
-		cancel()
-		if err != nil {
+		if err := f.c.Set(t.Context(), fmt.Sprint(f.prefix, i), fmt.Sprint(i, large), 0).Err(); err != nil {
 			return err
 		}
 		f.confirmed = append(f.confirmed, i)

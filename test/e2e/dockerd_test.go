@@ -174,8 +174,18 @@ func TestDockerRestarted(t *testing.T) {
 	s.must(t, "up", "--yes")
 	before := s.healthy(t, 8)
 	names := []string{"one", "two", "three", "four", "five", "six"} // keys of all shards
+	send := func(t *testing.T, words ...string) (r result) {
+		t.Helper()
+		poll.Until(t, "Redis answers", func() error {
+			if r = s.run(t, append([]string{"redis", "send"}, words...)...); r.code != 0 {
+				return fmt.Errorf("exit %d: %s", r.code, r.stderr)
+			}
+			return nil
+		})
+		return r
+	}
 	for _, key := range names {
-		s.must(t, "redis", "send", "SET", key, "value of "+key)
+		send(t, "SET", key, "value of "+key)
 	}
 	for _, fault := range []struct {
 		name   string
@@ -200,7 +210,7 @@ func TestDockerRestarted(t *testing.T) {
 				sameMachines(t, before, after)
 			}
 			for _, key := range names {
-				if got := s.must(t, "redis", "send", "GET", key); strings.TrimSpace(got.stdout) != "value of "+key {
+				if got := send(t, "GET", key); strings.TrimSpace(got.stdout) != "value of "+key {
 					t.Errorf("%s is %q", key, got.stdout)
 				}
 			}

@@ -184,17 +184,13 @@ func pausePrimary(t *testing.T, s *stack, before api.Status) string {
 	paused := node(t, before, primary.Node)
 	c := s.client(t)
 	key := shardKey(t, c, "own", primary.Address)
-	if err := c.Set(t.Context(), key, "old", 0).Err(); err != nil {
-		t.Fatal(err)
-	}
+	set(t, c, key, "old")
 	pause(t, paused.ID)
 	injected := time.Now()
 	s.writable(t, "all shards take writes again")
 	note(t, "all shards took writes %v after the pause", time.Since(injected).Round(100*time.Millisecond))
 	c = s.client(t)
-	if err := c.Set(t.Context(), key, "new", 0).Err(); err != nil {
-		t.Fatal(err)
-	}
+	set(t, c, key, "new")
 	writeAndReadBack(t, c, "meanwhile")
 	s.silent(t, before, paused.Name)
 

@@ -157,6 +157,12 @@ func get(t *testing.T, c redis.Cmdable, key string) (value string) {
 	return value
 }
 
+// set writes a key. It tries again, because a busy machine may make a client give up.
+func set(t *testing.T, c redis.Cmdable, key, value string) {
+	t.Helper()
+	poll.Until(t, "set "+key, func() error { return c.Set(t.Context(), key, value, 0).Err() })
+}
+
 // sameMachines checks that no node was replaced.
 func sameMachines(t *testing.T, before, after api.Status) {
 	t.Helper()

@@ -21,7 +21,7 @@ func TestAllMainsLost(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2emains", "198.18.42.0/24")
 	s.must(t, "up", "--yes")
-	before, started := s.status(t), s.startedOn(t, api.RoleWorker, api.RoleData)
+	before, started := s.healthy(t, 8), s.startedOn(t, api.RoleWorker, api.RoleData)
 	s.waitSnapshot(t)
 
 	clients := startTraffic(t, "a client that knows the address alone", settingAndGetting(s.client(t, patient), "both-"))
@@ -119,8 +119,15 @@ func (s *stack) startedOn(t *testing.T, roles ...api.Role) map[string]string {
 // until its next attempt.
 func (s *stack) sameStatus(t *testing.T, before api.Status) {
 	t.Helper()
+	want := whatItIs(before)
+	for i, n := range want.Nodes {
+		want.Nodes[i].Units = slices.Clone(n.Units)
+		for j := range n.Units {
+			want.Nodes[i].Units[j].Message = "" // it may have had such an error before, too
+		}
+	}
 	s.waitStatus(t, "the status is what it was", func(st api.Status) error {
-		if diff := cmp.Diff(whatItIs(before), whatItIs(st)); diff != "" {
+		if diff := cmp.Diff(want, whatItIs(st)); diff != "" {
 			return fmt.Errorf("(-before +now):\n%s", diff)
 		}
 		return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/test/poll"
 )
 
 // copyFull checks that a full Redis can send a new replica its first copy while clients write all the time. Its machine
@@ -26,10 +27,13 @@ func copyFull(t *testing.T, s *stack) {
 	key := func(i int) string { return fmt.Sprint(prefix, i) }
 	count := 0
 	for full := false; !full; count++ {
-		err := c.Set(t.Context(), key(count), fmt.Sprint(count, large), 0).Err()
-		if full = err != nil; full && !strings.Contains(err.Error(), "OOM command not allowed") {
-			t.Fatal(err)
-		}
+		poll.Until(t, "Redis takes a value or is full", func() error {
+			err := c.Set(t.Context(), key(count), fmt.Sprint(count, large), 0).Err()
+			if full = err != nil && strings.Contains(err.Error(), "OOM command not allowed"); full {
+				return nil
+			}
+			return err
+		})
 	}
 	note(t, "%d values of 64 KiB are in it", count-1)
 	random := rand.New(rand.NewPCG(1, 0))

@@ -107,7 +107,7 @@ func destroyAsksForTheName(t *testing.T, s *stack) {
 
 // destroyWithoutStateAndSpec destroys a stack that only Docker knows. One of its nodes is stopped and one is paused.
 func destroyWithoutStateAndSpec(t *testing.T, s *stack) {
-	st := s.status(t)
+	st := s.complete(t)
 	pause(t, node(t, st, "data-1").ID)
 	docker(t, "stop", "--time", "0", node(t, st, "main-1").ID)
 	for _, path := range []string{filepath.Join(s.home, "state"), filepath.Join(s.dir, s.specFile())} {

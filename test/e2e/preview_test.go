@@ -18,7 +18,7 @@ func TestPreviewsOfARunningStack(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eprev", "198.18.76.0/24")
 	s.must(t, "up", "--yes")
-	before, secrets := s.status(t), s.secrets(t)
+	before, secrets := s.complete(t), s.secrets(t)
 
 	t.Run("changes in config files", func(t *testing.T) {
 		s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 65MiB")
@@ -87,7 +87,7 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 			t.Errorf("it shows %q", found)
 		}
 	}
-	now := s.status(t)
+	now := s.complete(t)
 	spec := s.read(t, s.specFile())
 	s.editSpec(t, "maxmemory: 65MiB", "maxmemory: 66MiB")
 	approved := s.read(t, s.specFile())
@@ -159,7 +159,7 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 // moreMains increases the main nodes to five, with an interruption, and then reduces them to three.
 func moreMains(t *testing.T, s *stack, secrets *needles) {
 	spec := s.read(t, s.specFile())
-	before := s.status(t)
+	before := s.complete(t)
 	s.editSpec(t, "count: 3                 # odd", "count: 5                 # odd")
 	previewed(t, s, secrets, "+ main-4, main-5 are created", "± main-1, main-2, main-3 are replaced one by one by devctl: configuration",
 		"+ DEVCTL_MAINS=main-1=198.18.76.11,main-2=198.18.76.12,main-3=198.18.76.13,main-4=198.18.76.14,main-5=198.18.76.15")

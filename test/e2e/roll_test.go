@@ -33,7 +33,7 @@ func TestRoll(t *testing.T) {
 	})
 
 	t.Run("it stops at the first node that does not come back", func(t *testing.T) {
-		was := s.status(t)
+		was := s.healthy(t, 8)
 		// Another container takes the name of data-2, so Docker cannot create its new machine.
 		broken, name := node(t, was, "data-2"), "devctl-"+s.name+"-data-2"
 		docker(t, "rename", name, name+"-old")
@@ -62,7 +62,7 @@ func TestRoll(t *testing.T) {
 // roll runs an up that replaces all nodes, while clients use the stack.
 func (s *stack) roll(t *testing.T) {
 	t.Helper()
-	before := s.status(t)
+	before := s.healthy(t, 8)
 	l := &ledger{c: s.client(t), prefix: "roll-"}
 	confirmed := startTraffic(t, "a writer that waits for replicas", l.set)
 	clients := []*traffic{startTraffic(t, "newcomers", arriving(s.outputs(t)))}

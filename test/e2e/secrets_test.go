@@ -103,7 +103,7 @@ func TestSecretsStaySecret(t *testing.T) {
 		t.Errorf("%s has %s in %s, mode %s", where, name, file, mode)
 	}
 
-	for _, n := range s.status(t).Nodes {
+	for _, n := range s.complete(t).Nodes {
 		s.searchNode(t, n, begun, secrets, func(file, mode, name string) { found(n.Name, string(n.Role), file, mode, name) })
 		for what, command := range map[string]string{
 			"processes":   "ps -efww || true; cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null || true",
@@ -164,7 +164,7 @@ func TestSecretsStaySecret(t *testing.T) {
 // brokenRedis runs f while a Redis instance cannot start.
 func brokenRedis(t *testing.T, s *stack, f func()) {
 	t.Helper()
-	id := node(t, s.status(t), "data-1").ID
+	id := node(t, s.complete(t), "data-1").ID
 	const data = "/var/lib/devctl/data/redis-1"
 	docker(t, "exec", id, "sh", "-c", "systemctl stop redis-1 && mv "+data+" "+data+".kept && touch "+data+" && systemctl start --no-block redis-1")
 	f()
@@ -214,8 +214,8 @@ func (s *stack) dockerKnows(t *testing.T, since time.Time) map[string][]byte {
 		"events": []byte(docker(t, "events", "--since", since.Format(time.RFC3339), "--until", time.Now().Format(time.RFC3339Nano),
 			"--filter", filter, "--format", "{{json .}}")),
 	}
-	images := strings.Fields(docker(t, "image", "ls", "--quiet", "--filter", "reference=devctl/*"))
-	volumes := strings.Fields(docker(t, "volume", "ls", "--quiet", "--filter", "name=devctl-"))
+	images := strings.Fields(docker(t, append([]string{"inspect", "--format", "{{.Image}}"}, s.containers(t)...)...))
+	volumes := strings.Fields(docker(t, "volume", "ls", "--quiet", "--filter", "name=devctl-artifacts-", "--filter", "name=devctl-"+s.name+"-"))
 	objects := slices.Concat(s.containers(t), images, volumes,
 		strings.Fields(docker(t, "network", "ls", "--quiet", "--filter", filter)), strings.Fields(docker(t, "volume", "ls", "--quiet", "--filter", filter)))
 	known["inspect"] = []byte(docker(t, append([]string{"inspect"}, objects...)...))
@@ -306,7 +306,7 @@ func (s *stack) secrets(t *testing.T) *needles {
 	for name, text := range s.stateSecrets(t) {
 		n.add(t, name, text)
 	}
-	for _, machine := range s.status(t).Nodes {
+	for _, machine := range s.complete(t).Nodes {
 		for _, key := range strings.Fields(docker(t, "exec", machine.ID, "find", api.NodePKIDir, "-name", "*.key")) {
 			n.add(t, machine.Name+" "+filepath.Base(key), docker(t, "exec", machine.ID, "cat", key))
 		}

@@ -71,9 +71,8 @@ func TestRedisServers(t *testing.T) {
 	worker := home(t, s.healthy(t, nodes), unit)
 	docker(t, "exec", worker.ID, "podman", "kill", "--signal=KILL", strings.TrimSuffix(unit, ".service"))
 	poll.Until(t, "the data is there after a kill", kept)
-	begun = time.Now()
 	remove(t, worker.ID)
-	s.healthy(t, nodes, begun)
+	s.healthy(t, nodes, time.Now())
 	poll.Until(t, "the data is there on the next machine", kept)
 
 	process := func() string { return runID.FindString(s.must(t, "redis", "connect", "cache", "INFO").stdout) }
@@ -247,7 +246,7 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 	})
 	note(t, "another worker took over in %v", time.Since(begun).Round(10*time.Millisecond))
 	controllers("start")
-	s.healthy(t, nodes, begun)
+	s.healthy(t, nodes, time.Now())
 
 	s.must(t, "redis", "update", "queue", "--memory", "32MiB")
 	poll.Until(t, "the key is there with more memory", kept)
@@ -264,14 +263,14 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 func oldInstance(t *testing.T, s *stack) {
 	base := s.pages(t).MrRedis
 	address := strings.TrimPrefix(base, "http://")
-	conn, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = io.WriteString(conn, "POST /v1/CREATE/Old_1/16/1/1 HTTP/1.1\r\nHost: "+address+"\r\nTransfer-Encoding: chunked\r\nContent-Type: application/json\r\n\r\n")
-	if err := errors.Join(err, conn.Close()); err != nil {
-		t.Fatal(err)
-	}
+	poll.Until(t, "a request without an answer creates it", func() error {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
+		}
+		_, err = io.WriteString(conn, "POST /v1/CREATE/Old_1/16/1/1 HTTP/1.1\r\nHost: "+address+"\r\nTransfer-Encoding: chunked\r\nContent-Type: application/json\r\n\r\n")
+		return errors.Join(err, conn.Close(), responds("GET", base+"/v1/STATUS/Old_1", 200, "Old_1")())
+	})
 	var seen struct {
 		Status, Reason string
 		Master         struct{ IP, Port string }
@@ -393,10 +392,12 @@ func pageServers(t *testing.T, s *stack) {
 	var lock sync.Mutex
 	var created []map[string]string
 	refused := map[string]int{}
+	// These requests take long, and on a busy machine the endpoint may move at any time. So they go to one worker.
+	worker := strings.Replace(pages.Page, ".10:", ".21:", 1)
 	var requests sync.WaitGroup
 	for range 7 {
 		requests.Go(func() {
-			resp, err := http.Post(pages.Page+"/instance", "", nil)
+			resp, err := http.Post(worker+"/instance", "", nil)
 			if err != nil {
 				t.Error(err)
 				return

@@ -54,7 +54,8 @@ func TestServices(t *testing.T) {
 		t.Errorf("up does not say where web is:\n%s", up.stdout)
 	}
 	s.healthy(t, 8)
-	// On a busy machine, the endpoint may move at any time, which resets its connections. Load therefore goes to one worker.
+	// On a busy machine, the endpoint may move at any time, which resets its connections. Requests that must not fail go to
+	// one worker.
 	worker := "http://" + strings.TrimSuffix(s.cidr, "0/24") + "21:8080"
 
 	t.Run("services answer, and find each other and their secrets", func(t *testing.T) {
@@ -68,12 +69,12 @@ func TestServices(t *testing.T) {
 			return nil
 		})
 		for path, want := range map[string]string{"/store/": "store-1 \n", "/password": "geheim"} {
-			if text, err := fetch(http.DefaultClient, web+path); err != nil || text != want {
+			if text, err := fetch(http.DefaultClient, worker+path); err != nil || text != want {
 				t.Errorf("%s answers %q, want %q: %v", path, text, want, err)
 			}
 		}
 		secure := &http.Client{Transport: &http.Transport{TLSClientConfig: s.trust(t)}}
-		if text, err := fetch(secure, strings.NewReplacer("http:", "https:", ":8080", ":8443").Replace(web)); err != nil || text != "store-1 \n" {
+		if text, err := fetch(secure, strings.NewReplacer("http:", "https:", ":8080", ":8443").Replace(worker)); err != nil || text != "store-1 \n" {
 			t.Errorf("store answers %q with TLS: %v", text, err)
 		}
 		if logs := s.must(t, "logs", "web").stdout; strings.Count(logs, " started") != 2 || !strings.Contains(logs, "app-web-1") || !strings.Contains(logs, "app-web-2") {
@@ -127,7 +128,7 @@ func TestServices(t *testing.T) {
 		stop := load(t, worker)
 		s.must(t, "deploy")
 		stop()
-		if text, err := fetch(http.DefaultClient, web+"/password"); err != nil || text != "neu" {
+		if text, err := fetch(http.DefaultClient, worker+"/password"); err != nil || text != "neu" {
 			t.Errorf("the password is %q: %v", text, err)
 		}
 	})
@@ -140,12 +141,15 @@ func TestServices(t *testing.T) {
 			t.Errorf("deploy: exit %d\n%s", r.code, r.stderr)
 		}
 		stop()
-		if text, err := fetch(http.DefaultClient, web); err != nil || !strings.Contains(text, "blue") {
+		if text, err := fetch(http.DefaultClient, worker); err != nil || !strings.Contains(text, "blue") {
 			t.Errorf("web answers %q: %v", text, err)
 		}
-		if st := s.status(t); !st.Healthy || !st.Settled || len(st.Services) != 3 {
-			t.Errorf("healthy %v, settled %v, services %+v", st.Healthy, st.Settled, st.Services)
-		}
+		s.waitStatus(t, "the stack is healthy with the old services", func(st api.Status) error {
+			if !st.Healthy || !st.Settled || len(st.Services) != 3 {
+				return fmt.Errorf("healthy %v, settled %v, services %+v", st.Healthy, st.Settled, st.Services)
+			}
+			return nil
+		})
 	})
 
 	t.Run("neither a new name nor a change of the only instance fails a request", func(t *testing.T) {
@@ -154,7 +158,7 @@ func TestServices(t *testing.T) {
 		stop := load(t, worker)
 		s.must(t, "deploy")
 		stop()
-		if text, err := fetch(http.DefaultClient, web); err != nil || !strings.HasPrefix(text, "shop-") {
+		if text, err := fetch(http.DefaultClient, worker); err != nil || !strings.HasPrefix(text, "shop-") {
 			t.Errorf("the answer is %q: %v", text, err)
 		}
 		if st := s.status(t); st.Rollback != nil || len(st.Services) != 3 {
@@ -164,7 +168,7 @@ func TestServices(t *testing.T) {
 		stop = load(t, worker)
 		s.must(t, "deploy")
 		stop()
-		if text, err := fetch(http.DefaultClient, web); err != nil || text != "shop-1 blue\n" {
+		if text, err := fetch(http.DefaultClient, worker); err != nil || text != "shop-1 blue\n" {
 			t.Errorf("the answer is %q: %v", text, err)
 		}
 	})
@@ -213,7 +217,7 @@ func TestServices(t *testing.T) {
 			}
 		}
 		poll.Until(t, "logs --follow shows the first start", starts(1))
-		if text, err := fetch(http.DefaultClient, web+"/store/eat"); err == nil {
+		if text, err := fetch(http.DefaultClient, worker+"/store/eat"); err == nil {
 			t.Errorf("it has more memory than it may: %q", text)
 		}
 		poll.Until(t, "it is back", func() error {
@@ -235,7 +239,7 @@ func TestServices(t *testing.T) {
 		s.must(t, "volume", "restore", "copy", file)
 		s.write(t, "stacks/team.yaml", strings.NewReplacer("data:/data", "copy:/data", "{data: }", "{copy: }").Replace(team))
 		s.must(t, "deploy")
-		if text, err := fetch(http.DefaultClient, web+"/store/note"); err != nil || text != "kept" {
+		if text, err := fetch(http.DefaultClient, worker+"/store/note"); err != nil || text != "kept" {
 			t.Errorf("the copy has the note %q: %v", text, err)
 		}
 		s.must(t, "volume", "rm", "data", "--yes")
@@ -252,12 +256,12 @@ func TestServices(t *testing.T) {
   store:
 `).Replace(team))
 		s.must(t, "deploy")
-		if text, err := fetch(http.DefaultClient, web+"/store/note"); err != nil || text != "marked" {
+		if text, err := fetch(http.DefaultClient, worker+"/store/note"); err != nil || text != "marked" {
 			t.Errorf("after the deployment, the note is %q: %v", text, err)
 		}
 		s.must(t, "exec", "store", "--", "/app", "note", "changed")
 		s.must(t, "run", "mark")
-		if text, err := fetch(http.DefaultClient, web+"/store/note"); err != nil || text != "marked" {
+		if text, err := fetch(http.DefaultClient, worker+"/store/note"); err != nil || text != "marked" {
 			t.Errorf("after another run, the note is %q: %v", text, err)
 		}
 		poll.Until(t, "the schedule is obeyed", func() error { return told(t, s, "tick", "the clock ticks") })

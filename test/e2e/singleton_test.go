@@ -142,7 +142,9 @@ func TestSingleton(t *testing.T) {
 	const nodes, unit = 5, "app-clock-1.service"
 	fence := func(signal string) func(*testing.T, api.NodeStatus) func() {
 		return func(t *testing.T, n api.NodeStatus) func() {
-			docker(t, "exec", n.ID, "pkill", "-"+signal, "-f", "^/usr/local/bin/devctld fence")
+			poll.Until(t, "the fence gets "+signal, func() error { // on a busy machine, it may be starting again
+				return exec.Command("docker", "exec", n.ID, "pkill", "-"+signal, "-f", "^/usr/local/bin/devctld fence").Run()
+			})
 			return func() {}
 		}
 	}

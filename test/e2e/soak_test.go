@@ -39,7 +39,7 @@ func TestSoak(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2esoak", "198.18.62.0/24")
 	s.must(t, "up", "--yes")
-	st := s.status(t)
+	st := s.healthy(t, 8)
 	var writers []*register
 	for i, shard := range st.Redis.Shards {
 		c := s.client(t)
@@ -89,7 +89,7 @@ func seeds(fixed []uint64, length time.Duration) iter.Seq[uint64] {
 // disturb injects the faults of a seed. It returns when the last one is over.
 func (s *stack) disturb(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	faults := chooseFaults(random, s.status(t))
+	faults := chooseFaults(random, s.healthy(t, 8))
 	var running sync.WaitGroup
 	for _, f := range faults {
 		note(t, "seed %d: after %v %s", seed, f.after, f)

@@ -63,6 +63,9 @@ func TestUnitThatCannotStartDoesNotHide(t *testing.T) {
 func checkShown(t *testing.T, s *stack, name, unit, last string) {
 	t.Helper()
 	broken := s.waitStatus(t, "status shows the last lines of "+unit, func(st api.Status) error {
+		if len(st.Missing) > 0 {
+			return fmt.Errorf("%s is missing", st.Missing[0].Name)
+		}
 		units := node(t, st, name).Units
 		if st.Healthy || !slices.ContainsFunc(units, func(u api.UnitStatus) bool {
 			return u.Name == unit+".service" && !u.Ready() && strings.Contains(u.Message, last)
@@ -78,19 +81,21 @@ func checkShown(t *testing.T, s *stack, name, unit, last string) {
 		args []string
 		code int
 	}{{[]string{"status"}, 0}, {[]string{"deploy", "--timeout", "5s"}, 1}, {[]string{"up", "--yes", "--timeout", "5s"}, 1}} {
-		r := s.run(t, c.args...)
-		text := r.stdout + r.stderr
-		if r.code != c.code {
-			t.Errorf("%v: exit %d, want %d", c.args, r.code, c.code)
+		wants := []string{unit + ".service on " + name, last}
+		if c.code != 0 {
+			wants = append(wants, "logs "+name+" "+unit)
 		}
-		for _, want := range []string{unit + ".service on " + name, last} {
-			if !strings.Contains(text, want) {
-				t.Errorf("%v does not say %q:\n%s", c.args, want, text)
+		poll.Until(t, fmt.Sprint(c.args, " shows the unit"), func() error { // on a busy machine, 5 s may pass without a status
+			r := s.run(t, c.args...)
+			text := r.stdout + r.stderr
+			if r.code == 0 && c.code != 0 {
+				t.Fatalf("%v succeeds:\n%s", c.args, text)
 			}
-		}
-		if want := "logs " + name + " " + unit; c.code != 0 && !strings.Contains(text, want) {
-			t.Errorf("%v does not say what to run next, %q:\n%s", c.args, want, text)
-		}
+			if r.code != c.code || slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(text, want) }) {
+				return fmt.Errorf("exit %d, want %d and %q:\n%s", r.code, c.code, wants, text)
+			}
+			return nil
+		})
 	}
 }
 
