@@ -2,6 +2,7 @@ package units
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"devctl/internal/api"
@@ -52,8 +53,12 @@ func (a NodeArgs) setup() Unit {
 	return s.Unit(setupUnit)
 }
 
-// idle are settings for processes that are mostly idle. They collect garbage early to leave more memory for services.
-var idle = []string{"GOGC=25", "GOMAXPROCS=1", "GOMEMLIMIT=24MiB"}
+var (
+	// idle are settings for processes that are mostly idle. They collect garbage early to leave more memory for services.
+	idle = []string{"GOGC=25", "GOMAXPROCS=1"}
+	// small is for those whose memory does not grow with the number of services. Near the limit, a process only collects garbage.
+	small = append(slices.Clip(idle), "GOMEMLIMIT=24MiB")
+)
 
 // agent returns the unit of the agent, which runs on all nodes.
 func (a NodeArgs) agent() Unit {
@@ -77,7 +82,7 @@ func (a NodeArgs) etcdGate() Unit {
 	s := daemon("etcd-gate")
 	s.Description = "Limit what each node sends to etcd"
 	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
-	s.Environment = idle
+	s.Environment = small
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
 	return s.Unit("devctl-etcd-gate.service")
 }

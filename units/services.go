@@ -16,7 +16,7 @@ func Endpoint(balancer string) Unit {
 	s.Description = "Keep the stack's address at this worker"
 	s.Documentation = "https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_AssociateAddress.html " +
 		"https://docs.digitalocean.com/products/networking/reserved-ips/"
-	s.Environment = idle
+	s.Environment = small
 	s.environmentFiles = append(s.environmentFiles, Config(name, "endpoint.env"))
 	// Units stop in reverse order, so the address moves before the load balancer stops.
 	s.After = []string{balancer}

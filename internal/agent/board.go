@@ -101,13 +101,15 @@ func (b *board) pace() time.Duration {
 	return lookInterval
 }
 
-// assigned returns the units that were applied on the node, as far as the agent remembers them without etcd.
+// assigned returns the units that were applied on the node, except instances. It needs no etcd.
 func (b *board) assigned() []api.Assignment {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var out []api.Assignment
 	for unit, o := range b.owned {
-		out = append(out, api.Assignment{Unit: unit, Shard: o.Shard, Endpoint: o.Endpoint})
+		if isOwn(unit) {
+			out = append(out, api.Assignment{Unit: unit, Shard: o.Shard, Endpoint: o.Endpoint})
+		}
 	}
 	return out
 }

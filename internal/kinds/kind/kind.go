@@ -138,7 +138,7 @@ type Node struct {
 	api.Identity
 	Log    *slog.Logger
 	Secret func(ctx context.Context, name string) (string, error)
-	// Assigned returns what runs on the node. This works without etcd, and sets only Unit, Shard and Endpoint.
+	// Assigned returns what runs on the node, except instances. This works without etcd, and sets only Unit, Shard and Endpoint.
 	Assigned func() []api.Assignment
 	// Records and Placement call changed at the start and after changes, until ctx ends. Only workers may read both. The
 	// placement is nil if the controllers are older.

@@ -126,7 +126,6 @@ systemd:
         Type=notify
         Environment=GOGC=25
         Environment=GOMAXPROCS=1
-        Environment=GOMEMLIMIT=24MiB
         EnvironmentFile=/etc/devctl/node.env
         EnvironmentFile=/etc/devctl/cluster.env
         EnvironmentFile=/run/devctl/platform.env
