@@ -13,13 +13,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
 	"devctl/internal/haproxy"
 	"devctl/test/poll"
 	"devctl/test/program"
@@ -27,6 +27,7 @@ import (
 
 // replicated is a Redis server with two replicas and three Sentinels, behind a load balancer.
 type replicated struct {
+	watchers  []*exec.Cmd // the processes of the Sentinels
 	t         *testing.T
 	spec      api.RedisServer
 	copies    []*serverCopy // as numbered in the service, from 0
@@ -62,7 +63,8 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 		if err := errors.Join(os.WriteFile(users, []byte(files[0].Content), 0o600), os.WriteFile(filepath.Join(dir, "sentinel.conf"), []byte("sentinel announce-ip "+address+"\n"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		program.Start(t, "redis-server", filepath.Join(dir, "sentinel.conf"), "--sentinel", "--port", fmt.Sprint(api.SentinelPort), "--bind", address, "--aclfile", users, "--dir", dir)
+		r.watchers = append(r.watchers, program.Start(t, "redis-server", filepath.Join(dir, "sentinel.conf"), "--sentinel",
+			"--port", fmt.Sprint(api.SentinelPort), "--bind", address, "--aclfile", users, "--dir", dir))
 		r.sentinels = append(r.sentinels, fmt.Sprintf("%s:%d", address, api.SentinelPort))
 	}
 	route := haproxy.Route{Group: spec.Name}
@@ -84,8 +86,9 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 	}
 	program.Start(t, "haproxy", "-W", "-db", "-f", proxy, "-S", proxy+".s")
 	go func() { // as the agent does, which also retries after errors
-		for ctx := t.Context(); backoff.Sleep(ctx, 250*time.Millisecond) == nil; {
-			_ = haproxy.Lead(ctx, proxy+".s", haproxy.Routes(config), Primaries(ctx, r.sentinels, []string{"unknown", spec.Name}))
+		var f Follower
+		for ctx := t.Context(); ctx.Err() == nil; {
+			_ = haproxy.Lead(ctx, proxy+".s", haproxy.Routes(config), f.Next(ctx, r.sentinels, []string{"unknown", spec.Name}, time.Second))
 		}
 	}()
 	r.balancer = fmt.Sprintf("%s.21:%d", network, ServerPort)
@@ -257,6 +260,61 @@ func TestReplicas(t *testing.T) {
 	})
 }
 
+// TestFollowerHearsOfAFailover never lets the pause end, so only the reports of the Sentinels can make the Follower ask them.
+func TestFollowerHearsOfAFailover(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r.join()
+	old := r.whole()
+	for _, address := range r.sentinels { // otherwise it would fall back to asking all the time
+		if _, err := once(t.Context(), address, Credentials{User: "default"}, command{"SUBSCRIBE", switchChannel}); errors.As(err, new(ReplyError)) {
+			t.Fatalf("%s refuses the subscription: %v", address, err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+	defer cancel()
+	var f Follower
+	hear := func(wanted func(primary string) bool) {
+		t.Helper()
+		for pause := time.Hour; ; {
+			switch primary := f.Next(ctx, r.sentinels, []string{"cache"}, pause)["cache"]; {
+			case ctx.Err() != nil:
+				t.Fatal("it has heard nothing")
+			case primary == "": // the Sentinels were too slow
+				pause = time.Second
+			case wanted(primary):
+				return
+			default:
+				pause = time.Hour
+			}
+		}
+	}
+	hear(func(string) bool { return true }) // it has subscribed
+	old.kill(t)
+	hear(func(primary string) bool { return primary != old.Address })
+}
+
+// TestFailoverAfterAStall holds up all Sentinels while the primary is lost for good, as on a busy machine.
+func TestFailoverAfterAStall(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r.join()
+	client, primary := r.client(), r.whole()
+	poll.Until(t, "it takes a key", func() error { return client.Set(t.Context(), "key", "value", 0).Err() })
+	signal := func(s syscall.Signal) {
+		for _, p := range r.watchers {
+			if err := p.Process.Signal(s); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	signal(syscall.SIGSTOP)
+	time.Sleep(2500 * time.Millisecond) // the fault
+	primary.kill(t)
+	signal(syscall.SIGCONT)
+	poll.Until(t, "the replica takes keys", func() error { return client.Set(t.Context(), "key", "value", 0).Err() })
+}
+
 // refusals matches what Redis says if a user may not do something.
 var refusals = regexp.MustCompile("^NOPERM |^ERR DEBUG command not allowed|^ERR The user executing the script can't publish")
 
@@ -293,6 +351,7 @@ func TestReplicatedRights(t *testing.T) {
 		{client, "ACL LIST"}, {client, "CONFIG SET maxmemory 0"}, {client, "CONFIG GET masterauth"}, {client, "PSYNC ? -1"}, {client, "PUBLISH __sentinel__:hello x"},
 		{client, "EVAL redis.call('PUBLISH','__sentinel__:hello','x') 0"},
 		{sentinel, "SENTINEL FAILOVER cache"}, {sentinel, "SENTINEL MASTERS"}, {sentinel, "PUBLISH __sentinel__:hello x"}, {sentinel, "SHUTDOWN"},
+		{sentinel, "SUBSCRIBE +sdown"},
 	} {
 		err := refused.client.Do(t.Context(), words(refused.command)...).Err()
 		if err == nil || !refusals.MatchString(err.Error()) {

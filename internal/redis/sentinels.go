@@ -36,12 +36,17 @@ const (
 	downAfter = "1500"
 	// failoverTimeout is how many milliseconds pass until a failed failover is tried again. Half of it is the limit for a new primary.
 	failoverTimeout = "10000"
+	// tiltPeriod is how many milliseconds a Sentinel only watches after it was held up. Later, it only accepts replicas that were
+	// connected at most ten times downAfter before. So with the default of 30 s, it might never replace a primary that was lost meanwhile.
+	tiltPeriod = "5000"
 )
 
 // hurry makes a Sentinel look more often for silent primaries and new replicas, until it is started again. With the defaults, a new
-// server could not fail over for ten seconds. With many servers, looking for replicas every second would keep a processor busy.
+// server could not fail over for ten seconds. With many servers, the same periods would keep a processor busy, so they grow.
 func hurry(servers int) command {
-	return command{"SENTINEL", "DEBUG", "PING-PERIOD", "500", "INFO-PERIOD", strconv.Itoa(min(max(1000, 50*servers), 10000))}
+	period := func(least, each, most int) string { return strconv.Itoa(min(max(least, each*servers), most)) } // in milliseconds
+	return command{"SENTINEL", "DEBUG", "TILT-PERIOD", tiltPeriod, "PING-PERIOD", period(500, 10, 1000), "INFO-PERIOD", period(1000, 50, 10000),
+		"PUBLISH-PERIOD", period(2000, 30, 3000)} // an old primary stays one for four of these periods
 }
 
 // Watch makes the Sentinels (host:port) watch these servers and no others. It returns the primary of each server on which most
@@ -88,6 +93,9 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 				orders[i] = append(orders[i], []command{{"SENTINEL", "REMOVE", name}})
 			}
 		}
+		if len(masters) == 0 && len(orders[i]) > 0 { // only once, because it then connects to the other Sentinels again
+			orders[i][0] = slices.Concat(login(password), orders[i][0])
+		}
 		if err := instruct(ctx, sentinels[i], password, orders[i]); err != nil {
 			errs = append(errs, fmt.Errorf("tell the Sentinel at %s what to watch: %w", sentinels[i], err))
 		}
@@ -96,7 +104,7 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 }
 
 // instruct sends orders to a Sentinel one by one, for at most a second. It writes its file after each command. If this kept it busy
-// for two seconds, it would replace no primary for the next 30.
+// for two seconds, it would replace no primary during the tiltPeriod.
 func instruct(ctx context.Context, address, password string, orders [][]command) error {
 	c := newClient(address, Manager(password))
 	defer c.Close()
@@ -108,33 +116,9 @@ func instruct(ctx context.Context, address, password string, orders [][]command)
 	return nil
 }
 
-// Primaries returns the primaries (host:port) on which most Sentinels agree, by group. It needs no password, and does not wait for
-// a silent Sentinel if the others agree.
-func Primaries(ctx context.Context, sentinels, groups []string) map[string]string {
-	if len(groups) == 0 {
-		return nil
-	}
-	var questions []command
-	for _, group := range groups {
-		questions = append(questions, command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", group})
-	}
-	answers := make(chan []string, len(sentinels))
-	for _, address := range sentinels {
-		go func() {
-			replies, _ := once(ctx, address, Credentials{User: "default"}, questions...) // a Sentinel that does not respond has no vote
-			answers <- replies
-		}()
-	}
-	out, views := map[string]string{}, make([][]view, len(groups))
-	for left := len(sentinels); left > 0 && len(out) < len(groups); left-- {
-		for i, reply := range <-answers {
-			views[i] = append(views[i], view{primary: strings.Replace(reply, "\n", ":", 1)})
-			if primary := agreed(views[i], len(sentinels)); primary != "" {
-				out[groups[i]] = primary
-			}
-		}
-	}
-	return out
+// login returns the commands that let a Sentinel talk to the others.
+func login(password string) []command {
+	return []command{{"SENTINEL", "CONFIG", "SET", "sentinel-user", managerUser}, {"SENTINEL", "CONFIG", "SET", "sentinel-pass", password}}
 }
 
 // watch returns the commands that make a Sentinel watch a server.
@@ -144,8 +128,6 @@ func watch(name, primary, password string, quorum int) ([]command, error) {
 		return nil, fmt.Errorf("address of the primary of %s: %w", name, err)
 	}
 	return []command{
-		{"SENTINEL", "CONFIG", "SET", "sentinel-user", managerUser},
-		{"SENTINEL", "CONFIG", "SET", "sentinel-pass", password},
 		{"SENTINEL", "MONITOR", name, host, port, strconv.Itoa(quorum)},
 		{"SENTINEL", "SET", name, "auth-user", managerUser, "auth-pass", password, "down-after-milliseconds", downAfter, "failover-timeout", failoverTimeout},
 	}, nil

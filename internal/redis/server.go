@@ -46,6 +46,10 @@ const serverRules = "~* &* +@all -@admin -acl -migrate +client|list +client|kill
 // readConfig is the rule for CONFIG GET. With replicas, this command would show the manager's password.
 const readConfig = "config|get"
 
+// smallServer is the memory in bytes below which a server saves processor time. One with replicas does not: its copies would take
+// longer.
+const smallServer = 32 << 20
+
 func serverText(s api.RedisServer) string {
 	var b strings.Builder
 	add := func(when bool, format string, args ...any) {
@@ -78,6 +82,7 @@ user default reset on %s
 	add(s.Manager != "", "user %[1]s reset on #%[2]s ~* &* +@all\nmasteruser %[1]s", managerUser, s.Manager)
 	add(s.Open, "protected-mode no") // Redis would only let its own machine in
 	add(s.Connections > 0, "maxclients %d", s.Connections)
+	add(s.Memory < smallServer && s.Copies() == 1, "\n# Small servers come in hundreds, so they wake up less often when idle. A timeout may be half a second late.\nhz 2")
 	add(s.Durable, "\n# A confirmed write survives the loss of a machine and of the power.\nappendfsync always")
 	add(s.Durable && s.Copies() > 1, "min-replicas-to-write 1")
 	add(s.Copies() > 1, "\n# It starts as a replica of nothing. `devctld join` gives it its place, and lets it take over when it has all data.\n"+
@@ -87,7 +92,7 @@ user default reset on %s
 
 // resizable matches what depends on a server's memory and replicas: in its configuration, its JoinFile and its unit. It also
 // matches podman's own settings, which can wait for the next start.
-var resizable = regexp.MustCompile(`(?m)^((#|maxmemory |masterauth |min-replicas-to-write |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=).*)?\n` +
+var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |masterauth |min-replicas-to-write |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=).*)?\n` +
 	`| \+config\|get|"server":"[^"]*"`)
 
 // Resizes reports whether a running copy of a server can get the new version of its file without a restart.
@@ -102,13 +107,13 @@ func Resize(ctx context.Context, config, join api.File) error {
 	if err := json.Unmarshal([]byte(join.Content), &c); err != nil {
 		return fmt.Errorf("decode %s: %w", join.Path, err)
 	}
-	settings := map[string]string{"min-replicas-to-write": "0"}
+	settings := map[string]string{"hz": "10", "min-replicas-to-write": "0"}
 	for line := range strings.Lines(config.Content) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		settings[name] = value
 	}
 	set := command{"CONFIG", "SET"}
-	for _, name := range []string{"maxmemory", "masterauth", "min-replicas-to-write"} {
+	for _, name := range []string{"hz", "maxmemory", "masterauth", "min-replicas-to-write"} {
 		set = append(set, name, settings[name])
 	}
 	alone, steps := settings["replicaof"] == "", []command{{"ACL", "SETUSER", "default", "-" + readConfig}, set}
@@ -141,7 +146,7 @@ func At(file api.File, address string) api.File {
 //
 // Anybody may ask a Sentinel for a primary. So load balancers need no password.
 func SentinelFiles(manager string) (files, dirs []api.File) {
-	users := "user default reset on nopass +ping +sentinel|get-master-addr-by-name\n" +
+	users := "user default reset on nopass +ping +sentinel|get-master-addr-by-name +subscribe &" + switchChannel + "\n" +
 		"user " + managerUser + " reset on #" + manager + " ~* &* +@all\n"
 	return []api.File{{Path: path.Join(api.ServicesDir, "sentinel.service", "users.acl"), Mode: 0o400, UID: UID, GID: GID, Content: users}},
 		[]api.File{{Path: path.Join(api.DataDir, "sentinel"), Mode: 0o700, UID: UID, GID: GID}}

@@ -5,22 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"sync"
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
 
-const (
-	followPause = 250 * time.Millisecond // between two questions to the Sentinels
-	leadPause   = time.Second            // between two checks of the slots, which a restart of HAProxy resets
-)
+// leadPause is the time between two checks of the slots, which a restart of HAProxy resets.
+const leadPause = time.Second
 
 // router leads the ports of the Redis servers on request to their primaries. It needs neither etcd nor the controllers.
 type router struct {
@@ -33,20 +29,17 @@ type router struct {
 // attend follows the Sentinels until ctx ends.
 func (r *router) attend(ctx context.Context, n kind.Node) error {
 	var primaries map[string]string
-	for failing := false; ; {
+	var follower redis.Follower
+	for failing := false; ctx.Err() == nil; {
 		groups, err := r.lead(ctx, primaries)
 		if err != nil && !failing && ctx.Err() == nil {
 			n.Log.Warn("cannot update the ports of Redis servers, retrying", "error", err)
 		}
 		failing = err != nil
 		sentinels, _ := redis.NodeSentinels() // without them, the ports stay as they are
-		for before, led := primaries, time.Now(); maps.Equal(before, primaries) && time.Since(led) < leadPause; {
-			if err := backoff.Sleep(ctx, followPause); err != nil {
-				return err
-			}
-			primaries = redis.Primaries(ctx, sentinels, groups)
-		}
+		primaries = follower.Next(ctx, sentinels, groups, leadPause)
 	}
+	return context.Cause(ctx)
 }
 
 // renews reports whether two versions of a file only differ in a server's size, or in a proxy's routes or Sentinels.
