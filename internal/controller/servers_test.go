@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -126,8 +127,8 @@ func TestRedisServers(t *testing.T) {
 			return nil
 		})
 	}
-	many := 51
-	if _, err := cli.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache-4", Replicas: &many}); err == nil || !strings.Contains(err.Error(), "cannot have 51 replicas, only 0 to 50") {
+	many := 101
+	if _, err := cli.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache-4", Replicas: &many}); err == nil || !strings.Contains(err.Error(), "cannot have 101 replicas, only 0 to 100") {
 		t.Errorf("too many replicas: %v", err)
 	}
 	// A broken server holds up no deployment, and a deployment touches no server.
@@ -310,7 +311,8 @@ func TestMrRedis(t *testing.T) {
 	ask(http.MethodPost, "/v1/CREATE/small/1/1/0", "too little memory")
 	stop()
 	c.control(1, nil)
-	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"CREATING","Capacity":32,`)
+	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"CREATING","Capacity":32,"Master":{"IP":"","Port":"","MemoryCapacity":32,`)
+	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Reason":"`)
 	ask(http.MethodPut, "/v1/UPDATE/Cache_1/Memory/64", "Upgrading the instance")
 	ask(http.MethodPut, "/v1/UPDATE/Cache_1/Memory/0", "cannot be changed: 0 bytes are too little memory")
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Capacity":64,`)
@@ -318,6 +320,40 @@ func TestMrRedis(t *testing.T) {
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"DELETED"`)
 	ask(http.MethodGet, "/v1/STATUS", "[]")
 	ask(http.MethodPost, "/v1/CREATE/Cache_1/32/1/0", "re-creating itRequest Accepted")
+
+	all, err := c.admin().RedisServers(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.admin().DeleteRedis(t.Context(), all[len(all)-1].Name); err != nil { // as `devctl redis delete` does
+		t.Fatal(err)
+	}
+	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"DELETED"`)
+
+	// No body and no client that hangs up keeps an instance from being created. Each request is sent once.
+	for name, rest := range map[string]string{
+		"none":    "Content-Length: 0\r\n\r\n",
+		"broken":  "Content-Type: application/json\r\nContent-Length: 1\r\n\r\n{",
+		"form":    "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: 18\r\n\r\n{\"Distribution\":2}",
+		"unknown": "Content-Type: application/json\r\nContent-Length: 7\r\n\r\n{\"a\":1}",
+		"chunked": "Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n",
+	} {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(c.mrRedis, "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = io.WriteString(conn, "POST /v1/CREATE/"+name+"/32/1/0 HTTP/1.1\r\nHost: mr-redis\r\n"+rest)
+		if err := errors.Join(err, conn.Close()); err != nil {
+			t.Fatal(err)
+		}
+		poll.Until(t, name+" exists", func() error {
+			all, err := c.admin().RedisServers(t.Context(), "")
+			if !slices.ContainsFunc(all, func(one api.RedisServerStatus) bool { return one.Instance == name }) {
+				return fmt.Errorf("there are %+v: %w", all, err)
+			}
+			return nil
+		})
+	}
 }
 
 // TestRoomIsGivenOnce lets three controllers store many servers at once. Exactly those that fit must be accepted.

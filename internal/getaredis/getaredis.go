@@ -12,6 +12,7 @@ import (
 	"html/template"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 )
 
@@ -80,10 +81,16 @@ var page = template.Must(template.New("page").Parse(text))
 // Handler serves the page at /, and /instance for the page and other programs. callerOf returns who sent a request.
 func Handler(servers Servers, callerOf func(*http.Request) string) http.Handler {
 	mux := http.NewServeMux()
+	var last atomic.Pointer[Limits] // a visitor still gets the page while the stack's database does not answer
 	// on answers 404 while the page is off.
 	on := func(serve func(w http.ResponseWriter, r *http.Request, l Limits) error) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			limits, err := servers.Limits(r.Context())
+			if err == nil {
+				last.Store(limits)
+			} else if limits = last.Load(); limits != nil && r.URL.Path == "/" {
+				err = nil
+			}
 			switch {
 			case err == nil && limits == nil:
 				http.NotFound(w, r)
@@ -105,7 +112,7 @@ func Handler(servers Servers, callerOf func(*http.Request) string) http.Handler 
 	mux.HandleFunc("GET /{$}", on(func(w http.ResponseWriter, r *http.Request, l Limits) error {
 		started, err := servers.Started(r.Context())
 		if err != nil {
-			return err
+			started = -1 // as in the older project
 		}
 		nonce := rand.Text()
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,6 +52,20 @@ func (f *fake) Usage(_ context.Context, port int, password string) (*Usage, erro
 
 func (f *fake) handler() http.Handler {
 	return Handler(f, func(r *http.Request) string { return r.RemoteAddr })
+}
+
+func TestPageWithoutDatabase(t *testing.T) {
+	t.Parallel()
+	f := &fake{}
+	handler := f.handler()
+	for _, want := range []string{">1234 Redis instances started", ">-1 Redis instances started"} {
+		w := httptest.NewRecorder()
+		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("the page has status %d, and must say %q", w.Code, want)
+		}
+		f.err = errors.New("etcd is down")
+	}
 }
 
 func TestAPI(t *testing.T) {

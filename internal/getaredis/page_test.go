@@ -205,8 +205,8 @@ func startRedis(t *testing.T) string {
 	hash := sha256.Sum256([]byte(server.Password))
 	config := redis.Server(api.RedisServer{Name: "test", Memory: 5 << 20, Hash: hex.EncodeToString(hash[:])}, "").Files[0].Content
 	address := fmt.Sprintf("127.90.%d.%d", os.Getpid()>>8&255, os.Getpid()&255)
-	cmd := exec.Command("redis-server", "-", "--port", fmt.Sprint(server.Port), "--maxclients", "5")
-	cmd.Stdin = strings.NewReader(strings.NewReplacer("bind *", "bind "+address, "/var/lib/redis", t.TempDir()).Replace(config))
+	cmd := exec.Command("redis-server", "-", "--bind", address, "--port", fmt.Sprint(server.Port), "--maxclients", "5")
+	cmd.Stdin = strings.NewReader(strings.ReplaceAll(config, "/var/lib/redis", t.TempDir()))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -205,11 +206,11 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 		return ""
 	}
 
-	const kill = "podman kill --signal=KILL $(podman ps --quiet --filter name=queue_redis)"
+	kill := killCopies("queue_redis")
 	docker(t, "exec", machine(first.Node), "sh", "-c", kill)
 	poll.Until(t, "the key is there after a kill", kept)
 	// The other worker has the only copy now.
-	const lose = "for v in $(podman volume ls --quiet | grep ^queue_redis); do rm -r $(podman volume inspect --format {{.Mountpoint}} $v)/appendonlydir; done; "
+	lose := loseData("queue_redis")
 	whole := func() error {
 		if r := s.must(t, "redis", "show", "queue"); strings.Contains(r.stdout, "problem") {
 			return errors.New(r.stdout)
@@ -296,6 +297,7 @@ func oldInstance(t *testing.T, s *stack) {
 	c := redis.NewClient(&redis.Options{Addr: net.JoinHostPort(seen.Master.IP, seen.Master.Port)})
 	defer c.Close()
 	poll.Until(t, "it answers without a password", func() error { return c.Set(t.Context(), "key", "value", 0).Err() })
+	loseOldPrimary(t, s, c)
 	poll.Until(t, "it takes more memory", responds("PUT", base+"/v1/UPDATE/Old_1/Memory/64", 200, "Upgrading the instance"))
 	poll.Until(t, "it takes more replicas", responds("PUT", base+"/v1/UPDATE/Old_1/SLAVES/2", 200, "Upgrading the instance slaves"))
 	poll.Until(t, "it has both", func() error {
@@ -324,6 +326,43 @@ func oldInstance(t *testing.T, s *stack) {
 		t.Errorf("DELETE: %s", resp.Status)
 	}
 	until("DELETED")
+}
+
+// loseOldPrimary kills the primary of the instance Old_1, and deletes its data. The key must still be at the same address.
+func loseOldPrimary(t *testing.T, s *stack, c *redis.Client) {
+	t.Helper()
+	var one api.RedisServerStatus
+	whole := func() error {
+		all, err := s.controllers.RedisServers(t.Context(), "")
+		if err != nil {
+			return err
+		}
+		one = all[slices.IndexFunc(all, func(one api.RedisServerStatus) bool { return one.Instance == "Old_1" })]
+		p := c.Pipeline() // WAIT needs the same connection
+		p.Set(t.Context(), "other", "value", 0)
+		copies := p.Do(t.Context(), "WAIT", 1, 500)
+		if _, err := p.Exec(t.Context()); err != nil || copies.Val() != int64(1) || one.State != api.ServerRunning || one.Problem != "" {
+			return fmt.Errorf("%v replicas confirm a write, and it is %s: %s: %v", copies.Val(), one.State, one.Problem, err)
+		}
+		return nil
+	}
+	st := s.complete(t)
+	poll.Until(t, "its replica has the key", whole)
+	docker(t, "exec", node(t, st, one.Node).ID, "sh", "-c", loseData(one.Service())+killCopies(one.Service()))
+	if value := get(t, c, "key"); value != "value" {
+		t.Errorf("after the loss of its primary, the key has %q", value)
+	}
+	poll.Until(t, "it has a replica again", whole)
+}
+
+// killCopies returns a script that kills the copies of a Redis server on a node.
+func killCopies(service string) string {
+	return "podman kill --signal=KILL $(podman ps --quiet --filter name=" + service + ")"
+}
+
+// loseData returns the start of a script that deletes the data of these copies.
+func loseData(service string) string {
+	return "for v in $(podman volume ls --quiet | grep ^" + service + "); do rm -r $(podman volume inspect --format {{.Mountpoint}} $v)/appendonlydir; done; "
 }
 
 // killLeadingController returns when the next controller leads.

@@ -73,7 +73,9 @@ func TestServices(t *testing.T) {
 				t.Errorf("%s answers %q, want %q: %v", path, text, want, err)
 			}
 		}
-		secure := &http.Client{Transport: &http.Transport{TLSClientConfig: s.trust(t)}}
+		trust := s.trust(t)
+		trust.ServerName = s.status(t).Endpoint.Address // as in the certificate
+		secure := &http.Client{Transport: &http.Transport{TLSClientConfig: trust}}
 		if text, err := fetch(secure, strings.NewReplacer("http:", "https:", ":8080", ":8443").Replace(worker)); err != nil || text != "store-1 \n" {
 			t.Errorf("store answers %q with TLS: %v", text, err)
 		}

@@ -38,7 +38,7 @@ func TestSoakServers(t *testing.T) {
 	for i := range count {
 		b := &bitmap{name: fmt.Sprint("kept-", i)}
 		if i%3 == 0 {
-			b.replicas = 1
+			b.replicas = 1 + i/40
 		}
 		var one api.RedisServerStatus
 		poll.Until(t, "create "+b.name, func() (err error) {
@@ -160,7 +160,7 @@ func (b *bitmap) set(ctx context.Context, i int) error {
 		return err
 	}
 	if n, _ := copies.Int(); n < b.replicas {
-		return errors.New("the replica has not confirmed a write")
+		return errors.New("a replica has not confirmed a write")
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -89,7 +89,7 @@ func seeds(fixed []uint64, length time.Duration) iter.Seq[uint64] {
 // disturb injects the faults of a seed. It returns when the last one is over.
 func (s *stack) disturb(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	faults := chooseFaults(random, s.healthy(t, 8))
+	faults := chooseFaults(random, s.complete(t))
 	var running sync.WaitGroup
 	for _, f := range faults {
 		note(t, "seed %d: after %v %s", seed, f.after, f)

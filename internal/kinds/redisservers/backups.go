@@ -131,7 +131,7 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	case one.Restoring == name:
 		return nil
 	}
-	info, err := s.info(ctx, one.RedisServer)
+	info, err := s.info(ctx, one.RedisServer, patience)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (i instances) All(ctx context.Context) ([]mrredis.Instance, error) {
 		return nil, err
 	}
 	running := slices.DeleteFunc(slices.Clone(s.servers.All), func(one server) bool {
-		return one.Instance == "" || s.serverStatus(one.RedisServer).State != api.ServerRunning
+		return one.Instance == "" || !s.serves(one.RedisServer)
 	})
 	out := make([]mrredis.Instance, len(running))
 	var g errgroup.Group
@@ -79,12 +79,19 @@ func (i instances) All(ctx context.Context) ([]mrredis.Instance, error) {
 	return out, g.Wait()
 }
 
+// serves reports whether a server's primary runs. It may not have the last change yet: for the clients, only a new server is CREATING.
+func (s state) serves(one api.RedisServer) bool {
+	service := one.Service()
+	return !one.Deleted && slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+		return a.Service == service && !a.Once() && a.Instance.Number == max(1, one.Primary) && s.Units[a.Node][a.Unit].Ready()
+	})
+}
+
 // describe returns a server as the clients know it. It asks each of its copies how busy it is.
 func (i instances) describe(ctx context.Context, s state, one server) mrredis.Instance {
-	st := s.serverStatus(one.RedisServer)
 	out := newInstance(one.RedisServer, one.Instance)
-	out.Reason = st.Problem
-	if st.State != api.ServerRunning {
+	out.Reason = s.serverStatus(one.RedisServer).Problem
+	if !s.serves(one.RedisServer) {
 		return out
 	}
 	out.Status = mrredis.Running
@@ -167,10 +174,6 @@ func (i instances) Delete(ctx context.Context, name string) error {
 		if !found {
 			return nil // another request was faster
 		}
-		old := newInstance(one.RedisServer, name)
-		old.Status = mrredis.Deleted
-		all.Gone = append(all.Gone, old)
-		all.Gone = all.Gone[max(0, len(all.Gone)-maxDeleted):]
 		return all.discard(one.Name)
 	})
 }

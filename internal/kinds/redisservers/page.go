@@ -157,7 +157,7 @@ func (v visitors) Usage(ctx context.Context, port int, password string) (*getare
 		return nil, nil
 	}
 	one := s.servers.All[at]
-	info, _ := s.info(ctx, one.RedisServer) // the visitor may use all of its connections
+	info, _ := s.info(ctx, one.RedisServer, 1) // the visitor may use all of its connections
 	used, _ := strconv.ParseInt(info["used_memory"], 10, 64)
 	return &getaredis.Usage{Used: used, Memory: one.Memory, Expires: one.Expires}, nil
 }

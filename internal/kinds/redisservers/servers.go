@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -35,7 +36,7 @@ type List struct {
 	Started  int64    `json:"started"` // from the page, so far
 	All      []server `json:"all"`
 	LastPort int      `json:"lastPort,omitempty"` // that a new server got
-	// Gone are the instances that clients of mr-redis have deleted. They expect to see them.
+	// Gone are the deleted instances of mr-redis. Its clients expect to see them.
 	Gone []mrredis.Instance `json:"gone,omitempty"`
 }
 
@@ -44,7 +45,7 @@ var serverName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$`)
 
 const (
 	minServerMemory = 3 << 20 // an empty Redis takes 1 MiB of it
-	maxReplicas     = 50
+	maxReplicas     = 100     // as in the clients of mr-redis
 )
 
 // Requested returns the Redis servers without their passwords.
@@ -128,7 +129,11 @@ func (one *server) apply(req api.RedisServerRequest) {
 // fit changes a server as requested. It refuses what cannot run in the stack.
 func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
 	if req.Memory != 0 && req.Memory < one.Memory {
-		info, _ := s.info(ctx, one.RedisServer) // without an answer, nothing speaks against it
+		info, err := s.info(ctx, one.RedisServer, patience) // one that does not run uses nothing
+		if isTimeout(err) {
+			return &api.Error{Status: http.StatusConflict, Hint: "Try again when it is less busy.",
+				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
+		}
 		if used, _ := strconv.ParseInt(info["used_memory"], 10, 64); used > req.Memory {
 			return &api.Error{Status: http.StatusConflict, Hint: "Delete keys first, or ask for more memory.",
 				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
@@ -303,6 +308,11 @@ func (all *List) discard(name string) error {
 	if i < 0 {
 		return noServer(name)
 	}
+	if one := all.All[i]; one.Instance != "" && !one.Deleted {
+		old := newInstance(one.RedisServer, one.Instance)
+		old.Status = mrredis.Deleted
+		all.Gone = append(all.Gone[max(0, len(all.Gone)+1-maxDeleted):], old)
+	}
 	all.All[i].Deleted = true
 	return nil
 }
@@ -402,13 +412,25 @@ func (s state) primary(one api.RedisServer) (string, error) {
 	return "", fmt.Errorf("it does not run: %s", s.serverStatus(one).Problem)
 }
 
+// patience is how often a busy server is asked before a decision. Each attempt takes a second.
+const patience = 8
+
 // info returns what a server's primary says about itself.
-func (s state) info(ctx context.Context, one api.RedisServer) (map[string]string, error) {
+func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (map[string]string, error) {
 	address, err := s.primary(one)
 	if err != nil {
 		return nil, err
 	}
-	return redis.Info(ctx, address, redis.Manager(s.manager))
+	for ; ; attempts-- {
+		if info, err := redis.Info(ctx, address, redis.Manager(s.manager)); attempts <= 1 || !isTimeout(err) {
+			return info, err
+		}
+	}
+}
+
+func isTimeout(err error) bool {
+	var slow net.Error
+	return errors.As(err, &slow) && slow.Timeout()
 }
 
 // keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
