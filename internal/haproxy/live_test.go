@@ -171,12 +171,23 @@ func get(t *testing.T, path, user string) (int, string) {
 	return res.StatusCode, string(body)
 }
 
+// listed returns the slots of a running HAProxy.
+func listed(t *testing.T, sock string) (have []slot) {
+	t.Helper()
+	poll.Until(t, "HAProxy lists its servers", func() (err error) {
+		have, err = show(t.Context(), sock)
+		return err
+	})
+	return have
+}
+
 func pid(t *testing.T, sock string) string {
 	t.Helper()
-	info, err := ask(t.Context(), sock, "show info")
-	if err != nil {
-		t.Fatal(err)
-	}
+	var info string
+	poll.Until(t, "HAProxy answers", func() (err error) {
+		info, err = ask(t.Context(), sock, "show info")
+		return err
+	})
 	return regexp.MustCompile(`(?m)^Pid: (\d+)$`).FindString(info)
 }
 
@@ -233,10 +244,7 @@ func TestLive(t *testing.T) {
 			}
 			return nil
 		})
-		have, err := show(t.Context(), sock)
-		if err != nil {
-			t.Fatal(err)
-		}
+		have := listed(t, sock)
 		if changes, err := plan(have, want); err != nil || len(changes) > 0 {
 			t.Errorf("after a reconcile there still is to do: %v, %v", changes, err)
 		}
@@ -390,10 +398,7 @@ func TestEverySlot(t *testing.T) {
 			_, err := Reconcile(t.Context(), sock, want)
 			return err
 		})
-		have, err := show(t.Context(), sock)
-		if err != nil {
-			t.Fatal(err)
-		}
+		have := listed(t, sock)
 		var got []netip.AddrPort
 		for _, s := range have {
 			if s.ready {

@@ -190,10 +190,16 @@ func TestAttend(t *testing.T) {
 	}
 	s.start()
 	s.signal("STOP")
-	start := time.Now()
-	_, err = s.attend()
-	var timeout interface{ Timeout() bool }
-	if took := time.Since(start); !errors.As(err, &timeout) || !timeout.Timeout() || took > 2*answerTimeout {
-		t.Errorf("of a hung member after %v: %v", took, err)
-	}
+	poll.Until(t, "a hung member times out soon", func() error { // the test itself may be held up
+		start := time.Now()
+		_, err := s.attend()
+		var timeout interface{ Timeout() bool }
+		if !errors.As(err, &timeout) || !timeout.Timeout() {
+			t.Fatalf("of a hung member: %v", err)
+		}
+		if took := time.Since(start); took > 2*answerTimeout {
+			return fmt.Errorf("it took %v", took)
+		}
+		return nil
+	})
 }

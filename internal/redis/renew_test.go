@@ -12,6 +12,18 @@ import (
 	"devctl/test/poll"
 )
 
+// answered repeats a call until Redis answers, and returns its refusal.
+func answered(t *testing.T, call func() error) (err error) {
+	t.Helper()
+	poll.Until(t, "Redis answers", func() error {
+		if err = call(); errors.As(err, new(ReplyError)) {
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
 // TestPasswordsChangeWhileClientsWork replaces all passwords of a primary and its replica. No process restarts, and no connection
 // ends.
 func TestPasswordsChangeWhileClientsWork(t *testing.T) {
@@ -42,17 +54,17 @@ func TestPasswordsChangeWhileClientsWork(t *testing.T) {
 			files[i].Content = strings.ReplaceAll(files[i].Content, "${secret:"+api.SecretRedisReplication+"}", valid(api.SecretRedisReplication)[0])
 		}
 		for address := range c.servers {
-			if err := Renew(t.Context(), address, creds, files); err != nil {
+			if err := answered(t, func() error { return Renew(t.Context(), address, creds, files) }); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	accepts := func(s *server, user, password string) bool {
 		t.Helper()
-		_, err := once(t.Context(), s.address, Credentials{user, password}, command{"PING"})
-		if refused := ReplyError(""); err != nil && !errors.As(err, &refused) {
-			t.Fatal(err)
-		}
+		err := answered(t, func() error {
+			_, err := once(t.Context(), s.address, Credentials{user, password}, command{"PING"})
+			return err
+		})
 		return err == nil
 	}
 	check := func(when string, old, new bool) {
@@ -85,7 +97,7 @@ func TestPasswordsChangeWhileClientsWork(t *testing.T) {
 		t.Errorf("the client's connection was %d and is %d: %v", id, again, err)
 	}
 	refused := ReplyError("")
-	if err := Renew(t.Context(), primary.address, adminCreds, nil); !errors.As(err, &refused) {
+	if err := answered(t, func() error { return Renew(t.Context(), primary.address, adminCreds, nil) }); !errors.As(err, &refused) {
 		t.Errorf("with the old password: %v", err)
 	}
 
@@ -154,7 +166,7 @@ func TestClientsLearnTheEndpoint(t *testing.T) {
 	c.spec.Endpoint = endpoint
 	for _, m := range c.members {
 		files, _ := Files(c.spec, m.Shard, api.Identity{Name: m.Node, Address: strings.Split(m.Address, ":")[0]}, nil)
-		if err := Renew(t.Context(), m.Address, adminCreds, files[:1]); err != nil {
+		if err := answered(t, func() error { return Renew(t.Context(), m.Address, adminCreds, files[:1]) }); err != nil {
 			t.Fatal(err)
 		}
 		c.reconcile()

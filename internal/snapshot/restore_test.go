@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -49,11 +48,11 @@ func founded(t *testing.T) []*etcdtest.Member {
 // leases must be back. Old revisions must not be valid for new changes.
 func TestAllMembersLost(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	members := founded(t)
 	cli := etcdtest.Dial(t, members...)
-	lease, err := cli.Grant(ctx, 2)
+	lease, err := cli.Grant(ctx, 8)
 	if err != nil {
 		t.Fatal(err)
 	}

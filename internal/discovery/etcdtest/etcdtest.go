@@ -261,7 +261,11 @@ func freeAddress(t testing.TB) string {
 		ports.next = (ports.next + 1) % portSpan
 		if l, err := net.Listen("tcp", address); err == nil {
 			_ = l.Close()
-			return address
+			// The port is free until etcd runs. So the tests of other packages must see that it is taken.
+			if claim, err := net.Listen("unix", "@devctl-etcdtest-"+address); err == nil {
+				t.Cleanup(func() { _ = claim.Close() })
+				return address
+			}
 		}
 	}
 	t.Fatal("no free port")
