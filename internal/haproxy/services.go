@@ -43,6 +43,11 @@ const balanceRequests = `    mode http
     http-request disable-l7-retry unless { method GET HEAD OPTIONS }
 `
 
+// CertificateFile returns the file with the certificate of a service's published ports, and its key.
+func CertificateFile(service string) string {
+	return path.Join(path.Dir(ServicesConfig), service+"-tls.pem")
+}
+
 // servicesCertificate is the file with the certificate for clients and its key.
 const servicesCertificate = api.ServicesDir + "/services-proxy.service/endpoint.pem"
 
@@ -98,7 +103,7 @@ defaults
 		}
 		own := ""
 		if l.Certificate != "" {
-			file := api.File{Path: path.Join(path.Dir(ServicesConfig), l.Service+"-tls.pem"), Mode: 0o400, Content: l.Certificate}
+			file := api.File{Path: CertificateFile(l.Service), Mode: 0o400, Content: l.Certificate}
 			own = " ssl crt " + file.Path
 			if l.HTTP {
 				own += " alpn h2,http/1.1"

@@ -340,6 +340,21 @@ func TestRenameKeepsTLS(t *testing.T) {
 	}
 }
 
+// TestRemovalKeepsTLS checks that a published port stays encrypted until the last instance of a removed service has ended.
+func TestRemovalKeepsTLS(t *testing.T) {
+	t.Parallel()
+	d := running(1, service("shop", 1, 443), service("web", 1, 80))
+	d.Services[0].Certificate = api.EndpointCertificate
+	current := apply(nil, Assignments(d, nil))
+	d.Services = d.Services[1:]
+	puts := slices.DeleteFunc(Assignments(d, current), func(op Operation) bool { return op.Kind == Delete })
+	for _, a := range apply(current, puts) {
+		if a.Service == api.ServiceProxy && !strings.Contains(a.Files[0].Content, "bind :443 ssl crt ") {
+			t.Errorf("the proxy has the configuration:\n%s", a.Files[0].Content)
+		}
+	}
+}
+
 // TestVolumesStayTogether has a task that needs the volumes of two other services.
 func TestVolumesStayTogether(t *testing.T) {
 	t.Parallel()

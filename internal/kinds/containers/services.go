@@ -121,10 +121,24 @@ func leaving(d api.Deployment, wanted []instance, current []api.Assignment) []in
 		ports, found := stays[[2]string{a.Node, a.Unit}]
 		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
 		if !found || len(lost) > 0 {
-			out = append(out, instance{service: api.Service{Name: a.Service, Ports: lost}, number: a.Instance.Number, node: d.Nodes[at], reach: *a.Instance})
+			service := api.Service{Name: a.Service, Ports: lost, Certificate: certificate(a.Service, current)}
+			out = append(out, instance{service: service, number: a.Instance.Number, node: d.Nodes[at], reach: *a.Instance})
 		}
 	}
 	return out
+}
+
+// certificate returns the one that the proxies have for a service, or "" if they have none.
+func certificate(service string, current []api.Assignment) string {
+	for _, a := range current {
+		if a.Service != api.ServiceProxy {
+			continue
+		}
+		if at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == haproxy.CertificateFile(service) }); at >= 0 {
+			return a.Files[at].Content
+		}
+	}
+	return ""
 }
 
 // listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
@@ -141,7 +155,7 @@ func listeners(all []instance) []haproxy.Listener {
 				out = append(out, haproxy.Listener{Service: i.service.Name, Address: i.reach.Address, Port: port.Target})
 			}
 			l := &out[at]
-			l.HTTP, l.Certificate = l.HTTP || port.HTTP, cmp.Or(l.Certificate, i.service.Certificate) // an instance that leaves has none
+			l.HTTP, l.Certificate = l.HTTP || port.HTTP, cmp.Or(l.Certificate, i.service.Certificate)
 			if !slices.Contains(l.Instances, server) {
 				l.Instances = append(l.Instances, server)
 			}
