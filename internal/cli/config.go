@@ -60,12 +60,9 @@ value and what is valid. If there are problems, the exit code is 2.`,
 }
 
 func checkStack(d *deps) error {
-	project, spec, err := d.project()
+	spec, err := d.checkedSpec()
 	if err != nil {
 		return err
-	}
-	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
-		return &stacks.SpecError{Problems: overlaps}
 	}
 	if _, err := d.services().Load(spec, &compose.Vault{}); err != nil {
 		return err

@@ -128,6 +128,18 @@ func (d *deps) project() (*stacks.Project, *stacks.Spec, error) {
 	return d.files()
 }
 
+// checkedSpec returns the spec of a stack that is about to be created. Other stacks must leave room for its addresses.
+func (d *deps) checkedSpec() (*stacks.Spec, error) {
+	project, spec, err := d.project()
+	if err != nil {
+		return nil, err
+	}
+	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
+		return nil, &stacks.SpecError{Problems: overlaps}
+	}
+	return spec, nil
+}
+
 // files is project for commands that do not need the stack's state.
 func (d *deps) files() (*stacks.Project, *stacks.Spec, error) {
 	project, err := stacks.FindProject(d.global.dir)

@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
+	"devctl/internal/compose"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -126,12 +127,12 @@ func runPreview(ctx context.Context, d *deps, opts previewOptions) error {
 
 // runOfflinePreview is runPreview without the cloud and the controllers.
 func runOfflinePreview(ctx context.Context, d *deps, opts previewOptions) error {
-	project, spec, err := d.project()
+	spec, err := d.checkedSpec()
 	if err != nil {
 		return err
 	}
-	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
-		return &stacks.SpecError{Problems: overlaps}
+	if err := compose.Check(spec, d.environ()); err != nil {
+		return err
 	}
 	base, err := baseSpec(opts.against, spec.Stack)
 	if err != nil {

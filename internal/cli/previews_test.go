@@ -311,6 +311,10 @@ func TestPreviewAgainst(t *testing.T) {
 		}
 	}
 
+	broken := paperWorld(t, "prod", text+"  devctl:services: [team.yaml]\n", home)
+	broken.write("stacks/team.yaml", "services: {web: {image: web, nmae: x}}")
+	broken.run("-s", "prod", "preview", "--against", base.dir).want(t, 2, "team.yaml:1", "nmae")
+
 	empty := newWorld(t)
 	r = w.run("-s", "prod", "preview", "--against", empty.dir).want(t, 0)
 	said = strings.Join(strings.Fields(r.out), " ")

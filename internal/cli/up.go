@@ -223,12 +223,9 @@ func provision(ctx context.Context, d *deps, show *progress.Display, update ops.
 // preflight loads the spec and checks everything that it can check before the first change. It reports all problems at
 // once.
 func preflight(ctx context.Context, d *deps) (*stacks.Spec, error) {
-	project, spec, err := d.project()
+	spec, err := d.checkedSpec()
 	if err != nil {
 		return nil, err
-	}
-	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
-		return nil, &stacks.SpecError{Problems: overlaps}
 	}
 	var problems []error
 	var unreadable error

@@ -5,8 +5,10 @@ package compose
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -45,11 +47,28 @@ type Service struct {
 // in the folder of the first one sets variables that env does not. If the files contain mistakes, the error is a *stacks.SpecError
 // with all of them. The vault gets the secrets.
 func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
+	return newReader(env, vault).load(spec)
+}
+
+// Check returns the mistakes that the files have on any machine. If this one lacks a variable or a secret's file, as in the checks of a
+// pull request, it cannot know them and returns nil.
+func Check(spec *stacks.Spec, env []string) error {
+	l := newReader(env, &Vault{Offline: true})
+	if _, err := l.load(spec); !l.lacks {
+		return err
+	}
+	return nil
+}
+
+func newReader(env []string, vault *Vault) *reader {
+	return &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, vault: vault}
+}
+
+func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	stack, files := spec.Stack, spec.ComposeFiles()
 	if len(files) == 0 {
 		return nil, nil
 	}
-	l := &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, vault: vault}
 	var details types.ConfigDetails
 	for _, name := range files {
 		content, err := os.ReadFile(name)
@@ -83,6 +102,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 		l.project, err = project.WithServicesEnvironmentResolved(true)
 	}
 	if err != nil {
+		l.lacks = l.lacks || errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*template.MissingRequiredError))
 		l.invalid(err)
 		return nil, l.err()
 	}
@@ -98,7 +118,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
-	return out, vault.failed
+	return out, l.vault.failed
 }
 
 // reader collects the problems of all files.
@@ -112,6 +132,7 @@ type reader struct {
 	vault     *Vault
 	egress    []string // of services without their own
 	problems  []stacks.Problem
+	lacks     bool // a variable or a file is missing on this machine
 }
 
 // environment adds the variables of a .env file, if there is one.
@@ -140,6 +161,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 	replace := func(part string, lookup template.Mapping, cfg *template.Config) (string, error) {
 		if match := plain.FindStringSubmatch(part); match != nil {
 			if _, set := lookup(match[1] + match[2]); !set {
+				l.lacks = true
 				l.unset(text, match[1]+match[2])
 			}
 		}
@@ -324,6 +346,7 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 	case object.File != "":
 		text, err := os.ReadFile(object.File)
 		if err != nil {
+			l.lacks = true
 			l.report(path, "names %s, which cannot be read: %s", source, err)
 			return "", false
 		}
@@ -331,6 +354,7 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 	case object.Environment != "":
 		value, set := l.env[object.Environment]
 		if !set {
+			l.lacks = true
 			l.report(path, "names %s, but the variable %s is not set", source, object.Environment)
 			return "", false
 		}

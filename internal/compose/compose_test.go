@@ -49,6 +49,26 @@ func team(files []string) *stacks.Spec {
 	}
 }
 
+// TestCheck tells mistakes from what only this machine lacks.
+func TestCheck(t *testing.T) {
+	t.Parallel()
+	for text, mistake := range map[string]bool{
+		"services: {web: {image: web}}":                                                 false,
+		"services: {web: {image: web, nmae: x}}":                                        true,
+		"services: {web: {image: web, depends_on: [db]}}":                               true,
+		"services: {web: {image: web, ports: ['7010:80']}}":                             true,
+		"services: {web: {image: $IMAGE}}":                                              false,
+		"services: {web: {image: '${IMAGE:?}'}}":                                        false,
+		"services: {web: {image: web, env_file: absent}}":                               false,
+		"services: {web: {image: web, secrets: [a]}}\nsecrets: {a: {file: absent}}":     false,
+		"services: {web: {image: web, secrets: [a]}}\nsecrets: {a: {environment: KEY}}": false,
+	} {
+		if err := Check(team(files(t, map[string]string{"team.yaml": text})), nil); (err != nil) != mistake {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestLoad(t *testing.T) {
 	t.Parallel()
 	paths := files(t, map[string]string{
