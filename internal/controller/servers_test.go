@@ -385,6 +385,21 @@ func TestRoomIsGivenOnce(t *testing.T) {
 	}
 }
 
+// TestReplicasStayWithoutAPrimary checks that replicas stay while they may have the only data.
+func TestReplicasStayWithoutAPrimary(t *testing.T) {
+	t.Parallel()
+	s := wholeState()
+	s.values = kind.Values{}
+	if err := redisservers.Key.Decode(s.values, []byte(`{"all": [{"name": "cache", "memory": 16777216, "replicas": 1, "primary": 1}]}`)); err != nil {
+		t.Fatal(err)
+	}
+	k := s.serversKeeper(func(context.Context, string, func([]byte) ([]byte, error)) error { return nil })
+	err := askKeeper(k, http.MethodPut, api.RedisServerRequest{Name: "cache", Replicas: new(int)}, new(any))
+	if err == nil || !strings.Contains(err.Error(), "cache has no primary now") {
+		t.Errorf("removing the replica: %v", err)
+	}
+}
+
 // serversKeeper returns the keeper of the servers, on a controller that always sees this state.
 func (s state) serversKeeper(store kind.Store) kind.Keeper {
 	s.secrets = map[string]string{api.SecretServers: "secret"}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -186,12 +187,8 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 // holder returns the address of another copy that has data, or "" if all others are empty. Copies that have just started may not take
 // over, and an empty primary cannot complete them. If there are no others, it lets them.
 func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, error) {
-	others, err := replicasOf(ctx, sentinels, c.Password, c.Server)
-	if err != nil {
-		return "", err
-	}
-	var started []string
-	var unknown error
+	others, unknown := replicasOf(ctx, sentinels, c.Password, c.Server)
+	var complete, started []string
 	for _, address := range slices.DeleteFunc(others, func(address string) bool { return address == c.Address }) {
 		switch info, err := Info(ctx, address, Manager(c.Password)); {
 		case err != nil:
@@ -201,8 +198,14 @@ func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, err
 		case HasKeys(info) && info["slave_priority"] == "0":
 			started = append(started, address)
 		case HasKeys(info):
-			return address, nil
+			if err := c.relink(ctx, address, info); err != nil {
+				return "", err
+			}
+			complete = append(complete, address)
 		}
+	}
+	if len(complete) > 0 {
+		return complete[0], nil
 	}
 	if unknown != nil || len(started) == 0 {
 		return "", unknown
@@ -213,6 +216,19 @@ func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, err
 		}
 	}
 	return started[0], nil
+}
+
+// staleLink is after how many seconds without its primary the Sentinels may think that a replica is too old to take over.
+const staleLink = 10
+
+// relink makes such a replica forget how long it has been alone. Its data is still better than none. info is what it says about itself.
+func (c ServerCopy) relink(ctx context.Context, address string, info map[string]string) error {
+	if seconds, _ := strconv.Atoi(info["master_link_down_since_seconds"]); seconds <= staleLink {
+		return nil
+	}
+	_, err := once(ctx, address, Manager(c.Password), command{"MULTI"}, command{"REPLICAOF", "NO", "ONE"},
+		command{"REPLICAOF", info["master_host"], info["master_port"]}, command{"EXEC"})
+	return err
 }
 
 var mayTakeOver = command{"CONFIG", "SET", "replica-priority", "100"}

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -301,18 +302,46 @@ func TestFailoverAfterAStall(t *testing.T) {
 	r.join()
 	client, primary := r.client(), r.whole()
 	poll.Until(t, "it takes a key", func() error { return client.Set(t.Context(), "key", "value", 0).Err() })
-	signal := func(s syscall.Signal) {
-		for _, p := range r.watchers {
-			if err := p.Process.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	signal(syscall.SIGSTOP)
+	r.signalSentinels(syscall.SIGSTOP)
 	time.Sleep(2500 * time.Millisecond) // the fault
 	primary.kill(t)
-	signal(syscall.SIGCONT)
+	r.signalSentinels(syscall.SIGCONT)
 	poll.Until(t, "the replica takes keys", func() error { return client.Set(t.Context(), "key", "value", 0).Err() })
+}
+
+// TestEmptyPrimaryReturnsLate loses a primary with its data while no Sentinel runs. When all are back, the Sentinels find the replica
+// too old. It must take over anyway.
+func TestEmptyPrimaryReturnsLate(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r.join()
+	client, primary := r.client(), r.whole()
+	replica := r.copies[1-slices.Index(r.copies, primary)]
+	poll.Until(t, "the replica has a key", func() error {
+		_, err := once(t.Context(), replica.Address, Manager(managerPassword), command{"GET", "key"})
+		return errors.Join(err, client.Set(t.Context(), "key", "value", 0).Err())
+	})
+	r.signalSentinels(syscall.SIGSTOP)
+	primary.kill(t)
+	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(16 * time.Second) // the fault: more than ten times downAfter
+	r.signalSentinels(syscall.SIGCONT)
+	primary.start(t)
+	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
+	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
+		t.Errorf("the key has %q: %v", got, err)
+	}
+}
+
+func (r *replicated) signalSentinels(s syscall.Signal) {
+	r.t.Helper()
+	for _, p := range r.watchers {
+		if err := p.Process.Signal(s); err != nil {
+			r.t.Fatal(err)
+		}
+	}
 }
 
 // refusals matches what Redis says if a user may not do something.

@@ -139,6 +139,12 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
 		}
 	}
+	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
+		if info, _ := s.info(ctx, one.RedisServer, patience); info["role"] != "master" {
+			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
+				Message: fmt.Sprintf("Redis server %s has no primary now, so only a replica may have its data", one.Name)}
+		}
+	}
 	one.apply(req)
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
