@@ -64,8 +64,8 @@ func (s Servers) listener() string {
     use-server port%[dst_port] if TRUE
     default-server weight 0
     no option redispatch
-    timeout connect 100ms
-    retries 100
+    timeout connect 200ms
+    retries 25
 `)
 	return b.String()
 }
