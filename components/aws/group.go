@@ -176,8 +176,8 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		// A new network requires a new interface. AWS does not delete the old one while a machine uses it, and does not
 		// stop a group's machine because of a change. Therefore delete the group with its machine first.
 		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.DeleteBeforeReplace(true),
-		// An interrupted run may have replaced only the interface. The machine is then still in the old zone.
-		pulumi.ReplaceOnChanges([]string{"availabilityZones"}),
+		// An interrupted run may have replaced only the interface. The machine is then still in the old zone or network.
+		pulumi.ReplaceOnChanges([]string{"availabilityZones"}), pulumi.ReplacementTrigger(pulumi.String(node.Address)),
 	)
 	return address, err
 }

@@ -250,7 +250,7 @@ func TestAWSUnsaved(t *testing.T) {
 	}
 
 	v = v.edit(t, "10.10.", "10.11.")
-	s.losesReplacements(v, []string{"Route internet", "NetworkInterface data-1", "Group data-1"},
+	s.losesReplacements(v, []string{"Route internet", "NetworkInterface data-1", "Group data-1", "Group main-1"},
 		"InternetGateway", "NetworkInterface", "Route", "RouteTable", "RouteTableAssociation", "SecurityGroup", "Subnet", "SubnetCidrReservation",
 		"Volume", "Vpc", "VpcEndpoint")
 
