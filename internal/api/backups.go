@@ -77,8 +77,7 @@ type RestoreRequest struct {
 	Backup string `json:"backup"` // name of the backup
 }
 
-// Backup starts a backup and returns the task. If a backup is already in progress, it returns that one. Status shows
-// the progress.
+// Backup starts a backup and returns the task. The backup has all writes from before the call. Status shows the progress.
 func (c *Client) Backup(ctx context.Context) (BackupTask, error) {
 	var out BackupTask
 	err := c.call(ctx, http.MethodPost, PathBackup, struct{}{}, &out)

@@ -67,6 +67,15 @@ type brittle struct {
 	backup.Dir
 	broken atomic.Bool
 	opened atomic.Int32
+	// beforeFinish, if set, runs once when all files of a backup are written.
+	beforeFinish atomic.Pointer[func()]
+}
+
+func (b *brittle) Finish(ctx context.Context, info backup.Info) error {
+	if run := b.beforeFinish.Swap(nil); run != nil {
+		(*run)()
+	}
+	return b.Dir.Finish(ctx, info)
 }
 
 func (b *brittle) Open(ctx context.Context, info backup.Info, shard int) (io.ReadCloser, error) {
@@ -306,6 +315,30 @@ func TestBackups(t *testing.T) {
 
 	if _, err := cli.Restore(t.Context(), api.RestoreRequest{Backup: "../../etc"}); err == nil || !strings.Contains(err.Error(), `there is no backup "../../etc"`) {
 		t.Errorf("a restore of no backup gives %v", err)
+	}
+
+	// A backup has all earlier writes, also if another one has just copied the shard.
+	copied, proceed := make(chan struct{}), make(chan struct{})
+	store.beforeFinish.Store(new(func() {
+		close(copied)
+		select {
+		case <-proceed:
+		case <-t.Context().Done():
+		}
+	}))
+	if _, err := cli.Backup(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	<-copied
+	if err := data.Set(t.Context(), "late", "", 0).Err(); err != nil {
+		t.Fatal(err)
+	}
+	if task, err = cli.Backup(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	close(proceed)
+	if b := taken(task.Backup); b.Backup.Keys != keys+1 || b.Last.Name != task.Backup {
+		t.Errorf("the second backup is %+v, and the last one %+v; want %d keys", b.Backup, b.Last, keys+1)
 	}
 }
 

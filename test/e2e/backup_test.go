@@ -30,7 +30,7 @@ func TestBackup(t *testing.T) {
 	s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 256MiB")
 	s.must(t, "up", "--yes")
 	docker(t, "kill", "devctl-"+s.name+"-backup-store") // the supervisor starts it again
-	c := s.client(t, patient)
+	c := s.strict(t)
 	started := time.Now()
 	inPortions(t, c, total, writeKey)
 	note(t, "wrote %d keys in %v", total, time.Since(started).Round(time.Second))
@@ -40,9 +40,12 @@ func TestBackup(t *testing.T) {
 	note(t, "backup create took %v", r.took.Round(time.Millisecond))
 	list := s.must(t, "backup", "list").stdout
 	note(t, "backup list:\n%s", list)
-	if b := s.status(t).Backups; b.Last == nil || b.Last.Keys != int64(total) || b.Last.Time.Before(started) {
-		t.Errorf("the status has the backups %+v", b)
-	}
+	s.waitStatus(t, "the status has the new backup", func(st api.Status) error {
+		if last := st.Backups.Last; last == nil || last.Keys != int64(total) || last.Time.Before(started) {
+			return fmt.Errorf("it has %+v", last)
+		}
+		return nil
+	})
 	// Root on a main node deletes all that it can find of the backups.
 	docker(t, "exec", node(t, s.complete(t), "main-1").ID, "sh", "-c", `mount -o remount,bind,rw "$0" && rm -r "$0"/*`, path.Dir(api.BackupsSocket))
 	r = s.must(t, "destroy", "--yes")
@@ -52,7 +55,12 @@ func TestBackup(t *testing.T) {
 	if want := "docker volume rm devctl-e2ebackup-backups"; !strings.Contains(r.stderr, want) {
 		t.Errorf("destroy does not say %q:\n%s", want, r.stderr)
 	}
-	if after := s.must(t, "backup", "list").stdout; strings.Fields(after)[6] != strings.Fields(list)[6] {
+	latest := func(table string) string { // its name
+		_, rows, _ := strings.Cut(table, "\n")
+		name, _, _ := strings.Cut(rows, " ")
+		return name
+	}
+	if after := s.must(t, "backup", "list").stdout; latest(after) != latest(list) {
 		t.Errorf("without the stack the backups are\n%s", after)
 	}
 
@@ -61,7 +69,7 @@ func TestBackup(t *testing.T) {
 	s.must(t, "up", "--yes")
 	r = s.must(t, "backup", "restore", "--latest")
 	note(t, "backup restore took %v", r.took.Round(time.Millisecond))
-	c = s.client(t, patient)
+	c = s.strict(t)
 	for i, after := range digests(t, c, total) {
 		if after != before[i] {
 			t.Errorf("of the keys from %d to %d, some are not as they were", i*portion, (i+1)*portion-1)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 
 	"devctl/internal/api"
@@ -169,7 +170,7 @@ func (l *leader) saveOrRestore(ctx context.Context) error {
 		if err == nil {
 			l.Log.Info("backup is complete", "name", task.Backup, "keys", info.Keys(), "bytes", info.Size())
 		}
-		return l.note(ctx, func(b *api.BackupStatus) { l.concludeBackup(b, info, now, err) })
+		return l.note(ctx, func(b *api.BackupStatus) { l.concludeBackup(b, task.Backup, info, now, err) })
 	case restoreBackup:
 		task := *s.backups.Restore
 		err := l.restore(ctx, s, task)
@@ -234,17 +235,23 @@ func (l *leader) conclude(t *api.BackupTask, err error) {
 	}
 }
 
-// concludeBackup records how an attempt to take a backup ended.
-func (l *leader) concludeBackup(b *api.BackupStatus, info backup.Info, now time.Time, err error) {
-	l.conclude(b.Backup, err)
-	switch {
-	case err == nil:
-		b.Checked, b.Backup.Keys, b.Backup.Missing, b.BackupProblem = now, info.Keys(), info.Lacks(), info.Lacks()
+// concludeBackup records how an attempt to take the named backup ended. A task that has replaced it meanwhile still has to run.
+func (l *leader) concludeBackup(b *api.BackupStatus, name string, info backup.Info, now time.Time, err error) {
+	if err == nil {
+		b.Checked, b.BackupProblem = now, info.Lacks()
 		if len(info.Files()) > 0 {
 			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size()}
 		}
+	}
+	if b.Backup == nil || b.Backup.Backup != name {
+		return
+	}
+	l.conclude(b.Backup, err)
+	switch {
+	case err == nil:
+		b.Backup.Keys, b.Backup.Missing = info.Keys(), info.Lacks()
 	case !b.Backup.Running():
-		b.BackupProblem = fmt.Sprintf("backup %s failed: %s", b.Backup.Backup, err)
+		b.BackupProblem = fmt.Sprintf("backup %s failed: %s", name, err)
 	}
 }
 
@@ -300,7 +307,11 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 		return backup.Info{}, err
 	}
 	info, err := backup.Take(ctx, sourceOf(l.Controller), store, task.Backup, func(done int64) error {
-		return l.note(ctx, func(b *api.BackupStatus) { b.Backup.Keys, b.Backup.Of = done, keys })
+		return l.note(ctx, func(b *api.BackupStatus) {
+			if b.Backup != nil && b.Backup.Backup == task.Backup {
+				b.Backup.Keys, b.Backup.Of = done, keys
+			}
+		})
 	})
 	if errors.Is(err, backup.ErrEmpty) {
 		return backup.Info{}, nil
@@ -345,14 +356,25 @@ func (r shardSource) Open(ctx context.Context, shard int) (io.ReadCloser, error)
 	if err != nil {
 		return nil, err
 	}
-	return redis.Copy(ctx, source(shards[shard]), redis.Credentials{User: api.RedisUserReplication, Password: password})
+	admin, err := rediscluster.Admin(ctx, r.Controller)
+	if err != nil {
+		return nil, err
+	}
+	address := source(shards[shard], func(address string) (map[string]string, error) { return redis.Info(ctx, address, admin) })
+	return redis.Copy(ctx, address, redis.Credentials{User: api.RedisUserReplication, Password: password})
 }
 
-// source returns the address of the member to copy a shard from. It prefers a replica in sync, so that the primary does
-// not slow down. If there is none, it returns the primary, whose data then has no other copy.
-func source(shard api.ShardStatus) string {
+// source returns the address of the member to copy a shard from. It prefers a replica that has all writes so far, so that the
+// primary does not slow down. If there is none, it returns the primary. info returns what a member says about itself.
+func source(shard api.ShardStatus, info func(address string) (map[string]string, error)) string {
+	offset := func(address string) int64 {
+		fields, _ := info(address) // one that does not respond has 0
+		n, _ := strconv.ParseInt(fields["master_repl_offset"], 10, 64)
+		return n
+	}
+	written := offset(shard.Primary.Address)
 	for _, r := range shard.Replicas {
-		if r.InSync {
+		if r.InSync && offset(r.Address) >= written {
 			return r.Address
 		}
 	}

@@ -112,17 +112,17 @@ func TestFailedBackup(t *testing.T) {
 	t.Parallel()
 	l := &leader{Leader: kind.Leader{Now: time.Now}}
 	b := api.BackupStatus{Backup: &api.BackupTask{Backup: "B", Begun: noon}}
-	l.concludeBackup(&b, backup.Info{}, noon, errors.New("a primary is away"))
+	l.concludeBackup(&b, "B", backup.Info{}, noon, errors.New("a primary is away"))
 	if b.BackupProblem != "" || !b.Backup.Running() {
 		t.Errorf("after the first attempt the problem is %q, the task %+v", b.BackupProblem, b.Backup)
 	}
-	l.concludeBackup(&b, backup.Info{}, noon, final{errors.New("no room")})
+	l.concludeBackup(&b, "B", backup.Info{}, noon, final{errors.New("no room")})
 	b.Backup = &api.BackupTask{Backup: "C", Begun: noon.Add(time.Hour)}
-	l.concludeBackup(&b, backup.Info{}, noon, errors.New("a primary is away"))
+	l.concludeBackup(&b, "C", backup.Info{}, noon, errors.New("a primary is away"))
 	if b.BackupProblem != "backup B failed: no room" {
 		t.Errorf("while it tries again the problem is %q", b.BackupProblem)
 	}
-	l.concludeBackup(&b, backup.Info{}, noon, nil)
+	l.concludeBackup(&b, "C", backup.Info{}, noon, nil)
 	if b.BackupProblem != "" {
 		t.Errorf("after a complete backup the problem is %q", b.BackupProblem)
 	}
@@ -132,8 +132,13 @@ func TestFailedBackup(t *testing.T) {
 func TestSource(t *testing.T) {
 	t.Parallel()
 	primary, behind, synced := api.ShardMember{Address: "primary"}, api.ShardMember{Address: "behind"}, api.ShardMember{Address: "in sync", InSync: true}
-	for want, replicas := range map[string][]api.ShardMember{"in sync": {behind, synced}, "primary": {behind}} {
-		if got := source(api.ShardStatus{Primary: primary, Replicas: replicas}); got != want {
+	stalled := api.ShardMember{Address: "stalled", InSync: true}
+	info := func(address string) (map[string]string, error) {
+		offsets := map[string]string{"primary": "100", "behind": "100", "in sync": "120", "stalled": "99"}
+		return map[string]string{"master_repl_offset": offsets[address]}, nil
+	}
+	for want, replicas := range map[string][]api.ShardMember{"in sync": {behind, stalled, synced}, "primary": {behind, stalled}} {
+		if got := source(api.ShardStatus{Primary: primary, Replicas: replicas}, info); got != want {
 			t.Errorf("with the replicas %+v the source is %s, want %s", replicas, got, want)
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"devctl/internal/httpbody"
 )
 
-// postBackup creates a task for the leader to take a backup. It responds with the task.
+// postBackup creates a task for the leader to take a backup. It responds with the task. It replaces an older task that still
+// runs, because that one may have copied a shard before the caller's last write.
 func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 	s, err := look(r.Context(), k.Controller)
 	if err != nil {
@@ -25,9 +26,8 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 		if halfRestored(b.Restore) {
 			return onlyPart(b.Restore, "a new backup would be partial")
 		}
-		if !b.Backup.Running() {
-			now := s.Time
-			b.Backup = &api.BackupTask{Backup: backup.Name(now), Begun: now}
+		if !b.Backup.Running() || b.Backup.Begun.Before(s.Time) {
+			b.Backup = &api.BackupTask{Backup: backup.Name(s.Time), Begun: s.Time}
 		}
 		task = *b.Backup
 		return nil
