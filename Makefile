@@ -19,8 +19,9 @@ gotestsum_pkg   := gotest.tools/gotestsum
 export CGO_ENABLED := 0
 
 # Programs, tests and linters use the same flags, to share the compiled code. Without data for debuggers, Go compiles in four
-# fifths of the time. Without inlining, it saves another fifth for Pulumi and its libraries, which mostly wait.
-SHARED_FLAGS := -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/...=-dwarf=false -l'
+# fifths of the time. Without inlining, it saves another fifth for Pulumi and its libraries, which mostly wait. The tag makes the
+# daemon smaller.
+SHARED_FLAGS := -trimpath -tags=grpcnotrace -gcflags=all=-dwarf=false '-gcflags=github.com/...=-dwarf=false -l'
 export GOFLAGS := $(filter-out $(SHARED_FLAGS),$(GOFLAGS)) $(SHARED_FLAGS)
 
 GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
@@ -36,10 +37,9 @@ help: ## Show this list
 build: devctl tools ## Build devctl, its daemons and the pinned tools into bin/
 
 # Always run `go build`: if nothing has changed, it takes a second. The programs contain no commit ID, because a new devctld
-# replaces machines, and a commit to the docs must not do that. The grpcnotrace tag makes the daemon smaller.
-devctl: client
-	$(STEP) "build devctld" $(GO_BUILD) -tags grpcnotrace -o $(BIN)/ ./cmd/devctld
-	$(STEP) "build devctl-supervisor" $(GO_BUILD) -o $(BIN)/ ./cmd/devctl-supervisor
+# replaces machines, and a commit to the docs must not do that.
+devctl:
+	$(STEP) "build devctl" $(GO_BUILD) -o $(BIN)/ ./cmd/devctl ./cmd/devctld ./cmd/devctl-supervisor
 
 client:
 	$(STEP) "build devctl" $(GO_BUILD) -o $(BIN)/ ./cmd/devctl
