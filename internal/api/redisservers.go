@@ -70,7 +70,7 @@ type SavedServer struct {
 func Saved(all []RedisServer) []SavedServer {
 	var out []SavedServer
 	for _, s := range all {
-		if !s.Deleted && s.Expires.IsZero() {
+		if !s.Deleted && !s.FromPage() {
 			out = append(out, SavedServer{Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable, Instance: s.Instance})
 		}
 	}
@@ -80,10 +80,13 @@ func Saved(all []RedisServer) []SavedServer {
 // Copies returns how many copies the server has now. One that is the primary stays until another one is.
 func (s RedisServer) Copies() int { return 1 + max(s.Replicas, s.Primary-1) }
 
+// FromPage reports whether a visitor of the page got the server. Only these expire.
+func (s RedisServer) FromPage() bool { return !s.Expires.IsZero() }
+
 // TLSWith returns whether the server's clients may or must use TLS. The clients of the page and of mr-redis know no TLS, so their
 // servers never require it.
 func (s RedisServer) TLSWith(b BalancerSpec) string {
-	if b.TLS == TLSRequired && !s.Open && s.Expires.IsZero() {
+	if b.TLS == TLSRequired && !s.Open && !s.FromPage() {
 		return TLSRequired
 	}
 	return TLSOptional

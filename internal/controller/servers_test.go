@@ -385,8 +385,9 @@ func TestRoomIsGivenOnce(t *testing.T) {
 	}
 }
 
-// TestReplicasStayWithoutAPrimary checks that replicas stay while they may have the only data.
-func TestReplicasStayWithoutAPrimary(t *testing.T) {
+// TestSilentServerKeepsItsSize checks that replicas stay while they may have the only data, and that memory stays while the data may
+// need it.
+func TestSilentServerKeepsItsSize(t *testing.T) {
 	t.Parallel()
 	s := wholeState()
 	s.values = kind.Values{}
@@ -397,6 +398,11 @@ func TestReplicasStayWithoutAPrimary(t *testing.T) {
 	err := askKeeper(k, http.MethodPut, api.RedisServerRequest{Name: "cache", Replicas: new(int)}, new(any))
 	if err == nil || !strings.Contains(err.Error(), "cache has no primary now") {
 		t.Errorf("removing the replica: %v", err)
+	}
+	s.volumes = map[string]string{"cache_redis": "worker-1"}
+	err = askKeeper(s.serversKeeper(nil), http.MethodPut, api.RedisServerRequest{Name: "cache", Memory: 8 << 20}, new(any))
+	if err == nil || !strings.Contains(err.Error(), "it is unknown whether its data fits into 8 MiB") {
+		t.Errorf("less memory: %v", err)
 	}
 }
 

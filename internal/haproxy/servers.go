@@ -60,12 +60,13 @@ func (s Servers) listener() string {
 		}
 		b.WriteString("    use_backend encrypted if { req.ssl_hello_type 1 }\n")
 	}
+	// A client that waits keeps its old target, also after a failover. So it must not wait much longer than a restart takes.
 	b.WriteString(`    # A client only reaches the server of its port. It waits while this one starts.
     use-server port%[dst_port] if TRUE
     default-server weight 0
     no option redispatch
     timeout connect 200ms
-    retries 25
+    retries 7
 `)
 	return b.String()
 }

@@ -215,6 +215,9 @@ func CompareNodes(a, b api.NodeStatus) int {
 
 // CompareNames sorts node names by number: data-2 before data-10.
 func CompareNames(a, b string) int {
+	if a == b { // most assignments share their node
+		return 0
+	}
 	prefix := func(s string) string { return strings.TrimRight(s, "0123456789") }
 	pa, pb := prefix(a), prefix(b)
 	if pa != pb {

@@ -90,3 +90,33 @@ func TestReplicaIsApart(t *testing.T) {
 		}
 	}
 }
+
+// TestDurableWaitsForItsReplica checks that a durable server does not demand a replica that has no node yet.
+func TestDurableWaitsForItsReplica(t *testing.T) {
+	t.Parallel()
+	const mib = 1 << 20
+	d := running(1)
+	spare := api.Identity{Name: "worker-2", Role: api.RoleWorker, Zone: "b", Address: "10.0.0.22"}
+	d.Spares, d.Sizes = []api.Identity{spare}, map[string]int64{"worker-1": 1000 * mib, "worker-2": 1000 * mib}
+	d.Servers = []api.RedisServer{{Name: "queue", Memory: 100 * mib, Durable: true}}
+	var current []api.Assignment
+	for _, op := range Assignments(d, nil) {
+		current = append(current, op.Assignment)
+	}
+	changed := func() (units []string) {
+		for _, op := range Assignments(d, current) {
+			if op.Assignment.Service == "queue_redis" {
+				units = append(units, op.Assignment.Unit)
+			}
+		}
+		return units
+	}
+	d.Servers[0].Replicas = 1
+	if units := changed(); len(units) > 0 {
+		t.Errorf("before the spare runs, %v change", units)
+	}
+	d.Nodes = append(d.Nodes, spare)
+	if units := changed(); len(units) != 2 {
+		t.Errorf("with the spare, %v change, want both copies", units)
+	}
+}

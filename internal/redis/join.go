@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 // ServerCopy is one of the copies of a Redis server, as its node knows it.
@@ -35,6 +37,8 @@ const (
 	// doubtTime is how long a primary that is back waits while the Sentinels do not trust it. If a copy can take over, it does so in this
 	// time. If none can, they would doubt the old primary for ever, because it calls itself a replica.
 	doubtTime = 5 * time.Second
+	// followTime is how long the proxies may still lead to an old primary. A client that waits there keeps its target.
+	followTime = 3 * time.Second
 )
 
 const (
@@ -55,13 +59,10 @@ func SentinelsFile(sentinels []string) api.File {
 	return api.File{Path: SentinelsPath, Mode: 0o444, Content: string(text) + "\n"}
 }
 
-// JoinUnit lets the copy of the given unit join the others, as described in its files.
-func JoinUnit(ctx context.Context, unit string, log *slog.Logger) error {
-	var c ServerCopy
-	if err := readJSON(path.Join(api.ServicesDir, unit, joinFile), &c); err != nil {
-		return err
-	}
-	return c.Join(ctx, NodeSentinels, log)
+// CopyOf returns the copy that a unit runs, as described in its files.
+func CopyOf(unit string) (c ServerCopy, err error) {
+	err = readJSON(path.Join(api.ServicesDir, unit, joinFile), &c)
+	return c, err
 }
 
 // NodeSentinels returns the addresses of the Sentinels, as this node knows them.
@@ -118,6 +119,23 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(pause):
+		}
+	}
+}
+
+// StepAside runs between a crash of a copy and its next start. folder has its data. If that is gone, StepAside waits until the
+// Sentinels name another primary. Until then, the proxies lead to this address, and clients would hear that their keys do not exist.
+func (c ServerCopy) StepAside(ctx context.Context, folder string, sentinels []string) error {
+	if _, err := os.Stat(path.Join(folder, "appendonlydir")); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for {
+		known, _ := askAll(ctx, sentinels, c.Password, command{"SENTINEL", "MASTER", c.Server}) // most of them are enough
+		if primary := agreed(viewsOf(known, c.Server), len(sentinels)); primary != "" && primary != c.Address {
+			return backoff.Sleep(ctx, followTime)
+		}
+		if err := backoff.Sleep(ctx, copyLook); err != nil {
+			return fmt.Errorf("the data of %s is gone, and no other copy has taken over: %w", c.Address, err)
 		}
 	}
 }

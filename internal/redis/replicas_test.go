@@ -203,7 +203,19 @@ func TestReplicas(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		primary.start(t) // as systemd does, at once
+		if round < 2 { // in the last round, it starts at once, as on a new machine
+			ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+			defer cancel()
+			if err := primary.StepAside(ctx, primary.dir, r.sentinels); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if round == 1 {
+			if now, _ := r.watch(); now == primary {
+				t.Error("it would start without its data while it is the primary")
+			}
+		}
+		primary.start(t)
 		poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
 		t.Logf("served again after %v", time.Since(begun).Round(10*time.Millisecond))
 		for i := range round + 1 {

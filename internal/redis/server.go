@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"devctl/internal/api"
@@ -68,7 +70,7 @@ func serverText(s api.RedisServer) string {
 tcp-keepalive 30
 repl-diskless-sync-delay 0
 
-# A killed process loses nothing, and a lost machine at most the last second.
+# A crash loses at most the last second, or two if the disk is slow.
 dir %s
 appendonly yes
 save ""
@@ -82,6 +84,7 @@ user default reset on %s
 	add(s.Manager != "", "user %[1]s reset on #%[2]s ~* &* +@all\nmasteruser %[1]s", managerUser, s.Manager)
 	add(s.Open, "protected-mode no") // Redis would only let its own machine in
 	add(s.Connections > 0, "maxclients %d", s.Connections)
+	add(s.FromPage(), "proto-max-bulk-len %d", s.Memory) // Redis only checks its memory before a command
 	add(s.Memory < smallServer && s.Copies() == 1, "\n# Small servers come in hundreds, so they wake up less often when idle. A timeout may be half a second late.\nhz 2")
 	add(s.Durable, "\n# A confirmed write survives the loss of a machine and of the power.\nappendfsync always")
 	add(s.Durable && s.Copies() > 1, "min-replicas-to-write 1")
@@ -92,7 +95,7 @@ user default reset on %s
 
 // resizable matches what depends on a server's memory and replicas: in its configuration, its JoinFile and its unit. It also
 // matches podman's own settings, which can wait for the next start.
-var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |masterauth |min-replicas-to-write |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=).*)?\n` +
+var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |masterauth |min-replicas-to-write |proto-max-bulk-len |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=|.* step-aside ).*)?\n` +
 	`| \+config\|get|"server":"[^"]*"`)
 
 // Resizes reports whether a running copy of a server can get the new version of its file without a restart.
@@ -107,13 +110,13 @@ func Resize(ctx context.Context, config, join api.File) error {
 	if err := json.Unmarshal([]byte(join.Content), &c); err != nil {
 		return fmt.Errorf("decode %s: %w", join.Path, err)
 	}
-	settings := map[string]string{"hz": "10", "min-replicas-to-write": "0"}
+	settings := map[string]string{"hz": "10", "min-replicas-to-write": "0", "proto-max-bulk-len": "512mb"}
 	for line := range strings.Lines(config.Content) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		settings[name] = value
 	}
 	set := command{"CONFIG", "SET"}
-	for _, name := range []string{"hz", "maxmemory", "masterauth", "min-replicas-to-write"} {
+	for _, name := range []string{"hz", "maxmemory", "masterauth", "min-replicas-to-write", "proto-max-bulk-len"} {
 		set = append(set, name, settings[name])
 	}
 	alone, steps := settings["replicaof"] == "", []command{{"ACL", "SETUSER", "default", "-" + readConfig}, set}
@@ -122,9 +125,13 @@ func Resize(ctx context.Context, config, join api.File) error {
 	}
 	self := newClient(c.Address, Manager(c.Password))
 	defer self.Close()
-	role, err := self.do(ctx, command{"ROLE"})
-	if err == nil && alone && !strings.HasPrefix(role[0], "master") {
+	info, err := Info(ctx, c.Address, Manager(c.Password))
+	if err == nil && alone && info["role"] != "master" {
 		err = ReplyError("it is the only copy, but not a primary")
+	}
+	if err == nil && number(settings["maxmemory"]) < number(info["maxmemory"]) && info["aof_rewrite_in_progress"] == "0" {
+		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
+		steps = slices.Insert(steps, 0, command{"BGREWRITEAOF"})
 	}
 	for ; err == nil && len(steps) > 0; steps = steps[1:] {
 		_, err = self.do(ctx, steps[0])
@@ -133,6 +140,12 @@ func Resize(ctx context.Context, config, join api.File) error {
 		return fmt.Errorf("change the settings of Redis at %s: %w", c.Address, err)
 	}
 	return nil
+}
+
+// number returns the value of a setting or a field, or 0 if it is not a number.
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
 }
 
 // At returns the configuration of a copy that listens at the given address (host:port).

@@ -60,6 +60,7 @@ func ServerUnit(server api.Service, number int) units.Unit {
 	s.StartTimeout = "infinity" // loading the data may take long
 	if server.Instances > 1 {
 		s.StartPost = units.Command{api.Daemon, "join", "%n"}
+		s.Mend = units.Command{api.Daemon, "step-aside", "%n", volume.Name}
 	}
 	return s.Unit(name)
 }

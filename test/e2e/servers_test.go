@@ -93,6 +93,18 @@ func TestRedisServers(t *testing.T) {
 	if r := s.must(t, "redis", "connect", "cache", "CONFIG", "GET", "maxmemory"); !strings.Contains(r.stdout, "134217728") {
 		t.Errorf("after the update, redis-cli says:\n%s%s", r.stdout, r.stderr)
 	}
+
+	// It starts again with less memory than the deleted key had.
+	s.must(t, "redis", "update", "cache", "--memory", "16MiB")
+	poll.Until(t, "its log is rewritten", func() error {
+		if r := s.run(t, "redis", "send", "--to", "cache", "INFO", "persistence"); !strings.Contains(r.stdout, "aof_rewrite_in_progress:0") {
+			return errors.New(r.stdout + r.stderr)
+		}
+		return nil
+	})
+	docker(t, "exec", node(t, s.complete(t), worker.Name).ID, "sh", "-c", killCopies("cache_redis"))
+	poll.Until(t, "the data is there with less memory", kept)
+	s.must(t, "redis", "update", "cache", "--memory", "128MiB")
 	poll.Until(t, "the data is there after the update", kept)
 	if list := s.must(t, "redis", "list").stdout; !strings.Contains(list, address) || !strings.Contains(list, "other") {
 		t.Errorf("the servers are:\n%s", list)
@@ -212,6 +224,10 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 	// The other worker has the only copy now.
 	lose := loseData("queue_redis")
 	whole := func() error {
+		// Redis knows of a kill before the controllers do.
+		if r := s.run(t, "redis", "send", "--to", "queue", "INFO", "replication"); strings.Count(r.stdout, "state=online") != 2 {
+			return errors.New(r.stdout + r.stderr)
+		}
 		if r := s.must(t, "redis", "show", "queue"); strings.Contains(r.stdout, "problem") {
 			return errors.New(r.stdout)
 		}
@@ -482,7 +498,11 @@ func pageServers(t *testing.T, s *stack) {
 	}
 	full := redis.NewClient(&redis.Options{Addr: net.JoinHostPort(one["IP"], one["port"]), Password: one["password"], ReadTimeout: poll.Limit})
 	defer full.Close()
-	var err error
+	err := full.SetRange(t.Context(), "large", 50_000_000, "x").Err()
+	if !redis.HasErrorPrefix(err, "string exceeds maximum allowed size") {
+		t.Errorf("a key of 50 MB gets %v, want a refusal", err)
+	}
+	err = nil
 	for i := 0; i < 60 && err == nil; i++ {
 		err = full.Set(t.Context(), fmt.Sprint(i), make([]byte, 100<<10), 0).Err()
 	}

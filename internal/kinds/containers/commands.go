@@ -21,6 +21,7 @@ import (
 var commands = []kind.Command{
 	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
 	{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
+	{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},
 	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
 	{Use: "leave", Help: "let clients finish before the endpoint moves away (workers)", Run: leave},
 }
@@ -34,7 +35,37 @@ func loaded(ctx context.Context, _ kind.Call) error {
 	return haproxy.Loaded(ctx)
 }
 
-func join(ctx context.Context, c kind.Call) error { return redis.JoinUnit(ctx, c.Args[0], c.Log) }
+func join(ctx context.Context, c kind.Call) error {
+	self, err := redis.CopyOf(c.Args[0])
+	if err != nil {
+		return err
+	}
+	return self.Join(ctx, redis.NodeSentinels, c.Log)
+}
+
+// asideTimeout is how long a copy without data waits for a failover. Then it starts, and join looks for a copy that has data.
+const asideTimeout = 15 * time.Second
+
+func stepAside(ctx context.Context, c kind.Call) error {
+	if os.Getenv("SERVICE_RESULT") == "success" { // it was asked to stop
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
+	defer cancel()
+	self, err := redis.CopyOf(c.Args[0])
+	if err != nil {
+		return err
+	}
+	sentinels, err := redis.NodeSentinels()
+	if err != nil {
+		return err
+	}
+	folder, err := c.Output(ctx, "podman", "--log-level=error", "volume", "inspect", "--format={{.Mountpoint}}", c.Args[1])
+	if err != nil {
+		return err
+	}
+	return self.StepAside(ctx, folder, sentinels)
+}
 
 // drainTime is how long open connections can delay a stop. In this time, the proxies have noticed that an instance refuses new ones.
 const drainTime = 3 * time.Second

@@ -71,6 +71,12 @@ func (i instance) copyUnit() kind.Unit {
 	return kind.Unit{Assignment: i.assignment(unit, files), Image: i.service.Image, Reason: fmt.Sprintf("copy %d of %d", i.number, i.service.Instances)}
 }
 
+// awaitsReplica reports whether this is the only one of all copies for a durable server that should have more. With its new
+// settings, it would refuse writes until a spare has started.
+func (i instance) awaitsReplica(all []instance) bool {
+	return i.server.Durable && i.server.Copies() > 1 && !slices.ContainsFunc(all, func(o instance) bool { return o.server == i.server && o.number != i.number })
+}
+
 // serverPorts returns where the ports of the Redis servers lead.
 func serverPorts(d api.Deployment, copies []instance) haproxy.Servers {
 	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {

@@ -82,6 +82,9 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 			}
 			u.Image, u.Needs = "", image.Unit
 		}
+		if before := p.before[u.Unit]; p.waiting && len(before) == 1 && i.awaitsReplica(copies) {
+			u = kind.Unit{Assignment: before[0]}
+		}
 		out = append(out, u)
 	}
 	return append(out, p.runs(current)...)

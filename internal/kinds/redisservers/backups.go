@@ -39,7 +39,7 @@ func (r Source) OpenServer(ctx context.Context, name string) (io.ReadCloser, err
 	if err != nil {
 		return nil, err
 	}
-	return redis.Copy(ctx, address, redis.Manager(s.manager))
+	return insist(patience, func() (io.ReadCloser, error) { return redis.Copy(ctx, address, redis.Manager(s.manager)) })
 }
 
 // findServer returns the latest state, and a server in it.

@@ -4,15 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"maps"
-	"net"
 	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"devctl/internal/api"
@@ -20,8 +18,6 @@ import (
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/mrredis"
-	"devctl/internal/redis"
-	"devctl/units"
 )
 
 // server is a Redis server on request, with its password. Only controllers can read it.
@@ -128,10 +124,11 @@ func (one *server) apply(req api.RedisServerRequest) {
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
 func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
+	ask := sync.OnceValues(func() (map[string]string, error) { return s.info(ctx, one.RedisServer, patience) })
 	if req.Memory != 0 && req.Memory < one.Memory {
-		info, err := s.info(ctx, one.RedisServer, patience) // one that does not run uses nothing
-		if isTimeout(err) {
-			return &api.Error{Status: http.StatusConflict, Hint: "Try again when it is less busy.",
+		info, err := ask()
+		if err != nil && s.Volumes[one.Service()] != "" { // without a volume, it has never run
+			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
 				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
 		}
 		if used, _ := strconv.ParseInt(info["used_memory"], 10, 64); used > req.Memory {
@@ -140,7 +137,7 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 		}
 	}
 	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
-		if info, _ := s.info(ctx, one.RedisServer, patience); info["role"] != "master" {
+		if info, _ := ask(); info["role"] != "master" {
 			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
 				Message: fmt.Sprintf("Redis server %s has no primary now, so only a replica may have its data", one.Name)}
 		}
@@ -325,187 +322,4 @@ func (all *List) discard(name string) error {
 
 func noServer(name string) error {
 	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no Redis server %q", name), Hint: "`devctl redis list` shows all."}
-}
-
-// getServers describes one Redis server with its password, or all without.
-func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
-	s, err := look(r.Context(), k.Controller)
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
-	name := r.URL.Query().Get("name")
-	out := []api.RedisServerStatus{}
-	for _, one := range s.servers.All {
-		switch {
-		case name == "":
-			out = append(out, s.serverStatus(one.RedisServer))
-		case name == one.Name:
-			st := s.serverStatus(one.RedisServer)
-			st.Password = one.Password
-			out = append(out, st)
-		}
-	}
-	if name != "" && len(out) == 0 {
-		return noServer(name)
-	}
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
-}
-
-func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
-	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
-	if s.Deployment != nil {
-		st.TLS = one.TLSWith(s.Deployment.Balancer)
-	}
-	config := redis.Server(one, "").Files[0].Content
-	service, copies := one.Service(), 0
-	for _, a := range s.Assignments {
-		if a.Service != service || a.Once() {
-			continue
-		}
-		copies++
-		primary := a.Instance.Number == max(1, one.Primary)
-		if primary {
-			st.Node = a.Node
-		} else {
-			st.ReplicaNodes = append(st.ReplicaNodes, a.Node)
-		}
-		u := s.Units[a.Node][a.Unit]
-		_, live := s.Node(a.Node)
-		// After a change, the old configuration is still assigned for a moment.
-		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
-		switch {
-		case !live:
-			st.Problem = a.Node + " does not respond"
-		case s.Done(a) && latest:
-			if primary {
-				st.State = api.ServerRunning
-			}
-		default:
-			st.Problem = cmp.Or(u.Message, "it starts on "+a.Node)
-		}
-	}
-	switch {
-	case one.Deleted:
-		st.State = api.ServerDeleting
-	case st.Node == "":
-		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.awaited()
-	case copies != 1+one.Replicas:
-		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.awaited()
-	}
-	return st
-}
-
-// copies returns the addresses (host:port) of a server's copies on nodes that respond, by their numbers.
-func (s state) copies(one api.RedisServer) map[int]string {
-	out, service := map[int]string{}, one.Service()
-	for _, a := range s.Assignments {
-		if a.Service != service || a.Once() {
-			continue
-		}
-		if n, live := s.Node(a.Node); live {
-			out[a.Instance.Number] = net.JoinHostPort(n.Address, strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
-		}
-	}
-	return out
-}
-
-// primary returns the address of a server's primary. On clouds, main nodes cannot reach it through the endpoint.
-func (s state) primary(one api.RedisServer) (string, error) {
-	if address := s.copies(one)[max(1, one.Primary)]; address != "" {
-		return address, nil
-	}
-	return "", fmt.Errorf("it does not run: %s", s.serverStatus(one).Problem)
-}
-
-// patience is how often a busy server is asked before a decision. Each attempt takes a second.
-const patience = 8
-
-// info returns what a server's primary says about itself.
-func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (map[string]string, error) {
-	address, err := s.primary(one)
-	if err != nil {
-		return nil, err
-	}
-	for ; ; attempts-- {
-		if info, err := redis.Info(ctx, address, redis.Manager(s.manager)); attempts <= 1 || !isTimeout(err) {
-			return info, err
-		}
-	}
-}
-
-func isTimeout(err error) bool {
-	var slow net.Error
-	return errors.As(err, &slow) && slow.Timeout()
-}
-
-// keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
-// servers. It also forgets a copy's data on a lost disk, so that the copy starts on the new one.
-func keepServers(ctx context.Context, l kind.Leader, s *state) error {
-	clock := l.Now()
-	discarded := map[string]bool{} // units that have deleted their volume
-	for _, a := range s.Assignments {
-		discarded[a.Unit] = discarded[a.Unit] || a.Once() && s.Done(a)
-	}
-	target := s.Target()
-	for _, volume := range slices.Sorted(maps.Keys(s.Volumes)) {
-		ours := func(one server) bool { return one.CopyOf(volume) > 0 }
-		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, ours)
-		if !deleted && !containers.Refillable(target, volume) {
-			continue
-		}
-		if err := l.ForgetVolume(ctx, volume); err != nil {
-			return fmt.Errorf("forget volume %s: %w", volume, err)
-		}
-		delete(s.Volumes, volume)
-	}
-	gone := func(one server) bool {
-		if !one.Deleted {
-			return false
-		}
-		runs := slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
-		keeps := slices.ContainsFunc(slices.Collect(maps.Keys(s.Volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
-		return !runs && !keeps
-	}
-	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
-	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
-		return nil
-	}
-	hash, err := manager(ctx, l.Controller, *s) // for the servers of an older devctl
-	if err != nil {
-		return fmt.Errorf("update the Redis servers: %w", err)
-	}
-	err = Key.Update(ctx, l.Store, func(all *List) error {
-		all.All = slices.DeleteFunc(all.All, func(one server) bool {
-			// One that was requested in the meantime has not run yet.
-			return slices.Contains(s.servers.All, one) && gone(one)
-		})
-		for i := range all.All {
-			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), hash
-		}
-		s.servers = *all
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("update the Redis servers: %w", err)
-	}
-	return nil
-}
-
-// awaited returns the end of a sentence about a server that lacks copies, or "" if all nodes for servers respond.
-func (s state) awaited() string {
-	names := slices.Clone(s.Spares)
-	if s.Deployment != nil {
-		for _, n := range s.Deployment.VolumeNodes() {
-			names = append(names, n.Name)
-		}
-	}
-	names = slices.DeleteFunc(names, func(name string) bool {
-		_, live := s.Node(name)
-		return live
-	})
-	if len(names) == 0 {
-		return ""
-	}
-	return "; waiting for " + strings.Join(names, ", ") + " to start"
 }
