@@ -59,7 +59,10 @@ func Hold(o Options, command string) (release func(), err error) {
 		_ = file.Close()
 		return nil, err
 	}
-	return func() { _ = file.Close() }, nil
+	return func() {
+		_ = unix.Flock(int(file.Fd()), unix.LOCK_UN) // a child process that is just starting still has the file open
+		_ = file.Close()
+	}, nil
 }
 
 // sign writes the current process to the file.

@@ -18,8 +18,8 @@ import (
 	"devctl/stacks"
 )
 
-// askTimeout is how long the controllers have to answer a question that they need not answer.
-const askTimeout = 5 * time.Second
+// askTimeout is how long the controllers have to answer a question that they need not answer. One that is slow takes half of it.
+const askTimeout = 10 * time.Second
 
 // Redeployment is how deploying a spec would change what the nodes run.
 type Redeployment struct {

@@ -146,11 +146,20 @@ func (s Stack) WaitReplaceable(ctx context.Context, node api.Identity) (api.Stat
 	})
 }
 
-// WaitHealthy waits until a new node has joined and the stack is healthy.
+// steadyPolls is how often in a row a stack must be healthy. One good moment may come just before the next problem shows.
+const steadyPolls = 3
+
+// WaitHealthy waits until a new node has joined and the stack stays healthy.
 func (s Stack) WaitHealthy(ctx context.Context, node api.Identity) (api.Status, error) {
+	inRow := 0
 	return s.wait(ctx, wait{
 		who: node.Name, until: "the stack is healthy again", timeout: healTimeout,
-		fits: func(st api.Status) bool { return healthyWith(st, node) },
+		fits: func(st api.Status) bool {
+			if inRow++; !healthyWith(st, node) {
+				inRow = 0
+			}
+			return inRow >= steadyPolls
+		},
 	})
 }
 
