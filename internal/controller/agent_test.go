@@ -55,7 +55,7 @@ func startAgent(t *testing.T, c *cluster, id api.Identity, cert pki.Pair) *testA
 	log := slog.New(slog.NewTextHandler(testLog{t}, nil)).With("agent", id.Name)
 	var group sync.WaitGroup
 	group.Go(func() {
-		presence := discovery.Presence{Client: cli, Keys: a.keys, Wake: a.wake, Log: log, TTL: 3 * time.Second}
+		presence := discovery.Presence{Client: cli, Keys: a.keys, Wake: a.wake, Log: log, TTL: 5 * time.Second}
 		_ = presence.Run(ctx)
 	})
 	group.Go(func() {

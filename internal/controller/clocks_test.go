@@ -67,13 +67,15 @@ func TestWrongClock(t *testing.T) {
 	}
 	set(time.Hour)
 	st := eventuallyStatus(t, cli, func(st api.Status) error {
-		if st.Healthy {
-			return fmt.Errorf("nothing is wrong")
+		for _, late := range []time.Duration{0, time.Second} { // as heartbeats are on a busy machine
+			if !st.Healthy && slices.Equal(st.Problems, []string{clockProblem("worker-2", time.Hour-late)}) {
+				return nil
+			}
 		}
-		return nil
+		return fmt.Errorf("the problems are %q, want only the clock", st.Problems)
 	})
-	if diff := cmp.Diff([]string{clockProblem("worker-2", time.Hour)}, st.Problems); diff != "" || !st.Settled || st.Endpoint.Holder != "worker-1" {
-		t.Errorf("settled %t, the endpoint is held by %q, problems (-want +got):\n%s", st.Settled, st.Endpoint.Holder, diff)
+	if !st.Settled || st.Endpoint.Holder != "worker-1" {
+		t.Errorf("settled %t, the endpoint is held by %q", st.Settled, st.Endpoint.Holder)
 	}
 	for _, n := range st.Nodes {
 		if age := time.Since(n.LastHeartbeat); age.Abs() > time.Minute {

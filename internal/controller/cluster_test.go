@@ -81,10 +81,13 @@ func newCluster(t *testing.T, size int, flags ...string) *cluster {
 		m.Start()
 	}
 	cli := c.etcd(c.load("controller"))
-	poll.Until(t, "etcd has a quorum", func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		_, err := cli.Get(ctx, "health")
+	con := &controller{etcd: cli, mains: c.mains}
+	defer con.probes.Close()
+	poll.Until(t, "all members of etcd serve", func() error {
+		all, err := con.members(t.Context())
+		if err == nil && slices.ContainsFunc(all, func(m member) bool { return !m.healthy }) {
+			return fmt.Errorf("they are %+v", all)
+		}
 		return err
 	})
 	return c

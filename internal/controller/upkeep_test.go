@@ -26,14 +26,17 @@ func TestFullEtcdIsRepaired(t *testing.T) {
 	root := c.etcd(c.load("controller"))
 	etcdtest.Fill(t, root)
 
-	var st api.Status
 	con := &controller{etcd: root, mains: c.mains}
-	if err := con.addEtcd(t.Context(), &st); err != nil {
-		t.Fatal(err)
-	}
-	if want := "etcd's database is full and rejects changes until the controllers have freed space"; !slices.Equal(st.Problems, []string{want}) || st.Healthy {
-		t.Errorf("status of a full etcd: healthy %v, problems %q", st.Healthy, st.Problems)
-	}
+	poll.Until(t, "the status says that etcd is full", func() error {
+		var st api.Status
+		if err := con.addEtcd(t.Context(), &st); err != nil {
+			return err
+		}
+		if want := "etcd's database is full and rejects changes until the controllers have freed space"; !slices.Equal(st.Problems, []string{want}) || st.Healthy {
+			return fmt.Errorf("healthy %v, problems %q", st.Healthy, st.Problems)
+		}
+		return nil
+	})
 
 	for i := range 3 {
 		c.control(i+1, wholeRedis())

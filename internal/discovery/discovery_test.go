@@ -214,7 +214,9 @@ func TestNodeThatDiesIsForgotten(t *testing.T) {
 	t.Parallel()
 	cli := etcdtest.Dial(t, etcdtest.Start(t))
 	start(t, presence(cli, "data-1").Run)
-	stop := start(t, presence(cli, "data-2").Run)
+	dying := presence(cli, "data-2")
+	dying.TTL = discovery.TTL
+	stop := start(t, dying.Run)
 	poll.Until(t, "both nodes are there", nodesAre(cli, "data-1", "data-2"))
 	stop()
 	if err := nodesAre(cli, "data-1", "data-2")(); err != nil {
@@ -222,7 +224,7 @@ func TestNodeThatDiesIsForgotten(t *testing.T) {
 	}
 	died := time.Now()
 	poll.Until(t, "the node that stopped is forgotten", nodesAre(cli, "data-1"))
-	t.Logf("forgotten after %v with a lease of 2 s", time.Since(died).Round(10*time.Millisecond))
+	t.Logf("forgotten after %v with a lease of %v", time.Since(died).Round(10*time.Millisecond), dying.TTL)
 }
 
 func TestPresenceRegistersAgainAfterEtcdWasAway(t *testing.T) {

@@ -9,9 +9,8 @@ import (
 )
 
 // TestKeyManagementService checks the arguments and the environment of pulumi, because no KMS is available here. A
-// script replaces pulumi and saves them.
+// script replaces pulumi and saves them. The test runs alone: the child process of another test could keep the new script open.
 func TestKeyManagementService(t *testing.T) {
-	t.Parallel()
 	dir := t.TempDir()
 	log := filepath.Join(dir, "calls")
 	script := "#!/bin/sh\necho \"$PULUMI_BACKEND_URL $*\" >> '" + log + "'\n" +

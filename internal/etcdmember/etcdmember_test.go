@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
@@ -379,9 +380,14 @@ func TestRemovedMemberComesBackAsLearner(t *testing.T) {
 	}
 	for _, m := range resp.Members {
 		if m.Name == "main-3" {
-			if _, err := cli.MemberRemove(context.Background(), m.ID); err != nil {
-				t.Fatal(err)
-			}
+			poll.Until(t, "main-3 is removed", func() error { // it may have been the leader
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				if _, err := cli.MemberRemove(ctx, m.ID); !errors.Is(err, rpctypes.ErrMemberNotFound) {
+					return err
+				}
+				return nil
+			})
 		}
 	}
 	put(t, cli, "kept")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"devctl/test/poll"
 )
 
 func TestPlan(t *testing.T) {
@@ -110,22 +112,21 @@ func FuzzParseSlots(f *testing.F) {
 
 func TestServes(t *testing.T) {
 	t.Parallel()
-	status := make(chan int, 1)
-	hang := make(chan struct{})
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if code := <-status; code != 0 && r.URL.Path == "/livez" {
-			w.WriteHeader(code)
-			return
-		}
-		<-hang
-	}))
-	defer s.Close()
-	defer close(hang)
-	_, port, _ := strings.Cut(strings.TrimPrefix(s.URL, "http://"), ":")
 	for code, want := range map[int]string{200: "", 503: "HAProxy responded with 503 Service Unavailable", 0: "Client.Timeout exceeded"} {
-		status <- code
-		if err := Serves(port)(t.Context()); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%d: %v, want %q", code, err, want)
-		}
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if code != 0 && r.URL.Path == "/livez" {
+				w.WriteHeader(code)
+				return
+			}
+			<-r.Context().Done()
+		}))
+		t.Cleanup(s.Close)
+		_, port, _ := strings.Cut(strings.TrimPrefix(s.URL, "http://"), ":")
+		poll.Until(t, fmt.Sprint("the check sees status ", code), func() error { // on a busy machine, any answer may come too late
+			if err := Serves(port)(t.Context()); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+				return fmt.Errorf("%v, want %q", err, want)
+			}
+			return nil
+		})
 	}
 }

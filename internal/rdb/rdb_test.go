@@ -169,6 +169,7 @@ func TestRestore(t *testing.T) {
 			data := saved(t, from, dir)
 			to, _ := server(t, args...)
 			keys := restore(t, to, data)
+			from.Get(t.Context(), "expires soon") // this deletes it; the digest would include the expired key
 			if diff := cmp.Diff(about(t, from), about(t, to)); diff != "" {
 				t.Errorf("the data differs (-written +restored):\n%.4000s", diff)
 			}

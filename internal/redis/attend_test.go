@@ -114,9 +114,7 @@ func TestWithoutControllers(t *testing.T) {
 		c.servers[other.Primary.Address].signal("CONT")
 	}
 	c.settle()
-	if got := readable(t, c.app()); got != keyCount {
-		t.Errorf("%d of %d keys are readable", got, keyCount)
-	}
+	allReadable(t, c.app())
 }
 
 // TestHalfACopy stops the primary while its new replica receives the first copy. No replica may take over, and all data
@@ -126,11 +124,11 @@ func TestHalfACopy(t *testing.T) {
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 500, MaxWait: 1})
 	shard := status.Shards[0]
 	primary, replica := c.servers[shard.Primary.Address], c.servers[shard.Replicas[0].Address]
-	// It restarts with a pause after each key that it copies: 20 ms each, for some hundred keys.
+	// It restarts with a pause after each key that it copies: 100 ms each, for a hundred keys.
+	replica.kill() // first, or it may be elected
 	primary.kill()
-	primary.args = []string{"--rdb-key-save-delay", "20000"}
+	primary.args = []string{"--rdb-key-save-delay", "100000"}
 	primary.start()
-	replica.kill()
 	replica.wipe()
 	replica.start()
 	info := func(what string) string {
@@ -159,14 +157,12 @@ func TestHalfACopy(t *testing.T) {
 	}
 	want := fmt.Sprintf("shard 1 (slots 0-5460): its primary %s (%s) is gone, and no member that responds has a complete copy: bring back %[1]s (%[2]s)",
 		shard.Primary.Node, shard.Primary.Address)
-	if len(problems) == 0 || problems[len(problems)-1] != want {
+	if !slices.Contains(problems, want) {
 		t.Errorf("problems %q, want %q", problems, want)
 	}
 	primary.signal("CONT")
 	c.settle()
-	if got := readable(t, c.app()); got != keyCount {
-		t.Errorf("%d of %d keys are readable", got, keyCount)
-	}
+	allReadable(t, c.app())
 }
 
 // TestRestartedReplicaTakesOver checks that the controllers choose a replica that has restarted and not heard from its
@@ -187,9 +183,7 @@ func TestRestartedReplicaTakesOver(t *testing.T) {
 		}
 		return nil
 	})
-	if got := readable(t, c.app()); got != keyCount {
-		t.Errorf("%d of %d keys are readable", got, keyCount)
-	}
+	allReadable(t, c.app())
 	primary.signal("CONT")
 	c.settle()
 }

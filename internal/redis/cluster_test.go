@@ -114,10 +114,19 @@ const keyCount = 300
 func write(t *testing.T, client *goredis.ClusterClient) {
 	t.Helper()
 	for i := range keyCount {
-		if err := client.Set(t.Context(), fmt.Sprint("key-", i), i, 0).Err(); err != nil {
-			t.Fatal(err)
-		}
+		poll.Until(t, "it takes a key", func() error { return client.Set(t.Context(), fmt.Sprint("key-", i), i, 0).Err() })
 	}
+}
+
+// allReadable waits until the client can read all keys. A wrong value fails the test at once.
+func allReadable(t *testing.T, client *goredis.ClusterClient) {
+	t.Helper()
+	poll.Until(t, "all keys are readable", func() error {
+		if got := readable(t, client); got != keyCount {
+			return fmt.Errorf("%d of %d are", got, keyCount)
+		}
+		return nil
+	})
 }
 
 // readable counts the keys that have their expected value.
@@ -243,12 +252,7 @@ func TestCluster(t *testing.T) {
 			t.Errorf("%s still knows %s: %v\n%s", m, before.NodeID, err, text)
 		}
 	}
-	poll.Until(t, "the client has found the new primary", func() error {
-		if got := readable(t, app); got != keyCount {
-			return fmt.Errorf("%d of %d keys are readable", got, keyCount)
-		}
-		return nil
-	})
+	allReadable(t, app)
 
 	t.Log("a shard loses all its copies")
 	for _, m := range c.members {
@@ -322,12 +326,7 @@ func TestRandomFaults(t *testing.T) {
 			}
 		}
 		c.settle()
-		poll.Until(t, "everything is there", func() error {
-			if got := readable(t, c.app()); got != keyCount {
-				return fmt.Errorf("%d of %d keys are readable", got, keyCount)
-			}
-			return nil
-		})
+		allReadable(t, c.app())
 	}
 }
 

@@ -1,13 +1,11 @@
 package redis
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"devctl/internal/api"
-	"devctl/test/poll"
 )
 
 // TestReplacedFasterThanDetected replaces the nodes of a real cluster one by one. Each node loses all its members and
@@ -54,12 +52,7 @@ func TestReplacedFasterThanDetected(t *testing.T) {
 				t.Errorf("%s knows others than the %d members: %v\n%s", m, len(c.members), err, text)
 			}
 		}
-		poll.Until(t, "the client has found the new primaries", func() error {
-			if got := readable(t, app); got != keyCount {
-				return fmt.Errorf("%d of %d keys are readable", got, keyCount)
-			}
-			return nil
-		})
+		allReadable(t, app)
 	}
 }
 
@@ -98,10 +91,5 @@ func TestVoterRestartsBesideReplacement(t *testing.T) {
 		}
 	})
 	c.settle()
-	poll.Until(t, "the client has found the new primary", func() error {
-		if got := readable(t, app); got != keyCount {
-			return fmt.Errorf("%d of %d keys are readable", got, keyCount)
-		}
-		return nil
-	})
+	allReadable(t, app)
 }

@@ -113,8 +113,9 @@ func (s *server) start() {
 	}
 	process := s.process
 	s.t.Cleanup(func() {
-		_ = process.Process.Kill()
-		_ = process.Wait()
+		if s.process == process && s.running() {
+			s.kill() // its children would write into the folder that the test removes
+		}
 	})
 	poll.Until(s.t, s.address+" answers", func() error {
 		_, err := s.attend()

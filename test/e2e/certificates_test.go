@@ -2,10 +2,12 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
@@ -200,67 +203,72 @@ const denied = "permission denied"
 // denies everything else.
 func tryEtcd(t *testing.T, cli, root *clientv3.Client, self, other, granted, withheld string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
-	own := discovery.NodeKey(self)
-	mine, err := cli.Get(ctx, own)
-	if err != nil || len(mine.Kvs) != 1 {
-		t.Fatalf("%s cannot read %s: %v", self, own, err)
-	}
-	if _, err := cli.Put(ctx, own, string(mine.Kvs[0].Value), clientv3.WithLease(clientv3.LeaseID(mine.Kvs[0].Lease))); err != nil {
-		t.Fatalf("%s cannot write %s: %v", self, own, err)
-	}
-	records, err := root.Get(ctx, discovery.NodeKey(other))
-	if err != nil || len(records.Kvs) != 1 {
-		t.Fatalf("read the record of %s: %v", other, err)
-	}
-	if _, err := cli.Get(ctx, discovery.SecretKey(granted)); err != nil {
-		t.Fatalf("%s cannot read %s: %v", self, granted, err)
-	}
-
-	refused := func(what string, err error) {
+	record := func(cli *clientv3.Client, node string) (kv *mvccpb.KeyValue) {
 		t.Helper()
-		if err == nil || !strings.Contains(err.Error(), denied) {
-			t.Errorf("%s: %s: %v, want %q", self, what, err, denied)
-		}
+		poll.Until(t, "read the record of "+node, func() error {
+			got, err := cli.Get(ctx, discovery.NodeKey(node))
+			if err != nil || len(got.Kvs) != 1 {
+				return cmp.Or(err, errors.New("there is none"))
+			}
+			kv = got.Kvs[0]
+			return nil
+		})
+		return kv
+	}
+	do := func(op clientv3.Op) func() error { return func() error { return errorOf(cli.Do(ctx, op)) } }
+	own := discovery.NodeKey(self)
+	poll.Until(t, self+" writes its record", func() error {
+		mine := record(cli, self)
+		return do(clientv3.OpPut(own, string(mine.Value), clientv3.WithLease(clientv3.LeaseID(mine.Lease))))()
+	})
+	poll.Until(t, self+" reads "+granted, do(clientv3.OpGet(discovery.SecretKey(granted))))
+
+	refused := func(what string, try func() error) {
+		t.Helper()
+		poll.Until(t, self+" is not allowed to "+what, func() error {
+			err := try()
+			if err == nil {
+				t.Fatalf("%s may %s", self, what)
+			}
+			if !strings.Contains(err.Error(), denied) {
+				return err // a busy etcd may elect a leader
+			}
+			return nil
+		})
 	}
 	for _, key := range []string{
 		discovery.NodeKey(other), discovery.NodeKey(self + "0"), own + "/more", discovery.DeploymentKey,
 		discovery.AssignmentKey(self, "e2e.service"), discovery.AssignmentKey(other, "e2e.service"), discovery.SecretKey(granted),
 		discovery.SecretKey(withheld), discovery.ElectionKey + "/1", discovery.EventsPrefix + "1", rediscluster.Key.String(), discovery.PlacementKey, "/elsewhere",
 	} {
-		_, err := cli.Put(ctx, key, "{}")
-		refused("write "+key, err)
-		_, err = cli.Delete(ctx, key)
-		refused("delete "+key, err)
-		_, err = cli.Txn(ctx).Then(clientv3.OpPut(own, "{}"), clientv3.OpPut(key, "{}")).Commit()
-		refused("write "+key+" in a transaction", err)
+		refused("write "+key, do(clientv3.OpPut(key, "{}")))
+		refused("delete "+key, do(clientv3.OpDelete(key)))
+		refused("write "+key+" in a transaction", do(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut(own, "{}"), clientv3.OpPut(key, "{}")}, nil)))
 	}
 	for _, key := range []string{
 		discovery.DeploymentKey, discovery.AssignmentKey(other, "haproxy.service"), discovery.SecretKey(withheld),
 	} {
-		_, err := cli.Get(ctx, key)
-		refused("read "+key, err)
-		watch, stop := context.WithCancel(ctx)
-		answer := <-cli.Watch(watch, key, clientv3.WithRev(1))
-		stop()
-		refused("watch "+key, answer.Err())
+		refused("read "+key, do(clientv3.OpGet(key)))
+		refused("watch "+key, func() error {
+			watch, stop := context.WithCancel(ctx)
+			defer stop()
+			answer := <-cli.Watch(watch, key, clientv3.WithRev(1))
+			return answer.Err()
+		})
 	}
 	for _, prefix := range []string{"", discovery.SecretsPrefix, discovery.AssignmentsPrefix} {
-		_, err := cli.Get(ctx, prefix, clientv3.WithPrefix())
-		refused("read all below "+prefix, err)
+		refused("read all below "+prefix, do(clientv3.OpGet(prefix, clientv3.WithPrefix())))
 	}
-	_, err = cli.Revoke(ctx, clientv3.LeaseID(records.Kvs[0].Lease))
-	refused("revoke the lease of "+other, err)
-	_, err = cli.AuthDisable(ctx)
-	refused("turn authentication off", err)
-	_, err = cli.UserGrantRole(ctx, self, "root")
-	refused("become root", err)
-	_, err = cli.MemberRemove(ctx, 1)
-	refused("remove a member", err)
-	_, err = cli.SnapshotWithVersion(ctx)
-	refused("read a snapshot", err)
+	refused("revoke the lease of "+other, func() error { return errorOf(cli.Revoke(ctx, clientv3.LeaseID(record(root, other).Lease))) })
+	refused("turn authentication off", func() error { return errorOf(cli.AuthDisable(ctx)) })
+	refused("become root", func() error { return errorOf(cli.UserGrantRole(ctx, self, "root")) })
+	refused("remove a member", func() error { return errorOf(cli.MemberRemove(ctx, 1)) })
+	refused("read a snapshot", func() error { return errorOf(cli.SnapshotWithVersion(ctx)) })
 }
+
+func errorOf[T any](_ T, err error) error { return err }
 
 // tryRecords lets a worker and a data node lie about themselves. The worker claims to have all of Redis, at an address that
 // contains a command for HAProxy. The data node claims another address, and that it has no primary. Only this last claim may
@@ -348,13 +356,19 @@ func tryJoin(t *testing.T, st api.Status, ca string) {
 				t.Errorf("%s before it joined gets %d on %s: %s", name, got, c.path, text)
 			}
 		}
-		ask := func(stack, name string, role api.Role, address string) (int, string) {
+		ask := func(stack, name string, role api.Role, address string) (code int, text string) {
 			csr, _, err := pki.NewRequest(name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			return call(t, client, apiCall{http.MethodPost, api.PathJoin, api.JoinRequest{
-				Identity: api.Identity{Stack: stack, Name: name, Role: role, Zone: self.Zone, Address: address}, CSR: csr}})
+			join := api.JoinRequest{Identity: api.Identity{Stack: stack, Name: name, Role: role, Zone: self.Zone, Address: address}, CSR: csr}
+			poll.Until(t, "the controller reaches etcd", func() error { // agents try again too
+				if code, text = call(t, client, apiCall{http.MethodPost, api.PathJoin, join}); code == http.StatusServiceUnavailable {
+					return errors.New(text)
+				}
+				return nil
+			})
+			return code, text
 		}
 		if got, text := ask(st.Stack, name, self.Role, self.Address); got != http.StatusOK {
 			t.Fatalf("%s cannot join as itself: %d: %s", name, got, text)

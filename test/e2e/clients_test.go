@@ -46,6 +46,14 @@ func patient(o *redis.ClusterOptions) {
 	o.MaxRedirects, o.DialTimeout, o.ReadTimeout = -1, time.Minute, time.Minute
 }
 
+// strict returns a patient client that knows the shards. Only for this, it needs the endpoint, which may move on a busy machine.
+func (s *stack) strict(t *testing.T) *redis.ClusterClient {
+	t.Helper()
+	c := s.client(t, patient)
+	poll.Until(t, "the client knows the shards", func() error { return errorOf(c.MasterForKey(t.Context(), "any")) })
+	return c
+}
+
 // traffic repeats an operation until it is stopped, and records the results.
 type traffic struct {
 	name string

@@ -18,7 +18,7 @@ import (
 // Afterwards everything must be as before.
 func loseControlPlane(t *testing.T, s *stack, before api.Status) (replaced string) {
 	started := s.startedOn(t, api.RoleWorker, api.RoleData)
-	resident := startTraffic(t, "a client that stays connected", settingAndGetting(s.client(t, patient), "resident-"))
+	resident := startTraffic(t, "a client that stays connected", settingAndGetting(s.strict(t), "resident-"))
 	newcomers := startTraffic(t, "new clients", s.arriving(t))
 
 	// The supervisor would restart stopped mains, so they keep running. Two of them run without etcd and the
@@ -105,7 +105,11 @@ func (s *stack) arriving(t *testing.T) func(context.Context, int) error {
 		<-next.C
 		c := redis.NewClusterClient(options)
 		defer c.Close()
-		_, _ = c.MasterForKey(ctx, "new") // on a busy machine the endpoint may move, which resets one connection
+		for range 3 { // on a busy machine the endpoint may move and move back; each move resets one connection
+			if _, err := c.MasterForKey(ctx, "new"); err == nil {
+				break
+			}
+		}
 		return settingAndGetting(c, "new-")(ctx, i)
 	}
 }

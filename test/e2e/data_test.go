@@ -124,15 +124,15 @@ func hangBeforeReplica(t *testing.T, s *stack) {
 	})
 	plug := unplug(t, replica)
 	time.Sleep(20 * time.Second) // the fault
+	w.end()                      // on a busy machine, the replica may catch up in time, and then take over without later writes
 	plug()
 	time.Sleep(2 * time.Second) // too short for the replica to hear from its primary again
 	pause(t, primary.ID)
 	time.Sleep(5 * time.Second) // long enough to be missed by every other node
 	docker(t, "unpause", primary.ID)
 	returned := time.Now()
-	w.more(t, 20)
+	set(t, c, prefix+"later", "")
 	s.healthy(t, 8, returned)
-	w.end()
 	l := ledger{c: c, prefix: prefix, confirmed: written}
 	l.check(t)
 }

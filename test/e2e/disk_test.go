@@ -39,7 +39,7 @@ func TestDiskFull(t *testing.T) {
 	f := &filler{c: c, prefix: shardKey(t, c, "full", first.Primary.Address)}
 	var others []*traffic
 	for i, shard := range st.Redis.Shards[1:] {
-		patiently := s.client(t, patient)
+		patiently := s.strict(t)
 		others = append(others, startTraffic(t, fmt.Sprint("who writes and reads in shard ", i+2),
 			settingAndGetting(patiently, shardKey(t, patiently, "other", shard.Primary.Address))))
 	}
@@ -88,8 +88,8 @@ func TestDiskFull(t *testing.T) {
 			}
 			return nil
 		})
+		s.healthyAgain(t, home.Name) // before, its replica may still take over
 		poll.Until(t, "the shard takes writes again", func() error { return f.write(t, 1) })
-		s.healthyAgain(t, home.Name)
 	})
 	t.Run("a main node's is full: etcd continues without it", func(t *testing.T) {
 		n := node(t, st, "main-2")

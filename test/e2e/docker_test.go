@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // front is a proxy for Docker's socket. Tests can shut it down to simulate a crash of Docker.
@@ -88,33 +89,34 @@ func (f *front) serve(client net.Conn) {
 	}
 	f.mu.Lock()
 	open := f.listener != nil
-	f.conns[client], f.conns[docker] = true, true
+	f.conns[client] = true
 	f.mu.Unlock()
 	end := func() { client.Close(); docker.Close() }
 	if !open {
 		end()
 	}
 	var both sync.WaitGroup
-	carry := func(to, from net.Conn) {
-		_, err := io.Copy(to, from)
-		// Attached streams close one direction at a time.
-		if half, ok := to.(interface{ CloseWrite() error }); ok && err == nil {
-			_ = half.CloseWrite()
-			return
+	type half interface{ CloseWrite() error } // attached streams close one direction at a time
+	both.Go(func() {
+		if _, err := io.Copy(docker, client); err != nil { // Docker still finishes what it has begun, so wait for its answer
+			_ = docker.SetReadDeadline(time.Now().Add(30 * time.Second))
 		}
-		end()
-	}
-	both.Go(func() { carry(docker, client) })
-	both.Go(func() { carry(client, docker) })
+		_ = docker.(half).CloseWrite()
+	})
+	both.Go(func() {
+		if _, err := io.Copy(client, docker); err != nil {
+			end()
+		}
+		_ = client.(half).CloseWrite()
+	})
 	both.Wait()
 	end()
 	f.mu.Lock()
 	delete(f.conns, client)
-	delete(f.conns, docker)
 	f.mu.Unlock()
 }
 
-// shut simulates a crash of Docker. It closes the socket and all connections.
+// shut simulates a crash of Docker. It closes the socket and all connections. Afterwards, Docker creates nothing more.
 func (f *front) shut() {
 	f.mu.Lock()
 	if f.listener != nil {

@@ -81,7 +81,7 @@ func (d *dockerd) start() {
 	}
 	defer log.Close()
 	args := append(d.inside(), "dockerd", "--data-root="+path("data"), "--exec-root="+path("exec"), "--pidfile="+path("pid"),
-		"--host="+d.host(), "--bridge=none")
+		"--host="+d.host(), "--bridge=none", "--shutdown-timeout=120") // a busy machine needs more than the usual 15 s
 	d.cmd = exec.Command(args[0], args[1:]...)
 	d.cmd.Stdout, d.cmd.Stderr = log, log
 	if err := d.cmd.Start(); err != nil {

@@ -133,7 +133,7 @@ func killHolder(t *testing.T, s *stack, before api.Status) string {
 // loseQuorum pauses two of three mains for longer than any lease lasts. Nothing may change without a quorum.
 func loseQuorum(t *testing.T, s *stack, before api.Status) string {
 	started := s.startedOn(t, api.RoleWorker, api.RoleData)
-	w := startTraffic(t, "a client", settingAndGetting(s.client(t, patient), "quorum-"))
+	w := startTraffic(t, "a client", settingAndGetting(s.strict(t), "quorum-"))
 	leader := before.Etcd.Leader
 	paused := []string{node(t, before, leader).ID, node(t, before, map[string]string{"main-1": "main-2", "main-2": "main-3", "main-3": "main-1"}[leader]).ID}
 	pause(t, paused...)

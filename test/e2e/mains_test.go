@@ -24,7 +24,7 @@ func TestAllMainsLost(t *testing.T) {
 	before, started := s.healthy(t, 8), s.startedOn(t, api.RoleWorker, api.RoleData)
 	s.waitSnapshot(t)
 
-	clients := startTraffic(t, "a client that knows the address alone", settingAndGetting(s.client(t, patient), "both-"))
+	clients := startTraffic(t, "a client that knows the address alone", settingAndGetting(s.strict(t), "both-"))
 	s.loseMains(t)
 	lost := time.Now()
 

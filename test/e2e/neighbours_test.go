@@ -17,7 +17,7 @@ func TestDestroyTouchesNoNeighbour(t *testing.T) {
 	machines, processes, objects := beta.containers(t), beta.started(t), beta.labelled(t)
 	slices.Sort(objects)
 
-	w := startTraffic(t, "the neighbour's client", setting(beta.client(t, patient), "writer-"))
+	w := startTraffic(t, "the neighbour's client", setting(beta.strict(t), "writer-"))
 	w.more(t, 100)
 	for range 2 { // the second time, only beta's resources are left to be removed by mistake
 		alpha.must(t, "destroy", "--yes")

@@ -18,6 +18,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
+	"devctl/test/poll"
 )
 
 // allowed lists all places where secrets belong. These are files that only their owner can read. The search must find a
@@ -142,9 +143,13 @@ func TestSecretsStaySecret(t *testing.T) {
 		}
 	}
 	etcd := s.etcd(t, s.pair(t, "main-1", "controller"))
-	all, err := discovery.List(t.Context(), etcd, "/devctl/")
-	if err != nil || len(all.Values) < 20 {
-		t.Fatalf("list etcd's keys: %v: %d", err, len(all.Values))
+	var all discovery.Snapshot
+	poll.Until(t, "list etcd's keys", func() (err error) {
+		all, err = discovery.List(t.Context(), etcd, "/devctl/")
+		return err
+	})
+	if len(all.Values) < 20 {
+		t.Fatalf("etcd has only %d keys", len(all.Values))
 	}
 	for key, value := range all.Values {
 		if !strings.HasPrefix("/devctl/"+key, discovery.SecretsPrefix) {

@@ -230,17 +230,17 @@ func Dial(t testing.TB, members ...*Member) *clientv3.Client {
 func Fill(t testing.TB, cli *clientv3.Client) {
 	t.Helper()
 	value := strings.Repeat("x", 1<<20)
-	for {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		_, err := cli.Put(ctx, "fill", value)
-		cancel()
+	poll.Until(t, "etcd's database is full", func() (err error) { // an election may drop a write
+		for err == nil {
+			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			_, err = cli.Put(ctx, "fill", value)
+			cancel()
+		}
 		if errors.Is(err, rpctypes.ErrNoSpace) {
-			return
+			return nil
 		}
-		if err != nil {
-			t.Fatalf("fill etcd's database: %v", err)
-		}
-	}
+		return err
+	})
 }
 
 // ports assigns ports below the range that the kernel uses for outgoing connections (32768 and up), because a restarted
