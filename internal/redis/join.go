@@ -129,15 +129,33 @@ func (c ServerCopy) StepAside(ctx context.Context, folder string, sentinels []st
 	if _, err := os.Stat(path.Join(folder, "appendonlydir")); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for {
+	for begun := time.Now(); ; {
 		known, _ := askAll(ctx, sentinels, c.Password, command{"SENTINEL", "MASTER", c.Server}) // most of them are enough
-		if primary := agreed(viewsOf(known, c.Server), len(sentinels)); primary != "" && primary != c.Address {
+		views := viewsOf(known, c.Server)
+		var waits error
+		switch primary := agreed(views, len(sentinels)); {
+		case primary != "" && primary != c.Address:
 			return backoff.Sleep(ctx, followTime)
+		case primary != "" && time.Since(begun) > doubtTime && !slices.ContainsFunc(views, func(v view) bool { return v.replacing }):
+			if waits = c.makeWay(ctx, sentinels, views); waits == nil { // their election has failed
+				return nil
+			}
 		}
 		if err := backoff.Sleep(ctx, copyLook); err != nil {
-			return fmt.Errorf("the data of %s is gone, and no other copy has taken over: %w", c.Address, err)
+			return fmt.Errorf("the data of %s is gone, and no other copy has taken over: %w", c.Address, cmp.Or(waits, err))
 		}
 	}
+}
+
+// makeWay tells a Sentinel to replace this primary, whose data is gone. It returns nil only if no other copy has data.
+func (c ServerCopy) makeWay(ctx context.Context, sentinels []string, views []view) error {
+	holder, err := c.holder(ctx, sentinels)
+	if err != nil || holder == "" {
+		return err
+	}
+	at := slices.IndexFunc(views, func(v view) bool { return v.primary == c.Address })
+	err = failover(ctx, sentinels[at], Manager(c.Password), c.Server)
+	return cmp.Or(err, fmt.Errorf("it has lost its data, and %s has a copy", holder))
 }
 
 // errCopying means that a replica waits for its data.
@@ -178,14 +196,8 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):
 		return errors.New("the Sentinels may replace it")
 	case !HasKeys(info):
-		holder, err := c.holder(ctx, sentinels)
-		if err != nil {
+		if err := c.makeWay(ctx, sentinels, views); err != nil {
 			return err
-		}
-		if holder != "" {
-			at := slices.IndexFunc(views, func(v view) bool { return v.primary == c.Address })
-			err := failover(ctx, sentinels[at], Manager(c.Password), c.Server)
-			return cmp.Or(err, fmt.Errorf("it has lost its data, and %s has a copy", holder))
 		}
 		fallthrough
 	default:

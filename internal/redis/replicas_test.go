@@ -126,10 +126,7 @@ func (c *serverCopy) join(t *testing.T) {
 func (c *serverCopy) kill(t *testing.T) {
 	t.Helper()
 	c.stop()
-	if err := c.process.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
-	_ = c.process.Wait()
+	program.Kill(c.process)
 }
 
 // watch does what the leading controller does. It returns the copy that most Sentinels name as the primary.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -129,9 +128,9 @@ func Resize(ctx context.Context, config, join api.File) error {
 	if err == nil && alone && info["role"] != "master" {
 		err = ReplyError("it is the only copy, but not a primary")
 	}
-	if err == nil && number(settings["maxmemory"]) < number(info["maxmemory"]) && info["aof_rewrite_in_progress"] == "0" {
+	if err == nil && number(settings["maxmemory"]) < number(info["maxmemory"]) {
 		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
-		steps = slices.Insert(steps, 0, command{"BGREWRITEAOF"})
+		_, _ = once(ctx, c.Address, Manager(c.Password), command{"BGREWRITEAOF"}) // it refuses if it rewrites already
 	}
 	for ; err == nil && len(steps) > 0; steps = steps[1:] {
 		_, err = self.do(ctx, steps[0])

@@ -22,13 +22,20 @@ func Start(t *testing.T, name string, args ...string) *exec.Cmd {
 		t.Fatalf("start %s: %v; next: scripts/prerequisites test", name, err)
 	}
 	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // its children would write into folders that the test removes
-		_ = cmd.Wait()
+		Kill(cmd)
 		if text, err := os.ReadFile(log.Name()); t.Failed() && err == nil {
 			t.Logf("%s:\n%s", cmd, text)
 		}
 	})
 	return cmd
+}
+
+// Kill kills a program from Start, unless it has ended. This includes its children, which may still write files.
+func Kill(cmd *exec.Cmd) {
+	if cmd.Process.Signal(syscall.Signal(0)) == nil { // otherwise, its ID may belong to another process
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+	}
+	_ = cmd.Wait()
 }
 
 // Built returns the path of a program in the bin folder of this repository.

@@ -43,8 +43,9 @@ func join(ctx context.Context, c kind.Call) error {
 	return self.Join(ctx, redis.NodeSentinels, c.Log)
 }
 
-// asideTimeout is how long a copy without data waits for a failover. Then it starts, and join looks for a copy that has data.
-const asideTimeout = 15 * time.Second
+// asideTimeout is how long a copy without data waits for a failover. This is enough for a second attempt, and less than
+// systemd allows.
+const asideTimeout = 22 * time.Second
 
 func stepAside(ctx context.Context, c kind.Call) error {
 	if os.Getenv("SERVICE_RESULT") == "success" { // it was asked to stop

@@ -374,7 +374,7 @@ func source(shard api.ShardStatus, info func(address string) (map[string]string,
 	}
 	written := offset(shard.Primary.Address)
 	for _, r := range shard.Replicas {
-		if r.InSync && offset(r.Address) >= written {
+		if r.InSync && written > 0 && offset(r.Address) >= written {
 			return r.Address
 		}
 	}

@@ -37,8 +37,7 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 			return false
 		}
 		runs := slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
-		keeps := slices.ContainsFunc(slices.Collect(maps.Keys(s.Volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
-		return !runs && !keeps
+		return !runs && !s.hasData(one)
 	}
 	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
 	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
@@ -63,4 +62,9 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 		return fmt.Errorf("update the Redis servers: %w", err)
 	}
 	return nil
+}
+
+// hasData reports whether a copy of the server has a volume.
+func (s state) hasData(one server) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.Volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
 }

@@ -127,7 +127,7 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	ask := sync.OnceValues(func() (map[string]string, error) { return s.info(ctx, one.RedisServer, patience) })
 	if req.Memory != 0 && req.Memory < one.Memory {
 		info, err := ask()
-		if err != nil && s.Volumes[one.Service()] != "" { // without a volume, it has never run
+		if err != nil && s.hasData(*one) {
 			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
 				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
 		}
