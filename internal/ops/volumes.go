@@ -61,18 +61,19 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 	return all, WithNext(err, "%s shows more", "status")
 }
 
-// Scripts that run on the node of a volume. $1 is its name.
+// Scripts that run on the node of a volume. $1 is its name. A new machine has the data, and so does a local one that has restarted. But
+// podman only knows the volume after it was created there.
 const (
 	// copyVolume pauses the units in the other arguments. It fails if one of them did not wait: a health check may have
 	// given up. The fence of a singleton must continue, or systemd kills the unit.
 	copyVolume = `volume=$1; shift
+podman volume exists "$volume" || { [ -d "$(podman info --format '{{.Store.VolumePath}}')/$volume" ] && podman volume create "$volume" >/dev/null; } || true
 pids() { systemctl show --property=MainPID --value "$@"; }
 [ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
 pkill -CONT -f "^` + api.Daemon + ` fence " || true
 podman volume export "$volume"
 [ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
-	fillVolume = `podman volume create "$1" >/dev/null; podman volume import "$1" - || { podman volume rm "$1" >&2; exit 1; }`
-	// A new machine has the data, but podman only knows the volume after it was created there.
+	fillVolume   = `podman volume create "$1" >/dev/null; podman volume import "$1" - || { podman volume rm "$1" >&2; exit 1; }`
 	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
 )
 
