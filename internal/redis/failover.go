@@ -3,6 +3,7 @@ package redis
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -261,8 +262,8 @@ func (p *picture) relief(shard int, of primary) (Member, bool) {
 }
 
 // balance moves one primary if a node or zone holds so many that the others could not elect new ones after its loss.
-// The primary moves to where firstPrimaries puts it. This happens only while everything is in sync. Nothing is lost,
-// because the old primary waits until the new one has caught up.
+// This happens only while everything is in sync. Nothing is lost, because the old primary waits until the new one has
+// caught up.
 func (p *picture) balance() []step {
 	from, to, ok := p.lopsided()
 	if !ok {
@@ -274,7 +275,8 @@ func (p *picture) balance() []step {
 	}}
 }
 
-// lopsided finds the primary that balance moves, and the replica that replaces it.
+// lopsided finds the primary that balance moves, and the replica that replaces it. If one move is enough, the other
+// shards are left alone. Otherwise the primary moves to where firstPrimaries puts it.
 func (p *picture) lopsided() (from, to Member, ok bool) {
 	if !p.formed || len(p.blockers()) > 0 || len(p.memberProblems()) > 0 || len(p.shardProblems()) > 0 || len(p.disagreements()) > 0 {
 		return from, to, false
@@ -288,12 +290,17 @@ func (p *picture) lopsided() (from, to Member, ok bool) {
 		}
 		now[shard] = owner.member
 	}
-	zones, nodes := crowds(now)
-	homeZones, homeNodes := crowds(home)
-	tooMany := func(have, could map[string]int) bool { return most(have) > most(could) && most(have)*2 >= len(now) }
-	if !tooMany(zones, homeZones) && !tooMany(nodes, homeNodes) {
+	if !crowded(now, home) {
 		return from, to, false
 	}
+	for _, m := range p.members {
+		moved := maps.Clone(now)
+		moved[m.Shard] = m
+		if !crowded(moved, home) {
+			return now[m.Shard], m, true
+		}
+	}
+	zones, nodes := crowds(now)
 	crowd := func(m Member) int { return zones[m.Zone] + nodes[m.Node] }
 	for shard := 1; shard <= p.shards(); shard++ {
 		if m, moves := now[shard]; moves && m != home[shard] && (!ok || crowd(m) > crowd(from)) {
@@ -301,6 +308,16 @@ func (p *picture) lopsided() (from, to Member, ok bool) {
 		}
 	}
 	return from, to, ok
+}
+
+// crowded reports whether a zone or a node has half of the primaries, and more than it has in the best choice.
+func crowded(primaries, best map[int]Member) bool {
+	zones, nodes := crowds(primaries)
+	bestZones, bestNodes := crowds(best)
+	tooMany := func(have, could map[string]int) bool {
+		return most(have) > most(could) && most(have)*2 >= len(primaries)
+	}
+	return tooMany(zones, bestZones) || tooMany(nodes, bestNodes)
 }
 
 // crowds counts the primaries by zone and by node.

@@ -237,13 +237,23 @@ func TestBalance(t *testing.T) {
 	}
 	// data-1 has members 0 and 1 (shards 1 and 3), data-2 has 2 and 3 (1 and 2), data-3 has 4 and 5 (2 and 3).
 	p := draws("", 0, 1, 3)
-	want := "[{198.18.0.2:7101 [CLUSTER FAILOVER] tell data-2 (198.18.0.2:7101) to take shard 1 over from data-1 (198.18.0.1:7101), so that no node or zone holds half of the primaries}]"
+	want := "[{198.18.0.3:7103 [CLUSTER FAILOVER] tell data-3 (198.18.0.3:7103) to take shard 3 over from data-1 (198.18.0.1:7103), so that no node or zone holds half of the primaries}]"
 	if got := fmt.Sprint(p.plan()); got != want {
 		t.Errorf("plans %s\nwant %s", got, want)
 	}
-	problems := []string{"too many primaries are on data-1 or in its zone; data-2 (198.18.0.2:7101) takes over shard 1"}
+	problems := []string{"too many primaries are on data-1 or in its zone; data-3 (198.18.0.3:7103) takes over shard 3"}
 	if diff := cmp.Diff(problems, p.status().Problems); diff != "" {
 		t.Errorf("problems (-want +got):\n%s", diff)
+	}
+	// A failover in one shard moves no other one, wherever the primaries were.
+	for _, before := range [][]int{{2, 4, 1}, {0, 3, 5}} {
+		for shard, replicas := range [][]int{{0, 2}, {3, 4}, {1, 5}} {
+			after := slices.Clone(before)
+			after[shard] = replicas[0] + replicas[1] - before[shard]
+			if _, to, _ := draws("", after...).lopsided(); to != members[before[shard]] {
+				t.Errorf("the primaries %v became %v, and %s takes over, want %s", before, after, to, members[before[shard]])
+			}
+		}
 	}
 	for name, p := range map[string]*picture{"balanced as formed": draws("", 2, 4, 1), "balanced otherwise": draws("", 0, 3, 5), "not in sync": draws(members[4].Address, 0, 1, 3)} {
 		if steps := p.plan(); len(steps) > 0 {

@@ -29,11 +29,10 @@ func TestDiskFull(t *testing.T) {
 	home, spare := node(t, st, first.Primary.Node), node(t, st, first.Replicas[0].Node)
 	for _, n := range []api.NodeStatus{home, spare} {
 		ownDisk(t, n, "redis-1")
-		s.healthy(t, 8)
+		st = s.healthy(t, 8, time.Now())
 	}
-	if first = s.healthy(t, 8).Redis.Shards[0]; first.Primary.Node != home.Name { // from now on the primary belongs on its current node
-		home, spare = spare, home
-	}
+	first = st.Redis.Shards[0] // from now on the primary belongs on its current node
+	home, spare = node(t, st, first.Primary.Node), node(t, st, first.Replicas[0].Node)
 
 	c := s.client(t, func(o *redis.ClusterOptions) { o.DialTimeout, o.ReadTimeout = time.Minute, time.Minute })
 	f := &filler{c: c, prefix: shardKey(t, c, "full", first.Primary.Address)}
