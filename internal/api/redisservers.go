@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -136,6 +138,8 @@ type RedisServerRequest struct {
 	Memory   int64  `json:"memory,omitempty"`   // bytes
 	Replicas *int   `json:"replicas,omitempty"` // copies in addition to the first one
 	Durable  bool   `json:"durable,omitempty"`  // only for POST
+	// ID lets a controller recognize a POST that is repeated because its answer was lost. It is sent as ?request=ID.
+	ID string `json:"-"`
 }
 
 // States of a Redis server.
@@ -160,7 +164,7 @@ type RedisServerStatus struct {
 // CreateRedis requests a Redis server. It returns before the server runs.
 func (c *Client) CreateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
 	var out RedisServerStatus
-	err := c.call(ctx, http.MethodPost, PathRedis, req, &out)
+	err := c.call(ctx, http.MethodPost, PathRedis+"?request="+url.QueryEscape(cmp.Or(req.ID, rand.Text())), req, &out)
 	return out, wrap("create Redis server "+req.Name, err)
 }
 

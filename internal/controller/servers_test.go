@@ -54,7 +54,7 @@ func TestRedisServers(t *testing.T) {
 	for i := range count {
 		requests.Go(func() {
 			var err error
-			if created[i], err = cli.CreateRedis(t.Context(), api.RedisServerRequest{Name: fmt.Sprintf("cache-%d", i), Memory: 64 << 20}); err != nil {
+			if created[i], err = cli.CreateRedis(t.Context(), api.RedisServerRequest{ID: fmt.Sprint(i), Name: fmt.Sprintf("cache-%d", i), Memory: 64 << 20}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -69,6 +69,9 @@ func TestRedisServers(t *testing.T) {
 	}
 	if _, err := cli.CreateRedis(t.Context(), api.RedisServerRequest{Name: "cache-1", Memory: 64 << 20}); err == nil || !strings.Contains(err.Error(), `there already is a Redis server "cache-1"`) {
 		t.Errorf("the same name again: %v", err)
+	}
+	if again, err := cli.CreateRedis(t.Context(), api.RedisServerRequest{ID: "1", Name: "cache-1", Memory: 64 << 20}); err != nil || again.Password != created[1].Password {
+		t.Errorf("the same request again: %+v, %v; want %+v", again, err, created[1])
 	}
 	if _, err := cli.CreateRedis(t.Context(), api.RedisServerRequest{Name: "broken", Memory: 64 << 20}); err != nil {
 		t.Error(err)

@@ -190,26 +190,29 @@ func update[T any](ctx context.Context, etcd *clientv3.Client, key string, chang
 
 // storeIn returns a store that only writes while the conditions hold.
 func storeIn(etcd *clientv3.Client, conditions ...clientv3.Cmp) kind.Store {
-	return func(ctx context.Context, key string, change func([]byte) ([]byte, error)) error {
+	once := func(ctx context.Context, key string, change func([]byte) ([]byte, error)) (conflict bool, err error) {
 		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 		defer cancel()
+		resp, err := etcd.Get(ctx, key)
+		if err != nil {
+			return false, err
+		}
+		old := &mvccpb.KeyValue{}
+		if len(resp.Kvs) > 0 {
+			old = resp.Kvs[0]
+		}
+		text, err := change(old.Value)
+		if err != nil || bytes.Equal(text, old.Value) {
+			return false, err
+		}
+		unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)
+		done, err := etcd.Txn(ctx).If(append(conditions, unchanged)...).Then(clientv3.OpPut(key, string(text))).Commit()
+		return err == nil && !done.Succeeded, err
+	}
+	return func(ctx context.Context, key string, change func([]byte) ([]byte, error)) error {
 		// Each conflict means that another change has succeeded. A failed condition may stay.
 		for attempt := 0; attempt < storeAttempts || len(conditions) == 0; attempt++ {
-			resp, err := etcd.Get(ctx, key)
-			if err != nil {
-				return err
-			}
-			old := &mvccpb.KeyValue{}
-			if len(resp.Kvs) > 0 {
-				old = resp.Kvs[0]
-			}
-			text, err := change(old.Value)
-			if err != nil || bytes.Equal(text, old.Value) {
-				return err
-			}
-			unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)
-			done, err := etcd.Txn(ctx).If(append(conditions, unchanged)...).Then(clientv3.OpPut(key, string(text))).Commit()
-			if err != nil || done.Succeeded {
+			if conflict, err := once(ctx, key, change); !conflict {
 				return err
 			}
 		}

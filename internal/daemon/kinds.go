@@ -14,7 +14,12 @@ import (
 func usageOfKinds() (text string) {
 	for _, k := range kinds.All {
 		for _, c := range k.Commands {
-			text += fmt.Sprintf("  %-13s %s\n", c.Use, c.Help)
+			const width = 13
+			use := c.Use
+			if len(use) > width {
+				use += "\n  " + strings.Repeat(" ", width)
+			}
+			text += fmt.Sprintf("  %-*s %s\n", width, use, c.Help)
 		}
 	}
 	return text

@@ -79,7 +79,7 @@ var text string
 var page = template.Must(template.New("page").Parse(text))
 
 // Handler serves the page at /, and /instance for the page and other programs. callerOf returns who sent a request.
-func Handler(servers Servers, callerOf func(*http.Request) string) http.Handler {
+func Handler(servers Servers, callerOf func(*http.Request) (string, error)) http.Handler {
 	mux := http.NewServeMux()
 	var last atomic.Pointer[Limits] // a visitor still gets the page while the stack's database does not answer
 	// on answers 404 while the page is off.
@@ -125,7 +125,11 @@ func Handler(servers Servers, callerOf func(*http.Request) string) http.Handler 
 		}{l, started, nonce, r.Host})
 	}))
 	mux.HandleFunc("POST /instance", on(func(w http.ResponseWriter, r *http.Request, _ Limits) error {
-		s, err := servers.Request(r.Context(), callerOf(r))
+		caller, err := callerOf(r)
+		if err != nil {
+			return err
+		}
+		s, err := servers.Request(r.Context(), caller)
 		if err != nil {
 			return err
 		}

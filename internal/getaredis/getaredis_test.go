@@ -51,7 +51,7 @@ func (f *fake) Usage(_ context.Context, port int, password string) (*Usage, erro
 }
 
 func (f *fake) handler() http.Handler {
-	return Handler(f, func(r *http.Request) string { return r.RemoteAddr })
+	return Handler(f, func(r *http.Request) (string, error) { return r.RemoteAddr, nil })
 }
 
 func TestPageWithoutDatabase(t *testing.T) {

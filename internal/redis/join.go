@@ -12,8 +12,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"devctl/internal/api"
@@ -125,6 +123,7 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 
 // StepAside runs between a crash of a copy and its next start. folder has its data. If that is gone, StepAside waits until the
 // Sentinels name another primary. Until then, the proxies lead to this address, and clients would hear that their keys do not exist.
+// It asks for the failover at once if there is only one replica. Among several, the Sentinels' own election finds the best one.
 func (c ServerCopy) StepAside(ctx context.Context, folder string, sentinels []string) error {
 	if _, err := os.Stat(path.Join(folder, "appendonlydir")); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -132,12 +131,16 @@ func (c ServerCopy) StepAside(ctx context.Context, folder string, sentinels []st
 	for begun := time.Now(); ; {
 		known, _ := askAll(ctx, sentinels, c.Password, command{"SENTINEL", "MASTER", c.Server}) // most of them are enough
 		views := viewsOf(known, c.Server)
+		late := time.Since(begun) > doubtTime // their own election has failed
+		elects := func(v view) bool {
+			return v.replacing || !late && (v.replicas > 1 || v.primary != "" && v.primary != c.Address)
+		}
 		var waits error
 		switch primary := agreed(views, len(sentinels)); {
 		case primary != "" && primary != c.Address:
 			return backoff.Sleep(ctx, followTime)
-		case primary != "" && time.Since(begun) > doubtTime && !slices.ContainsFunc(views, func(v view) bool { return v.replacing }):
-			if waits = c.makeWay(ctx, sentinels, views); waits == nil { // their election has failed
+		case primary != "" && !slices.ContainsFunc(views, elects):
+			if waits = c.makeWay(ctx, sentinels, views); waits == nil {
 				return nil
 			}
 		}
@@ -163,7 +166,7 @@ var errCopying = errors.New("it copies")
 
 // step does what is possible now. It returns what the copy waits for, or nil if it has its place. late means that no other copy has taken
 // over for a while.
-func (c ServerCopy) step(ctx context.Context, self *client, info map[string]string, late bool, find func() ([]string, error)) error {
+func (c ServerCopy) step(ctx context.Context, self *client, info Fields, late bool, find func() ([]string, error)) error {
 	if info["loading"] != "0" {
 		return errors.New("it reads its data")
 	}
@@ -195,7 +198,7 @@ func (c ServerCopy) step(ctx context.Context, self *client, info map[string]stri
 	case info["role"] == "master":
 	case slices.ContainsFunc(views, func(v view) bool { return v.replacing || v.down && !late && v.replicas > 0 }):
 		return errors.New("the Sentinels may replace it")
-	case !HasKeys(info):
+	case !info.HasKeys():
 		if err := c.makeWay(ctx, sentinels, views); err != nil {
 			return err
 		}
@@ -225,9 +228,9 @@ func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, err
 			unknown = fmt.Errorf("it has lost its data, and %s, which may have a copy, does not respond: %w", address, err)
 		case info["loading"] != "0":
 			unknown = fmt.Errorf("it has lost its data, and %s still reads its copy", address)
-		case HasKeys(info) && info["slave_priority"] == "0":
+		case info.HasKeys() && info["slave_priority"] == "0":
 			started = append(started, address)
-		case HasKeys(info):
+		case info.HasKeys():
 			if err := c.relink(ctx, address, info); err != nil {
 				return "", err
 			}
@@ -252,8 +255,8 @@ func (c ServerCopy) holder(ctx context.Context, sentinels []string) (string, err
 const staleLink = 10
 
 // relink makes such a replica forget how long it has been alone. Its data is still better than none. info is what it says about itself.
-func (c ServerCopy) relink(ctx context.Context, address string, info map[string]string) error {
-	if seconds, _ := strconv.Atoi(info["master_link_down_since_seconds"]); seconds <= staleLink {
+func (c ServerCopy) relink(ctx context.Context, address string, info Fields) error {
+	if info.Number("master_link_down_since_seconds") <= staleLink {
 		return nil
 	}
 	_, err := once(ctx, address, Manager(c.Password), command{"MULTI"}, command{"REPLICAOF", "NO", "ONE"},
@@ -262,13 +265,3 @@ func (c ServerCopy) relink(ctx context.Context, address string, info map[string]
 }
 
 var mayTakeOver = command{"CONFIG", "SET", "replica-priority", "100"}
-
-// HasKeys reports whether any database has keys, according to INFO.
-func HasKeys(info map[string]string) bool {
-	for field := range info {
-		if strings.HasPrefix(field, "db") {
-			return true
-		}
-	}
-	return false
-}

@@ -107,9 +107,28 @@ func parseRange(field string) (slotRange, error) {
 	return slotRange{first, last}, nil
 }
 
+// Fields are the values of INFO or of a configuration, by name.
+type Fields map[string]string
+
+// Number returns the value of a field, or 0 if it is missing or not a number.
+func (f Fields) Number(name string) int64 {
+	n, _ := strconv.ParseInt(f[name], 10, 64)
+	return n
+}
+
+// HasKeys reports whether any database has keys, according to INFO.
+func (f Fields) HasKeys() bool {
+	for name := range f {
+		if strings.HasPrefix(name, "db") {
+			return true
+		}
+	}
+	return false
+}
+
 // parseInfo reads the answer to INFO or CLUSTER INFO: key:value lines between comments.
-func parseInfo(text string) map[string]string {
-	out := map[string]string{}
+func parseInfo(text string) Fields {
+	out := Fields{}
 	for line := range strings.Lines(text) {
 		if key, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok && !strings.HasPrefix(key, "#") {
 			out[key] = value

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"devctl/internal/api"
@@ -128,7 +127,7 @@ func Resize(ctx context.Context, config, join api.File) error {
 	if err == nil && alone && info["role"] != "master" {
 		err = ReplyError("it is the only copy, but not a primary")
 	}
-	if err == nil && number(settings["maxmemory"]) < number(info["maxmemory"]) {
+	if err == nil && Fields(settings).Number("maxmemory") < info.Number("maxmemory") {
 		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
 		_, _ = once(ctx, c.Address, Manager(c.Password), command{"BGREWRITEAOF"}) // it refuses if it rewrites already
 	}
@@ -139,12 +138,6 @@ func Resize(ctx context.Context, config, join api.File) error {
 		return fmt.Errorf("change the settings of Redis at %s: %w", c.Address, err)
 	}
 	return nil
-}
-
-// number returns the value of a setting or a field, or 0 if it is not a number.
-func number(text string) int64 {
-	n, _ := strconv.ParseInt(text, 10, 64)
-	return n
 }
 
 // At returns the configuration of a copy that listens at the given address (host:port).
@@ -165,7 +158,7 @@ func SentinelFiles(manager string) (files, dirs []api.File) {
 }
 
 // Info returns what a server says about itself, by field.
-func Info(ctx context.Context, address string, creds Credentials) (map[string]string, error) {
+func Info(ctx context.Context, address string, creds Credentials) (Fields, error) {
 	replies, err := once(ctx, address, creds, command{"INFO"})
 	if err != nil {
 		return nil, fmt.Errorf("ask Redis at %s about itself: %w", address, err)

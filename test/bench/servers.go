@@ -343,8 +343,8 @@ awk '{print $1 / 1e9}' /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || awk '
 
 // takeovers kills primaries whose data is gone, and returns how long their addresses took no write.
 func (b *bench) takeovers() ([]time.Duration, error) {
-	const kill = `for v in $(podman volume ls --quiet | grep ^%[1]s_redis); do rm -rf $(podman volume inspect --format {{.Mountpoint}} $v)/appendonlydir; done
-podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/dev/null`
+	const wipe = `for v in $(podman volume ls --quiet | grep ^%[1]s_redis); do rm -rf $(podman volume inspect --format {{.Mountpoint}} $v)/appendonlydir; done
+podman inspect --format {{.State.Pid}} $(podman ps --quiet --filter name=app-%[1]s_redis)`
 	var took []time.Duration
 	for range serverTurns {
 		if err := b.request(1, 1); err != nil {
@@ -358,8 +358,12 @@ podman kill --signal KILL $(podman ps --quiet --filter name=app-%[1]s_redis) >/d
 			return nil, fmt.Errorf("find the server in %v: %w", list, err)
 		}
 		one := list[0]
+		pid, err := b.onNode(one.Node, fmt.Sprintf(wipe, one.Name))
+		if err != nil {
+			return nil, err
+		}
 		begun := time.Now()
-		if _, err := b.onNode(one.Node, fmt.Sprintf(kill, one.Name)); err != nil {
+		if _, err := b.onNode(one.Node, "kill -KILL "+pid); err != nil {
 			return nil, err
 		}
 		if err := b.works(one.address(), 0); err != nil {

@@ -87,14 +87,9 @@ func TestSoakServers(t *testing.T) {
 	}
 }
 
-// createServer requests a durable Redis server. It may exist already, because a client repeats a request whose answer is lost.
+// createServer requests a durable Redis server. The request can be repeated.
 func (s *stack) createServer(ctx context.Context, name string, replicas int) (api.RedisServerStatus, error) {
-	_, err := s.controllers.CreateRedis(ctx, api.RedisServerRequest{Name: name, Memory: 16 << 20, Replicas: &replicas, Durable: true})
-	found, missing := s.controllers.RedisServers(ctx, name)
-	if missing != nil {
-		return api.RedisServerStatus{}, errors.Join(err, missing)
-	}
-	return found[0], nil
+	return s.controllers.CreateRedis(ctx, api.RedisServerRequest{ID: name, Name: name, Memory: 16 << 20, Replicas: &replicas, Durable: true})
 }
 
 // visit creates a Redis server and deletes it, whether it has started or not.

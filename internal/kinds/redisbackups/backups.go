@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"time"
 
 	"devctl/internal/api"
@@ -360,17 +359,16 @@ func (r shardSource) Open(ctx context.Context, shard int) (io.ReadCloser, error)
 	if err != nil {
 		return nil, err
 	}
-	address := source(shards[shard], func(address string) (map[string]string, error) { return redis.Info(ctx, address, admin) })
+	address := source(shards[shard], func(address string) (redis.Fields, error) { return redis.Info(ctx, address, admin) })
 	return redis.Copy(ctx, address, redis.Credentials{User: api.RedisUserReplication, Password: password})
 }
 
 // source returns the address of the member to copy a shard from. It prefers a replica that has all writes so far, so that the
 // primary does not slow down. If there is none, it returns the primary. info returns what a member says about itself.
-func source(shard api.ShardStatus, info func(address string) (map[string]string, error)) string {
+func source(shard api.ShardStatus, info func(address string) (redis.Fields, error)) string {
 	offset := func(address string) int64 {
 		fields, _ := info(address) // one that does not respond has 0
-		n, _ := strconv.ParseInt(fields["master_repl_offset"], 10, 64)
-		return n
+		return fields.Number("master_repl_offset")
 	}
 	written := offset(shard.Primary.Address)
 	for _, r := range shard.Replicas {

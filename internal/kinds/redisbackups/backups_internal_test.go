@@ -14,6 +14,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/redis"
 )
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
@@ -133,9 +134,9 @@ func TestSource(t *testing.T) {
 	t.Parallel()
 	primary, behind, synced := api.ShardMember{Address: "primary"}, api.ShardMember{Address: "behind"}, api.ShardMember{Address: "in sync", InSync: true}
 	stalled := api.ShardMember{Address: "stalled", InSync: true}
-	info := func(address string) (map[string]string, error) {
+	info := func(address string) (redis.Fields, error) {
 		offsets := map[string]string{"primary": "100", "behind": "100", "in sync": "120", "stalled": "99"}
-		return map[string]string{"master_repl_offset": offsets[address]}, nil
+		return redis.Fields{"master_repl_offset": offsets[address]}, nil
 	}
 	for want, replicas := range map[string][]api.ShardMember{"in sync": {behind, stalled, synced}, "primary": {behind, stalled}} {
 		if got := source(api.ShardStatus{Primary: primary, Replicas: replicas}, info); got != want {

@@ -19,8 +19,8 @@ var commands = []kind.Command{
 }
 
 // yieldTimeout is how long a Redis that has to stop may look for a replica that takes over. After that it stops anyway,
-// and the others detect its failure.
-const yieldTimeout = 5 * time.Second
+// and the others detect its failure. On a busy machine, the first election may fail.
+const yieldTimeout = 10 * time.Second
 
 // yield runs before a Redis of this node is stopped normally. The reason may be a shutdown, a new configuration, or
 // another node that now has its work. If it is a primary, a replica takes over first.

@@ -142,9 +142,9 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 }
 
 // checkEmpty refuses a server that has keys, or may have some. The restore of a whole backup only skips the former.
-func checkEmpty(name string, info map[string]string) error {
+func checkEmpty(name string, info redis.Fields) error {
 	switch {
-	case redis.HasKeys(info):
+	case info.HasKeys():
 		return &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty, and a restore never replaces data",
 			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", name)}
 	case info["loading"] != "0" || info["role"] != "master":

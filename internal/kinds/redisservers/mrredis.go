@@ -127,10 +127,7 @@ func numbers(ctx context.Context, address string, capacity int) mrredis.Server {
 	if err != nil {
 		return s
 	}
-	number := func(field string) int {
-		n, _ := strconv.Atoi(info[field]) // a primary has no field for replicas
-		return n
-	}
+	number := func(field string) int { return int(info.Number(field)) }
 	s.MemoryUsed, s.Uptime, s.ClientsConnected = number("used_memory"), number("uptime_in_seconds"), number("connected_clients")
 	s.LastSyncedToMaster = max(0, number("master_last_io_seconds_ago"))
 	return s

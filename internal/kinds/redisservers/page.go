@@ -48,13 +48,13 @@ func (k *keeper) pages() map[int]http.Handler {
 }
 
 // callerOf returns the address of a visitor. Only the load balancers say for whom they ask.
-func (k *keeper) callerOf(r *http.Request) string {
+func (k *keeper) callerOf(r *http.Request) (string, error) {
 	peer, _, _ := net.SplitHostPort(r.RemoteAddr) // the server has set it
 	s, err := look(r.Context(), k.Controller)
 	if err == nil && s.Deployment != nil && slices.ContainsFunc(s.Target().Nodes, func(n api.Identity) bool { return n.Role == api.RoleWorker && n.Address == peer }) {
-		return cmp.Or(r.Header.Get(forwardedFor), peer)
+		return cmp.Or(r.Header.Get(forwardedFor), peer), nil
 	}
-	return peer
+	return peer, err
 }
 
 func (v visitors) Limits(ctx context.Context) (*getaredis.Limits, error) {
@@ -158,6 +158,5 @@ func (v visitors) Usage(ctx context.Context, port int, password string) (*getare
 	}
 	one := s.servers.All[at]
 	info, _ := s.info(ctx, one.RedisServer, 1) // the visitor may use all of its connections
-	used, _ := strconv.ParseInt(info["used_memory"], 10, 64)
-	return &getaredis.Usage{Used: used, Memory: one.Memory, Expires: one.Expires}, nil
+	return &getaredis.Usage{Used: info.Number("used_memory"), Memory: one.Memory, Expires: one.Expires}, nil
 }

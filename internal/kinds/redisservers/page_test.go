@@ -30,9 +30,13 @@ func TestCallerOf(t *testing.T) {
 		r := httptest.NewRequest("POST", "/instance", nil)
 		r.RemoteAddr = tc.peer + ":40000"
 		r.Header.Set(forwardedFor, tc.header)
-		if got := openKeeper().callerOf(r); got != tc.want {
-			t.Errorf("%+v: the caller is %q", tc, got)
+		if got, err := openKeeper().callerOf(r); got != tc.want || err != nil {
+			t.Errorf("%+v: the caller is %q: %v", tc, got, err)
 		}
+	}
+	blind := &keeper{Controller: kind.Controller{Look: func(context.Context) (kind.State, error) { return kind.State{}, context.DeadlineExceeded }}}
+	if got, err := blind.callerOf(httptest.NewRequest("POST", "/instance", nil)); err == nil {
+		t.Errorf("it does not know the load balancers, but takes %s for the caller", got)
 	}
 }
 

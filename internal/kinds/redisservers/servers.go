@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -18,13 +17,15 @@ import (
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/mrredis"
+	"devctl/internal/redis"
 )
 
 // server is a Redis server on request, with its password. Only controllers can read it.
 type server struct {
 	api.RedisServer
 	Password string `json:"password"`
-	Caller   string `json:"caller,omitempty"` // address of the page's visitor who got it
+	Caller   string `json:"caller,omitempty"`  // address of the page's visitor who got it
+	Request  string `json:"request,omitempty"` // ID of the request that has created it
 }
 
 // List contains all Redis servers on request, as stored in etcd.
@@ -61,6 +62,7 @@ func (k *keeper) readServer(r *http.Request) (req api.RedisServerRequest, s stat
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return req, s, err
 	}
+	req.ID = fmt.Sprintf("%.64s", r.URL.Query().Get("request"))
 	if s, err = look(r.Context(), k.Controller); err != nil {
 		err = k.Unavailable(r.Context(), err)
 	}
@@ -124,14 +126,14 @@ func (one *server) apply(req api.RedisServerRequest) {
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
 func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
-	ask := sync.OnceValues(func() (map[string]string, error) { return s.info(ctx, one.RedisServer, patience) })
+	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, patience) })
 	if req.Memory != 0 && req.Memory < one.Memory {
 		info, err := ask()
 		if err != nil && s.hasData(*one) {
 			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
 				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
 		}
-		if used, _ := strconv.ParseInt(info["used_memory"], 10, 64); used > req.Memory {
+		if used := info.Number("used_memory"); used > req.Memory {
 			return &api.Error{Status: http.StatusConflict, Hint: "Delete keys first, or ask for more memory.",
 				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
 		}
@@ -212,6 +214,7 @@ func newServer(req api.RedisServerRequest, now time.Time) server {
 	return server{
 		RedisServer: api.RedisServer{Name: req.Name, Memory: req.Memory, Durable: req.Durable, Hash: api.HashOf(password), Created: now.UTC().Truncate(time.Second)},
 		Password:    password,
+		Request:     req.ID,
 	}
 }
 
@@ -224,6 +227,9 @@ func (all *List) add(one *server) error {
 		switch {
 		case other.Name == one.Name && other.Deleted:
 			return no("Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
+		case other.Name == one.Name && other.Request != "" && other.Request == one.Request:
+			*one = other
+			return nil
 		case other.Name == one.Name:
 			return no(fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
 		}

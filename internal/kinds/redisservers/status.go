@@ -111,12 +111,12 @@ func (s state) primary(one api.RedisServer) (string, error) {
 const patience = 8
 
 // info returns what a server's primary says about itself.
-func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (map[string]string, error) {
+func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (redis.Fields, error) {
 	address, err := s.primary(one)
 	if err != nil {
 		return nil, err
 	}
-	return insist(attempts, func() (map[string]string, error) { return redis.Info(ctx, address, redis.Manager(s.manager)) })
+	return insist(attempts, func() (redis.Fields, error) { return redis.Info(ctx, address, redis.Manager(s.manager)) })
 }
 
 // insist asks a server again while it is too busy to answer.
