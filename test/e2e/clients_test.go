@@ -46,6 +46,11 @@ func patient(o *redis.ClusterOptions) {
 	o.MaxRedirects, o.DialTimeout, o.ReadTimeout = -1, time.Minute, time.Minute
 }
 
+// persistent makes a client outlast a failover that a busy machine causes. A wrong password or certificate is still an error.
+func persistent(o *redis.ClusterOptions) {
+	o.MaxRedirects, o.DialTimeout, o.ReadTimeout = 20, time.Minute, time.Minute
+}
+
 // strict returns a patient client that knows the shards. Only for this, it needs the endpoint, which may move on a busy machine.
 func (s *stack) strict(t *testing.T) *redis.ClusterClient {
 	t.Helper()

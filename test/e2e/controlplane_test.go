@@ -109,6 +109,7 @@ func (s *stack) arriving(t *testing.T) func(context.Context, int) error {
 			if _, err := c.MasterForKey(ctx, "new"); err == nil {
 				break
 			}
+			time.Sleep(300 * time.Millisecond) // as a client backs off
 		}
 		return settingAndGetting(c, "new-")(ctx, i)
 	}

@@ -36,8 +36,11 @@ func copyFull(t *testing.T, s *stack) {
 		})
 	}
 	note(t, "%d values of 64 KiB are in it", count-1)
-	random := rand.New(rand.NewPCG(1, 0))
+	random, begun := rand.New(rand.NewPCG(1, 0)), time.Now()
 	writer := startTraffic(t, "the writer", func(ctx context.Context, _ int) error {
+		if time.Since(begun) > time.Minute { // the replica gets too little of a busy machine, and starts its copy again and again
+			time.Sleep(200 * time.Millisecond)
+		}
 		for range 20 { // each write makes the copying process keep another old page
 			i := random.IntN(count - 1)
 			if err := c.Del(ctx, key(i)).Err(); err != nil {

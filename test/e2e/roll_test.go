@@ -123,6 +123,7 @@ func arriving(o outputs) func(context.Context, int) error {
 type elections struct {
 	mu                 sync.Mutex
 	ordered, unordered []string
+	since              time.Time
 }
 
 var redisUnit = regexp.MustCompile(`redis-\d+`)
@@ -130,7 +131,7 @@ var redisUnit = regexp.MustCompile(`redis-\d+`)
 // watchElections reads the logs of all data nodes until the test ends, including new nodes.
 func (s *stack) watchElections(t *testing.T) *elections {
 	t.Helper()
-	e := &elections{}
+	e := &elections{since: time.Now()}
 	ctx, cancel := context.WithCancel(context.Background())
 	var reading sync.WaitGroup
 	t.Cleanup(func() { cancel(); reading.Wait() })
@@ -155,11 +156,12 @@ func (s *stack) watchElections(t *testing.T) *elections {
 	return e
 }
 
-// read follows the log of one node from its start. A member logs a request before a planned failover.
+// read follows the log of one node. A member logs a request before a planned failover.
 func (e *elections) read(ctx context.Context, id string) {
 	for found := false; !found && ctx.Err() == nil; { // a booting machine has no log yet
 		cmd := exec.CommandContext(ctx, "docker", "exec", id, "sh", "-c", // journalctl cannot follow a log that does not exist yet
-			"until journalctl --quiet --lines=1 | grep -q .; do sleep 0.1; done; exec journalctl --follow --no-tail --output=short-iso-precise")
+			"until journalctl --quiet --lines=1 | grep -q .; do sleep 0.1; done; exec journalctl --follow --no-tail --output=short-iso-precise"+
+				fmt.Sprint(" --since=@", e.since.Unix()))
 		log, err := cmd.StdoutPipe()
 		if err != nil || cmd.Start() != nil {
 			return

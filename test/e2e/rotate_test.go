@@ -48,7 +48,7 @@ func revokeNode(t *testing.T, s *stack, node string, stolen pki.Pair) {
 // rotatePasswords replaces all passwords while clients use the old ones. No Redis may restart.
 func rotatePasswords(t *testing.T, s *stack) {
 	old, started := s.outputs(t).Redis.Password, s.started(t)
-	client := s.client(t, func(o *redis.ClusterOptions) { o.DialTimeout, o.ReadTimeout = time.Minute, time.Minute }) // the machine may be busy
+	client := s.client(t, persistent)
 	writer := startTraffic(t, "a client with the old password", func(ctx context.Context, i int) error {
 		return client.Set(ctx, fmt.Sprint("rotate-", i), i, 0).Err()
 	})
@@ -88,26 +88,24 @@ func (s *stack) trust(t *testing.T) *tls.Config {
 
 // encryptClients turns on TLS for a running stack, and then requires it. A client of each kind keeps writing.
 func encryptClients(t *testing.T, s *stack) {
-	patiently := func(o *redis.ClusterOptions) { o.DialTimeout, o.ReadTimeout = time.Minute, time.Minute } // the machine may be busy
-	plain, started := s.client(t, patiently), s.started(t)
+	plain, started := s.client(t, persistent), s.started(t)
 	before := startTraffic(t, "a client without TLS", setting(plain, "plain-"))
 	s.editSpec(t, "    statsPort: 7020\n", "    statsPort: 7020\n    tls: optional\n")
 	s.must(t, "up", "--yes")
 	endpoint := strings.TrimSuffix(s.cidr, "0/24") + "10:"
-	err := plain.ForEachMaster(t.Context(), func(ctx context.Context, primary *redis.Client) error {
-		//lint:ignore SA1019 clients use this command
-		shards, err := primary.ClusterSlots(ctx).Result()
-		for _, shard := range shards {
-			if !strings.HasPrefix(shard.Nodes[0].Addr, endpoint) {
-				return fmt.Errorf("a primary sends clients to %s, which has no TLS", shard.Nodes[0].Addr)
+	poll.Until(t, "all primaries answer", func() error {
+		return plain.ForEachMaster(t.Context(), func(ctx context.Context, primary *redis.Client) error {
+			//lint:ignore SA1019 clients use this command
+			shards, err := primary.ClusterSlots(ctx).Result()
+			for _, shard := range shards {
+				if !strings.HasPrefix(shard.Nodes[0].Addr, endpoint) {
+					t.Errorf("after up, a primary sends clients to %s, which has no TLS", shard.Nodes[0].Addr)
+				}
 			}
-		}
-		return err
+			return err
+		})
 	})
-	if err != nil {
-		t.Fatalf("after up: %v", err)
-	}
-	encrypted := s.client(t, patiently, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
+	encrypted := s.client(t, persistent, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
 	after := startTraffic(t, "a client with TLS", setting(encrypted, "tls-"))
 	after.more(t, 100)
 	before.more(t, 100)

@@ -330,7 +330,7 @@ func oldInstance(t *testing.T, s *stack) {
 	if value := get(t, c, "key"); value != "value" {
 		t.Errorf("with the next leader, the key has %q", value)
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, base+"/v1/DELETE/Old_1", nil)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, strings.Replace(base, ".10:", ".21:", 1)+"/v1/DELETE/Old_1", nil) // the endpoint may move
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -511,6 +511,7 @@ func pageServers(t *testing.T, s *stack) {
 	}
 
 	one = created[0]
+	one["IP"] = strings.TrimSuffix(one["IP"], "10") + "21"
 	var clients []net.Conn
 	defer func() {
 		for _, c := range clients {

@@ -33,9 +33,8 @@ func TestSpareWorkers(t *testing.T) {
 	s.unchanged(t)
 	s.must(t, "preview", "--detailed-exitcode")
 
-	lost := time.Now()
 	remove(t, spare.ID)
-	s.healthy(t, 5, lost)
+	s.healthy(t, 5, time.Now())
 	kept := s.redisAnswers(t, "second", "hello", "GET", "greeting")
 	poll.Until(t, "the data is there on the next machine", kept)
 

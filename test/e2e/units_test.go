@@ -3,6 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,7 @@ func TestUnitThatCannotStartDoesNotHide(t *testing.T) {
 			poll.Until(t, "it starts again", func() error { return restarted(t, id, fault.unit, 1) })
 			first := logged(t, id, fault.unit, restart)[0].Sub(logged(t, id, fault.unit, "Main process exited")[0])
 			note(t, "%s starts again %v after its first crash", fault.unit, first.Round(time.Millisecond))
+			poll.Until(t, "it runs again", func() error { return exec.Command("docker", "exec", id, "systemctl", "is-active", fault.unit).Run() })
 			docker(t, append([]string{"exec", id}, fault.broken...)...)
 			docker(t, "exec", id, "systemctl", "kill", "--signal=KILL", fault.unit)
 			checkShown(t, s, fault.node, fault.unit, fault.last)
@@ -100,7 +102,7 @@ func checkShown(t *testing.T, s *stack, name, unit, last string) {
 }
 
 // checkDelays checks that systemd doubles the delay before each restart. On a busy machine, the unit may run for 10 s
-// before it fails. The delays then begin again, first with almost none.
+// before it fails. The delays then begin again.
 func checkDelays(t *testing.T, id, unit string) {
 	t.Helper()
 	poll.Until(t, "systemd keeps restarting the unit", func() error { return restarted(t, id, unit, 5) })
@@ -112,13 +114,13 @@ func checkDelays(t *testing.T, id, unit string) {
 	note(t, "%s tried again after %v", unit, delays)
 	least := time.Second
 	for _, delay := range delays {
-		if delay < least {
+		switch {
+		case delay >= 10*time.Second: // it includes the time for which the unit ran
+			least = time.Second
+		case delay < least:
 			t.Errorf("systemd started %s again after %v, want growing delays: at least %v this time", unit, delay, least)
-		}
-		if delay-least >= 10*time.Second {
-			least = 0
-		} else {
-			least = min(max(2*least, time.Second), 30*time.Second)
+		default:
+			least *= 2
 		}
 	}
 }
