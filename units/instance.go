@@ -149,6 +149,8 @@ func Discard(volume, user, disk string) Unit {
 		Description: "Deletes the data of " + volume, Documentation: "https://docs.podman.io/en/latest/markdown/podman-volume-rm.1.html",
 		After: []string{user},
 		kind:  "oneshot", remainAfterExit: true, restart: "on-failure", StartTimeout: "1min",
+		// After a reboot, the volume may be gone already. If the agent then stopped this unit halfway, a new one would be left.
+		notAtBoot: true,
 		// A new machine has the data, but podman only knows the volume after it was created there. A machine that was
 		// killed may still have the old container, which --force removes.
 		Start: Command{"/bin/sh", "-c",

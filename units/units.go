@@ -48,6 +48,7 @@ type Service struct {
 	stop             Command
 	stopPost         Command
 	remainAfterExit  bool
+	notAtBoot        bool // only the agent starts it
 	restart          string
 	attempts         int // starts until systemd gives up; 0: it never does
 	StartTimeout     string
@@ -156,7 +157,9 @@ func (s Service) Unit(name string) Unit {
 	for _, o := range s.hardening { // keep empty values: an empty list has a meaning
 		options = append(options, unit.NewUnitOption("Service", o.name, o.value))
 	}
-	section("Install", []setting{{"WantedBy", "multi-user.target"}})
+	if !s.notAtBoot {
+		section("Install", []setting{{"WantedBy", "multi-user.target"}})
+	}
 	var text strings.Builder
 	// Neither side can fail: the reader is a buffer, the writer a string.
 	_, _ = io.Copy(&text, unit.Serialize(options))

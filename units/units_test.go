@@ -186,10 +186,13 @@ func TestEveryUnitIsDocumentedAndComesBack(t *testing.T) {
 		for _, o := range options {
 			keys[o.Section+"."+o.Name] = o.Value
 		}
-		for _, key := range []string{"Unit.Description", "Unit.Documentation", "Service.Restart", "Service.SyslogIdentifier", "Install.WantedBy"} {
+		for _, key := range []string{"Unit.Description", "Unit.Documentation", "Service.Restart", "Service.SyslogIdentifier"} {
 			if keys[key] == "" {
 				t.Errorf("%s: no %s", name, key)
 			}
+		}
+		if boots, want := keys["Install.WantedBy"] != "", u.Name != DiscardName("cache_redis"); boots != want {
+			t.Errorf("%s: it starts at boot: %v, want %v", name, boots, want)
 		}
 		if keys["Unit.StartLimitIntervalSec"] != "0" && !IsRun(u.Name) {
 			t.Errorf("%s: systemd would give up starting it", name)
