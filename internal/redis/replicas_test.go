@@ -176,6 +176,34 @@ func (r *replicated) client() *goredis.Client {
 	return client
 }
 
+// TestOnlyReplicaTakesOver kills a primary with its data. Its node asks for the failover, and must not start it before that.
+func TestOnlyReplicaTakesOver(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r.join()
+	client, primary := r.client(), r.whole()
+	poll.Until(t, "it takes a key", func() error { return client.Set(t.Context(), "key", "value", 0).Err() })
+	if n, err := client.Wait(t.Context(), 1, time.Minute).Result(); n != 1 || err != nil {
+		t.Fatalf("%d replicas have the key: %v", n, err)
+	}
+	primary.kill(t)
+	if err := os.RemoveAll(filepath.Join(primary.dir, "appendonlydir")); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+	defer cancel()
+	if err := primary.StepAside(ctx, primary.dir, r.sentinels); err != nil {
+		t.Fatal(err)
+	}
+	if now, _ := r.watch(); now == primary {
+		t.Error("it would start without its data while it is the primary")
+	}
+	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
+	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
+		t.Errorf("the key has %q: %v", got, err)
+	}
+}
+
 // TestReplicas kills the primary of a Redis server, first with its data on disk and then without. Clients must find all data at the
 // same address. Then another copy has to take over while a client writes.
 func TestReplicas(t *testing.T) {

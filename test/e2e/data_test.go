@@ -69,7 +69,7 @@ func TestPrimaryLost(t *testing.T) {
 // three and four set the number of data nodes: the shipped number, and one more.
 const three, four = "count: 3                 # Redis", "count: 4                 # Redis"
 
-// loseWanted removes the fourth data node from the spec. That node has the only replicas of two shards.
+// loseWanted removes the fourth data node from the spec. That node has members of two shards.
 func loseWanted(t *testing.T, s *stack) {
 	before := s.healthy(t, 9)
 	c := s.client(t)

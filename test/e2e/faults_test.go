@@ -249,7 +249,7 @@ func restartEverything(t *testing.T, s *stack, _ api.Status) string {
 	if len(all) != 10 {
 		t.Errorf("%d containers, want 8 nodes, a supervisor and a backup store", len(all))
 	}
-	docker(t, append([]string{"stop"}, all...)...)
+	docker(t, append([]string{"stop", "-t", "20"}, all...)...)
 	docker(t, append([]string{"start"}, all...)...) // one after the other
 	s.healthy(t, 8, time.Now())
 	return ""
