@@ -275,8 +275,8 @@ func (p *picture) balance() []step {
 	}}
 }
 
-// lopsided finds the primary that balance moves, and the replica that replaces it. If one move is enough, the other
-// shards are left alone. Otherwise the primary moves to where firstPrimaries puts it.
+// lopsided finds the primary that balance moves, and the replica that replaces it. It prefers the choice of
+// firstPrimaries. But if one other move is enough, the other shards are left alone.
 func (p *picture) lopsided() (from, to Member, ok bool) {
 	if !p.formed || len(p.blockers()) > 0 || len(p.memberProblems()) > 0 || len(p.shardProblems()) > 0 || len(p.disagreements()) > 0 {
 		return from, to, false
@@ -293,7 +293,8 @@ func (p *picture) lopsided() (from, to Member, ok bool) {
 	if !crowded(now, home) {
 		return from, to, false
 	}
-	for _, m := range p.members {
+	away := func(m Member) bool { return m != home[m.Shard] }
+	for _, m := range slices.Concat(slices.DeleteFunc(slices.Clone(p.members), away), p.members) {
 		moved := maps.Clone(now)
 		moved[m.Shard] = m
 		if !crowded(moved, home) {
