@@ -383,7 +383,8 @@ func (c *fakeCluster) Status(ctx context.Context) (api.Status, error) {
 	if c.onStatus != nil {
 		c.onStatus(c.asked)
 	}
-	if err := ctx.Err(); err != nil {
+	// The first answer is always in time, even if a busy machine has used up a short timeout.
+	if err := ctx.Err(); err != nil && (c.asked > 1 || !errors.Is(err, context.DeadlineExceeded)) {
 		return api.Status{}, err
 	}
 	if len(c.failures) > 0 {

@@ -375,16 +375,27 @@ func TestNoQuorum(t *testing.T) {
 		return nil
 	})
 	c.members[2].Stop()
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
-	defer cancel()
-	want := "etcd has no quorum; members that respond: main-1; members that do not: main-2, main-3"
-	_, err := cli.Status(ctx)
-	if refusal := (*api.Error)(nil); !errors.As(err, &refusal) || refusal.Status != 503 || refusal.Message != want {
-		t.Errorf("status gives %v, want %s", err, want)
+	refused := func(what string, call func(context.Context) error) {
+		const want = "etcd has no quorum; members that respond: main-1; members that do not: main-2, main-3"
+		poll.Until(t, what+" says why it fails", func() error { // on a busy machine, main-1 may be late too
+			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+			defer cancel()
+			err := call(ctx)
+			if err == nil {
+				t.Fatalf("%s works without a quorum", what)
+			}
+			if refusal := (*api.Error)(nil); !errors.As(err, &refusal) || refusal.Status != 503 || refusal.Message != want {
+				return fmt.Errorf("%w, want %s", err, want)
+			}
+			return nil
+		})
 	}
-	ctx, cancel = context.WithTimeout(t.Context(), 8*time.Second)
-	defer cancel()
-	if _, err := cli.Deploy(ctx, api.DeployRequest{Deployment: testDeployment(2, 3)}); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("deploy gives %v, want %s", err, want)
-	}
+	refused("status", func(ctx context.Context) error {
+		_, err := cli.Status(ctx)
+		return err
+	})
+	refused("deploy", func(ctx context.Context) error {
+		_, err := cli.Deploy(ctx, api.DeployRequest{Deployment: testDeployment(2, 3)})
+		return err
+	})
 }

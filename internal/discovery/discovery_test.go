@@ -231,7 +231,9 @@ func TestPresenceRegistersAgainAfterEtcdWasAway(t *testing.T) {
 	t.Parallel()
 	m := etcdtest.Start(t)
 	cli := etcdtest.Dial(t, m)
-	start(t, presence(cli, "data-1").Run)
+	p := presence(cli, "data-1")
+	p.TTL = discovery.TTL // it must outlast the restart
+	start(t, p.Run)
 	poll.Until(t, "the node is there", nodesAre(cli, "data-1"))
 	leases, err := cli.Leases(context.Background())
 	if err != nil || len(leases.Leases) != 1 {

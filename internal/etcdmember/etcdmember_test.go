@@ -100,6 +100,15 @@ func (c *cluster) promoting(i int) {
 func (c *cluster) voters(cli *clientv3.Client) {
 	c.t.Helper()
 	poll.Until(c.t, "all members vote", func() error {
+		for _, m := range c.members {
+			select {
+			case <-m.Exited():
+				if strings.Contains(m.Log(), "member count is unequal") { // it has asked a member that lags, and systemd would try again
+					m.Start()
+				}
+			default:
+			}
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
 		resp, err := cli.MemberList(ctx)
@@ -189,8 +198,9 @@ func TestFirstFounderGoesAhead(t *testing.T) {
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), poll.Limit)
 			defer cancel()
+			begun := time.Now()
 			err := etcdmember.Prepare(ctx, c.config(i, true))
-			if err == nil {
+			if err == nil && time.Since(begun) < 3*time.Second { // it does not wait longer
 				var response *http.Response
 				if response, err = answers.Get(c.members[0].Peer + "/members"); err == nil {
 					err = response.Body.Close()
@@ -304,15 +314,15 @@ func TestLeaderThatNobodyNamed(t *testing.T) {
 		}
 		for _, from := range c.members {
 			direct := etcdtest.Dial(t, from)
-			status, err := direct.Status(t.Context(), from.Client)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if status.Header.MemberId == status.Leader && status.Leader != m.ID {
-				if _, err := direct.MoveLeader(t.Context(), m.ID); err != nil {
-					t.Fatal(err)
+			poll.Until(t, from.Name+" does not lead instead", func() error {
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				status, err := direct.Status(ctx, from.Client)
+				if err == nil && status.Header.MemberId == status.Leader && status.Leader != m.ID {
+					_, err = direct.MoveLeader(ctx, m.ID)
 				}
-			}
+				return err
+			})
 		}
 	}
 	c.loseDisk(2)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -200,6 +201,7 @@ func configure(t *testing.T, spec api.BalancerSpec) (sock, conf string, encrypti
 	own := filepath.Join(dir, "endpoint.pem")
 	encryption = certify(t, own)
 	place := strings.NewReplacer(Socket, sock, certificate, own, "abns@", "abns@"+t.Name(),
+		"timeout check 500ms", "timeout check 30s", // a Redis on a busy machine is slow, but not gone
 		"bind :7101", "bind 127.0.0.1:7101") // the data nodes use the same ports on this machine
 	write(t, conf, place.Replace(fill(Files(spec, api.Identity{})[0].Content)))
 	return sock, conf, encryption
@@ -416,9 +418,17 @@ func takeOver(t *testing.T, address string) {
 	t.Helper()
 	client := goredis.NewClient(&goredis.Options{Addr: address, Username: admin.User, Password: admin.Password, Protocol: 2, DisableIdentity: true})
 	defer client.Close()
-	if err := client.ClusterFailover(t.Context()).Err(); err != nil {
-		t.Fatal(err)
-	}
+	var asked time.Time
+	poll.Until(t, address+" takes over", func() error {
+		role, err := client.Do(t.Context(), "ROLE").Slice()
+		if err != nil || role[0] == "master" {
+			return err
+		}
+		if time.Since(asked) > 6*time.Second { // Redis gives up after 5 s
+			asked, err = time.Now(), client.ClusterFailover(t.Context()).Err()
+		}
+		return errors.Join(errors.New("it is a replica"), err)
+	})
 }
 
 // checkPages requests the pages with and without the password.

@@ -2,6 +2,7 @@ package keepalived
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -124,7 +125,7 @@ func (h *host) crash() {
 		h.t.Fatal(err)
 	}
 	h.signal(h.keepalived, syscall.SIGKILL)
-	if err := syscall.Kill(child, syscall.SIGKILL); err != nil {
+	if err := syscall.Kill(child, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) { // it may have ended with its group
 		h.t.Fatal(err)
 	}
 	h.kill(h.keepalived)

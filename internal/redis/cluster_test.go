@@ -344,12 +344,17 @@ func (c *testCluster) copied() api.RedisStatus {
 	c.t.Helper()
 	var status api.RedisStatus
 	poll.Until(c.t, "everything is copied", func() error {
-		status, _ = c.reconcile()
+		if status, _ = c.reconcile(); status.State != "ok" || len(status.Problems) > 0 { // a busy machine may cause a failover
+			return fmt.Errorf("state %s, problems %q", status.State, status.Problems)
+		}
 		offsets := map[int]int64{}
 		for _, m := range c.members {
 			instance, err := c.servers[m.Address].attend()
 			if err != nil {
 				return err
+			}
+			if instance.Copy != api.CopyDisk {
+				return fmt.Errorf("the copy of %s is %q", m, instance.Copy)
 			}
 			if other, seen := offsets[m.Shard]; seen && other != instance.Offset {
 				return fmt.Errorf("members of shard %d are at %d and %d", m.Shard, other, instance.Offset)

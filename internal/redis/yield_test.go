@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -35,6 +36,14 @@ func TestYield(t *testing.T) {
 	if got := readable(t, app); got != keyCount {
 		t.Errorf("%d of %d keys are readable", got, keyCount)
 	}
+	poll.Until(t, "the client knows the new primary", func() error { // it learns this in the background
+		app.ReloadState(ctx)
+		known, err := app.MasterForKey(ctx, "b") // of shard 1
+		if err == nil && known.Options().Addr != replica {
+			err = errors.New("it does not")
+		}
+		return err
+	})
 	c.servers[primary].kill() // at once: the other members do not have to detect a failure first
 	if got := readable(t, app); got != keyCount {
 		t.Errorf("with the old primary gone %d of %d keys are readable", got, keyCount)

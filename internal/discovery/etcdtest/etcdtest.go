@@ -131,20 +131,21 @@ func (m *Member) Secure(a *Authority) {
 // EnableAuth turns on etcd's authentication, with the user root.
 func EnableAuth(t testing.TB, cli *clientv3.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	if _, err := cli.UserAddWithOptions(ctx, "root", "", &clientv3.UserAddOptions{NoPassword: true}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := cli.RoleAdd(ctx, "root"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := cli.UserGrantRole(ctx, "root", "root"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := cli.AuthEnable(ctx); err != nil {
-		t.Fatal(err)
-	}
+	poll.Until(t, "enable authentication", func() error { // an election drops a write
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
+		_, err := cli.UserAddWithOptions(ctx, "root", "", &clientv3.UserAddOptions{NoPassword: true})
+		if err == nil || errors.Is(err, rpctypes.ErrUserAlreadyExist) {
+			_, err = cli.RoleAdd(ctx, "root")
+		}
+		if err == nil || errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
+			_, err = cli.UserGrantRole(ctx, "root", "root")
+		}
+		if err == nil {
+			_, err = cli.AuthEnable(ctx)
+		}
+		return err
+	})
 }
 
 // Start starts the process without waiting for it.
