@@ -46,7 +46,7 @@ const (
 func hurry(servers int) command {
 	period := func(least, each, most int) string { return strconv.Itoa(min(max(least, each*servers), most)) } // in milliseconds
 	return command{"SENTINEL", "DEBUG", "TILT-PERIOD", tiltPeriod, "PING-PERIOD", period(500, 10, 1000), "INFO-PERIOD", period(1000, 50, 10000),
-		"PUBLISH-PERIOD", period(1000, 30, 3000)} // an old primary stays one for four of these periods
+		"PUBLISH-PERIOD", period(1000, 40, 4000)} // an old primary stays one for four of these periods
 }
 
 // Watch makes the Sentinels (host:port) watch these servers and no others. It returns the primary of each server on which most
