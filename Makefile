@@ -87,10 +87,10 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	@$(MAKE) --silent build
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
 	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
-	$(SOAK) -run 'TestSoak$$$(if $(SEED),,|TestBackup|TestFaults|TestInterrupted|TestCertificatesExpire|TestSingleton)'
+	$(SOAK) $(if $(SEED),-run TestFaults/several,-skip 'TestUpgrade|TestDrain|TestRedisServers')
 	@# These need the whole machine.
 	$(if $(SEED),,$(SOAK) -run 'TestUpgrade|TestDrain')
-	$(SOAK) -run TestSoakServers
+	$(SOAK) -run TestRedisServers/several
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \

@@ -15,15 +15,11 @@ import (
 	"devctl/internal/pki"
 )
 
-// TestRotateCA replaces the CA while clients with TLS write, and interrupts this once. Afterwards, the old key opens nothing.
-func TestRotateCA(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2eca", "198.18.74.0/24")
-	s.editSpec(t, "    statsPort: 7020\n", "    statsPort: 7020\n    tls: required\n")
-	s.must(t, "up", "--yes")
+// rotateCA replaces the CA while clients with TLS write, and interrupts this once. Afterwards, the old key opens nothing.
+func rotateCA(t *testing.T, s *stack) {
 	stolen := pki.Pair{Cert: s.authority(t), Key: docker(t, "exec", node(t, s.complete(t), "main-1").ID, "cat", api.PKIDir+"/ca.key")}
-	old, alice := s.trust(t), filepath.Join(t.TempDir(), "alice.json")
-	s.must(t, "access", "grant", "alice", "--file", alice)
+	old, bob := s.trust(t), filepath.Join(t.TempDir(), "bob.json")
+	s.must(t, "access", "grant", "bob", "--file", bob)
 	client := func() *redis.ClusterClient {
 		return s.client(t, func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) })
 	}
@@ -47,7 +43,7 @@ func TestRotateCA(t *testing.T) {
 			t.Fatalf("it does not wait for the clients:\n%s", r.stdout)
 		}
 	})
-	s.must(t, "--access", alice, "status")
+	s.must(t, "--access", bob, "status")
 	if found, _ := exec.Command("grep", "--recursive", "--files-with-matches", "PRIVATE KEY", s.home).Output(); len(found) > 0 {
 		t.Errorf("a key is not encrypted in:\n%s", found)
 	}
@@ -69,10 +65,10 @@ func TestRotateCA(t *testing.T) {
 		conn.Close()
 		t.Error("the endpoint still has a certificate from the old CA")
 	}
-	if r := s.run(t, "--access", alice, "status"); r.code != 1 || !strings.Contains(r.stderr, "the stack has a new CA") {
+	if r := s.run(t, "--access", bob, "status"); r.code != 1 || !strings.Contains(r.stderr, "the stack has a new CA") {
 		t.Errorf("status with an old file: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := s.must(t, "access", "list"); strings.Contains(r.stdout, "alice") {
+	if r := s.must(t, "access", "list"); strings.Contains(r.stdout, "bob") {
 		t.Errorf("the list has access that has ended:\n%s", r.stdout)
 	}
 	s.unchanged(t)

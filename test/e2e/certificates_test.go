@@ -31,9 +31,9 @@ import (
 	"devctl/test/poll"
 )
 
-// TestCertificatesOpenOnlyTheirOwn acts as an attacker who controls a worker or a data node and uses its keys there. It
-// also acts as one who has none of the stack's keys.
-func TestCertificatesOpenOnlyTheirOwn(t *testing.T) {
+// TestCertificates acts as an attacker who controls a worker or a data node and uses its keys there. It also acts as one
+// who has none of the stack's keys. Then it replaces certificates, passwords and the CA.
+func TestCertificates(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2ecert", "198.18.85.0/24")
 	s.must(t, "up", "--yes")
@@ -88,7 +88,8 @@ func TestCertificatesOpenOnlyTheirOwn(t *testing.T) {
 	if after := s.healthy(t, 8); after.Deployed != st.Deployed {
 		t.Errorf("deployment %s runs, before %s", after.Deployed, st.Deployed)
 	}
-	t.Run("clients with TLS", func(t *testing.T) { encryptClients(t, s) })
+	s.step(t, "clients with TLS", encryptClients)
+	s.step(t, "a new CA", rotateCA)
 }
 
 // tryUser uses the stack with nothing but a file from `devctl access grant`.

@@ -75,8 +75,13 @@ type traffic struct {
 // clock is the format of times in a test's log.
 const clock = "15:04:05.000"
 
-// pace is the time between two operations.
-const pace = 5 * time.Millisecond
+// pace returns the time between two operations of a client. Fast clients take much of the processors that the stacks need.
+func pace() time.Duration {
+	if soaking() {
+		return 5 * time.Millisecond
+	}
+	return 20 * time.Millisecond
+}
 
 // startTraffic calls op with 0, 1, … until the traffic is stopped or the test ends.
 func startTraffic(t *testing.T, name string, op func(ctx context.Context, i int) error) *traffic {
@@ -94,7 +99,7 @@ func startTraffic(t *testing.T, name string, op func(ctx context.Context, i int)
 	t.Cleanup(w.end)
 	go func() {
 		defer close(ended)
-		tick := time.NewTicker(pace)
+		tick := time.NewTicker(pace())
 		defer tick.Stop()
 		said := ""
 		for i := 0; ; i++ {

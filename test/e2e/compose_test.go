@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -89,6 +90,7 @@ services:
     entrypoint: ["/bin/sh", "-c"]
     command: ["exec sleep infinity"]
     init: true
+    user: "1000"
     read_only: true
     tmpfs: /tmp
     secrets: [key]
@@ -175,6 +177,16 @@ func TestCompose(t *testing.T) {
 		if r.stdout != "orders\nusers\n" {
 			t.Errorf("the databases answer %q", r.stdout)
 		}
+	})
+
+	t.Run("every user can listen on a low port", func(t *testing.T) {
+		s.must(t, "exec", "monitor-1", "--", "redis-server", "--port", "80", "--save", "", "--daemonize", "yes")
+		poll.Until(t, "it answers", func() error {
+			if r := s.run(t, "exec", "monitor-1", "--", "redis-cli", "-p", "80", "ping"); r.stdout != "PONG\n" {
+				return errors.New(r.stdout + r.stderr)
+			}
+			return nil
+		})
 	})
 
 	t.Run("instances and single runs have limits", func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -162,8 +161,9 @@ func TestDockerDiesHalfWay(t *testing.T) {
 	f := newFront(t) // before the stack, because the cleanup destroys the stack through it
 	s := newStack(t, "e2edocker", "198.18.83.0/24")
 	s.env = append(s.env, "DOCKER_HOST=unix://"+f.socket)
+	s.withoutRedis(t)
 
-	for _, m := range moments(t, s)[1:4] {
+	for _, m := range moments(t, s, 5)[1:4] {
 		t.Run("when "+m.name, func(t *testing.T) {
 			p := s.start(t, "up", "--yes")
 			p.until(m.name, func() bool { return m.reached(p) })
@@ -183,25 +183,5 @@ func TestDockerDiesHalfWay(t *testing.T) {
 		})
 	}
 	s.must(t, "up", "--yes")
-	s.healthy(t, 8)
-}
-
-// TestNoSupervisorWithoutSocket checks that up works without a local Docker socket, and reports that self-healing is
-// off.
-func TestNoSupervisorWithoutSocket(t *testing.T) {
-	t.Parallel()
-	address := newFront(t).overTCP() // before the stack, because the cleanup destroys the stack through it
-	s := newStack(t, "e2eheal", "198.18.96.0/24")
-	s.withoutRedis(t)
-	s.env = append(s.env, "DOCKER_HOST="+address)
-	const off = "self-healing of machines is off: Docker is at tcp://127.0.0.1:"
-	if up := s.must(t, "up", "--yes"); !strings.Contains(up.stderr, off) {
-		t.Errorf("up does not say %q:\n%s", off, up.stderr)
-	}
-	if doctor := s.run(t, "doctor"); !strings.Contains(doctor.stdout, off) {
-		t.Errorf("doctor does not say %q:\n%s", off, doctor.stdout)
-	}
-	if out, err := exec.Command("docker", "inspect", "devctl-"+s.name+"-supervisor").CombinedOutput(); err == nil {
-		t.Errorf("there is a supervisor:\n%s", out)
-	}
+	s.healthy(t, 5)
 }

@@ -43,8 +43,8 @@ func TestDrain(t *testing.T) {
 	}
 	s.must(t, "up", "--yes")
 	s.must(t, "exec", "keeper", "--", "/app", "note", "kept")
-	endpoint := "http://198.18.53.10"
-	stop := mixedLoad(t, "http://198.18.53.21") // on a busy machine, the endpoint may move at any time
+	endpoint := "http://" + s.endpoint()
+	stop := mixedLoad(t, s.atWorker(endpoint))
 
 	s.must(t, "drain", "worker-2")
 	s.instancesOn(t, "worker-2", 0)
@@ -63,11 +63,13 @@ func TestDrain(t *testing.T) {
 	s.withoutControl(t)
 	stop()
 
+	before := node(t, s.healthy(t, 5), "worker-1")
 	if soaking() {
 		defer mixedLoad(t, endpoint)()
+		s.allowKey(t, "one")
+	} else {
+		s.editSpec(t, "[a, b, c]", "[d, b, c]") // this only replaces main-1 and worker-1
 	}
-	before := node(t, s.healthy(t, 5), "worker-1")
-	s.allowKey(t, "one")
 	s.must(t, "up", "--yes")
 	if node(t, s.healthy(t, 5), "worker-1").ID == before.ID {
 		t.Error("worker-1 was not replaced")

@@ -24,34 +24,39 @@ func TestFaults(t *testing.T) {
 	s := newStack(t, "e2efault", "198.18.80.0/24")
 	s.must(t, "up", "--yes")
 	writeAndReadBack(t, s.client(t), "before")
+	s.step(t, "a unit cannot start", breakUnits)
+	s.step(t, "all main nodes are lost", restoreMains)
 	leader := func(st api.Status) string { return st.Etcd.Leader }
 	for _, fault := range []struct {
 		name   string
 		inject func(t *testing.T, s *stack, before api.Status) (replaced string)
+		short  string // if set, only `make soak` causes the fault, and this is its short form
 	}{
-		{"HAProxy hangs on the holder of the virtual IP", hangBalancer},
-		{"the holder of the virtual IP is killed", killHolder},
-		{"the other worker is removed", removing(otherWorker)},
-		{"the leader of etcd is killed", killing(leader)},
-		{"the leader of etcd is removed", removing(leader)},
-		{"etcd loses its quorum", loseQuorum},
-		{"there is no control plane", loseControlPlane},
-		{"a primary restarts while etcd has no quorum", restartPrimary},
-		{"the controllers hang during a failover", hangControllers},
-		{"the holder of the virtual IP is paused", pauseHolder},
-		{"the node of a primary is paused", pausePrimary},
-		{"a zone is killed", killZone},
-		{"everything is stopped and started", restartEverything},
+		{"HAProxy hangs on the holder of the virtual IP", hangBalancer, ""},
+		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
+		{"the other worker is removed", removing(otherWorker), ""},
+		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},
+		{"the leader of etcd is removed", removing(leader), ""},
+		{"etcd loses its quorum", loseQuorum, ""},
+		{"there is no control plane", loseControlPlane, "etcd loses its quorum"},
+		{"a primary restarts while etcd has no quorum", restartPrimary, ""},
+		{"the controllers hang during a failover", hangControllers, "internal/redis: TestPausedInAFailover"},
+		{"the holder of the virtual IP is paused", pauseHolder, ""},
+		{"the node of a primary is paused", pausePrimary, ""},
+		{"a zone is killed", killZone, ""},
+		{"everything is stopped and started", restartEverything, "TestDockerRestarted"},
 	} {
-		whole := t.Run(fault.name, func(t *testing.T) {
+		if fault.short != "" && !soaking() {
+			continue
+		}
+		s.step(t, fault.name, func(t *testing.T, s *stack) {
 			before := s.healthy(t, 8)
 			s.whole(t, before, fault.inject(t, s, before))
 			readBack(t, s.client(t), "before")
 		})
-		if !whole {
-			return // the next faults need a healthy stack
-		}
 	}
+	s.step(t, "several faults at once", soakCluster)
+	readBack(t, s.client(t), "before")
 	s.unchanged(t)
 }
 
@@ -134,6 +139,7 @@ func killHolder(t *testing.T, s *stack, before api.Status) string {
 func loseQuorum(t *testing.T, s *stack, before api.Status) string {
 	started := s.startedOn(t, api.RoleWorker, api.RoleData)
 	w := startTraffic(t, "a client", settingAndGetting(s.strict(t), "quorum-"))
+	newcomers := startTraffic(t, "new clients", s.arriving(t))
 	leader := before.Etcd.Leader
 	paused := []string{node(t, before, leader).ID, node(t, before, map[string]string{"main-1": "main-2", "main-2": "main-3", "main-3": "main-1"}[leader]).ID}
 	pause(t, paused...)
@@ -150,6 +156,7 @@ func loseQuorum(t *testing.T, s *stack, before api.Status) string {
 	docker(t, append([]string{"unpause"}, paused...)...)
 	s.asItWas(t, before, started)
 	w.faultless(t)
+	newcomers.faultless(t)
 	return ""
 }
 

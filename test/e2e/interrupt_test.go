@@ -23,8 +23,8 @@ type moment struct {
 	reached func(*process) bool
 }
 
-// moments returns moments of an `up` that creates a stack.
-func moments(t *testing.T, s *stack) []moment {
+// moments returns moments of an `up` that creates a stack with this number of nodes.
+func moments(t *testing.T, s *stack, nodes int) []moment {
 	exist := func(kind string, n int) func(*process) bool {
 		return func(p *process) bool { return said(1, "Bringing up stack")(p) && s.count(t, kind) >= n }
 	}
@@ -32,7 +32,7 @@ func moments(t *testing.T, s *stack) []moment {
 		{"up", "the engine starts", true, said(1, "Bringing up stack")},
 		{"up", "the network exists", true, exist("network", 1)},
 		{"up", "the first node exists", true, exist("container", 1)},
-		{"up", "all nodes exist", true, exist("container", 8)},
+		{"up", "all nodes exist", true, exist("container", nodes)},
 		{"up", "services are deployed", false, said(1, "Deploying on stack")},
 	}
 }
@@ -129,7 +129,7 @@ func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eint", "198.18.94.0/24")
 	// Some commands need a new stack, the others a running one. Each test starts with what the previous test left.
-	waiting := map[bool][]combination{false: combinations(moments(t, s)), true: combinations(laterMoments())}
+	waiting := map[bool][]combination{false: combinations(moments(t, s, 8)), true: combinations(laterMoments())}
 	isUp := false
 	for len(waiting[false])+len(waiting[true]) > 0 {
 		if len(waiting[isUp]) == 0 {

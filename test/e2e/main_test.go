@@ -19,7 +19,7 @@ import (
 // TestFromNothingToDestroyed creates, uses, inspects, changes and destroys a stack.
 func TestFromNothingToDestroyed(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, "e2e", "198.18.90.0/24")
+	s := newStack(t, "e2efirst", "198.18.90.0/24")
 	s.withPages(t)
 
 	up := s.must(t, "up", "--yes")
@@ -39,6 +39,8 @@ func TestFromNothingToDestroyed(t *testing.T) {
 	})
 
 	t.Run("clients of other languages", s.runExamples)
+
+	s.step(t, "destroy touches no other stack", destroyNeighbour)
 
 	t.Run("a second up changes nothing", func(t *testing.T) {
 		s.unchanged(t)
@@ -79,10 +81,7 @@ func TestFromNothingToDestroyed(t *testing.T) {
 		poll.Until(t, "mr-redis answers", responds("GET", "http://198.18.90.10:5656/v1/STATUS", 200, "[]"))
 	})
 
-	s.must(t, "destroy", "--yes")
-	if left := s.labelled(t); len(left) > 0 {
-		t.Errorf("destroy left %v", left)
-	}
+	s.step(t, "destroy asks for the name", destroyAsksForTheName)
 	if out, _ := exec.Command("pgrep", "--full", "--list-full", s.home).CombinedOutput(); len(out) > 0 {
 		t.Errorf("processes of the stack are left:\n%s", out)
 	}
@@ -102,6 +101,7 @@ func (s *stack) runExamples(t *testing.T) {
 		{"```sh\nredis-cli", "set.sh", []string{"sh"}, "OK"},
 		{"```go\n", "main.go", []string{"go", "run"}, "hello"},
 		{"```python\n", "get.py", []string{"/usr/bin/python3"}, "hello"},
+		{"```js\nconst { createCluster }", "get.js", []string{"env", "NODE_PATH=/usr/share/nodejs", "node"}, "hello"},
 	} {
 		_, code, found := strings.Cut(string(page), example.begins)
 		if !found {

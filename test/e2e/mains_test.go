@@ -15,12 +15,9 @@ import (
 	"devctl/test/poll"
 )
 
-// TestAllMainsLost removes all main nodes and their disks at once. Clients must still be able to use Redis. One command
+// restoreMains removes all main nodes and their disks at once. Clients must still be able to use Redis. One command
 // must restore the control plane from an automatic snapshot, and then everything must be as before.
-func TestAllMainsLost(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2emains", "198.18.42.0/24")
-	s.must(t, "up", "--yes")
+func restoreMains(t *testing.T, s *stack) {
 	before, started := s.healthy(t, 8), s.startedOn(t, api.RoleWorker, api.RoleData)
 	s.waitSnapshot(t)
 
@@ -30,7 +27,7 @@ func TestAllMainsLost(t *testing.T) {
 
 	t.Run("nobody makes a second cluster", func(t *testing.T) {
 		r := s.run(t, "up", "--yes")
-		if r.code != 1 || !strings.Contains(r.stderr, "run `devctl etcd snapshot restore --latest -s e2emains`") {
+		if r.code != 1 || !strings.Contains(r.stderr, "run `devctl etcd snapshot restore --latest -s "+s.name+"`") {
 			t.Errorf("up: exit %d\n%s", r.code, r.stderr)
 		}
 		if mains := s.mains(t); len(mains) > 0 {
@@ -54,16 +51,13 @@ func TestAllMainsLost(t *testing.T) {
 	}
 	note(t, "the control plane was back %v after the loss, %v after the command", time.Since(lost).Round(100*time.Millisecond), time.Since(begun).Round(100*time.Millisecond))
 
-	s.sameStatus(t, before)
-	if diff := cmp.Diff(started, s.startedOn(t, api.RoleWorker, api.RoleData)); diff != "" {
-		t.Errorf("something was restarted on other nodes (-before +after):\n%s", diff)
-	}
+	s.asItWas(t, before, started)
 	s.unchanged(t)
 	clients.faultless(t)
 
 	t.Run("a living cluster is not replaced", func(t *testing.T) {
 		r := s.run(t, "etcd", "snapshot", "restore", "--latest", "--yes")
-		if r.code != 1 || !strings.Contains(r.stderr, `nothing was restored, because stack "e2emains" is not lost`) {
+		if r.code != 1 || !strings.Contains(r.stderr, `nothing was restored, because stack "`+s.name+`" is not lost`) {
 			t.Errorf("restore: exit %d\n%s", r.code, r.stderr)
 		}
 	})

@@ -1,42 +1,56 @@
 package e2e
 
 import (
+	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// TestDestroyTouchesNoNeighbour destroys a stack while clients write to another one. Both stacks are on the same
+// destroyNeighbour creates and destroys another stack while clients write to this one. Both stacks are on the same
 // machine and have their state in the same folder.
-func TestDestroyTouchesNoNeighbour(t *testing.T) {
-	t.Parallel()
-	alpha, beta := newStack(t, "e2ealpha", "198.18.86.0/24"), newStack(t, "e2ebeta", "198.18.87.0/24")
-	beta.home = alpha.home
-	alpha.withoutRedis(t)
-	alpha.must(t, "up", "--yes")
-	beta.must(t, "up", "--yes")
-	machines, processes, objects := beta.containers(t), beta.started(t), beta.labelled(t)
+func destroyNeighbour(t *testing.T, s *stack) {
+	machines, processes, objects := s.containers(t), s.started(t), s.labelled(t)
 	slices.Sort(objects)
+	address := newFront(t).overTCP() // before the stack, because the cleanup destroys the stack through it
+	other := newStack(t, "e2eother", "198.18.86.0/24")
+	other.home, other.env = s.home, []string{"DOCKER_HOST=" + address}
+	other.withoutRedis(t)
+	upWithoutSocket(t, other)
 
-	w := startTraffic(t, "the neighbour's client", setting(beta.strict(t), "writer-"))
-	w.more(t, 100)
-	for range 2 { // the second time, only beta's resources are left to be removed by mistake
-		alpha.must(t, "destroy", "--yes")
-		if left := alpha.labelled(t); len(left) > 0 {
+	w := startTraffic(t, "the neighbour's client", setting(s.strict(t), "writer-"))
+	w.more(t, 20)
+	for range 2 { // the second time, only this stack's resources are left to be removed by mistake
+		other.must(t, "destroy", "--yes")
+		if left := other.labelled(t); len(left) > 0 {
 			t.Errorf("destroy left %v", left)
 		}
 	}
-	w.more(t, 100)
+	w.more(t, 20)
 	w.faultless(t)
 
-	if now := beta.containers(t); !slices.Equal(now, machines) {
-		t.Errorf("the neighbour's nodes are %v, were %v", now, machines)
+	if now := s.containers(t); !slices.Equal(now, machines) {
+		t.Errorf("the nodes are %v, were %v", now, machines)
 	}
-	now := beta.labelled(t)
+	now := s.labelled(t)
 	slices.Sort(now)
 	if !slices.Equal(now, objects) {
-		t.Errorf("the neighbour's objects in Docker are %v, were %v", now, objects)
+		t.Errorf("the objects in Docker are %v, were %v", now, objects)
 	}
-	sameProcesses(t, processes, beta.started(t))
-	beta.healthy(t, 8)
-	beta.unchanged(t)
+	sameProcesses(t, processes, s.started(t))
+	s.healthy(t, 8)
+}
+
+// upWithoutSocket checks that up works without a local Docker socket, and reports that self-healing is off.
+func upWithoutSocket(t *testing.T, s *stack) {
+	const off = "self-healing of machines is off: Docker is at tcp://127.0.0.1:"
+	if up := s.must(t, "up", "--yes"); !strings.Contains(up.stderr, off) {
+		t.Errorf("up does not say %q:\n%s", off, up.stderr)
+	}
+	if doctor := s.run(t, "doctor"); !strings.Contains(doctor.stdout, off) {
+		t.Errorf("doctor does not say %q:\n%s", off, doctor.stdout)
+	}
+	if out, err := exec.Command("docker", "inspect", "devctl-"+s.name+"-supervisor").CombinedOutput(); err == nil {
+		t.Errorf("there is a supervisor:\n%s", out)
+	}
 }

@@ -13,16 +13,14 @@ import (
 	"time"
 )
 
-// TestPeople checks common mistakes of users. They change a stack at the same time, mistype its name, cancel a command,
-// or lose their local files.
+// TestPeople checks common mistakes of users. They change a stack at the same time, cancel a command, or lose their
+// local files.
 func TestPeople(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eintb", "198.18.95.0/24")
-	t.Run("one at a time", func(t *testing.T) { oneAtATime(t, s) })
+	s.step(t, "one at a time", oneAtATime)
 	s.must(t, "up", "--yes")
-	t.Run("destroy asks for the name", func(t *testing.T) { destroyAsksForTheName(t, s) })
-	s.must(t, "up", "--yes")
-	t.Run("destroy without state and spec", func(t *testing.T) { destroyWithoutStateAndSpec(t, s) })
+	s.step(t, "destroy without state and spec", destroyWithoutStateAndSpec)
 }
 
 // oneAtATime checks that devctl refuses other changes while an up runs, and names the user who runs it. If that user
@@ -51,7 +49,7 @@ func oneAtATime(t *testing.T, s *stack) {
 			t.Errorf("the up that began at %v is said to run since %s", begun, said[1])
 		}
 	}
-	exist := moments(t, s)[2]
+	exist := moments(t, s, 8)[2]
 	up.until(exist.name, func() bool { return exist.reached(up) })
 	refused("destroy", "--yes")
 	// While a node does not respond, the deployment cannot end before the interrupt.
@@ -71,23 +69,24 @@ func oneAtATime(t *testing.T, s *stack) {
 
 // destroyAsksForTheName checks on a real terminal that destroy only continues after the right answer.
 func destroyAsksForTheName(t *testing.T, s *stack) {
-	before := s.labelled(t)
+	before, nodes := s.labelled(t), len(s.containers(t))
 	slices.Sort(before)
 	const question = "Type the stack's name to continue: "
+	wrong := func(answer string) string { return fmt.Sprintf("%q is not %q: nothing was changed", answer, s.name) }
 	for keys, told := range map[string]string{
-		"another\r":          `"another" is not "e2eintb": nothing was changed`,
-		"y\r":                `"y" is not "e2eintb": nothing was changed`,
-		"\r":                 `"" is not "e2eintb": nothing was changed`,
+		"another\r":          wrong("another"),
+		"y\r":                wrong("y"),
+		"\r":                 wrong(""),
 		"\x03":               "nothing was changed", // Ctrl-C
 		s.name[:4] + "\x03":  "nothing was changed",
 		"\x04":               "no answer: nothing was changed", // Ctrl-D
-		s.name + "\x7fx\r":   `"e2eintx" is not "e2eintb": nothing was changed`,
-		s.name + " please\r": `"e2eintb please" is not "e2eintb": nothing was changed`,
+		s.name + "\x7fx\r":   wrong(s.name[:len(s.name)-1] + "x"),
+		s.name + " please\r": wrong(s.name + " please"),
 	} {
 		p := s.startOnTerminal(t, "destroy")
 		p.until("it asks", func() bool { return said(1, question)(p) })
 		p.types(keys)
-		p.end(130, "This removes stack e2eintb and all its data: 8 nodes on local.", "cancelled: ", told)
+		p.end(130, fmt.Sprintf("This removes stack %s and all its data: %d nodes on local.", s.name, nodes), "cancelled: ", told)
 		now := s.labelled(t)
 		if slices.Sort(now); !slices.Equal(before, now) {
 			t.Fatalf("after the answer %q there are %v, were %v", keys, now, before)
@@ -96,12 +95,12 @@ func destroyAsksForTheName(t *testing.T, s *stack) {
 	if r, want := s.run(t, "destroy"), "there is no terminal: use --yes"; r.code != 2 || !strings.Contains(r.stderr, want) {
 		t.Errorf("destroy without a terminal: exit %d, want 2 and %q:\n%s", r.code, want, r.stderr)
 	}
-	s.healthy(t, 8)
+	s.healthy(t, nodes)
 
 	p := s.startOnTerminal(t, "destroy")
 	p.until("it asks", func() bool { return said(1, question)(p) })
 	p.types(s.name + "\r")
-	p.end(0, "Removed stack e2eintb completely.")
+	p.end(0, "Removed stack "+s.name)
 	s.nothingLeft(t)
 }
 

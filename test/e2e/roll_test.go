@@ -17,46 +17,43 @@ import (
 	"devctl/internal/api"
 )
 
-// TestRoll replaces all machines and their disks one by one while clients use the stack. It then checks that a roll
-// stops at a node that does not come back, and that the next up continues the roll.
-func TestRoll(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2eroll", "198.18.93.0/24")
-	s.must(t, "up", "--yes")
-	writeAndReadBack(t, s.client(t), "before")
-
-	t.Run("all nodes, one by one", func(t *testing.T) {
-		s.allowKey(t, "one")
-		s.roll(t)
-		readBack(t, s.client(t), "before")
-		writeAndReadBack(t, s.client(t), "after")
-	})
-
-	t.Run("it stops at the first node that does not come back", func(t *testing.T) {
-		was := s.healthy(t, 8)
-		// Another container takes the name of data-2, so Docker cannot create its new machine.
-		broken, name := node(t, was, "data-2"), "devctl-"+s.name+"-data-2"
-		docker(t, "rename", name, name+"-old")
-		obstacle := docker(t, "create", "--name", name, docker(t, "inspect", "--format", "{{.Image}}", broken.ID))
-		t.Cleanup(func() { remove(t, obstacle) })
+// replaceAll replaces all machines and their disks one by one while clients use the stack.
+func replaceAll(t *testing.T, s *stack) {
+	s.allowKey(t, "one")
+	s.roll(t)
+	readBack(t, s.client(t), "before")
+	writeAndReadBack(t, s.client(t), "after")
+	if soaking() { // moreMains does this to a main node
 		s.allowKey(t, "two")
-		p := s.start(t, "up", "--yes")
-		p.end(1, "up failed", "create node data-2", "next: ")
-		remove(t, obstacle)
-		note(t, "up printed:\n%s", &p.said)
-		stays := node(t, was, "data-3")
-		if ids := s.machines(t, "data-3"); len(ids) != 1 || !strings.HasPrefix(ids[0], stays.ID) {
-			t.Errorf("data-3 is %v, was %s", ids, stays.ID)
-		}
+		s.rollWithObstacle(t, "data-2", "data-3")
+		s.healthy(t, 8)
 		readBack(t, s.client(t), "before")
+	}
+}
 
-		s.must(t, "up", "--yes")
-		after := s.healthy(t, 8)
-		if is := node(t, after, "data-3"); is.ID == stays.ID {
-			t.Error("the next up did not continue with data-3")
-		}
-		readBack(t, s.client(t), "before")
-	})
+// rollWithObstacle checks that a roll stops at a node that does not come back, and that another up continues with the next node.
+func (s *stack) rollWithObstacle(t *testing.T, broken, next string) {
+	t.Helper()
+	waiting := s.machines(t, next)
+	// Another container takes the node's name, so Docker cannot create its new machine.
+	name := "devctl-" + s.name + "-" + broken
+	image := docker(t, "inspect", "--format", "{{.Image}}", name)
+	docker(t, "rename", name, name+"-old")
+	obstacle := docker(t, "create", "--name", name, image)
+	t.Cleanup(func() { remove(t, obstacle) })
+	p := s.start(t, "up", "--yes")
+	p.end(1, "up failed", "create node "+broken, "next: ")
+	remove(t, obstacle)
+	note(t, "up printed:\n%s", &p.said)
+	if now := s.machines(t, next); len(now) != 1 || !slices.Equal(now, waiting) {
+		t.Errorf("%s is %v, was %v", next, now, waiting)
+	}
+	readBack(t, s.client(t), "before")
+
+	s.must(t, "up", "--yes")
+	if slices.Equal(s.machines(t, next), waiting) {
+		t.Errorf("the next up did not continue with %s", next)
+	}
 }
 
 // roll runs an up that replaces all nodes, while clients use the stack.
@@ -136,7 +133,7 @@ func (s *stack) watchElections(t *testing.T) *elections {
 	var reading sync.WaitGroup
 	t.Cleanup(func() { cancel(); reading.Wait() })
 	reading.Go(func() {
-		tick := time.NewTicker(200 * time.Millisecond)
+		tick := time.NewTicker(time.Second) // a log is read from its start
 		defer tick.Stop()
 		read := map[string]bool{}
 		for ctx.Err() == nil {

@@ -92,7 +92,7 @@ func encryptClients(t *testing.T, s *stack) {
 	before := startTraffic(t, "a client without TLS", setting(plain, "plain-"))
 	s.editSpec(t, "    statsPort: 7020\n", "    statsPort: 7020\n    tls: optional\n")
 	s.must(t, "up", "--yes")
-	endpoint := strings.TrimSuffix(s.cidr, "0/24") + "10:"
+	endpoint := s.endpoint() + ":"
 	poll.Until(t, "all primaries answer", func() error {
 		return plain.ForEachMaster(t.Context(), func(ctx context.Context, primary *redis.Client) error {
 			//lint:ignore SA1019 clients use this command

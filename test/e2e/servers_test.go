@@ -27,8 +27,7 @@ import (
 	"devctl/test/poll"
 )
 
-// TestRedisServers requests Redis servers in a stack without a Redis Cluster. A server keeps its address and its data when its
-// process is killed and when its machine is lost. When it is deleted, its data is too.
+// TestRedisServers requests Redis servers in a stack without a Redis Cluster.
 func TestRedisServers(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2easked", "198.18.75.0/24")
@@ -36,16 +35,24 @@ func TestRedisServers(t *testing.T) {
 	s.withPages(t)
 	s.editSpec(t, "{port: 8080}", "{port: 8080, time: 7h}")
 	s.must(t, "up", "--yes")
-	const nodes = 5
-	t.Run("the page", func(t *testing.T) { pageServers(t, s) })
-	t.Run("clients of mr-redis", func(t *testing.T) { oldInstance(t, s) })
+	s.step(t, "several faults at once", soakServers)
+	s.step(t, "the page", pageServers)
+	s.step(t, "clients of mr-redis", oldInstance)
+	s.step(t, "one server", singleServer)
+	s.step(t, "replicas", replicatedServer)
+	s.step(t, "a restore of etcd", restoredServers)
+}
 
+// singleServer checks that a server keeps its address and its data when its process is killed and when its machine is lost. When
+// it is deleted, its data is too.
+func singleServer(t *testing.T, s *stack) {
+	const nodes = 5
 	begun := time.Now()
 	created := s.must(t, "redis", "create", "cache", "--memory", "16MiB").stdout
 	note(t, "created in %v", time.Since(begun).Round(10*time.Millisecond))
 	_, address, found := strings.Cut(created, "@")
 	address, _, _ = strings.Cut(address, "\n")
-	if !found || !strings.HasPrefix(address, strings.TrimSuffix(s.cidr, "0/24")+"10:30") {
+	if !found || !strings.HasPrefix(address, s.endpoint()+":30") {
 		t.Fatalf("create says:\n%s", created)
 	}
 	if r := s.run(t, "redis", "create", "cache"); r.code != 1 || !strings.Contains(r.stderr, `there already is a Redis server "cache"`) {
@@ -130,8 +137,6 @@ func TestRedisServers(t *testing.T) {
 		t.Errorf("database 3 has %q", r.stdout)
 	}
 	s.healthy(t, nodes)
-	t.Run("replicas", func(t *testing.T) { replicatedServer(t, s, nodes) })
-	t.Run("a restore of etcd", func(t *testing.T) { restoredServers(t, s) })
 }
 
 var runID = regexp.MustCompile(`run_id:\w+`)
@@ -185,7 +190,8 @@ func (s *stack) redisAnswers(t *testing.T, server, want string, command ...strin
 
 // replicatedServer kills the primary of a Redis server, takes away its data on disk, and then its machine. Its keys must be there all
 // the time at the same address. Then its memory and its replicas change.
-func replicatedServer(t *testing.T, s *stack, nodes int) {
+func replicatedServer(t *testing.T, s *stack) {
+	const nodes = 5
 	type view struct {
 		Node, URL string
 		Replicas  []string
@@ -207,16 +213,7 @@ func replicatedServer(t *testing.T, s *stack, nodes int) {
 	answers := func(want string, command ...string) func() error { return s.redisAnswers(t, "queue", want, command...) }
 	poll.Until(t, "it takes a key", answers("OK", "SET", "greeting", "hello"))
 	kept := answers("hello", "GET", "greeting")
-	machine := func(name string) string {
-		t.Helper()
-		for _, n := range s.healthy(t, nodes).Nodes {
-			if n.Name == name {
-				return n.ID
-			}
-		}
-		t.Fatalf("there is no node %s", name)
-		return ""
-	}
+	machine := func(name string) string { return node(t, s.healthy(t, nodes), name).ID }
 
 	kill := killCopies("queue_redis")
 	docker(t, "exec", machine(first.Node), "sh", "-c", kill)
@@ -330,7 +327,7 @@ func oldInstance(t *testing.T, s *stack) {
 	if value := get(t, c, "key"); value != "value" {
 		t.Errorf("with the next leader, the key has %q", value)
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, strings.Replace(base, ".10:", ".21:", 1)+"/v1/DELETE/Old_1", nil) // the endpoint may move
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, s.atWorker(base)+"/v1/DELETE/Old_1", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -447,12 +444,10 @@ func pageServers(t *testing.T, s *stack) {
 	var lock sync.Mutex
 	var created []map[string]string
 	refused := map[string]int{}
-	// These requests take long, and on a busy machine the endpoint may move at any time. So they go to one worker.
-	worker := strings.Replace(pages.Page, ".10:", ".21:", 1)
 	var requests sync.WaitGroup
 	for range 7 {
 		requests.Go(func() {
-			resp, err := http.Post(worker+"/instance", "", nil)
+			resp, err := http.Post(s.atWorker(pages.Page)+"/instance", "", nil)
 			if err != nil {
 				t.Error(err)
 				return
@@ -511,7 +506,6 @@ func pageServers(t *testing.T, s *stack) {
 	}
 
 	one = created[0]
-	one["IP"] = strings.TrimSuffix(one["IP"], "10") + "21"
 	var clients []net.Conn
 	defer func() {
 		for _, c := range clients {
@@ -519,7 +513,7 @@ func pageServers(t *testing.T, s *stack) {
 		}
 	}()
 	for i := range 6 {
-		c, err := net.Dial("tcp", net.JoinHostPort(one["IP"], one["port"]))
+		c, err := net.Dial("tcp", s.atWorker(net.JoinHostPort(one["IP"], one["port"])))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -49,14 +49,12 @@ func TestServices(t *testing.T) {
 	s.env = []string{"TEAM_PASSWORD=geheim"}
 	s.serve(t, team)
 	up := s.must(t, "up", "--yes")
-	web := "http://" + strings.TrimSuffix(s.cidr, "0/24") + "10:8080"
+	web := "http://" + s.endpoint() + ":8080"
 	if !strings.Contains(up.stdout, strings.TrimPrefix(web, "http://")) {
 		t.Errorf("up does not say where web is:\n%s", up.stdout)
 	}
 	s.healthy(t, 8)
-	// On a busy machine, the endpoint may move at any time, which resets its connections. Requests that must not fail go to
-	// one worker.
-	worker := "http://" + strings.TrimSuffix(s.cidr, "0/24") + "21:8080"
+	worker := s.atWorker(web)
 
 	t.Run("services answer, and find each other and their secrets", func(t *testing.T) {
 		seen := map[string]bool{}
@@ -266,7 +264,6 @@ func TestServices(t *testing.T) {
 		if text, err := fetch(http.DefaultClient, worker+"/store/note"); err != nil || text != "marked" {
 			t.Errorf("after another run, the note is %q: %v", text, err)
 		}
-		poll.Until(t, "the schedule is obeyed", func() error { return told(t, s, "tick", "the clock ticks") })
 	})
 
 	t.Run("a mistake changes nothing", func(t *testing.T) {
@@ -290,6 +287,10 @@ func TestServices(t *testing.T) {
 		if after := s.status(t).Deployed; after != before {
 			t.Errorf("deployment %s became %s", before, after)
 		}
+	})
+
+	t.Run("a schedule is obeyed", func(t *testing.T) {
+		poll.Until(t, "tick has run", func() error { return told(t, s, "tick", "the clock ticks") })
 	})
 
 	example, err := filepath.Abs("../../examples/guestbook/compose.yaml")
@@ -372,7 +373,7 @@ func load(t *testing.T, url string) (stop func()) {
 				if _, err := fetch(client, url); err != nil {
 					t.Errorf("request %d failed at %s: %v", count, time.Now().Format(time.StampMilli), err)
 				}
-				time.Sleep(5 * time.Millisecond) // a client, not a benchmark
+				time.Sleep(pace()) // a client, not a benchmark
 			}
 			note(t, "%d requests, connections stay open: %v", count, i%2 == 1)
 		})

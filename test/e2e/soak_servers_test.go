@@ -17,19 +17,15 @@ import (
 	"devctl/test/poll"
 )
 
-// serverSeeds are the seeds of `make test` for TestSoakServers: a worker is killed, hangs, and loses its network.
-var serverSeeds = []uint64{46, 47, 55}
+// serversSeed is the seed of `make test` for soakServers: a worker is killed.
+const serversSeed = 46
 
 // maxOutage is how soon after a fault each address must work again. Only `make soak` checks it, because other tests slow it down.
 const maxOutage = 30 * time.Second
 
-// TestSoakServers injects random faults while clients write to Redis servers on request, and other servers come and go. No write
+// soakServers injects random faults while clients write to Redis servers on request, and other servers come and go. No write
 // that all copies confirmed may be lost, each address must work again, and nothing of a deleted server may be left.
-func TestSoakServers(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2esoakservers", "198.18.63.0/24")
-	s.withoutRedis(t)
-	s.must(t, "up", "--yes")
+func soakServers(t *testing.T, s *stack) {
 	endpoint, count := s.status(t).Endpoint.Address, 4
 	if soaking() {
 		count = 50
@@ -54,12 +50,15 @@ func TestSoakServers(t *testing.T) {
 	}
 	for _, b := range servers {
 		b.traffic = startTraffic(t, "the writer of "+b.name, func(ctx context.Context, i int) error {
-			time.Sleep(time.Duration(count) * pace) // all writers together have the pace of one
+			time.Sleep(time.Duration(count) * pace()) // all writers together have the pace of one
 			return b.set(ctx, i)
 		})
 	}
+	for _, b := range servers {
+		b.traffic.more(t, 10) // something to lose
+	}
 	var outages []time.Duration
-	eachSeed(t, seeds(serverSeeds, min(*soakFor, 20*time.Minute)), func(seed uint64) {
+	eachSeed(t, seeds(serversSeed, min(*soakFor, 20*time.Minute)), func(seed uint64) {
 		visitors := startTraffic(t, "who creates and deletes servers", func(_ context.Context, i int) error {
 			return s.visit(t.Context(), fmt.Sprintf("brief-%d-%d", seed, i), i%2)
 		})
@@ -85,6 +84,13 @@ func TestSoakServers(t *testing.T) {
 	if soaking() && worst > maxOutage {
 		t.Errorf("an address took no write for %v after a fault, want at most %v", worst, maxOutage)
 	}
+	for _, b := range servers {
+		b.traffic.end()
+		if err := s.deleteServer(t.Context(), b.name); err != nil {
+			t.Error(err)
+		}
+	}
+	s.onlyServers(t, nil)
 }
 
 // createServer requests a durable Redis server. The request can be repeated.
@@ -100,6 +106,11 @@ func (s *stack) visit(ctx context.Context, name string, replicas int) error {
 		return err
 	}
 	time.Sleep(5 * time.Second) // its lifetime
+	return s.deleteServer(ctx, name)
+}
+
+// deleteServer deletes a Redis server, unless it is gone already.
+func (s *stack) deleteServer(ctx context.Context, name string) error {
 	err := s.controllers.DeleteRedis(ctx, name)
 	if refusal := (*api.Error)(nil); errors.As(err, &refusal) && refusal.Status == http.StatusNotFound { // a repeated request
 		return nil
@@ -110,6 +121,10 @@ func (s *stack) visit(ctx context.Context, name string, replicas int) error {
 // onlyServers waits until all copies of these servers run, and neither the list nor a worker has anything of another server.
 func (s *stack) onlyServers(t *testing.T, servers []*bitmap) {
 	t.Helper()
+	gone := "brief-"
+	if len(servers) == 0 {
+		gone += "|kept-"
+	}
 	poll.Until(t, "all servers run, and no other one is left", func() error {
 		listed, err := s.controllers.RedisServers(t.Context(), "")
 		if err != nil {
@@ -127,7 +142,7 @@ func (s *stack) onlyServers(t *testing.T, servers []*bitmap) {
 			if n.Role != api.RoleWorker {
 				continue
 			}
-			const list = "(podman volume ls --quiet; podman ps --all --format {{.Names}}; ls /etc/systemd/system) | grep brief || true"
+			list := "(podman volume ls --quiet; podman ps --all --format {{.Names}}; ls /etc/systemd/system) | grep -E '" + gone + "' || true"
 			if left := docker(t, "exec", n.ID, "sh", "-c", list); left != "" {
 				return fmt.Errorf("%s still has %v", n.Name, strings.Fields(left))
 			}

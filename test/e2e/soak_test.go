@@ -22,23 +22,19 @@ import (
 )
 
 var (
-	soakFor  = flag.Duration("soak", 0, "how long TestSoak runs with new seeds; 0: the fixed ones, once")
-	soakSeed = flag.Uint64("seed", 0, "the first seed of TestSoak; 0 with -soak: another one each time")
+	soakFor  = flag.Duration("soak", 0, "run the long form of each test, and cause random faults for this long")
+	soakSeed = flag.Uint64("seed", 0, "the first seed of the random faults; 0: another one each time")
 )
 
 // soaking reports whether tests may take long, as in `make soak`.
 func soaking() bool { return *soakFor > 0 }
 
-// soakSeeds are the seeds of `make test`. Together they cover the kinds of faults and the roles, but not every kind on
-// every role.
-var soakSeeds = []uint64{43, 45, 36, 64}
+// clusterSeed is the seed of `make test` for soakCluster: one data node is removed while another one reboots.
+const clusterSeed = 43
 
-// TestSoak injects several random faults at once, and lets the stack heal by itself each time. No write that WAIT 1
+// soakCluster injects several random faults at once, and lets the stack heal by itself each time. No write that WAIT 1
 // confirmed may be lost, and the stack must be healthy again. The same seed always creates the same faults.
-func TestSoak(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2esoak", "198.18.62.0/24")
-	s.must(t, "up", "--yes")
+func soakCluster(t *testing.T, s *stack) {
 	st := s.healthy(t, 8)
 	var writers []*register
 	for i, shard := range st.Redis.Shards {
@@ -47,7 +43,10 @@ func TestSoak(t *testing.T) {
 		r.traffic = startTraffic(t, fmt.Sprint("the writer of shard ", i+1), r.set)
 		writers = append(writers, r)
 	}
-	eachSeed(t, seeds(soakSeeds, *soakFor), func(seed uint64) {
+	for _, w := range writers {
+		w.traffic.more(t, 100) // something to lose
+	}
+	eachSeed(t, seeds(clusterSeed, *soakFor), func(seed uint64) {
 		s.disturb(t, seed)
 		s.healthy(t, len(st.Nodes), time.Now())
 		for _, w := range writers {
@@ -71,10 +70,10 @@ func eachSeed(t *testing.T, seeds iter.Seq[uint64], round func(seed uint64)) {
 	}
 }
 
-// seeds returns the fixed seeds, or new ones for some time if tests may take long.
-func seeds(fixed []uint64, length time.Duration) iter.Seq[uint64] {
+// seeds returns the fixed seed, or new ones for some time if tests may take long.
+func seeds(fixed uint64, length time.Duration) iter.Seq[uint64] {
 	if *soakFor == 0 && *soakSeed == 0 {
-		return slices.Values(fixed)
+		return slices.Values([]uint64{fixed})
 	}
 	first, until := *soakSeed, time.Now().Add(length)
 	if first == 0 {

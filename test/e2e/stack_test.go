@@ -1,5 +1,5 @@
-// Package e2e tests bin/devctl from the outside, as a user runs it. Each test creates a separate stack, injects real
-// faults, and checks the stack with standard clients. Other stacks can run on the same machine.
+// Package e2e tests bin/devctl from the outside, as a user runs it. Each test creates a stack, which its steps share. They
+// inject real faults, and check the stack with standard clients. Other stacks can run on the same machine.
 package e2e
 
 import (
@@ -70,7 +70,27 @@ func newStack(t *testing.T, name, cidr string) *stack {
 	return s
 }
 
+// step runs a subtest on the stack. If it fails, the test ends, because later steps need a healthy stack.
+func (s *stack) step(t *testing.T, name string, run func(*testing.T, *stack)) {
+	t.Helper()
+	if !t.Run(name, func(t *testing.T) { run(t, s) }) {
+		t.FailNow()
+	}
+}
+
 func (s *stack) specFile() string { return "stacks/Pulumi." + s.name + ".yaml" }
+
+// address returns the address with this last number in the stack's network.
+func (s *stack) address(host int) string { return fmt.Sprint(strings.TrimSuffix(s.cidr, "0/24"), host) }
+
+// endpoint returns the virtual IP.
+func (s *stack) endpoint() string { return s.address(10) }
+
+// atWorker replaces the virtual IP in a URL with the address of worker-1. On a busy machine, the virtual IP may move at any
+// time, which resets its connections. So requests that must not fail go to one worker.
+func (s *stack) atWorker(url string) string {
+	return strings.Replace(url, s.endpoint(), s.address(21), 1)
+}
 
 func (s *stack) write(t *testing.T, name, content string) {
 	t.Helper()
@@ -237,7 +257,7 @@ func (s *stack) dial() (*api.Client, error) {
 	}
 	var endpoints []string
 	for i := range 3 {
-		endpoints = append(endpoints, fmt.Sprintf("%s%d:%d", strings.TrimSuffix(s.cidr, "0/24"), 11+i, api.ControllerPort))
+		endpoints = append(endpoints, fmt.Sprint(s.address(11+i), ":", api.ControllerPort))
 	}
 	return api.NewClient(endpoints, config), nil
 }

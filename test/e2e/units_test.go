@@ -14,13 +14,10 @@ import (
 	"devctl/test/poll"
 )
 
-// TestUnitThatCannotStartDoesNotHide breaks a deployed unit and one that is part of the machine. status, deploy and up
+// breakUnits breaks a deployed unit of a new stack, and with soaking also one that is part of the machine. status, deploy and up
 // must show their errors. systemd must retry with growing delays. After the test removes the cause, the units must
 // recover by themselves.
-func TestUnitThatCannotStartDoesNotHide(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2eunit", "198.18.89.0/24")
-	s.must(t, "up", "--yes")
+func breakUnits(t *testing.T, s *stack) {
 	st := s.healthy(t, 8)
 	follower := "main-1" // etcd and the API continue at once without a follower
 	if st.Etcd.Leader == follower {
@@ -42,6 +39,9 @@ func TestUnitThatCannotStartDoesNotHide(t *testing.T) {
 			"no such file or directory",
 		},
 	} {
+		if fault.node == follower && !soaking() {
+			continue
+		}
 		t.Run(fault.unit, func(t *testing.T) {
 			id := node(t, st, fault.node).ID
 			poll.Until(t, "the unit has run for a while", func() error { return ranFor(t, id, fault.unit, 10*time.Second) })

@@ -12,12 +12,13 @@ import (
 	"devctl/internal/api"
 )
 
-// TestPreviewsOfARunningStack previews changes of a running stack and applies a saved plan. It checks that up refuses
-// an outdated plan. Then it changes the number of main nodes, which changes the configuration of all main nodes.
-func TestPreviewsOfARunningStack(t *testing.T) {
+// TestChanges previews changes of a running stack and applies a saved plan. It checks that up refuses an outdated plan. Then
+// it changes the number of main nodes, and replaces all nodes.
+func TestChanges(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eprev", "198.18.76.0/24")
 	s.must(t, "up", "--yes")
+	writeAndReadBack(t, s.client(t), "before")
 	before, secrets := s.complete(t), s.secrets(t)
 
 	t.Run("changes in config files", func(t *testing.T) {
@@ -43,7 +44,8 @@ func TestPreviewsOfARunningStack(t *testing.T) {
 		}
 	})
 	t.Run("what has moved on", func(t *testing.T) { movedOn(t, s, secrets) })
-	t.Run("more main nodes, then fewer", func(t *testing.T) { moreMains(t, s, secrets) })
+	s.step(t, "more main nodes, then fewer", func(t *testing.T, s *stack) { moreMains(t, s, secrets) })
+	s.step(t, "all nodes, one by one", replaceAll)
 }
 
 // previewed checks that the preview of a change contains these texts and no secrets.
@@ -156,7 +158,7 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 	sameMachines(t, now, s.healthy(t, 8))
 }
 
-// moreMains increases the main nodes to five, with an interruption, and then reduces them to three.
+// moreMains increases the main nodes to five, with an interruption and a failure, and then reduces them to three.
 func moreMains(t *testing.T, s *stack, secrets *needles) {
 	spec := s.read(t, s.specFile())
 	before := s.complete(t)
@@ -178,7 +180,7 @@ func moreMains(t *testing.T, s *stack, secrets *needles) {
 		t.Errorf("status does not say that nodes are outdated:\n%s", r.stdout)
 	}
 
-	s.must(t, "up", "--yes")
+	s.rollWithObstacle(t, "main-2", "main-3")
 	five := s.waitStatus(t, "there are five main nodes", func(st api.Status) error {
 		if !st.Healthy || st.Etcd.Members != 5 || st.Etcd.Healthy != 5 {
 			return fmt.Errorf("healthy %v, etcd %+v", st.Healthy, st.Etcd)
