@@ -53,11 +53,12 @@ const (
 	zincatiOff  = "[updates]\nenabled = false\n"
 )
 
-// podmanFile gives the containers of the stack's own services the same addresses as on local nodes, see
+// podmanFile gives the containers of the stack's own services the same network as on local nodes, see
 // images/node/containers.conf. podman's default may overlap the stack's network.
 const (
 	podmanFile    = "/etc/containers/containers.conf.d/50-devctl.conf"
-	podmanNetwork = "[network]\ndefault_subnet = \"" + units.ContainerNetwork + "\"\n"
+	podmanNetwork = "[containers]\ndefault_sysctls = [\"net.ipv4.ping_group_range=0 0\", \"net.ipv4.ip_unprivileged_port_start=0\"]\n" +
+		"[network]\ndefault_subnet = \"" + units.ContainerNetwork + "\"\n"
 	// All data nodes have it, so that adding disks replaces no machine.
 	podmanVolumes = "[engine]\nvolume_path = \"" + api.VolumesDir + "\"\n"
 )

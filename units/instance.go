@@ -239,8 +239,12 @@ func healthOptions(h *api.HealthCheck) []string {
 	if h == nil {
 		return []string{"--no-healthcheck"} // the image may have one of its own
 	}
+	command := list(h.Command)
+	if len(h.Command) == 1 { // podman would give a list of one word to a shell, which the image may lack
+		command = "CMD " + h.Command[0]
+	}
 	return []string{
-		"--health-cmd=" + list(h.Command), "--health-interval=" + h.Interval.String(), "--health-timeout=" + h.Timeout.String(),
+		"--health-cmd=" + command, "--health-interval=" + h.Interval.String(), "--health-timeout=" + h.Timeout.String(),
 		"--health-retries=" + strconv.Itoa(h.Retries), "--health-start-period=" + h.StartPeriod.String(),
 		"--health-on-failure=kill", // systemd starts another container
 	}

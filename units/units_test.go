@@ -57,7 +57,8 @@ func rendered() map[string]Unit {
 			Memory: 1 << 20, Trigger: &api.Trigger{Schedule: "0 3 * * *", Timeout: 600, Attempts: 3},
 		}, 17),
 		Instance(api.Service{Name: "clock", Image: "localhost/devctl-services/clock:0123456789ab", StopGrace: 10, Singleton: true}, 1, "198.18.0.21", nil),
-		Instance(api.Service{Name: "worker", Image: "localhost/devctl-services/worker:0123456789ab", StopGrace: 10, Egress: []string{}}, 2, "198.18.0.21", nil),
+		Instance(api.Service{Name: "worker", Image: "localhost/devctl-services/worker:0123456789ab", StopGrace: 10, Egress: []string{},
+			Health: &api.HealthCheck{Command: []string{"/check"}, Interval: time.Minute, Timeout: time.Second, Retries: 1}}, 2, "198.18.0.21", nil),
 		Instance(api.Service{
 			Name: "web", Image: "localhost/devctl-services/web:0123456789ab", Entrypoint: []string{"/bin/sh", "-c"},
 			Command: []string{`echo "100% of $HOME"; exec server`, ""}, User: "1000:1000", WorkingDir: "/srv/my site",

@@ -60,6 +60,9 @@ func newReader(env []string, vault *Vault) *reader {
 	return &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, vault: vault}
 }
 
+// implicit is what Compose files can use without declaring it.
+const implicit = "networks: {default: {}}"
+
 func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	stack, files := spec.Stack, spec.ComposeFiles()
 	if len(files) == 0 {
@@ -76,13 +79,14 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 			return nil, fmt.Errorf("find the Compose file of stack %q: %w", stack, err)
 		}
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: path, Content: content})
-		l.read(name, content, false)
+		l.read(document{file: filepath.Clean(name)}, content)
 	}
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
 	if err := l.environment(filepath.Join(details.WorkingDir, ".env")); err != nil {
 		return nil, err
 	}
 	details.Environment = l.env
+	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)})
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
@@ -101,6 +105,9 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		l.lacks = l.lacks || errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*template.MissingRequiredError))
 		l.invalid(err)
 		return nil, l.err()
+	}
+	for _, d := range l.documents {
+		l.refuseMisplaced(d, d.root, nil)
 	}
 	l.egress = l.stackEgress()
 	var out []Service
@@ -154,20 +161,46 @@ var plain = regexp.MustCompile(`^\$(?:([A-Za-z_][A-Za-z0-9_]*)|\{([A-Za-z_][A-Za
 // substitute replaces the variables in a text. It reports those that have neither a value nor a default. Compose would use
 // an empty text.
 func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
-	replace := func(part string, lookup template.Mapping, cfg *template.Config) (string, error) {
+	var replace template.ReplacementFunc
+	all := func(text string) (string, error) {
+		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
+	}
+	replace = func(part string, lookup template.Mapping, cfg *template.Config) (string, error) {
 		if match := plain.FindStringSubmatch(part); match != nil {
 			if _, set := lookup(match[1] + match[2]); !set {
 				l.lacks = true
 				l.unset(text, match[1]+match[2])
 			}
 		}
-		return template.DefaultReplacementFunc(part, lookup, cfg)
+		first, rest := cutVariable(part) // after a variable with a default, part reaches to the last brace of the text
+		value, err := template.DefaultReplacementFunc(first, lookup, cfg)
+		if err != nil {
+			return "", err
+		}
+		rest, err = all(rest)
+		return value + rest, err
 	}
-	result, err := template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
+	result, err := all(text)
 	if result != strings.ReplaceAll(text, "$$", "$") {
 		l.computed[result] = true
 	}
 	return result, err
+}
+
+// cutVariable cuts a text after the brace that closes its first variable.
+func cutVariable(text string) (first, rest string) {
+	open := 0
+	for i, r := range text {
+		switch r {
+		case '{':
+			open++
+		case '}':
+			if open--; open == 0 {
+				return text[:i+1], text[i+1:]
+			}
+		}
+	}
+	return text, ""
 }
 
 // refuseVolumes reports the volumes of services, for a cloud stack without disks.

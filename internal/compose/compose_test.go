@@ -57,6 +57,7 @@ func TestCheck(t *testing.T) {
 		"services: {web: {image: web, nmae: x}}":                                        true,
 		"services: {web: {image: web, depends_on: [db]}}":                               true,
 		"services: {web: {image: web, ports: ['7010:80']}}":                             true,
+		"services: {web: {image: web, environment: [KEY]}}":                             false,
 		"services: {web: {image: $IMAGE}}":                                              false,
 		"services: {web: {image: '${IMAGE:?}'}}":                                        false,
 		"services: {web: {image: web, env_file: absent}}":                               false,
@@ -78,7 +79,7 @@ func TestLoad(t *testing.T) {
 		"team.yaml": `
 services:
   web:
-    build: {context: ./web, args: {VERSION: "2"}}
+    build: {context: ./web, args: {VERSION: "2", SIZE: }}
     command: serve --port 8080
     environment: {COLOUR: "${COLOUR}", SIZE: "${SIZE}", PRICE: "5$$"}
     secrets: [password, {source: token, target: /etc/token, mode: 0400, uid: "1000"}]
@@ -107,7 +108,7 @@ services:
     image: shell
     profiles: [debug]
 volumes: {data: }
-networks: {front: , default: }
+networks: {front: }
 secrets:
   password: {file: web/password}
   token: {environment: SIZE}
@@ -163,7 +164,7 @@ configs:
 				DependsOn: []api.Dependency{{Service: "db"}}, StopGrace: 90, Ulimits: []string{"nofile=10:20", "nproc=5:5"},
 			},
 			Source: images.Service{Build: &images.Build{
-				Context: filepath.Join(dir, "web"), Dockerfile: filepath.Join(dir, "web", "Dockerfile"), Args: map[string]string{"VERSION": "2"},
+				Context: filepath.Join(dir, "web"), Dockerfile: filepath.Join(dir, "web", "Dockerfile"), Args: map[string]string{"VERSION": "2", "SIZE": "small"},
 			}},
 		},
 	}
@@ -178,6 +179,53 @@ func (v *Vault) open(text string) string {
 		text = strings.ReplaceAll(text, "${secret:"+name+"}", "(secret) "+value)
 	}
 	return text
+}
+
+const noEffect = "has no effect here: write it directly in a service or a secret, or at the top of a file that the spec names"
+
+// TestEgressOfIncludedFile checks that a restriction is not lost. Compose's library only imports the services of an included file.
+func TestEgressOfIncludedFile(t *testing.T) {
+	t.Parallel()
+	paths := files(t, map[string]string{"team.yaml": "include: [db.yml]", "db.yml": "services: {db: {image: db}}\nx-devctl: {egress: []}"})
+	if _, err := Load(team(paths), nil, &Vault{}); err == nil || !strings.Contains(err.Error(), "db.yml:2:1: x-devctl: "+noEffect) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+// TestImageOfAnotherService checks that a service gets the image that another one builds, and not one of this name from elsewhere.
+func TestImageOfAnotherService(t *testing.T) {
+	t.Parallel()
+	paths := files(t, map[string]string{"Dockerfile": "FROM scratch", "team.yaml": "services: {db: {image: db}, jobs: {image: 'app:latest'}, web: {build: ., image: app}}"})
+	got, err := Load(team(paths), nil, &Vault{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]images.Service{{From: "db"}, got[2].Source}, []images.Service{got[0].Source, got[1].Source}); diff != "" {
+		t.Errorf("images (-want +got):\n%s", diff)
+	}
+}
+
+func TestMountedFiles(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[os.FileMode]api.File{
+		0o644: {Path: "/file", Mode: 0o444, Content: "text"},
+		0o755: {Path: "/file", Mode: 0o555, Content: "text"},
+		0o600: {Path: "/file", Mode: 0o444, Content: "(secret) text"},
+	} {
+		paths := files(t, map[string]string{"file": "text", "team.yaml": "services: {web: {image: web, volumes: ['./file:/file:ro']}}"})
+		if err := os.Chmod(filepath.Join(filepath.Dir(paths[0]), "file"), mode); err != nil {
+			t.Fatal(err)
+		}
+		vault := &Vault{}
+		services, err := Load(team(paths), nil, vault)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := services[0].Files[0]
+		if got.Content = vault.open(got.Content); got != want {
+			t.Errorf("a file with mode %o becomes %+v, want %+v", mode, got, want)
+		}
+	}
 }
 
 func TestMistakes(t *testing.T) {
@@ -214,6 +262,10 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 		"variables": {"services:\n  web:\n    image: ${IMAGE}:${TAG:-1}\n    command: echo $$HOME $NAME\n",
 			"team.yaml:3:12: the variable IMAGE is not set: set it, or write ${IMAGE:-} for an empty text\n" +
 				"team.yaml:4:14: the variable NAME is not set: set it, or write ${NAME:-} for an empty text\n"},
+		"a variable after one with a default": {"services:\n  web:\n    image: web\n    command: ${USER:-{app}}:${PASSWORD}@${HOST:-db}\n",
+			"team.yaml:4:14: the variable PASSWORD is not set: set it, or write ${PASSWORD:-} for an empty text\n"},
+		"devctl's key in a wrong place": {"x-a: &a {x-devctl: {singleton: true}}\nservices:\n  a: {<<: *a, image: a}\n  b: {image: b, deploy: {x-devctl: {singleton: true}}}\n",
+			"team.yaml:4:26: services.b.deploy.x-devctl: " + noEffect + "\n"},
 		"ports": {"services:\n  a: {image: a, ports: [\"80:80\"]}\n  b: {image: b, ports: [\"80:81\", \"53:53/udp\", \"9000\"]}\n",
 			"team.yaml:3:17: services.b.ports: has a port for udp, must be tcp\n" +
 				"team.yaml:3:17: services.b.ports: does not say where port 9000 is published: write \"9000:9000\", or expose for a port that only other services use\n" +

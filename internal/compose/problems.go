@@ -17,9 +17,10 @@ import (
 
 // document is one Compose file.
 type document struct {
-	file string
-	root *yaml.Node
-	base bool // only extends names it, so its services are not those of the stack
+	file     string
+	root     *yaml.Node
+	included bool // another file includes it
+	base     bool // only extends names it, so its services are not those of the stack
 }
 
 // resolve returns the path of a file that the document names.
@@ -39,39 +40,39 @@ func (l *reader) err() error {
 }
 
 // read parses a file for the positions of its keys, and then the files that it includes or extends.
-func (l *reader) read(name string, content []byte, base bool) {
+func (l *reader) read(d document, content []byte) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
-		l.problems = append(l.problems, stacks.Problem{File: name, Message: strings.TrimPrefix(err.Error(), "yaml: ")})
+		l.problems = append(l.problems, stacks.Problem{File: d.file, Message: strings.TrimPrefix(err.Error(), "yaml: ")})
 		return
 	}
 	if len(root.Content) == 0 {
-		l.problems = append(l.problems, stacks.Problem{File: name, Message: "is empty, must be a mapping with the key services"})
+		l.problems = append(l.problems, stacks.Problem{File: d.file, Message: "is empty, must be a mapping with the key services"})
 		return
 	}
-	d := document{filepath.Clean(name), root.Content[0], base}
+	d.root = root.Content[0]
 	l.documents = append(l.documents, d)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
 	for _, entry := range valueAt(d.root, "include").Content {
 		if entry.Kind == yaml.MappingNode {
 			entry = valueAt(entry, "path")
 		}
-		eachScalar(entry, func(n *yaml.Node) { l.follow(d.resolve(n.Value), base) })
+		eachScalar(entry, func(n *yaml.Node) { l.follow(document{file: d.resolve(n.Value), included: true, base: d.base}) })
 	}
 	for _, service := range valueAt(d.root, "services").Content {
 		if file := valueAt(service, "extends", "file").Value; file != "" {
-			l.follow(d.resolve(file), true)
+			l.follow(document{file: d.resolve(file), base: true})
 		}
 	}
 }
 
 // follow reads a file that another one names. If it is missing, Compose's library reports that.
-func (l *reader) follow(name string, base bool) {
-	if slices.ContainsFunc(l.documents, func(d document) bool { return d.file == name && d.base == base }) {
+func (l *reader) follow(d document) {
+	if slices.ContainsFunc(l.documents, func(known document) bool { return known.file == d.file && known.base == d.base }) {
 		return
 	}
-	if content, err := os.ReadFile(name); err == nil {
-		l.read(name, content, base)
+	if content, err := os.ReadFile(d.file); err == nil {
+		l.read(d, content)
 	}
 }
 
@@ -86,8 +87,38 @@ func (l *reader) unset(text, name string) {
 		})
 	}
 	place.Message = fmt.Sprintf("the variable %s is not set: set it, or write ${%s:-} for an empty text", name, name)
-	if !slices.Contains(l.problems, place) {
-		l.problems = append(l.problems, place)
+	l.add(place)
+}
+
+// add adds a problem, unless it is known.
+func (l *reader) add(p stacks.Problem) {
+	if !slices.Contains(l.problems, p) {
+		l.problems = append(l.problems, p)
+	}
+}
+
+// absent reports a key that takes its value from a variable that is not set.
+func (l *reader) absent(path string) {
+	l.lacks = true
+	l.report(path, "has no value, and the variable is not set on this machine")
+}
+
+// refuseMisplaced reports devctl's own key where it would have no effect. path leads to n.
+func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
+	for i, child := range n.Content {
+		switch {
+		case n.Kind != yaml.MappingNode:
+			l.refuseMisplaced(d, child, path)
+		case i%2 == 1: // a value
+		case child.Value == "<<":
+			l.refuseMisplaced(d, n.Content[i+1], path)
+		case !strings.HasPrefix(child.Value, "x-"): // other extensions may hold anchors for any place
+			l.refuseMisplaced(d, n.Content[i+1], append(slices.Clip(path), child.Value))
+		case child.Value != extensionKey, len(path) == 0 && !d.included, len(path) == 2 && (path[0] == "services" || path[0] == "secrets"):
+		default:
+			l.add(stacks.Problem{File: d.file, Line: child.Line, Column: child.Column, Path: strings.Join(append(slices.Clip(path), extensionKey), "."),
+				Message: "has no effect here: write it directly in a service or a secret, or at the top of a file that the spec names"})
+		}
 	}
 }
 
@@ -137,7 +168,7 @@ func (l *reader) report(path, format string, args ...any) {
 		}
 	}
 	path = strings.TrimSuffix(strings.ReplaceAll(path, ".[]", ""), ".")
-	l.problems = append(l.problems, stacks.Problem{
+	l.add(stacks.Problem{
 		File: place.file, Line: place.root.Line, Column: place.root.Column, Path: path, Message: fmt.Sprintf(format, args...),
 	})
 }

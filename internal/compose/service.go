@@ -57,7 +57,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		case !containers.VariableName.MatchString(name):
 			l.report(path+".environment", "has the name %q, must be letters, digits and underscores", name)
 		case value == nil:
-			l.report(path+".environment."+name, "has no value, and the variable is not set on this machine")
+			l.absent(path + ".environment." + name)
 		case strings.ContainsAny(*value, "\n\r"):
 			l.report(path+".environment."+name, "contains a line break: write the value in one line, or use a secret")
 		case l.public(s.Name, name, *value):
@@ -68,8 +68,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	for _, v := range s.Volumes {
 		if info, err := os.Stat(v.Source); err == nil && v.Type == types.VolumeTypeBind && v.ReadOnly && info.Mode().IsRegular() {
-			object := types.FileObjectConfig{File: v.Source}
-			l.file(&out, path+".volumes", types.FileReferenceConfig{Source: v.Source, Target: v.Target}, object, "/", l.vault.show)
+			l.mountedFile(&out, path+".volumes", v, info.Mode())
 			continue
 		}
 		switch {
@@ -160,6 +159,19 @@ func (l *reader) public(service, name, value string) bool {
 	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
 }
 
+// mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable. Previews do not show a
+// file that other users cannot read.
+func (l *reader) mountedFile(out *Service, path string, v types.ServiceVolumeConfig, mode os.FileMode) {
+	ref, keep := types.FileReferenceConfig{Source: filepath.Base(v.Source), Target: v.Target}, l.vault.show
+	if mode&0o111 != 0 {
+		ref.Mode = new(types.FileMode(0o555))
+	}
+	if mode&0o004 == 0 {
+		keep = l.vault.Hide
+	}
+	l.file(out, path, ref, types.FileObjectConfig{File: v.Source}, "/", keep)
+}
+
 // file adds a config or a secret as a file of the service's containers. keep returns its content for the deployment.
 func (l *reader) file(out *Service, path string, ref types.FileReferenceConfig, object types.FileObjectConfig, folder string,
 	keep func(service, key, value string) string) {
@@ -245,8 +257,14 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	}
 }
 
-// image finds out where the image comes from.
+// image finds out where the image comes from. Another service may build it.
 func (l *reader) image(out *Service, s types.ServiceConfig) {
+	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
+		other := l.project.Services[name]
+		if s.Build == nil && other.Build != nil && strings.TrimSuffix(other.Image, ":latest") == strings.TrimSuffix(s.Image, ":latest") {
+			s = other
+		}
+	}
 	if s.Build == nil {
 		out.Source.From = s.Image
 		return
@@ -262,11 +280,14 @@ func (l *reader) image(out *Service, s types.ServiceConfig) {
 		}
 	}
 	for name, value := range s.Build.Args {
-		if value == nil {
-			l.report("services."+s.Name+".build.args."+name, "has no value, and the variable is not set on this machine")
-			continue
+		switch inherited, set := l.env[name]; {
+		case value != nil:
+			b.Args[name] = *value
+		case set:
+			b.Args[name] = inherited
+		default:
+			l.absent("services." + s.Name + ".build.args." + name)
 		}
-		b.Args[name] = *value
 	}
 	out.Source.Build = b
 }
