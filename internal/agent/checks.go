@@ -40,6 +40,7 @@ type checked struct {
 	stop     context.CancelFunc
 	begins   chan struct{} // holds one value when the instance starts
 	known    chan struct{} // closed after the first result
+	down     time.Time     // when its unit was last seen not to run
 	healthy  bool
 	failures int // in a row
 	problem  string
@@ -98,8 +99,8 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 		case <-k.begins:
 		case <-timer.C:
 		}
-		pause := k.Interval
-		again, starting := c.note(k, fetch(ctx, c.address, k.URLCheck))
+		pause, asked := k.Interval, time.Now()
+		again, starting := c.note(k, asked, fetch(ctx, c.address, k.URLCheck))
 		first()
 		if starting {
 			pause = min(pause, checkHurry)
@@ -114,10 +115,14 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 	}
 }
 
-// note stores the result of a check. It returns whether the instance has to start again, and whether it is starting.
-func (c *checks) note(k *checked, err error) (again, starting bool) {
+// note stores the result of a check that began at asked. It returns whether the instance has to start again, and whether it is
+// starting.
+func (c *checks) note(k *checked, asked time.Time, err error) (again, starting bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if asked.Before(k.down) { // the answer is from the old container
+		return false, true
+	}
 	if err == nil {
 		k.healthy, k.failures, k.problem = true, 0, ""
 		return false, false
@@ -145,7 +150,7 @@ func (c *checks) judge(unit string, s unitState) (after unitState, problem strin
 			default:
 			}
 		}
-		k.failures = 0
+		k.failures, k.down = 0, time.Now()
 		return s, ""
 	case k.healthy:
 		return s, ""

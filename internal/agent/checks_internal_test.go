@@ -121,3 +121,31 @@ func TestChecks(t *testing.T) {
 		t.Errorf("after the check: %+v, %v", s, c.all)
 	}
 }
+
+// TestLateAnswer lets the old container answer after its unit was started again. The new one must still pass its own check.
+func TestLateAnswer(t *testing.T) {
+	t.Parallel()
+	asked, answer := make(chan struct{}), make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		select {
+		case asked <- struct{}{}:
+		case <-r.Context().Done():
+		}
+		select {
+		case <-answer:
+		case <-r.Context().Done():
+		}
+	}))
+	t.Cleanup(server.Close)
+	host, port := where(t, server)
+	const unit = "app-web-1.service"
+	c := &checks{address: host}
+	c.begin(t.Context(), map[string]api.Assignment{unit: {Hash: "1", Check: &api.URLCheck{Port: port, Path: "/", Interval: time.Millisecond, Tolerance: 3}}})
+	<-asked
+	c.judge(unit, unitState{Active: "active", Job: "restart"})
+	answer <- struct{}{}
+	<-asked // so the first answer was handled
+	if s, _ := c.judge(unit, unitState{Active: "active", Sub: "running"}); s.Active == "active" {
+		t.Error("the new container counts as healthy")
+	}
+}

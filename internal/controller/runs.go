@@ -69,6 +69,7 @@ func (s state) succeeded(r runs, service api.Service) bool {
 type tick struct {
 	Schedule string    `json:"schedule"`
 	Until    time.Time `json:"until"`
+	Ran      time.Time `json:"ran,omitzero"` // the time in the schedule for which the service ran last
 }
 
 // sight is an instance with watchers, in the state that they know.
@@ -192,12 +193,15 @@ func (r *runs) schedule(s state, now time.Time) {
 		}
 		t := r.Schedules[service.Name]
 		if t.Schedule != service.Trigger.Schedule || t.Until.After(now) { // the clock was wrong
-			t = tick{service.Trigger.Schedule, now}
+			t.Schedule, t.Until = service.Trigger.Schedule, now
 		}
 		due := times.Next(t.Until)
+		if !due.IsZero() && due.Equal(t.Ran) { // the clock has jumped
+			due = times.Next(due)
+		}
 		if !due.IsZero() && !due.After(now) && r.first(service.Name) == nil {
 			r.add(s, api.Run{Service: service.Name, Time: due, Reason: "its schedule"})
-			t.Until = now
+			t.Until, t.Ran = now, due
 		}
 		schedules[service.Name] = t
 	}

@@ -75,6 +75,8 @@ func TestSchedule(t *testing.T) {
 	s.expect("while it runs", s.step(time.Minute), "clean")
 	s.report("clean", "active", "exited", "")
 	s.expect("when it has ended", s.step(time.Second))
+	s.expect("when the clock jumps back", s.step(-time.Hour))
+	s.expect("when it is right again", s.step(time.Hour))
 	s.expect("before the next time", s.step(23*time.Hour))
 	s.expect("after a week without a leader", s.step(7*24*time.Hour), "clean")
 	s.report("clean", "failed", "failed", "disk is full")

@@ -73,15 +73,10 @@ func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, erro
 	}
 	ops := s.operations()
 	now, awaited := s.observed(), s.awaited(ops)
-	isInstance := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	switch {
-	case s.worked == nil && !slices.ContainsFunc(s.assignments, isInstance): // the stack has none yet
-		return nil, l.remember(ctx, s, worked{})
-	case !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return isInstance(a) && !now.Done(a) }) &&
-		!slices.ContainsFunc(ops, func(op plan.Operation) bool { return isInstance(op.Assignment) }) &&
-		!slices.ContainsFunc(s.deployment.Services, func(service api.Service) bool {
-			return service.Trigger.Once() && !slices.Contains(now.Ended, service.Name)
-		}):
+	case s.worked == nil && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }):
+		return nil, l.remember(ctx, s, worked{}) // the stack has none yet
+	case s.works(ops, now):
 		if l.working.IsZero() {
 			l.working = time.Now()
 		}
@@ -101,22 +96,40 @@ func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, erro
 			return l.rollBack(ctx, s, api.Rollback{Deployed: s.deployed, Unit: unit, Node: last.Node, Log: last.Error})
 		}
 	}
-	if u, node, failed := l.failed(*s, now); failed {
+	if u, node, failed := l.failed(*s, ops, now); failed {
 		return l.rollBack(ctx, s, api.Rollback{Deployed: s.deployed, Unit: u.Name, Node: node, Log: u.Message})
 	}
 	return nil, nil
 }
 
+// works reports whether the services of the deployment run. An unchanged one need not, because it may wait for its node for days.
+func (s state) works(ops []plan.Operation, now plan.Observed) bool {
+	awaited := s.awaited(ops)
+	counts := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
+	unproven := func(a api.Assignment) bool {
+		return counts(a) && !now.Done(a) && (s.worked == nil || slices.Contains(now.Changed, a.Service))
+	}
+	unfinished := func(service api.Service) bool {
+		return service.Trigger.Once() && !slices.Contains(now.Ended, service.Name)
+	}
+	return !slices.ContainsFunc(s.assignments, unproven) && !slices.ContainsFunc(s.deployment.Services, unfinished) &&
+		!slices.ContainsFunc(ops, func(op plan.Operation) bool { return counts(op.Assignment) })
+}
+
 // failed returns an instance of a new or changed service that has been failing for as long as it may. It may have run for
-// moments in between.
-func (l *leader) failed(s state, now plan.Observed) (unit api.UnitStatus, node string, found bool) {
+// moments in between. An instance that one of ops replaces does not count, because the new version may be its repair.
+func (l *leader) failed(s state, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, node string, found bool) {
 	since, patience := map[string]time.Time{}, map[string]time.Duration{}
 	for _, service := range s.deployment.Services {
 		patience[service.Name] = time.Duration(service.Patience) * time.Second
 	}
+	outdated := map[string]bool{}
+	for _, op := range ops {
+		outdated[op.Assignment.Node+"/"+op.Assignment.Unit] = true
+	}
 	for _, a := range s.assignments {
 		u := s.units[a.Node][a.Unit]
-		if u.Hash != a.Hash || a.Once() || !slices.Contains(now.Changed, a.Service) {
+		if u.Hash != a.Hash || a.Once() || outdated[a.Node+"/"+a.Unit] || !slices.Contains(now.Changed, a.Service) {
 			continue
 		}
 		key := a.Node + "/" + a.Unit + "/" + a.Hash

@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,51 @@ import (
 
 	"devctl/internal/api"
 )
+
+// updateOfWeb returns a story in which db and web have worked, and a new version of web was deployed but not assigned yet.
+func updateOfWeb(t *testing.T) *story {
+	s := newStory(t, api.Service{Name: "db", Image: "db", Instances: 1}, api.Service{Name: "web", Image: "web:1", Instances: 1})
+	s.step(0)
+	s.state.worked = &worked{Services: slices.Clone(s.state.deployment.Services)}
+	s.state.deployment.Services[1].Image = "web:2"
+	return s
+}
+
+// TestOnlyNewVersionsFail checks that a broken version does not undo the deployment that repairs it.
+func TestOnlyNewVersionsFail(t *testing.T) {
+	t.Parallel()
+	s, l := updateOfWeb(t), &leader{}
+	failed := func() (found bool) {
+		s.report("web", "failed", "failed", "")
+		for range 2 { // the first look only starts the time
+			_, _, found = l.failed(s.state, s.state.operations(), s.state.observed())
+		}
+		return found
+	}
+	s.state.deployment.Services[1].Patience = -1
+	if failed() {
+		t.Error("the old version counts")
+	}
+	s.step(0)
+	if !failed() {
+		t.Error("the new version does not count")
+	}
+}
+
+// TestWorksWithoutUnchangedService checks that an update is complete while another service waits for its node. Otherwise, a crash
+// could undo the update days later.
+func TestWorksWithoutUnchangedService(t *testing.T) {
+	t.Parallel()
+	s := updateOfWeb(t)
+	s.step(0)
+	if s.state.works(nil, s.state.observed()) {
+		t.Error("it works before web is ready")
+	}
+	s.report("web", "active", "running", "")
+	if !s.state.works(nil, s.state.observed()) {
+		t.Error("it waits for db")
+	}
+}
 
 // TestRollback deploys a new version of a service together with another service that fails. Everything must run as before.
 // Then the same deployment works.

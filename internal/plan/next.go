@@ -206,8 +206,7 @@ func nextNodes(ops, started []Operation, current []api.Assignment, now Observed)
 func nextInstances(ops, all []Operation, starting bool, current []api.Assignment, now Observed) []Operation {
 	service := kinds.ServiceOf(ops[0].Assignment)
 	busy := starting || slices.ContainsFunc(current, func(a api.Assignment) bool {
-		leaves := slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Delete && refOf(op.Assignment) == refOf(a) })
-		return kinds.ServiceOf(a) == service && !leaves && !now.Done(a)
+		return kinds.ServiceOf(a) == service && !now.Done(a) && !deletes(all, a)
 	})
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
 	if kinds.RolloutOf(service).DeletesLast {
@@ -266,8 +265,13 @@ func (o Operation) succeeds(other Operation) bool {
 // leaves reports whether the operation ends an instance of a service that is no longer wanted.
 func leaves(op Operation, ops []Operation, current []api.Assignment) bool {
 	return op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return a.Service == op.Assignment.Service && !slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Delete && refOf(o.Assignment) == refOf(a) })
+		return a.Service == op.Assignment.Service && !deletes(ops, a)
 	})
+}
+
+// deletes reports whether one of the operations deletes the assignment.
+func deletes(ops []Operation, a api.Assignment) bool {
+	return slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Delete && refOf(op.Assignment) == refOf(a) })
 }
 
 // continued reports whether other starts or changes an instance of the same service.
@@ -290,9 +294,9 @@ func routed(ops []Operation, current []api.Assignment, now Observed) bool {
 	return !slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && late(op.Assignment) }) && !slices.ContainsFunc(current, late)
 }
 
-// proven reports whether all new and changed services run and are ready.
+// proven reports whether all new and changed services run and are ready. Instances that only have to end do not count.
 func proven(ops []Operation, current []api.Assignment, now Observed) bool {
 	changed := func(a api.Assignment) bool { return slices.Contains(now.Changed, a.Service) && !a.Once() }
-	return !slices.ContainsFunc(ops, func(op Operation) bool { return changed(op.Assignment) }) &&
-		!slices.ContainsFunc(current, func(a api.Assignment) bool { return changed(a) && !now.Done(a) })
+	return !slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && changed(op.Assignment) }) &&
+		!slices.ContainsFunc(current, func(a api.Assignment) bool { return changed(a) && !now.Done(a) && !deletes(ops, a) })
 }

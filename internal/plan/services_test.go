@@ -10,6 +10,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/kinds"
+	"devctl/units"
 )
 
 func service(name string, instances int, published ...int) api.Service {
@@ -247,6 +248,8 @@ func TestNextServices(t *testing.T) {
 		s.Image, s.StartFirst = image, true
 		return s
 	}
+	twice := successorFirst("web:1")
+	twice.Instances = 2
 	cases := map[string]nextCase{
 		"the proxies come first": {running(2), both, nil, []string{"put services-proxy worker-1", "put services-proxy worker-2"}},
 		"everything new starts at once, while the proxies change": {running(2, web(2)), both, nil, []string{
@@ -300,6 +303,15 @@ func TestNextServices(t *testing.T) {
 		"a renamed service waits until the old one has left its volume": {
 			running(1, withVolume(service("db", 1), "data")), running(1, withVolume(service("pg", 1), "data")),
 			func(o *Observed) { o.Changed = []string{"pg"} }, []string{"put services-proxy worker-1"},
+		},
+		"a service without instances ends": {both, running(2, service("api", 0), web(2)), func(o *Observed) { o.Changed = []string{"api"} }, []string{
+			"delete app-api-1 worker-1",
+		}},
+		"a broken instance that is no longer wanted holds back no successor": {
+			running(2, twice), running(2, successorFirst("web:2")), func(o *Observed) {
+				o.Changed = []string{"web"}
+				set(*o, "worker-2", units.InstanceName(successorFirst("web:1"), 2), "failed", "")
+			}, []string{"put " + strings.TrimSuffix(units.InstanceName(successorFirst("web:2"), 1), ".service") + " worker-1"},
 		},
 		"not before a changed one works": {both, running(2, changed(web(2))...), func(o *Observed) { o.Changed = []string{"web"} }, []string{
 			"put app-web-1 worker-1",
@@ -388,6 +400,11 @@ func TestNoGap(t *testing.T) {
 	}
 	otherPort := web(2, 80)
 	otherPort.Ports[0].Target++
+	twoPorts := func(name string) api.Service {
+		s := service(name, 2, 80, 81)
+		s.Ports[1].Target = s.Ports[0].Target
+		return s
+	}
 	running := func(s api.Service) api.Deployment {
 		d := running(2, s)
 		d.Volumes = map[string]string{"one": "worker-1", "other": "worker-2"}
@@ -400,6 +417,7 @@ func TestNoGap(t *testing.T) {
 		"another worker":                       {on("one"), on("other"), 2},
 		"another port in the container":        {web(2, 80), otherPort, 2},
 		"another name":                         {web(2, 80), service("shop", 2, 80), 4},
+		"another name, with two ports":         {twoPorts("web"), twoPorts("shop"), 4},
 		"the only instance, successor first":   {first("web:1", 1), first("web:2", 1), 2},
 		"three instances, one successor first": {first("web:1", 3), first("web:2", 3), 4},
 		"fewer instances":                      {first("web:1", 3), first("web:2", 1), 4},
@@ -569,6 +587,24 @@ func TestSingletonMoves(t *testing.T) {
 				t.Errorf("it moves: %v, want %v", moved, tc.moves)
 			}
 		})
+	}
+}
+
+// TestSingletonKeepsItsAddress moves a singleton while a lower address is free. Clients may have looked up its name only once.
+func TestSingletonKeepsItsAddress(t *testing.T) {
+	t.Parallel()
+	alone := web(1, 80)
+	alone.Singleton = true
+	current := apply(nil, Assignments(running(2, service("api", 1), alone), nil))
+	d := running(2, alone)
+	current = apply(current, Assignments(d, current))
+	before := apart(current, "")[0]
+	d.Drained = []string{before.Node}
+	for range 10 {
+		current = apply(current, Next(Assignments(d, current), current, healthy(current)))
+	}
+	if now := apart(current, "")[0]; now.Node == before.Node || now.Instance.Address != before.Instance.Address {
+		t.Errorf("it was on %s as %s, and is on %s as %s", before.Node, before.Instance.Address, now.Node, now.Instance.Address)
 	}
 }
 

@@ -77,9 +77,14 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 	for name, location := range d.Volumes {
 		p.volumes[name], _ = api.SplitLocation(location)
 	}
+	known := announced(current)
 	for _, s := range d.Services {
 		if len(s.Volumes) > 1 {
 			p.sharing = append(p.sharing, s)
+		}
+		// A singleton has no instance while it moves.
+		if address := known[s.Name]; address != "" && p.addresses[s.Name] == "" && !p.taken[address] {
+			p.addresses[s.Name], p.taken[address] = address, true
 		}
 	}
 	return p

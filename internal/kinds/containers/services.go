@@ -166,7 +166,7 @@ func listeners(all []instance) []haproxy.Listener {
 			case port.Published == 0, heir == at:
 			case heir < 0:
 				l.Published = append(l.Published, port.Published)
-			default:
+			case !slices.Contains(out[heir].Instances, server):
 				out[heir].Instances = append(out[heir].Instances, server)
 				out[heir].Certificate = cmp.Or(out[heir].Certificate, i.service.Certificate)
 			}
@@ -225,7 +225,26 @@ func hosts(all []instance) []api.File {
 		}
 	}
 	content := strings.Join(services, "\n") + "\n127.0.0.1 localhost " + strings.Join(slices.Compact(own), " ") + "\n::1 localhost ip6-localhost ip6-loopback\n"
-	return []api.File{{Path: path.Join(api.ServicesDir, units.ServicesProxyName, units.HostsFile), Mode: 0o444, Content: content, Live: true}}
+	return []api.File{{Path: hostsFile, Mode: 0o444, Content: content, Live: true}}
+}
+
+var hostsFile = path.Join(api.ServicesDir, units.ServicesProxyName, units.HostsFile)
+
+// announced returns the address of each service in the hosts files of the proxies.
+func announced(current []api.Assignment) map[string]string {
+	out := map[string]string{}
+	for _, a := range current {
+		at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == hostsFile })
+		if at < 0 {
+			continue
+		}
+		for line := range strings.Lines(a.Files[at].Content) {
+			if words := strings.Fields(line); len(words) > 1 {
+				out[words[1]] = words[0]
+			}
+		}
+	}
+	return out
 }
 
 // folder returns the folder with the files of an instance's unit. Only root can open it, because containers may need files that
