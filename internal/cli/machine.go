@@ -128,7 +128,7 @@ func checkMemory(proc fs.FS, nodes int) finding {
 	need := uint64(nodes) * memoryPerNode
 	detail := fmt.Sprintf("%.1f GiB available, %d nodes take about %.1f GiB", float64(available)/gib, nodes, float64(need)/gib)
 	if available < need {
-		return warn(detail, "stop other programs, or lower nodes.worker, nodes.data and redis.maxmemory in the spec")
+		return warn(detail, "stop other programs, or lower nodes.worker and nodes.data in the spec")
 	}
 	return ok(detail)
 }

@@ -27,6 +27,18 @@ func shardLines(st api.Status, s output.Style) (lines []string) {
 	return lines
 }
 
+// introduceKinds adds how to reach Redis, and what to try with it, to the result of `up`. It returns the end of the headline.
+func introduceKinds(d *deps, spec *stacks.Spec, out *stacks.Outputs, st api.Status, reach, try *output.Grid) (head string) {
+	if s := d.outStyle(); out.Endpoint.Port > 0 {
+		head = ", " + shardCount(st)
+		reach.Row("  Redis endpoint", s.Good(joinPort(out.Endpoint.Address, out.Endpoint.Port)))
+		try.Row("  "+d.command("redis send SET greeting hello"), s.Faint("# send a command to Redis"))
+		try.Row("  "+d.command("outputs --show-secrets"), s.Faint("# show the URL for a Redis Cluster client, such as redis-cli -c"))
+	}
+	newInstancesView(spec, out).addRows(reach, "  ", "Get A Redis")
+	return head
+}
+
 // redisText describes the Redis cluster in one line. state is its formatted state.
 func redisText(r api.RedisStatus, state string) string {
 	return fmt.Sprintf("%s, %d of 16384 slots, %s, %s in sync", state, r.SlotsAssigned,
@@ -116,6 +128,7 @@ func (v clusterView) addRows(d *deps, g *output.Grid) bool {
 		return false
 	}
 	g.Row("redis", joinPort(v.Redis.Address, v.Redis.Port))
+	g.Row("  clients", "must support Redis Cluster; with redis-cli, use -c")
 	g.Row("  user", v.Redis.Username)
 	g.Row("  password", v.Redis.Password)
 	g.Row("  url", v.Redis.URL)

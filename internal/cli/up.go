@@ -264,30 +264,18 @@ func preflight(ctx context.Context, d *deps) (*stacks.Spec, error) {
 // writeUp prints the result of `up`: how to reach the stack and what to try.
 func writeUp(w io.Writer, d *deps, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
 	s := d.outStyle()
-	redis := out.Endpoint.Port > 0
 	head := fmt.Sprintf("Stack %s is up: %d nodes", s.Bold(st.Stack), len(st.Nodes))
 	if !changed {
 		head = fmt.Sprintf("No changes: stack %s is up, %d nodes", s.Bold(st.Stack), len(st.Nodes))
 	}
-	reach := output.NewGrid()
-	if redis {
-		head += ", " + shardCount(st)
-		reach.Row("  Redis endpoint", s.Good(joinPort(out.Endpoint.Address, out.Endpoint.Port)))
-	}
+	reach, try := output.NewGrid(), output.NewGrid()
+	try.Row("  "+d.command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
+	head += introduceKinds(d, spec, out, st, reach, try)
 	reach.Row("  Stats page", out.StatsURL)
-	newInstancesView(spec, out).addRows(reach, "  ", "Get A Redis")
 	for _, service := range st.Services {
 		for _, address := range published(out.Endpoint.Address, service) {
 			reach.Row("  "+service.Name, address)
 		}
-	}
-	try := output.NewGrid()
-	if redis {
-		try.Row("  "+d.command("redis send SET greeting hello"), s.Faint("# send a command to Redis"))
-	}
-	try.Row("  "+d.command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
-	if redis {
-		try.Row("  "+d.command("outputs --show-secrets"), s.Faint("# show the URL for your program, which needs a client for Redis Cluster"))
 	}
 	lines := append([]string{head + "."}, reach.Lines()...)
 	if names := ops.Outdated(st.Nodes); len(names) > 0 {

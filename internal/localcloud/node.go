@@ -123,9 +123,10 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 		host.Mounts = append(host.Mounts, servicesMount(node.Stack, true), volumesMount(node))
 	}
 	machine := &container.Config{
-		Image:    g.Image,
-		Hostname: node.Name,
-		Tty:      true, // systemd logs its progress to it
+		Image:       g.Image,
+		Hostname:    node.Name,
+		Tty:         true,                          // systemd logs its progress to it
+		StopTimeout: new(int(stopGrace.Seconds())), // also for `docker stop`, and when Docker ends
 		Labels: map[string]string{
 			labelStack: node.Stack, labelRole: string(node.Role), labelNode: node.Name, labelZone: node.Zone,
 			labelConfig: g.Fingerprint(node),
@@ -391,8 +392,7 @@ func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
 // stopNode shuts a machine down cleanly, so that its services can finish.
 func (c *Cloud) stopNode(ctx context.Context, name, id string) error {
 	return c.call(ctx, "stop node "+name, func(ctx context.Context) error {
-		grace := int(stopGrace.Seconds())
-		err := c.docker.ContainerStop(ctx, id, container.StopOptions{Timeout: &grace})
+		err := c.docker.ContainerStop(ctx, id, container.StopOptions{Timeout: new(int(stopGrace.Seconds()))})
 		if errdefs.IsNotFound(err) {
 			return nil
 		}

@@ -30,9 +30,8 @@ var names = []struct {
 		exceptions: []string{
 			"internal/api/types.go", "internal/api/status.go", // older versions read the kinds' fields in these messages
 			"components/access.go", "units/firewall.go", // each firewall is one list, so that you can review it
-			"internal/cli/cli.go",                                // lists the command "redis"
-			"internal/cli/machine.go", "internal/cli/offline.go", // each names one key of the spec
-			"internal/cli/up.go", // its last lines suggest what to try with Redis
+			"internal/cli/cli.go",     // lists the command "redis"
+			"internal/cli/offline.go", // names one key of the spec
 		},
 	},
 	{
