@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -64,13 +65,10 @@ func (b Build) Hash() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
+	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, unreadable error) error {
 		name, err := filepath.Rel(root, path)
 		if err != nil || name == "." {
-			return err
+			return cmp.Or(err, unreadable)
 		}
 		skip, err := ignored.MatchesOrParentMatches(name)
 		switch {
@@ -78,8 +76,10 @@ func (b Build) Hash() (string, error) {
 			return err
 		case skip && entry.IsDir() && !ignored.Exclusions(): // otherwise a later pattern may include something in it
 			return filepath.SkipDir
-		case skip, entry.IsDir():
+		case skip: // it need not be readable, as the data of a database next to the sources
 			return nil
+		case unreadable != nil:
+			return unreadable
 		}
 		info, err := entry.Info()
 		if err != nil {
@@ -91,6 +91,7 @@ func (b Build) Hash() (string, error) {
 			return err
 		}
 		if !info.Mode().IsRegular() {
+			fmt.Fprintf(total, "%q %v\n", name, info.Mode())
 			return nil
 		}
 		return hashFile(total, name, path, info.Mode().Perm())

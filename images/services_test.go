@@ -38,6 +38,8 @@ func TestBuildHash(t *testing.T) {
 	}{
 		{"nothing", func() {}, false},
 		{"a source file", func() { write("src/main.go", "package other\n") }, true},
+		{"an empty folder", func() { _ = os.Mkdir(filepath.Join(dir, "uploads"), 0o700) }, true},
+		{"the mode of a folder", func() { _ = os.Chmod(filepath.Join(dir, "uploads"), 0o755) }, true},
 		{"an ignored folder", func() { write("logs/today", "x") }, false},
 		{"an ignored file", func() { write("x.tmp", "x") }, false},
 		{"an exception", func() { write("keep.tmp", "2") }, true},

@@ -27,8 +27,25 @@ import (
 	"devctl/stacks"
 )
 
-// Compose's library writes its own warnings to stderr. What matters is an error here.
-func init() { logrus.SetOutput(io.Discard) }
+func init() {
+	logrus.SetOutput(io.Discard) // Compose's library writes its own warnings to stderr. What matters is an error here.
+	dotenv.RegisterFormat("raw", parseRaw)
+}
+
+// parseRaw reads an env_file whose values are taken as they are, with quotes and dollar signs.
+func parseRaw(r io.Reader, _ string, into map[string]string, lookup func(string) (string, bool)) error {
+	text, err := io.ReadAll(r)
+	for line := range strings.Lines(string(text)) {
+		name, value, set := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
+		if name = strings.TrimSpace(name); !set {
+			value, set = lookup(name)
+		}
+		if set && !strings.HasPrefix(name, "#") {
+			into[name] = value
+		}
+	}
+	return err
+}
 
 // Service is a service as its Compose file describes it. The name of its image on the nodes is still missing.
 type Service struct {
@@ -158,6 +175,9 @@ func (l *reader) environment(file string) error {
 // plain matches a variable without a default.
 var plain = regexp.MustCompile(`^\$(?:([A-Za-z_][A-Za-z0-9_]*)|\{([A-Za-z_][A-Za-z0-9_]*)\})`)
 
+// alternative matches a variable with a text for the case that it is missing (-) or present (+). With the colon, an empty one is missing.
+var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
+
 // substitute replaces the variables in a text. It reports those that have neither a value nor a default. Compose would use
 // an empty text.
 func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
@@ -173,6 +193,12 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 			}
 		}
 		first, rest := cutVariable(part) // after a variable with a default, part reaches to the last brace of the text
+		if match := alternative.FindStringSubmatch(first); match != nil {
+			value, set := lookup(match[1])
+			if present := set && (value != "" || match[2] == ""); present == (match[3] == "+") {
+				_, _ = all(match[4]) // only for its missing variables: the library replaces it without this function
+			}
+		}
 		value, err := template.DefaultReplacementFunc(first, lookup, cfg)
 		if err != nil {
 			return "", err

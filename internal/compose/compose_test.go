@@ -3,6 +3,7 @@ package compose
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -183,12 +184,29 @@ func (v *Vault) open(text string) string {
 
 const noEffect = "has no effect here: write it directly in a service or a secret, or at the top of a file that the spec names"
 
-// TestEgressOfIncludedFile checks that a restriction is not lost. Compose's library only imports the services of an included file.
+// TestEgressOfIncludedFile checks that a restriction is not lost. Compose's library only takes the services from such a file.
 func TestEgressOfIncludedFile(t *testing.T) {
 	t.Parallel()
-	paths := files(t, map[string]string{"team.yaml": "include: [db.yml]", "db.yml": "services: {db: {image: db}}\nx-devctl: {egress: []}"})
-	if _, err := Load(team(paths), nil, &Vault{}); err == nil || !strings.Contains(err.Error(), "db.yml:2:1: x-devctl: "+noEffect) {
-		t.Errorf("the error is %v", err)
+	for _, text := range []string{"include: [db.yml]", "services: {db: {extends: {file: db.yml, service: db}}}"} {
+		paths := files(t, map[string]string{"team.yaml": text, "db.yml": "services: {db: {image: db}}\nx-devctl: {egress: []}"})
+		if _, err := Load(team(paths), nil, &Vault{}); err == nil || !strings.Contains(err.Error(), "db.yml:2:1: x-devctl: "+noEffect) {
+			t.Errorf("%s: the error is %v", text, err)
+		}
+	}
+}
+
+func TestRawEnvFile(t *testing.T) {
+	t.Parallel()
+	paths := files(t, map[string]string{
+		"team.yaml": "services: {db: {image: db, env_file: [{path: vars, format: raw}]}}", "vars": "# a=b\n\nKEY=\"a$b=c\"\r\nOURS\nMISSING\n",
+	})
+	vault := &Vault{}
+	services, err := Load(team(paths), []string{"OURS=1"}, vault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := vault.open(fmt.Sprint(services[0].Environment)); got != `map[KEY:(secret) "a$b=c" OURS:(secret) 1]` {
+		t.Errorf("the environment is %s", got)
 	}
 }
 
@@ -263,6 +281,8 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 			"team.yaml:3:12: the variable IMAGE is not set: set it, or write ${IMAGE:-} for an empty text\n" +
 				"team.yaml:4:14: the variable NAME is not set: set it, or write ${NAME:-} for an empty text\n"},
 		"a variable after one with a default": {"services:\n  web:\n    image: web\n    command: ${USER:-{app}}:${PASSWORD}@${HOST:-db}\n",
+			"team.yaml:4:14: the variable PASSWORD is not set: set it, or write ${PASSWORD:-} for an empty text\n"},
+		"a variable in a default": {"services:\n  web:\n    image: web\n    command: ${URL:-app:${PASSWORD}@db} ${TLS:+${CA}}\n",
 			"team.yaml:4:14: the variable PASSWORD is not set: set it, or write ${PASSWORD:-} for an empty text\n"},
 		"devctl's key in a wrong place": {"x-a: &a {x-devctl: {singleton: true}}\nservices:\n  a: {<<: *a, image: a}\n  b: {image: b, deploy: {x-devctl: {singleton: true}}}\n",
 			"team.yaml:4:26: services.b.deploy.x-devctl: " + noEffect + "\n"},

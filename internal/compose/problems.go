@@ -103,6 +103,11 @@ func (l *reader) absent(path string) {
 	l.report(path, "has no value, and the variable is not set on this machine")
 }
 
+// inSpec reports whether the spec itself names a file.
+func (l *reader) inSpec(file string) bool {
+	return slices.ContainsFunc(l.documents, func(d document) bool { return d.file == file && !d.included && !d.base })
+}
+
 // refuseMisplaced reports devctl's own key where it would have no effect. path leads to n.
 func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 	for i, child := range n.Content {
@@ -114,7 +119,7 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 			l.refuseMisplaced(d, n.Content[i+1], path)
 		case !strings.HasPrefix(child.Value, "x-"): // other extensions may hold anchors for any place
 			l.refuseMisplaced(d, n.Content[i+1], append(slices.Clip(path), child.Value))
-		case child.Value != extensionKey, len(path) == 0 && !d.included, len(path) == 2 && (path[0] == "services" || path[0] == "secrets"):
+		case child.Value != extensionKey, len(path) == 0 && l.inSpec(d.file), len(path) == 2 && (path[0] == "services" || path[0] == "secrets"):
 		default:
 			l.add(stacks.Problem{File: d.file, Line: child.Line, Column: child.Column, Path: strings.Join(append(slices.Clip(path), extensionKey), "."),
 				Message: "has no effect here: write it directly in a service or a secret, or at the top of a file that the spec names"})

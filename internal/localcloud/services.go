@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -240,6 +241,9 @@ func (c *Cloud) claim(ctx context.Context, stack, ref string) error {
 	return nil
 }
 
+// dockersOwn matches the variables that Docker's own program obeys. A build argument of such a name must not change them.
+var dockersOwn = regexp.MustCompile(`^(HOME|PATH|TMPDIR|(DOCKER|BUILDX|BUILDKIT)_.*)$`)
+
 // buildImage builds an image with Docker's own program. It knows .dockerignore, BuildKit and the logins of its user.
 func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) error {
 	args := []string{"build", "--quiet", "--network=host", "--tag=" + ref} // the network as in ensureImage
@@ -250,6 +254,10 @@ func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) erro
 		}
 	}
 	for name, value := range b.Args {
+		if dockersOwn.MatchString(name) {
+			args = append(args, "--build-arg="+name+"="+value)
+			continue
+		}
 		args, env = append(args, "--build-arg="+name), append(env, name+"="+value) // arguments are visible to all users
 	}
 	if b.Target != "" {
