@@ -23,6 +23,9 @@ const maxDue = 500
 // maxPlanned is how long a planned stop or an update may take until the instance counts as down.
 const maxPlanned = 10 * time.Minute
 
+// maxJump is how far the clock may jump back without a schedule repeating its runs.
+const maxJump = 24 * time.Hour
+
 // runs is what controllers know about services that do not run all the time. It is stored in etcd, so that the next leader
 // neither repeats nor leaves out a run.
 type runs struct {
@@ -196,8 +199,8 @@ func (r *runs) schedule(s state, now time.Time) {
 			t.Schedule, t.Until = service.Trigger.Schedule, now
 		}
 		due := times.Next(t.Until)
-		if !due.IsZero() && due.Equal(t.Ran) { // the clock has jumped
-			due = times.Next(due)
+		if !due.After(t.Ran) && t.Ran.Sub(now) < maxJump { // the clock has jumped back
+			due = times.Next(t.Ran)
 		}
 		if !due.IsZero() && !due.After(now) && r.first(service.Name) == nil {
 			r.add(s, api.Run{Service: service.Name, Time: due, Reason: "its schedule"})
@@ -239,6 +242,9 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 		}
 		state := map[bool]string{true: "up", false: "down"}[after.Up]
 		nodes := s.target().Nodes
+		if elastic := s.told.Nodes[a.Node].Elastic; elastic != nil { // a lost one is no longer among them
+			nodes = append(slices.Clip(nodes), *elastic)
+		}
 		at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == a.Node })
 		if at < 0 {
 			continue

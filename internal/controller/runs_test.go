@@ -303,3 +303,13 @@ func TestRunsAvoidDrainedWorkers(t *testing.T) {
 		}
 	}
 }
+
+// TestWatchLostElasticWorker loses a worker that then is no longer part of the stack.
+func TestWatchLostElasticWorker(t *testing.T) {
+	t.Parallel()
+	s := watchedStory(t)
+	lost := s.state.deployment.Nodes[0]
+	s.state.told.Nodes = map[string]toldNode{lost.Name: {Elastic: &lost}}
+	s.state.deployment.Nodes, s.state.nodes = s.state.deployment.Nodes[1:], s.state.nodes[1:]
+	s.expect("when it is lost", s.step(time.Second), "alert web "+lost.Address+" down")
+}

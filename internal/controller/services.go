@@ -166,7 +166,7 @@ func (l *leader) remember(ctx context.Context, s *state, w worked) error {
 // deployment.
 func (l *leader) rollBack(ctx context.Context, s *state, why api.Rollback) ([]api.Event, error) {
 	back := *s.deployment
-	back.Services = s.worked.Services
+	back.Services = plan.OnEachWorker(s.worked.Services, back.Nodes) // the workers stay as they are
 	w := worked{Services: back.Services, Undone: &why}
 	deployment, err := json.Marshal(back)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/kinds/balancer"
+	"devctl/internal/kinds/kind"
 )
 
 // elasticName matches the names of elastic workers. They contain the end of the machine's ID. The number of a fixed
@@ -38,13 +39,20 @@ func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assig
 	})
 	lacking := max(0, d.Balancer.Instances-len(workers))
 	workers = slices.Concat(workers, holders[:min(lacking, len(holders))])
-	d.Nodes, d.Services = slices.Concat(d.Nodes, workers), slices.Clone(d.Services)
-	for i := range d.Services {
-		if d.Services[i].Global {
-			d.Services[i].Instances = len(workers)
+	d.Nodes = slices.Concat(d.Nodes, workers)
+	d.Services = OnEachWorker(d.Services, d.Nodes)
+	return d
+}
+
+// OnEachWorker returns the services with one instance of the global ones for each worker among the nodes.
+func OnEachWorker(services []api.Service, nodes []api.Identity) []api.Service {
+	services = slices.Clone(services)
+	for i := range services {
+		if services[i].Global {
+			services[i].Instances = len(kind.Group(nodes, api.RoleWorker))
 		}
 	}
-	return d
+	return services
 }
 
 // Surplus returns the n machines (IDs) to remove from a group of elastic workers. It first chooses machines that have

@@ -54,13 +54,17 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 	var order []string                   // services with changes
 	changes := map[string][]Operation{}  // by service
 	starting := map[string][]Operation{} // by service: what is still being created
+	stays := staying(ops, current)
 	for _, op := range ops {
-		service, unwanted := kinds.ServiceOf(op.Assignment), leaves(op, ops, current)
+		service := kinds.ServiceOf(op.Assignment)
+		unwanted := op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !stays[op.Assignment.Service]
 		switch {
+		case op.Notes():
+			out = append(out, op)
 		case waits(op, ops, current, now), ends(op, now) && !routed(ops, current, now):
 		case units.IsImage(op.Assignment.Unit), yields(op, ops):
 			out = append(out, op)
-		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && !proven(ops, current, now):
+		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && (!proven(ops, current, now) || heirStarts(op, ops, current, now)):
 		case unwanted && !ends(op, now) && !slices.ContainsFunc(ops, op.continued):
 			out = append(out, op)
 		case op.Creates() && !slices.ContainsFunc(ops, func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
@@ -129,6 +133,12 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		}
 	}
 	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
+		updates := func(o Operation) bool {
+			return o.Kind == Put && o.Assignment.Service == d.Service && !o.Assignment.Once()
+		}
+		if op.Assignment.Once() && op.Creates() && slices.Contains(now.Changed, d.Service) && slices.ContainsFunc(ops, updates) {
+			return true // the update would interrupt the run
+		}
 		if d.Ended || !op.Creates() {
 			return d.Ended && !slices.Contains(now.Ended, d.Service)
 		}
@@ -262,11 +272,16 @@ func (o Operation) succeeds(other Operation) bool {
 	return o.Creates() && !o.alone() && other.Kind == Delete && a.Instance != nil && b.Instance != nil && a.Service == b.Service && a.Instance.Number == b.Instance.Number
 }
 
-// leaves reports whether the operation ends an instance of a service that is no longer wanted.
-func leaves(op Operation, ops []Operation, current []api.Assignment) bool {
-	return op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return a.Service == op.Assignment.Service && !deletes(ops, a)
-	})
+// staying returns the services that keep one of their current assignments.
+func staying(ops []Operation, current []api.Assignment) map[string]bool {
+	deleted, out := map[ref]bool{}, map[string]bool{}
+	for _, op := range ops {
+		deleted[refOf(op.Assignment)] = op.Kind == Delete
+	}
+	for _, a := range current {
+		out[a.Service] = out[a.Service] || !deleted[refOf(a)]
+	}
+	return out
 }
 
 // deletes reports whether one of the operations deletes the assignment.
@@ -292,6 +307,27 @@ func routed(ops []Operation, current []api.Assignment, now Observed) bool {
 		return a.Service == api.ServiceProxy && now.Live[a.Node] && !now.Done(a) && !now.Units[a.Node][a.Unit].Failed()
 	}
 	return !slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && late(op.Assignment) }) && !slices.ContainsFunc(current, late)
+}
+
+// heirStarts reports whether another service takes over a published port of the instance that op ends, and is not ready yet. After
+// a rollback, that service does not count as changed.
+func heirStarts(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
+	inherits := func(a api.Assignment) bool {
+		return a.Instance != nil && a.Service != op.Assignment.Service && slices.ContainsFunc(a.Instance.Listens, func(p api.ServicePort) bool {
+			return p.Published > 0 && slices.ContainsFunc(op.Assignment.Instance.Listens, func(old api.ServicePort) bool { return old.Published == p.Published })
+		})
+	}
+	starts := slices.ContainsFunc(ops, func(o Operation) bool { return o.Creates() && inherits(o.Assignment) })
+	for _, a := range current {
+		if !inherits(a) || deletes(ops, a) {
+			continue
+		}
+		if now.Done(a) {
+			return false
+		}
+		starts = starts || now.Live[a.Node] && !now.Units[a.Node][a.Unit].Failed()
+	}
+	return starts
 }
 
 // proven reports whether all new and changed services run and are ready. Instances that only have to end do not count.

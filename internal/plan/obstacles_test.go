@@ -27,6 +27,9 @@ func TestObstacles(t *testing.T) {
 		"two nodes less": {deployment(2, 1, 3, 1), current, []string{
 			"Redis shard 2 would lose all of its members (on data-2, data-3)",
 		}},
+		"a new volume joins two workers": {with(running(2, withVolume(service("app", 1), "a", "new"), withVolume(service("db", 1), "new", "b")), func(d *api.Deployment) {
+			d.Volumes = map[string]string{"a": "worker-1", "b": "worker-2"}
+		}), nil, []string{"db needs volume new on worker-1 and volume b on worker-2"}},
 		"volumes": {with(running(2, withVolume(service("db", 1), "a", "b"), withVolume(service("web", 1), "c", "new")), func(d *api.Deployment) {
 			d.Redis.Shards = 3
 			d.Volumes = map[string]string{"a": "worker-1", "b": "worker-2", "c": "worker-3"}

@@ -44,6 +44,9 @@ type Operation struct {
 // Creates reports whether the operation adds a unit to a node.
 func (o Operation) Creates() bool { return o.Kind == Put && o.Replaces == "" }
 
+// Notes reports whether the operation only updates what the controllers know about a unit. Its node notices nothing.
+func (o Operation) Notes() bool { return o.Kind == Put && o.Replaces == o.Assignment.Hash }
+
 // String describes the operation in one line.
 func (o Operation) String() string {
 	return fmt.Sprintf("%s %s on %s: %s", o.Kind, o.Assignment.Unit, o.Assignment.Node, o.Reason)
@@ -68,6 +71,8 @@ func Assignments(d api.Deployment, current []api.Assignment) []Operation {
 			ops = append(ops, Operation{Kind: Put, Assignment: a, Reason: w.Reason})
 		case old.Hash != a.Hash:
 			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: difference(old, a)})
+		case a.Instance != nil && old.Instance != nil && !slices.Equal(a.Instance.Listens, old.Instance.Listens):
+			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: "its published ports changed"})
 		}
 	}
 	expected := map[string]bool{}

@@ -313,6 +313,9 @@ func TestNextServices(t *testing.T) {
 				set(*o, "worker-2", units.InstanceName(successorFirst("web:1"), 2), "failed", "")
 			}, []string{"put " + strings.TrimSuffix(units.InstanceName(successorFirst("web:2"), 1), ".service") + " worker-1"},
 		},
+		"a run waits for the update of what it needs": {running(1, service("db", 1)), with(running(1, changed(service("db", 1))[0], after(service("migrate", 0), "db")), func(d *api.Deployment) {
+			d.Services[1].Trigger, d.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "migrate", Number: 1, Node: "worker-1"}}
+		}), func(o *Observed) { o.Changed = []string{"db", "migrate"} }, []string{"put app-db-1 worker-1"}},
 		"not before a changed one works": {both, running(2, changed(web(2))...), func(o *Observed) { o.Changed = []string{"web"} }, []string{
 			"put app-web-1 worker-1",
 		}},
@@ -337,6 +340,20 @@ func TestRenameOneAtATime(t *testing.T) {
 				t.Fatalf("after step %d, these instances run: %v", step, ports(current))
 			}
 		}
+	}
+}
+
+// TestSwappedPorts swaps the published ports of two services, and later ends an instance. It must not get its old port back.
+func TestSwappedPorts(t *testing.T) {
+	t.Parallel()
+	d := running(2, service("a", 2, 80), service("b", 1, 81))
+	current := apply(nil, Assignments(d, nil))
+	d = running(2, service("a", 2, 80), service("b", 1, 81))
+	d.Services[0].Ports[0].Published, d.Services[1].Ports[0].Published = 81, 80
+	current = apply(current, Next(Assignments(d, current), current, healthy(current)))
+	d.Services[0].Instances = 1
+	if got := short(Assignments(d, current)); !slices.Equal(got, []string{"delete app-a-2 worker-2"}) {
+		t.Errorf("the operations are %q: the proxies must not change yet", got)
 	}
 }
 
@@ -427,9 +444,6 @@ func TestNoGap(t *testing.T) {
 			current := apply(nil, Assignments(running(tc.from), nil))
 			now := healthy(current)
 			for step := 0; ; step++ {
-				if tc.to.Name != tc.from.Name {
-					now.Changed = []string{tc.to.Name}
-				}
 				next := Next(Assignments(running(tc.to), current), current, now)
 				if len(next) == 0 {
 					break

@@ -45,11 +45,15 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	for _, s := range all {
 		owner, first := "", ""
 		for _, v := range s.Volumes {
-			node, disk := api.SplitLocation(d.Volumes[v.Name])
+			node, disk := api.SplitLocation(VolumeHome(d.Services, d.Volumes, v)) // a new one goes where the others of its services are
 			switch {
 			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
 			case node == "", Refillable(d, v.Name):
+			case owner != "" && owner != node:
+				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, node))
+			case d.Volumes[v.Name] == "":
+				owner, first = node, v.Name
 			case d.IsSpare(node) && !api.IsRedisServer(s.Name):
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and a spare node only runs Redis servers", s.Name, v.Name, node))
 			case !slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node }):
@@ -59,8 +63,6 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", name, disk, node))
 			case disk != d.Disks[node].ID:
 				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume rm %[2]s`)", s.Name, v.Name, disk, node))
-			case owner != "" && owner != node:
-				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, node))
 			default:
 				owner, first = node, v.Name
 			}

@@ -133,11 +133,12 @@ func leaving(d api.Deployment, wanted []instance, current []api.Assignment) []in
 
 // certificate returns the one that the proxies have for a service, or "" if they have none.
 func certificate(service string, current []api.Assignment) string {
+	file := haproxy.CertificateFile(service)
 	for _, a := range current {
 		if a.Service != api.ServiceProxy {
 			continue
 		}
-		if at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == haproxy.CertificateFile(service) }); at >= 0 {
+		if at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == file }); at >= 0 {
 			return a.Files[at].Content
 		}
 	}
