@@ -118,6 +118,7 @@ var reservedPorts = map[int]string{
 	api.EtcdClientPort: "etcd's clients",
 	api.EtcdPeerPort:   "etcd's members",
 	api.ControllerPort: "the controllers' API",
+	api.AgentPort:      "the agents",
 	api.PagePort:       "the controllers' web page",
 	api.MrRedisPort:    "the controllers' interface for mr-redis",
 }
@@ -132,8 +133,8 @@ func (l *loader) validatePorts() {
 		if user, reserved := reservedPorts[wanted.number]; reserved && l.sound(wanted.path) {
 			l.invalid(wanted.path, wanted.number, "must be another port: devctl uses this one for %s", user)
 		}
-		if l.spec.Nodes.Data.Disk > 0 && wanted.number >= api.FirstServerPort && wanted.number <= api.LastServerPort && l.sound(wanted.path) {
-			l.invalid(wanted.path, wanted.number, "must be another port: %d to %d are for Redis servers on request", api.FirstServerPort, api.LastServerPort)
+		if wanted.number >= api.FirstInstancePort && wanted.number <= api.LastServerPort && l.sound(wanted.path) {
+			l.invalid(wanted.path, wanted.number, "must be another port: %d to %d are for services and Redis servers on request", api.FirstInstancePort, api.LastServerPort)
 		}
 		if wanted.number >= api.RedisPort(1) && wanted.number <= api.RedisPort(l.spec.ShardPorts()) && l.sound(wanted.path) {
 			l.invalid(wanted.path, wanted.number, "must be another port: each Redis shard has one from %d", api.RedisPort(1))

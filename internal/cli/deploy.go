@@ -81,7 +81,7 @@ func runDeploy(ctx context.Context, d *deps, opts deployOptions) error {
 		return err
 	}
 	defer work.Stack.API.Close()
-	run := work.Run
+	run := work.RunAlone
 	if d.global.access != "" {
 		run = work.RunServices
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
+	"devctl/internal/compose"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/remote"
@@ -26,8 +27,9 @@ func newExecCommand(d *deps) *cobra.Command {
 		Use:   "exec NODE|SERVICE [--] COMMAND [ARG...]",
 		Short: "Run a command on a node, or in a container of a service",
 		Long: `Runs a command on a node as root, and exits with its exit code. With the name of one of your own services, the
-command runs in the container of its first instance. For the second instance of "web", write "web-2". The command gets
-a terminal if stdin, stdout and stderr are terminals.
+command runs in the container of its first instance. For the second instance of "web", write "web-2". If a node and an
+instance have the same name, write node/worker-2 or service/worker-2. The command gets a terminal if stdin, stdout and
+stderr are terminals.
 
 On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 		Example: `  devctl exec main-1 -- systemctl --failed
@@ -50,17 +52,22 @@ On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 			if err != nil {
 				return err
 			}
-			if len(spec.Services) == 0 {
-				return runOnNode(cmd.Context(), d, args[0], argv)
+			name, isNode := strings.CutPrefix(args[0], "node/")
+			if isNode || len(spec.Services) == 0 {
+				return runOnNode(cmd.Context(), d, name, argv)
 			}
 			nodes, err := d.nodeNames(cmd.Context(), spec)
 			if err != nil {
 				return err
 			}
-			if slices.Contains(nodes, args[0]) {
-				return runOnNode(cmd.Context(), d, args[0], argv)
+			if slices.Contains(nodes, name) {
+				services, _ := d.services().Load(spec, &compose.Vault{}) // a node must be reachable without controllers, and with a broken file
+				if role, _, _ := strings.Cut(name, "-"); slices.Contains(serviceNames(services), role) {
+					return usagef(cmd, "%s may be a node or an instance of service %s: write node/%[1]s or service/%[1]s", name, role)
+				}
+				return runOnNode(cmd.Context(), d, name, argv)
 			}
-			found, _, err := instanceOf(cmd, d, spec, args[0], nodes)
+			found, _, err := instanceOf(cmd, d, spec, strings.TrimPrefix(name, "service/"), nodes)
 			if err != nil {
 				return err
 			}

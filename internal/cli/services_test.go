@@ -339,6 +339,23 @@ func TestExecInAService(t *testing.T) {
 	}
 }
 
+// TestExecWithAmbiguousName has a service with the name of a role. A command for its container must not run as root on the node.
+func TestExecWithAmbiguousName(t *testing.T) {
+	t.Parallel()
+	w, _ := withServices(t)
+	w.write("stacks/team.yaml", "services: {worker: {image: jobs}}")
+	nodes := &fakeNodes{}
+	w.deps.exec = nodes.exec
+	w.cluster.desired = &api.Deployment{Services: []api.Service{{Name: "worker"}}}
+	w.cluster.assigned = []api.Assignment{{Node: "worker-2", Unit: "app-worker-1.service", Service: "worker", Instance: &api.Instance{Number: 1}}}
+	w.run("exec", "worker-1", "ls").want(t, 2, "write node/worker-1 or service/worker-1")
+	w.run("exec", "node/worker-1", "ls").want(t, 0)
+	w.run("exec", "service/worker-1", "ls").want(t, 0)
+	if d := cmp.Diff([]string{"local/worker-1: ls", "local/worker-2: podman exec --interactive app-worker-1 ls"}, nodes.calls); d != "" {
+		t.Error(d)
+	}
+}
+
 // TestRunAService runs a service that ends by itself.
 func TestRunAService(t *testing.T) {
 	t.Parallel()

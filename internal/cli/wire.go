@@ -322,7 +322,9 @@ func (d *deps) openStack(ctx context.Context, stack string, spec *stacks.Spec, a
 	if spec != nil && opened.Exists() {
 		// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
 		before := sync.OnceValues(func() (*stacks.Outputs, error) { return readOutputs(serving, d, stack) })
-		cloud.Spare = gate(d, before, ops.Stack.Vacate)
+		cloud.Spare = gate(d, before, func(s ops.Stack, ctx context.Context, node api.Identity) (api.Status, error) {
+			return s.Vacate(ctx, spec, node)
+		})
 		cloud.Healthy = gate(d, before, ops.Stack.WaitHealthy)
 	}
 	supervise := func(ctx context.Context) error {

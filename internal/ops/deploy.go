@@ -63,6 +63,24 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	return last, changed, nil
 }
 
+// RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines.
+func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, err error) {
+	now, err := d.running(ctx, d.Stack.API.Assignments)
+	if err != nil {
+		return last, false, err
+	}
+	if now.Deployment != nil {
+		known := slices.Concat(now.Deployment.Nodes, now.Live)
+		for _, n := range d.Spec.Deployment(d.Images.Deployed(), d.Outputs).Nodes {
+			if !slices.ContainsFunc(known, func(k api.Identity) bool { return k.Name == n.Name && k.Address == n.Address }) {
+				return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: the spec has %s at %s, but no such machine runs", d.Spec.Stack, n.Name, n.Address),
+					"%s also changes the machines", "up")
+			}
+		}
+	}
+	return d.Run(ctx)
+}
+
 // RunServices is Run for an operator. It only deploys the stack's own services, and needs no secrets in the outputs.
 func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool, err error) {
 	if err := checkOwn(d.Spec); err != nil {

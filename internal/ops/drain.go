@@ -3,10 +3,13 @@ package ops
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/plan"
+	"devctl/stacks"
 )
 
 // DrainWorker moves the instances of a worker to other ones. It returns the services that cannot move.
@@ -28,7 +31,20 @@ func (s Stack) DrainWorker(ctx context.Context, node string, timeout time.Durati
 }
 
 // Vacate waits like WaitReplaceable, and then drains a worker. A service that does not move keeps no machine from being replaced.
-func (s Stack) Vacate(ctx context.Context, node api.Identity) (api.Status, error) {
+// If the spec no longer has the worker, the controllers forget it. Otherwise they would miss it, and other nodes could not be replaced.
+func (s Stack) Vacate(ctx context.Context, spec *stacks.Spec, node api.Identity) (api.Status, error) {
+	st, err := s.vacate(ctx, node)
+	stays := slices.ContainsFunc(spec.AllNodes(), func(n api.Identity) bool { return n.Name == node.Name })
+	if err != nil || stays || node.Role != api.RoleWorker {
+		return st, err
+	}
+	if _, err := s.deployWithout(ctx, node.Name); err != nil && ctx.Err() == nil {
+		s.Say("The stack misses %s until the deployment: %v", node.Name, err)
+	}
+	return st, nil
+}
+
+func (s Stack) vacate(ctx context.Context, node api.Identity) (api.Status, error) {
 	st, err := s.WaitReplaceable(ctx, node)
 	if err != nil || node.Role != api.RoleWorker || len(st.Services) == 0 || !ready(st, node.Name) {
 		return st, err
@@ -37,4 +53,18 @@ func (s Stack) Vacate(ctx context.Context, node api.Identity) (api.Status, error
 		s.Say("%s stops with its instances: %v", node.Name, err)
 	}
 	return s.WaitReplaceable(ctx, node)
+}
+
+// deployWithout removes nodes from the current deployment. It returns the new revision, or "" if nothing was ever deployed.
+func (s Stack) deployWithout(ctx context.Context, nodes ...string) (revision string, err error) {
+	now, err := s.API.Assignments(ctx)
+	if err != nil || now.Deployment == nil {
+		return "", err
+	}
+	d := *now.Deployment
+	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
+	d.Nodes, d.Spares = slices.DeleteFunc(slices.Clone(d.Nodes), goes), slices.DeleteFunc(slices.Clone(d.Spares), goes)
+	d.Services = plan.OnEachWorker(d.Services, d.Nodes)
+	deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: d})
+	return deployed.Revision, err
 }

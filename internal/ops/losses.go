@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -107,7 +108,7 @@ func notAllowed(missing []Loss, allowed []string) error {
 // does not wait. configs are the machine configurations of the last update.
 func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Role]string, losses []Loss) error {
 	if networkGoes(losses) {
-		return nil
+		return s.checkNoVolumes(ctx, spec)
 	}
 	if err := s.checkDisksUnused(ctx, losses); err != nil {
 		return err
@@ -127,6 +128,20 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 		return WithNext(fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err), "%s shows what is missing", "status")
 	}
 	return nil
+}
+
+// checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers. If
+// no controller answers, an interrupted update has already removed the nodes.
+func (s Stack) checkNoVolumes(ctx context.Context, spec *stacks.Spec) error {
+	if spec.Provider != stacks.ProviderLocal { // each disk is a loss with its own name
+		return nil
+	}
+	now, _ := ask(ctx, s.API.Assignments)
+	if names := slices.Sorted(maps.Keys(now.Volumes)); len(names) > 0 {
+		return WithNext(fmt.Errorf("replace the network, nothing was changed: this would delete the volumes %s", strings.Join(names, ", ")),
+			"save them with %s, and then run %s and %s", "volume backup VOLUME FILE", "destroy", "up")
+	}
+	return ctx.Err()
 }
 
 // checkDisksUnused refuses to lose a disk that has volumes. No other node has their data.

@@ -94,3 +94,18 @@ func TestDisksAreSpared(t *testing.T) {
 		}
 	}
 }
+
+// TestNetworkTakesNoVolumes checks that a new network does not delete volumes. No preview names them.
+func TestNetworkTakesNoVolumes(t *testing.T) {
+	t.Parallel()
+	losses := []ops.Loss{{Name: ops.LossNetwork, Action: engine.OpReplace}}
+	c := &controllers{}
+	stack, _ := stackOf(c)
+	if err := stack.Spare(t.Context(), testSpec(t), nil, losses); err != nil {
+		t.Errorf("without volumes: %v", err)
+	}
+	c.assigned.Volumes = map[string]string{"db": "worker-1"}
+	if got := explained(stack.Spare(t.Context(), testSpec(t), nil, losses)); !strings.Contains(got, "this would delete the volumes db\nnext: ") {
+		t.Errorf("with a volume: %s", got)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -34,13 +35,25 @@ type Redeployment struct {
 	Recorded bool
 	// ServicesBefore and ServicesAfter are the services from Compose files.
 	ServicesBefore, ServicesAfter []api.Service
-	// PortBefore and PortAfter are the endpoint's ports for clients, or zero if unknown.
-	PortBefore, PortAfter int
+	// EntranceBefore and EntranceAfter are how clients connect. They are empty if unknown.
+	EntranceBefore, EntranceAfter Entrance
 
 	Operations []plan.Operation
 	Obstacles  []string         // why the controllers would refuse the deployment
 	Outdated   []string         // nodes that run an older machine configuration than the stack's, and that up keeps
 	Packages   []images.Package // those in the images that change
+}
+
+// Entrance is what clients must know to connect to the endpoint.
+type Entrance struct {
+	Address netip.Addr // not valid until a cloud has assigned it
+	Port    int
+	TLS     string // as in an api.BalancerSpec
+}
+
+func entranceOf(d api.Deployment) Entrance {
+	address, _ := netip.ParseAddr(d.Endpoint.Address)
+	return Entrance{address, d.Balancer.Port, d.Balancer.TLS}
 }
 
 // Check refuses a deployment that the controllers would refuse, before any machine changes.
@@ -189,11 +202,12 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
 	want.Volumes, want.Servers, want.Passwords = now.Volumes, now.Servers, now.Passwords
 	want.Sizes, want.Drained = now.Sizes, now.Drained
-	r := Redeployment{Before: before, After: slices.Clone(before), Operations: plan.Assignments(want, before), Obstacles: plan.Obstacles(want, before)}
+	r := Redeployment{Before: before, After: slices.Clone(before), Obstacles: plan.Obstacles(want, before)}
+	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.Services
 	if now.Deployment != nil {
 		r.ServicesBefore = now.Deployment.Services
-		r.PortBefore, r.PortAfter = now.Deployment.Balancer.Port, want.Balancer.Port
+		r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
 	}
 	for _, op := range r.Operations {
 		r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool {

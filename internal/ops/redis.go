@@ -111,23 +111,16 @@ func (s Stack) Drain(ctx context.Context, losses []Loss) error {
 	fail := func(err error) error {
 		return WithNext(fmt.Errorf("move the Redis data of %s to other nodes, no machine was changed: %w", what, err), "%s shows what is missing", "status")
 	}
-	now, err := s.API.Assignments(ctx)
+	revision, err := s.deployWithout(ctx, nodes...)
 	if err != nil {
 		return fail(err)
 	}
-	if now.Deployment == nil { // nothing was ever deployed
+	if revision == "" {
 		return nil
-	}
-	staying := *now.Deployment
-	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
-	staying.Nodes, staying.Spares = slices.DeleteFunc(slices.Clone(staying.Nodes), goes), slices.DeleteFunc(slices.Clone(staying.Spares), goes)
-	deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: staying})
-	if err != nil {
-		return fail(err)
 	}
 	s.Show.Start("Moving the Redis data of " + what + " to other nodes")
 	_, err = s.wait(ctx, wait{who: what, until: "it has moved", timeout: healTimeout, fits: func(st api.Status) bool {
-		return st.Deployed == deployed.Revision && st.Settled && st.Healthy
+		return st.Deployed == revision && st.Settled && st.Healthy
 	}})
 	if err != nil {
 		return fail(err)

@@ -73,7 +73,10 @@ pids() { systemctl show --property=MainPID --value "$@"; }
 pkill -CONT -f "^` + api.Daemon + ` fence " || true
 podman volume export "$volume"
 [ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
-	fillVolume   = `podman volume create "$1" >/dev/null; podman volume import "$1" - || { podman volume rm "$1" >&2; exit 1; }`
+	// fillVolume reads an archive of $2 bytes. It counts them, because podman also accepts one that ends between two files.
+	fillVolume = `podman volume create "$1" >/dev/null
+got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { podman volume import "$1" - >/dev/null && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
+	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }`
 	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
 )
 
@@ -114,7 +117,8 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 		return "", fmt.Errorf("restore volume %s: %w", name, err)
 	}
 	defer f.Close()
-	if err := wholeArchive(f); err != nil {
+	size, err := wholeArchive(f)
+	if err != nil {
 		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
 	}
 	counts, homes := map[string]int{}, map[string]string{}
@@ -132,7 +136,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
 	node = cmp.Or(containers.VolumeHome(services, homes, api.Volume{Name: name}), emptiest.Name)
-	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+fillVolume, f, io.Discard, name); err != nil {
+	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+fillVolume, f, io.Discard, name, fmt.Sprint(size)); err != nil {
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}
 	// Only now can a service use it.
@@ -142,20 +146,20 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	return node, nil
 }
 
-// wholeArchive fails if a tar archive has no end, and goes back to its start.
-func wholeArchive(f io.ReadSeeker) error {
+// wholeArchive returns the size of a tar archive, and goes back to its start. It fails if the archive has no end.
+func wholeArchive(f io.ReadSeeker) (size int64, err error) {
 	end := make([]byte, 1024)
-	if _, err := f.Seek(-int64(len(end)), io.SeekEnd); err != nil {
-		return errors.New("it is not a tar archive")
+	if size, err = f.Seek(-int64(len(end)), io.SeekEnd); err != nil {
+		return 0, errors.New("it is not a tar archive")
 	}
 	if _, err := io.ReadFull(f, end); err != nil {
-		return err
+		return 0, err
 	}
 	if len(bytes.Trim(end, "\x00")) > 0 {
-		return errors.New("it is not a tar archive, or its end is missing")
+		return 0, errors.New("it is not a tar archive, or its end is missing")
 	}
-	_, err := f.Seek(0, io.SeekStart)
-	return err
+	_, err = f.Seek(0, io.SeekStart)
+	return size + int64(len(end)), err
 }
 
 // CheckUnused refuses to delete a volume that a service uses.
@@ -174,7 +178,7 @@ func (v Volumes) Remove(ctx context.Context, volume Volume) error {
 	}
 	if err := v.run(ctx, volume.Node, units.RequireDisk(v.disks[volume.Node].ID)+removeVolume, nil, io.Discard, volume.Name); err != nil {
 		return WithNext(fmt.Errorf("the stack no longer has volume %s, but its data is still on %s: %w", volume.Name, volume.Node, err),
-			"%s", "exec "+volume.Node+" -- podman volume rm "+volume.Name)
+			"%s", "exec node/"+volume.Node+" -- podman volume rm "+volume.Name)
 	}
 	return nil
 }

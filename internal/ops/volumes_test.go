@@ -67,7 +67,7 @@ func TestVolumes(t *testing.T) {
 	if _, err := volumes.Restore(t.Context(), spec, nil, "half", file); err == nil || !strings.Contains(err.Error(), "its end is missing") {
 		t.Error(err)
 	}
-	did := []string{"worker-2 data app-db-1.service", "worker-1 new", "worker-2 log", "worker-1 unknown", "worker-1 unknown", "worker-2 data app-db-1.service"}
+	did := []string{"worker-2 data app-db-1.service", "worker-1 new 3072", "worker-2 log 3072", "worker-1 unknown 3072", "worker-1 unknown", "worker-2 data app-db-1.service"}
 	if diff := cmp.Diff(did, ran); diff != "" {
 		t.Errorf("the nodes ran (-want +got):\n%s", diff)
 	}

@@ -58,6 +58,7 @@ func TestDrain(t *testing.T) {
 
 	s.editSpec(t, "min: 3", "min: 2")
 	s.editSpec(t, "max: 3", "max: 2")
+	s.editSpec(t, "[a, b, c]", "[a, b, d]") // main-3 is replaced meanwhile, which needs a healthy stack
 	s.write(t, "stacks/team.yaml", strings.NewReplacer("replicas: 3", "replicas: 2", "green", "blue").Replace(drained))
 	s.must(t, "up", "--yes")
 	s.withoutControl(t)
@@ -68,7 +69,7 @@ func TestDrain(t *testing.T) {
 		defer mixedLoad(t, endpoint)()
 		s.allowKey(t, "one")
 	} else {
-		s.editSpec(t, "[a, b, c]", "[d, b, c]") // this only replaces main-1 and worker-1
+		s.editSpec(t, "[a, b, d]", "[c, b, d]") // this only replaces main-1 and worker-1
 	}
 	s.must(t, "up", "--yes")
 	if node(t, s.healthy(t, 5), "worker-1").ID == before.ID {

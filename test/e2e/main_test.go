@@ -66,6 +66,9 @@ func TestFromNothingToDestroyed(t *testing.T) {
 		if r := s.run(t, "preview", "--detailed-exitcode"); r.code != 2 {
 			t.Errorf("preview --detailed-exitcode: exit %d with a node to add\n%s%s", r.code, r.stdout, r.stderr)
 		}
+		if r := s.run(t, "deploy"); r.code != 1 || !strings.Contains(r.stderr, "the spec has data-4") {
+			t.Errorf("deploy without the new machine: exit %d\n%s", r.code, r.stderr)
+		}
 		s.must(t, "up", "--yes")
 		grown := s.healthy(t, 9)
 		sameMachines(t, st, grown)

@@ -45,11 +45,25 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if names := d.interrupted(); len(names) > 0 && NoticeReconnect.worse(g.Notice) {
 		g.Notice, g.Why = NoticeReconnect, "clients of "+strings.Join(names, ", ")+" reconnect, and wait while the only instance restarts"
 	}
-	if d.PortBefore != d.PortAfter && d.PortBefore != 0 && d.PortAfter != 0 {
-		g.Notice = NoticeOutage
-		g.Why = fmt.Sprintf("clients need the endpoint's new port %d: the old port %d closes, with all its connections", d.PortAfter, d.PortBefore)
+	if why := lockout(d.EntranceBefore, d.EntranceAfter); why != "" {
+		g.Notice, g.Why = NoticeOutage, why
 	}
 	return g, len(g.Configs)+len(g.Steps) > 0
+}
+
+// lockout returns why clients can no longer connect as before, or "" if they can.
+func lockout(before, after ops.Entrance) string {
+	switch {
+	case before.Address != after.Address && before.Address.IsValid() && after.Address.IsValid():
+		return fmt.Sprintf("clients need the endpoint's new address %s: the old address %s no longer responds", after.Address, before.Address)
+	case before.Port != after.Port && before.Port != 0 && after.Port != 0:
+		return fmt.Sprintf("clients need the endpoint's new port %d: the old port %d closes, with all its connections", after.Port, before.Port)
+	case before.TLS != api.TLSRequired && after.TLS == api.TLSRequired:
+		return "the endpoint refuses clients without TLS"
+	case before.TLS != "" && after.TLS == "":
+		return "the endpoint refuses clients with TLS"
+	}
+	return ""
 }
 
 // starting summarizes which services start on which new nodes, and returns the other differences separately. Other

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -88,7 +90,7 @@ func plans(t *testing.T) map[string]Plan {
 		}}),
 		"port": New(Input{Stack: "local", Provider: "local", Replicas: 1, Deployment: &Deployment{
 			Before: []api.Assignment{assigned("worker-1", "haproxy.service", "1mb")}, After: []api.Assignment{assigned("worker-1", "haproxy.service", "2mb")},
-			PortBefore: 7010, PortAfter: 7011,
+			EntranceBefore: ops.Entrance{Port: 7010}, EntranceAfter: ops.Entrance{Port: 7011},
 		}}),
 		"no replicas": New(Input{Stack: "local", Provider: "local", Deployment: &Deployment{
 			Before: []api.Assignment{assigned("data-1", "redis-1.service", "64mb")}, After: []api.Assignment{assigned("data-1", "redis-1.service", "96mb")},
@@ -310,5 +312,25 @@ func TestEveryFieldIsDocumented(t *testing.T) {
 	look(reflect.TypeFor[Plan]())
 	if len(seen) < 7 {
 		t.Errorf("only %d types were looked at", len(seen))
+	}
+}
+
+func TestLockout(t *testing.T) {
+	t.Parallel()
+	one, other := netip.MustParseAddr("198.18.0.10"), netip.MustParseAddr("198.18.0.9")
+	for _, tc := range []struct {
+		before, after ops.Entrance
+		want          string
+	}{
+		{ops.Entrance{Address: one}, ops.Entrance{Address: other}, "new address 198.18.0.9"},
+		{ops.Entrance{Address: one}, ops.Entrance{}, ""},
+		{ops.Entrance{}, ops.Entrance{TLS: api.TLSOptional}, ""},
+		{ops.Entrance{TLS: api.TLSOptional}, ops.Entrance{TLS: api.TLSRequired}, "without TLS"},
+		{ops.Entrance{TLS: api.TLSRequired}, ops.Entrance{TLS: api.TLSOptional}, ""},
+		{ops.Entrance{TLS: api.TLSOptional}, ops.Entrance{}, "with TLS"},
+	} {
+		if got := lockout(tc.before, tc.after); !strings.Contains(got, tc.want) || tc.want == "" && got != "" {
+			t.Errorf("from %v to %v: %q, want %q", tc.before, tc.after, got, tc.want)
+		}
 	}
 }
