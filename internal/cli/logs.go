@@ -74,16 +74,31 @@ func runLogs(ctx context.Context, d *deps, opts logsOptions, args []string) erro
 	if slices.Contains(from.nodes, args[0]) {
 		return nodeLogs(ctx, d, opts, from, args[0], args[1:])
 	}
-	for _, unit := range args {
-		if short := append(serviceNames(from.services), from.units...); !slices.Contains(short, strings.TrimSuffix(unit, ".service")) {
-			if mistakes != nil { // it may be the name of a service
-				return mistakes
-			}
-			return &usageError{command: "devctl logs", err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
-				from.stack, unit, didYouMean(unit, append(from.nodes, short...)), strings.Join(from.nodes, ", "), strings.Join(short, ", "))}
+	if from.unknown(args) >= 0 { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
+		if deployed, err := deployedJournals(ctx, d); err == nil {
+			from.services = append(from.services, deployed.services...)
 		}
 	}
-	return unitLogs(ctx, d, opts, from, args)
+	at := from.unknown(args)
+	switch {
+	case at < 0:
+		return unitLogs(ctx, d, opts, from, args)
+	case mistakes != nil: // it may be the name of a service
+		return mistakes
+	}
+	unit, names := args[at], from.names()
+	return &usageError{command: "devctl logs", err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
+		from.stack, unit, didYouMean(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
+}
+
+// names returns the names of the services, and then those of the units.
+func (j journals) names() []string {
+	return append(slices.Compact(slices.Sorted(slices.Values(serviceNames(j.services)))), j.units...)
+}
+
+// unknown returns the index of the first name that is neither a service nor a unit, or -1.
+func (j journals) unknown(names []string) int {
+	return slices.IndexFunc(names, func(name string) bool { return !slices.Contains(j.names(), strings.TrimSuffix(name, ".service")) })
 }
 
 // openJournals finds the logs of the selected stack. The logs of most units must be readable even if the Compose files contain
@@ -108,13 +123,19 @@ func openJournals(ctx context.Context, d *deps) (from journals, mistakes, err er
 			return from, mistakes, nil
 		}
 	}
+	from, err = deployedJournals(ctx, d)
+	return from, nil, err
+}
+
+// deployedJournals returns the logs that the controllers know.
+func deployedJournals(ctx context.Context, d *deps) (from journals, err error) {
 	c, err := d.connect(ctx) // devctl ends before its connections matter
 	if err != nil {
-		return from, nil, err
+		return from, err
 	}
 	st, err := askStatus(ctx, d, c)
 	if err != nil {
-		return from, nil, err
+		return from, err
 	}
 	from.stack = st.Stack
 	for _, n := range st.Nodes {
@@ -131,7 +152,7 @@ func openJournals(ctx context.Context, d *deps) (from journals, mistakes, err er
 	from.read = func(ctx context.Context, req api.LogsRequest, stdout, _ io.Writer) (int, error) {
 		return 0, c.Logs(ctx, req, stdout)
 	}
-	return from, nil, nil
+	return from, nil
 }
 
 // nodeLogs prints the journal of one node. Units that devctl does not know have logs too. A name is therefore only

@@ -188,6 +188,9 @@ func update[T any](ctx context.Context, etcd *clientv3.Client, key string, chang
 	return kind.Key[T](key).Update(ctx, storeIn(etcd, conditions...), change)
 }
 
+// storeTimeout limits the attempts to store a change while other controllers store theirs.
+const storeTimeout = 30 * time.Second
+
 // storeIn returns a store that only writes while the conditions hold.
 func storeIn(etcd *clientv3.Client, conditions ...clientv3.Cmp) kind.Store {
 	once := func(ctx context.Context, key string, change func([]byte) ([]byte, error)) (conflict bool, err error) {
@@ -210,6 +213,8 @@ func storeIn(etcd *clientv3.Client, conditions ...clientv3.Cmp) kind.Store {
 		return err == nil && !done.Succeeded, err
 	}
 	return func(ctx context.Context, key string, change func([]byte) ([]byte, error)) error {
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+		defer cancel()
 		// Each conflict means that another change has succeeded. A failed condition may stay.
 		for attempt := 0; attempt < storeAttempts || len(conditions) == 0; attempt++ {
 			if conflict, err := once(ctx, key, change); !conflict {

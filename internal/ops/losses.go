@@ -130,13 +130,16 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 	return nil
 }
 
-// checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers. If
-// no controller answers, an interrupted update has already removed the nodes.
+// checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers.
 func (s Stack) checkNoVolumes(ctx context.Context, spec *stacks.Spec) error {
 	if spec.Provider != stacks.ProviderLocal { // each disk is a loss with its own name
 		return nil
 	}
-	now, _ := ask(ctx, s.API.Assignments)
+	now, err := ask(ctx, s.API.Assignments)
+	if err != nil && len(spec.Services) > 0 { // without them, an interrupted update continues, although its controllers are gone
+		return WithNext(fmt.Errorf("replace the network, nothing was changed: find out which volumes this would delete: %w", err),
+			"%s shows why, and %s deletes the stack with its volumes", "status", "destroy")
+	}
 	if names := slices.Sorted(maps.Keys(now.Volumes)); len(names) > 0 {
 		return WithNext(fmt.Errorf("replace the network, nothing was changed: this would delete the volumes %s", strings.Join(names, ", ")),
 			"save them with %s, and then run %s and %s", "volume backup VOLUME FILE", "destroy", "up")

@@ -133,10 +133,7 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		}
 	}
 	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
-		updates := func(o Operation) bool {
-			return o.Kind == Put && o.Assignment.Service == d.Service && !o.Assignment.Once()
-		}
-		if op.Assignment.Once() && op.Creates() && slices.Contains(now.Changed, d.Service) && slices.ContainsFunc(ops, updates) {
+		if op.Assignment.Once() && op.Creates() && d.Healthy && updating(d.Service, ops, current, now) {
 			return true // the update would interrupt the run
 		}
 		if d.Ended || !op.Creates() {
@@ -144,6 +141,15 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		}
 		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == d.Service && (now.Done(a) || !d.Healthy) })
 	})
+}
+
+// updating reports whether an instance of a changed service is about to be replaced. That does not happen while one of its nodes is
+// silent.
+func updating(service string, ops []Operation, current []api.Assignment, now Observed) bool {
+	instance := func(a api.Assignment) bool { return a.Service == service && !a.Once() }
+	return slices.Contains(now.Changed, service) &&
+		slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && instance(op.Assignment) }) &&
+		!slices.ContainsFunc(current, func(a api.Assignment) bool { return instance(a) && !now.Live[a.Node] })
 }
 
 // nextCopies returns the changes and deletions of shards' copies that may run now. starting is set if others are still being

@@ -250,6 +250,8 @@ func TestNextServices(t *testing.T) {
 	}
 	twice := successorFirst("web:1")
 	twice.Instances = 2
+	migration := running(2, changed(service("db", 2))[0], after(service("migrate", 0), "db"))
+	migration.Services[1].Trigger, migration.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "migrate", Number: 1, Node: "worker-1"}}
 	cases := map[string]nextCase{
 		"the proxies come first": {running(2), both, nil, []string{"put services-proxy worker-1", "put services-proxy worker-2"}},
 		"everything new starts at once, while the proxies change": {running(2, web(2)), both, nil, []string{
@@ -313,9 +315,13 @@ func TestNextServices(t *testing.T) {
 				set(*o, "worker-2", units.InstanceName(successorFirst("web:1"), 2), "failed", "")
 			}, []string{"put " + strings.TrimSuffix(units.InstanceName(successorFirst("web:2"), 1), ".service") + " worker-1"},
 		},
-		"a run waits for the update of what it needs": {running(1, service("db", 1)), with(running(1, changed(service("db", 1))[0], after(service("migrate", 0), "db")), func(d *api.Deployment) {
-			d.Services[1].Trigger, d.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "migrate", Number: 1, Node: "worker-1"}}
-		}), func(o *Observed) { o.Changed = []string{"db", "migrate"} }, []string{"put app-db-1 worker-1"}},
+		"a run waits for the update of what it needs": {running(2, service("db", 2)), migration, func(o *Observed) {
+			o.Changed = []string{"db", "migrate"}
+		}, []string{"put app-db-1 worker-1"}},
+		"not for an update that waits for a worker": {running(2, service("db", 2)), migration, func(o *Observed) {
+			o.Changed = []string{"db", "migrate"}
+			delete(o.Live, "worker-2")
+		}, []string{"put app-migrate_run-1 worker-1"}},
 		"not before a changed one works": {both, running(2, changed(web(2))...), func(o *Observed) { o.Changed = []string{"web"} }, []string{
 			"put app-web-1 worker-1",
 		}},

@@ -289,7 +289,7 @@ func TestServices(t *testing.T) {
 		}
 	})
 
-	t.Run("a schedule is obeyed", func(t *testing.T) {
+	t.Run("a schedule is obeyed, and logs knows a service that is no longer in the file", func(t *testing.T) {
 		poll.Until(t, "tick has run", func() error { return told(t, s, "tick", "the clock ticks") })
 	})
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 )
 
 // batch is how many changes share one write.
@@ -44,12 +43,7 @@ func (k *keeper) changeServers(ctx context.Context, apply func(*List) error) err
 	return own.err
 }
 
-// storeTimeout limits the attempts to store changes while other controllers store theirs.
-const storeTimeout = 30 * time.Second
-
 func (k *keeper) storeServers(ctx context.Context, changes []*serverChange) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
 	err := Key.Update(ctx, k.Store, func(all *List) error {
 		for _, change := range changes {
 			changed := *all
