@@ -241,8 +241,10 @@ func (c *Cloud) claim(ctx context.Context, stack, ref string) error {
 	return nil
 }
 
-// dockersOwn matches the variables that Docker's own program obeys. A build argument of such a name must not change them.
-var dockersOwn = regexp.MustCompile(`^(HOME|PATH|TMPDIR|(DOCKER|BUILDX|BUILDKIT)_.*)$`)
+// dockersOwn matches the variables that Docker's own program obeys. A build argument of such a name must not change them, so it
+// is passed as an argument, which all users can see. Other names, such as DOCKER_PASSWORD, may hold a secret.
+var dockersOwn = regexp.MustCompile(`^(HOME|PATH|TMPDIR|BUILDKIT_HOST|BUILDX_(BUILDER|CONFIG)|` +
+	`DOCKER_(API_VERSION|BUILDKIT|CERT_PATH|CONFIG|CONTEXT|DEFAULT_PLATFORM|HOST|TLS|TLS_VERIFY))$`)
 
 // buildImage builds an image with Docker's own program. It knows .dockerignore, BuildKit and the logins of its user.
 func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) error {

@@ -91,3 +91,13 @@ func TestStacksKeepTheirImages(t *testing.T) {
 		}
 	}
 }
+
+// TestDockersOwn checks that no build argument that may hold a secret appears in the list of processes.
+func TestDockersOwn(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{"HOME": true, "DOCKER_HOST": true, "DOCKER_PASSWORD": false, "BUILDX_TOKEN": false, "NPM_TOKEN": false} {
+		if got := dockersOwn.MatchString(name); got != want {
+			t.Errorf("%s is passed as an argument: %v, want %v", name, got, want)
+		}
+	}
+}
