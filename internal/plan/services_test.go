@@ -445,37 +445,42 @@ func TestNoGap(t *testing.T) {
 		"three instances, one successor first": {first("web:1", 3), first("web:2", 3), 4},
 		"fewer instances":                      {first("web:1", 3), first("web:2", 1), 4},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			current := apply(nil, Assignments(running(tc.from), nil))
-			now := healthy(current)
-			for step := 0; ; step++ {
-				next := Next(Assignments(running(tc.to), current), current, now)
-				if len(next) == 0 {
-					break
-				}
-				current = apply(current, next)
-				count := 0
-				for _, a := range current {
-					if a.Instance != nil {
-						count++
+		for _, rollback := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", rollback ", rollback), func(t *testing.T) {
+				t.Parallel()
+				current := apply(nil, Assignments(running(tc.from), nil))
+				now := healthy(current)
+				for step := 0; ; step++ {
+					if tc.to.Name != tc.from.Name && !rollback { // after a rollback, no service counts as changed
+						now.Changed = []string{tc.to.Name}
 					}
-					if a.Service == api.ServiceProxy {
-						checkNames(t, a.Files[0].Content)
+					next := Next(Assignments(running(tc.to), current), current, now)
+					if len(next) == 0 {
+						break
 					}
-					if a.Service == api.ServiceProxy && !leadsToReady(a.Files[0].Content, current, now) {
-						t.Fatalf("after step %d, %v, port 80 leads to no ready instance:\n%s", step, short(next), a.Files[0].Content)
+					current = apply(current, next)
+					count := 0
+					for _, a := range current {
+						if a.Instance != nil {
+							count++
+						}
+						if a.Service == api.ServiceProxy {
+							checkNames(t, a.Files[0].Content)
+						}
+						if a.Service == api.ServiceProxy && !leadsToReady(a.Files[0].Content, current, now) {
+							t.Fatalf("after step %d, %v, port 80 leads to no ready instance:\n%s", step, short(next), a.Files[0].Content)
+						}
 					}
+					if count > tc.most {
+						t.Fatalf("after step %d, %v, there are %d instances, want at most %d", step, short(next), count, tc.most)
+					}
+					now = healthy(current)
 				}
-				if count > tc.most {
-					t.Fatalf("after step %d, %v, there are %d instances, want at most %d", step, short(next), count, tc.most)
+				if left := Assignments(running(tc.to), current); len(left) > 0 {
+					t.Errorf("in the end there is still to do:\n%s", strings.Join(lines(left), "\n"))
 				}
-				now = healthy(current)
-			}
-			if left := Assignments(running(tc.to), current); len(left) > 0 {
-				t.Errorf("in the end there is still to do:\n%s", strings.Join(lines(left), "\n"))
-			}
-		})
+			})
+		}
 	}
 }
 
