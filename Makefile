@@ -49,7 +49,12 @@ plugin: ## Build devctl's provider for the Pulumi CLI
 
 tools: $(TOOLS:%=$(BIN)/%)
 
-test-tools: $(TEST_TOOLS:%=$(BIN)/%)
+test-tools: $(TEST_TOOLS:%=$(BIN)/%) tools/node_modules
+
+# Debian has no package of ioredis.
+tools/node_modules: tools/package-lock.json
+	$(STEP) "install ioredis" npm ci --prefix tools --ignore-scripts --no-audit
+	@touch $@
 
 # The Automation API rejects a pulumi without a version. The other flags only reduce the size.
 $(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mod tools/go.sum
@@ -84,7 +89,7 @@ test: ## Install missing packages, and run all tests
 
 soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repeats the faults of a seed
 	@scripts/prerequisites test
-	@$(MAKE) --silent build
+	@$(MAKE) --silent build test-tools
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
 	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
 	$(SOAK) $(if $(SEED),-run TestFaults/several,-skip 'TestUpgrade|TestDrain|TestRedisServers')

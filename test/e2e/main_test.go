@@ -105,6 +105,7 @@ func (s *stack) runExamples(t *testing.T) {
 		{"```go\n", "main.go", []string{"go", "run"}, "hello"},
 		{"```python\n", "get.py", []string{"/usr/bin/python3"}, "hello"},
 		{"```js\nconst { createCluster }", "get.js", []string{"env", "NODE_PATH=/usr/share/nodejs", "node"}, "hello"},
+		{"```js\nconst { Cluster }", "ioredis.js", []string{"env", "NODE_PATH=../../tools/node_modules", "node"}, "hello"},
 	} {
 		_, code, found := strings.Cut(string(page), example.begins)
 		if !found {
