@@ -35,7 +35,7 @@ func (d *deps) tellPassphrase(path string) {
 }
 
 // backendOf sets the state's backend and secrets provider in options, as the spec says. If the spec cannot be read, it
-// sets the backend that this machine used last.
+// sets those that this machine used last.
 func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error) {
 	if o.Stack == "" {
 		return o, nil
@@ -44,9 +44,7 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 		o.Backend, o.SecretsProvider = spec.State.Backend, spec.State.Secrets
 		return o, nil
 	}
-	var err error
-	o.Backend, _, err = engine.Backend(o.Home, o.Project, o.Stack)
-	return o, err
+	return o.AsBefore()
 }
 
 // listStacks is deps.list. It lists the stacks in the data folder and in every backend that a spec of the project

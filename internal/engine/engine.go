@@ -122,7 +122,7 @@ func open(o Options) (*Stack, error) {
 	if dir, isFiles := h.stateDir(o.Backend); isFiles {
 		s.backend = files{dir: dir, project: o.Project}
 	} else {
-		s.backend = &remote{url: o.Backend, export: s.exportRaw}
+		s.backend = &remote{url: o.Backend}
 	}
 	return s, nil
 }

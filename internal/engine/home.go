@@ -113,13 +113,22 @@ type backendURL struct {
 	URL string `yaml:"url,omitempty"`
 }
 
-// Backend returns the backend that this machine last used for a stack, as in Options.Backend. known is false if it
-// never used one.
-func Backend(dir, project, stack string) (backend string, known bool, err error) {
-	h, err := newHome(dir)
+// AsBefore returns the options with the backend and the secrets provider that this machine last used for the stack.
+func (o Options) AsBefore() (Options, error) {
+	h, err := newHome(o.Home)
 	if err != nil {
-		return "", false, err
+		return o, err
 	}
+	if o.Backend, _, err = h.backend(o.Project, o.Stack); err != nil {
+		return o, err
+	}
+	o.SecretsProvider, err = h.secretsProvider(o.Project, o.Stack)
+	return o, err
+}
+
+// backend returns the backend that this machine last used for a stack, as in Options.Backend. known is false if it
+// never used one.
+func (h home) backend(project, stack string) (backend string, known bool, err error) {
 	data, err := os.ReadFile(filepath.Join(h.stack(project, stack), "Pulumi.yaml"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", false, nil

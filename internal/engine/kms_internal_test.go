@@ -54,6 +54,9 @@ func TestKeyManagementService(t *testing.T) {
 		t.Error(err)
 	}
 	s.options.SecretsProvider = ""
+	if before, err := s.options.AsBefore(); err != nil || before.SecretsProvider != key {
+		t.Errorf("without a spec: %q, %v", before.SecretsProvider, err)
+	}
 	if err := s.checkSecretsProvider(); err == nil || !strings.Contains(err.Error(), "encrypted with "+key+", but its spec says passphrase") {
 		t.Errorf("error: %v", err)
 	}

@@ -15,14 +15,17 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const passphraseProvider = "passphrase"
+const (
+	passphraseProvider = "passphrase"
+	// noSecrets is the secrets provider of requests that read no secret. They must not create a passphrase.
+	noSecrets = "none"
+)
 
 // remote is a backend that only Pulumi's CLI can read, for example an S3 bucket. It remembers whether the stack exists,
 // because each request needs a process and a connection.
 type remote struct {
-	url    string
-	export func(context.Context) ([]byte, error)
-	found  bool
+	url   string
+	found bool
 }
 
 var _ backend = (*remote)(nil)
@@ -34,14 +37,20 @@ func (r *remote) learn(exists bool) { r.found = exists }
 // unlock does nothing. Pulumi checks the locks when a run starts, and reports their holders (see heldLock).
 func (*remote) unlock(string) error { return nil }
 
-// ask checks whether the stack exists and whether this machine can read its secrets.
+// ask checks whether the stack exists and whether this machine can read its secrets. This machine only remembers a backend
+// that has the stack, so a mistyped one can be corrected.
 func (s *Stack) ask(ctx context.Context, r *remote) error {
 	o := s.options
-	o.SecretsProvider = "asking needs no passphrase"
-	if err := s.home.prepare(s.home.stack(o.Project, o.Stack), o); err != nil {
+	o.SecretsProvider = noSecrets
+	dir, err := os.MkdirTemp("", "devctl-ask-")
+	if err != nil {
+		return fmt.Errorf("ask %s for stack %q: %w", redacted(r.url), o.Stack, err)
+	}
+	defer os.RemoveAll(dir)
+	if err := s.home.prepare(dir, o); err != nil {
 		return err
 	}
-	data, err := r.export(ctx)
+	data, err := s.exportRaw(ctx, dir)
 	var missing *cliError
 	switch {
 	case errors.As(err, &missing) && strings.Contains(missing.said, "no stack named"):
@@ -50,6 +59,9 @@ func (s *Stack) ask(ctx context.Context, r *remote) error {
 		return fmt.Errorf("ask %s for stack %q: %w", redacted(r.url), o.Stack, err)
 	}
 	r.found = true
+	if err := s.home.prepare(s.home.stack(o.Project, o.Stack), o); err != nil {
+		return err
+	}
 	state, err := decodeState(data)
 	if err != nil {
 		return fmt.Errorf("read state of stack %q: %w", o.Stack, err)
@@ -129,7 +141,7 @@ func (e *MovedError) Error() string {
 // checkMoved refuses to create a second state for a stack.
 func (s *Stack) checkMoved() error {
 	o := s.options
-	old, known, err := Backend(string(s.home), o.Project, o.Stack)
+	old, known, err := s.home.backend(o.Project, o.Stack)
 	if err != nil || o.Moved || !known || old == o.Backend {
 		return err
 	}
@@ -151,10 +163,20 @@ func (s *Stack) place(backend string) string {
 // checkSecretsProvider refuses a different secrets provider than the stack was created with. Pulumi would silently keep
 // using the old one.
 func (s *Stack) checkSecretsProvider() error {
-	path := s.home.config(s.options.Project, s.options.Stack)
-	data, err := os.ReadFile(path)
+	have, err := s.home.secretsProvider(s.options.Project, s.options.Stack)
+	wanted := s.options.secretsProvider()
+	if err != nil || have == "" || have == wanted {
+		return err
+	}
+	return fmt.Errorf("the secrets of stack %q are encrypted with %s, but its spec says %s: a stack cannot change this; "+
+		"restore devctl:state.secrets", s.options.Stack, have, wanted)
+}
+
+// secretsProvider returns what encrypts the secrets of a stack, or "" if this machine does not know it.
+func (h home) secretsProvider(project, stack string) (string, error) {
+	data, err := os.ReadFile(h.config(project, stack))
 	if errors.Is(err, os.ErrNotExist) {
-		return nil
+		return "", nil
 	}
 	var file struct {
 		Provider string `yaml:"secretsprovider"`
@@ -164,17 +186,12 @@ func (s *Stack) checkSecretsProvider() error {
 		err = yaml.Unmarshal(data, &file)
 	}
 	if err != nil {
-		return fmt.Errorf("read the secrets provider of stack %q: %w", s.options.Stack, err)
+		return "", fmt.Errorf("read the secrets provider of stack %q: %w", stack, err)
 	}
-	have, wanted := file.Provider, s.options.secretsProvider()
-	if have == "" && file.Salt != "" {
-		have = passphraseProvider
+	if file.Provider == "" && file.Salt != "" {
+		return passphraseProvider, nil
 	}
-	if have == "" || have == wanted {
-		return nil
-	}
-	return fmt.Errorf("the secrets of stack %q are encrypted with %s, but its spec says %s: a stack cannot change this; "+
-		"restore devctl:state.secrets", s.options.Stack, have, wanted)
+	return file.Provider, nil
 }
 
 func (h home) config(project, stack string) string {

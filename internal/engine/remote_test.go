@@ -112,6 +112,10 @@ func TestLifeInABucket(t *testing.T) {
 	b.noSecrets(t)
 
 	colleague := b.onAnotherMachine(t)
+	listed, err := engine.List(t.Context(), colleague.options) // this must not create a passphrase
+	if err != nil || len(listed) != 1 || listed[0].Name != "alpha" || listed[0].Resources < 3 {
+		t.Errorf("list: %+v, %v", listed, err)
+	}
 	if _, err := engine.Open(t.Context(), colleague.options); err == nil ||
 		!strings.Contains(err.Error(), "copy that file to "+filepath.Join(colleague.options.Home, "passphrase")) {
 		t.Errorf("without the passphrase: %v", err)
@@ -124,10 +128,6 @@ func TestLifeInABucket(t *testing.T) {
 		t.Errorf("outputs on another machine: %v, %v", outputs, err)
 	}
 
-	listed, err := engine.List(t.Context(), b.options)
-	if err != nil || len(listed) != 1 || listed[0].Name != "alpha" || listed[0].Resources < 3 {
-		t.Errorf("list: %+v, %v", listed, err)
-	}
 	run(t, b.open(t, nil).Destroy)
 	s = b.open(t, nil)
 	if err := s.Remove(t.Context()); err != nil || s.Exists() {
@@ -258,6 +258,10 @@ func TestNoAnswerIsNotNo(t *testing.T) {
 	if _, err := engine.Open(t.Context(), b.options); err == nil || !strings.HasPrefix(err.Error(), `ask s3://states for stack "alpha": `) {
 		t.Errorf("error: %v", err)
 	}
+	b.options.Backend = ""
+	if _, err := engine.Open(t.Context(), b.options); err != nil {
+		t.Errorf("after the backend was corrected: %v", err)
+	}
 }
 
 // TestBucketThatHangs checks that a request to a backend ends with its context.
@@ -295,9 +299,9 @@ func TestFolderElsewhere(t *testing.T) {
 		t.Error("the folder for states was made too")
 	}
 
-	back, known, err := engine.Backend(b.options.Home, "test", "alpha")
-	if back != "file://"+elsewhere || !known || err != nil {
-		t.Errorf("remembers %q, %v, %v", back, known, err)
+	before, err := b.options.AsBefore()
+	if before.Backend != "file://"+elsewhere || err != nil {
+		t.Errorf("remembers %q, %v", before.Backend, err)
 	}
 	_, err = engine.Open(t.Context(), b.options)
 	var moved *engine.MovedError

@@ -57,13 +57,13 @@ func (s *Stack) Secret(ctx context.Context, key string) (string, error) {
 	return strings.TrimSuffix(string(value), "\n"), nil
 }
 
-// RemoveSecret deletes a value saved by SetSecret.
+// RemoveSecret deletes a value saved by SetSecret, also after the stack was removed.
 func (s *Stack) RemoveSecret(ctx context.Context, key string) error {
-	w, err := s.existing(ctx)
+	stack, err := s.workspace(ctx, true)
 	if err != nil {
 		return err
 	}
-	if _, err := s.pulumi(ctx, w, nil, "config", "rm", "--stack", s.options.Stack, "--", key); err != nil {
+	if _, err := s.pulumi(ctx, stack.Workspace(), nil, "config", "rm", "--stack", s.options.Stack, "--", key); err != nil {
 		return fmt.Errorf("remove secret %s: %w", key, err)
 	}
 	return s.noteSecret(key, func(times map[string]time.Time) { delete(times, key) })

@@ -161,6 +161,7 @@ func List(ctx context.Context, o Options) ([]StackInfo, error) {
 		}
 	}
 	dir := s.home.project(o.Project)
+	o.SecretsProvider = noSecrets
 	if err := s.home.prepare(dir, o); err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ func (s *Stack) Export(ctx context.Context) ([]byte, error) {
 	if !s.Exists() {
 		return nil, fmt.Errorf("stack %q: %w", s.options.Stack, ErrNoStack)
 	}
-	data, err := s.exportRaw(ctx)
+	data, err := s.exportRaw(ctx, s.home.stack(s.options.Project, s.options.Stack))
 	if err != nil {
 		return nil, fmt.Errorf("export stack %q: %w", s.options.Stack, err)
 	}
@@ -26,8 +26,7 @@ func (s *Stack) Export(ctx context.Context) ([]byte, error) {
 }
 
 // exportRaw is the API's method without --show-secrets. It does not check whether the stack exists.
-func (s *Stack) exportRaw(ctx context.Context) ([]byte, error) {
-	dir := s.home.stack(s.options.Project, s.options.Stack)
+func (s *Stack) exportRaw(ctx context.Context, dir string) ([]byte, error) {
 	return s.pulumiIn(ctx, dir, nil, "stack", "export", "--stack", s.options.Stack)
 }
 

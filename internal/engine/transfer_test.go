@@ -119,6 +119,9 @@ func TestSecrets(t *testing.T) {
 	if keys, err := s.Secrets(); err != nil || len(keys) != 2 {
 		t.Errorf("secrets after remove: %v, %v", keys, err)
 	}
+	if err := s.RemoveSecret(t.Context(), "digitalocean:token"); err != nil {
+		t.Errorf("remove a secret without a stack: %v", err)
+	}
 	run(t, s.Up)
 	if outputs, err := s.Outputs(t.Context()); err != nil || outputs["password"].Value != password {
 		t.Errorf("outputs of the stack made again: %v, %v", outputs, err)
@@ -129,8 +132,8 @@ func TestSecrets(t *testing.T) {
 	}
 	run(t, s.Up)
 	want(t, "what the program found", got, []string{"none"})
-	if keys, err := s.Secrets(); err != nil || len(keys) != 1 {
-		t.Errorf("secrets after one is removed: %v, %v", keys, err)
+	if keys, err := s.Secrets(); err != nil || len(keys) != 0 {
+		t.Errorf("secrets after both are removed: %v, %v", keys, err)
 	}
 }
 
