@@ -140,7 +140,7 @@ func (s *Spec) slots(role api.Role, size int) []api.Identity {
 	plan, parts := s.plan(), s.parts()
 	nodes := make([]api.Identity, size)
 	for i, zone := range s.zonesOf(role, size) {
-		nodes[i] = api.Identity{Stack: s.Stack, Name: nodeName(role, i), Role: role, Zone: zone}
+		nodes[i] = api.Identity{Stack: s.Stack, Name: NodeName(role, i), Role: role, Zone: zone}
 		if s.Provider != ProviderDigitalOcean {
 			nodes[i].Address = plan.zone(parts[zone]).at(offset + i + 1)
 		}

@@ -57,6 +57,9 @@ func (p *Project) Create(dir, stack, from string) (*Created, error) {
 	if p.Root == "" {
 		created.Project = filepath.Join(root, projectFile)
 		project := fmt.Sprintf("name: %s\ndescription: %s\nruntime: go\nstackConfigDir: stacks\n", p.Name, p.Description)
+		if err := p.copyLocal(stack, stackDir); err != nil {
+			return nil, err
+		}
 		if err := writeNew(created.Project, []byte(project)); err != nil {
 			return nil, err
 		}
@@ -65,6 +68,22 @@ func (p *Project) Create(dir, stack, from string) (*Created, error) {
 		return nil, err
 	}
 	return created, nil
+}
+
+// copyLocal gives a new project the built-in stack, because it may be running. The stack that is created replaces it if it has
+// the same name.
+func (p *Project) copyLocal(stack, stackDir string) error {
+	if stack == ProviderLocal {
+		return nil
+	}
+	text, err := fs.ReadFile(p.files, fileName(ProviderLocal))
+	if err == nil {
+		err = writeNew(filepath.Join(stackDir, fileName(ProviderLocal)), text)
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
 }
 
 // writeNew writes a file that must not exist yet.
@@ -93,7 +112,7 @@ func (p *Project) adapt(c *Created) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the example for %s: %w", c.From, err)
 	}
-	network, err := p.freeNetwork(spec)
+	network, err := p.freeNetwork(c.Stack, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -144,15 +163,15 @@ func (s source) replace(lines []string, path, old, value string) {
 	lines[place.line-1] = line[:place.column-1] + strings.Replace(line[place.column-1:], old, value, 1)
 }
 
-// freeNetwork returns the example's network, or the next range of the same size that no stack of the project uses.
-func (p *Project) freeNetwork(example *Spec) (netip.Prefix, error) {
+// freeNetwork returns the example's network, or the next range of the same size that no other stack of the project uses.
+func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error) {
 	names, err := p.Stacks()
 	if err != nil {
 		return netip.Prefix{}, err
 	}
 	var taken []netip.Prefix
 	for _, name := range names {
-		if other, err := p.Load(name); err == nil && p.Root != "" {
+		if other, err := p.Load(name); err == nil && name != stack {
 			taken = append(taken, other.plan().Prefix)
 		}
 	}

@@ -114,11 +114,11 @@ func TestCreateOutsideOfAProject(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Project != filepath.Join(dir, "Pulumi.yaml") || c.CIDR != "198.18.0.0/24" {
+	if c.Project != filepath.Join(dir, "Pulumi.yaml") || c.CIDR != "198.18.1.0/24" {
 		t.Errorf("created %+v", c)
 	}
 	made := findProject(t, dir)
-	if names, err := made.Stacks(); err != nil || cmp.Diff([]string{"dev"}, names) != "" || made.Name != p.Name {
+	if names, err := made.Stacks(); err != nil || cmp.Diff([]string{"dev", "local"}, names) != "" || made.Name != p.Name {
 		t.Errorf("project %+v with %v, %v", made, names, err)
 	}
 }

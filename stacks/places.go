@@ -71,7 +71,7 @@ func (s *Spec) parts() map[string]int {
 func (s *Spec) zonesOf(role api.Role, size int) []string {
 	zones, nodes := make([]string, size), map[string]int{}
 	for i := range zones {
-		if name := nodeName(role, i); !slices.Contains(s.places.moving, name) {
+		if name := NodeName(role, i); !slices.Contains(s.places.moving, name) {
 			zones[i] = s.places.zones[name]
 			nodes[zones[i]]++
 		}
@@ -80,7 +80,7 @@ func (s *Spec) zonesOf(role api.Role, size int) []string {
 		if zones[i] != "" {
 			continue
 		}
-		now := s.places.zones[nodeName(role, i)]
+		now := s.places.zones[NodeName(role, i)]
 		zones[i] = slices.MinFunc(s.Network.Zones, func(a, b string) int {
 			switch {
 			case nodes[a] != nodes[b]:
@@ -97,5 +97,5 @@ func (s *Spec) zonesOf(role api.Role, size int) []string {
 	return zones
 }
 
-// nodeName returns the name of the node in a role's i-th slot, counted from 0.
-func nodeName(role api.Role, i int) string { return fmt.Sprintf("%s-%d", role, i+1) }
+// NodeName returns the name of the node in a role's i-th slot, counted from 0.
+func NodeName(role api.Role, i int) string { return fmt.Sprintf("%s-%d", role, i+1) }

@@ -65,7 +65,7 @@ func TestUpdate(t *testing.T) {
 		if _, err := project.Delete("prod"); err != nil {
 			t.Fatal(err)
 		}
-		if left, err := filepath.Glob(filepath.Join(dir, "stacks", "*")); err != nil || len(left) > 0 {
+		if left, err := filepath.Glob(filepath.Join(dir, "stacks", "*prod*")); err != nil || len(left) > 0 {
 			t.Errorf("%s: left %v, %v", provider, left, err)
 		}
 	}

@@ -229,7 +229,7 @@ func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (re
 	}
 	public := map[string]string{} // addresses by node
 	for i, controller := range out.Controllers {
-		public[spec.Group(api.RoleMain)[i].Name], _, _ = net.SplitHostPort(controller)
+		public[stacks.NodeName(api.RoleMain, i)], _, _ = net.SplitHostPort(controller) // the spec may have fewer now
 	}
 	var names []string
 	var to, via remote.Machine

@@ -71,7 +71,7 @@ func writeCreated(w io.Writer, d *deps, c *stacks.Created) error {
 	s := d.outStyle()
 	lines := []string{fmt.Sprintf("Wrote %s from the example for %s: network %s, domain %s.", s.Bold(c.File), c.From, c.CIDR, c.Domain)}
 	if c.Project != "" {
-		lines = append(lines, "Wrote "+c.Project+", which makes this folder a project.")
+		lines = append(lines, "Wrote "+c.Project+", which makes this folder a project. The project also has the stack local.")
 	}
 	if len(c.Edit) > 0 {
 		lines = append(lines, "", "Fill in these values:")
