@@ -7,6 +7,9 @@ import (
 // imagePrefix is the start of the names of units that download images.
 const imagePrefix = "devctl-image-"
 
+// ImageFiles is a pattern for the files of these units on a node.
+const ImageFiles = Dir + "/" + imagePrefix + "*.service"
+
 // Environment variables of `devctld image`. One of KeyImages and KeyArchive is set.
 const (
 	KeyImage   = "DEVCTL_IMAGE"         // reference of the image

@@ -53,6 +53,9 @@ func (a NodeArgs) setup() Unit {
 	return s.Unit(setupUnit)
 }
 
+// Dir is where systemd looks for the administrator's units.
+const Dir = "/etc/systemd/system"
+
 var (
 	// idle are settings for processes that are mostly idle. They collect garbage early to leave more memory for services.
 	idle = []string{"GOGC=25", "GOMAXPROCS=1"}
@@ -68,7 +71,7 @@ func (a NodeArgs) agent() Unit {
 	s.Environment = idle
 	s.hardening = append(hardening(
 		// It installs the units assigned to the node, with their files, data folders and its own key.
-		[]string{"/etc/systemd/system", api.ServicesDir, "/var/lib/devctl", "/run/devctl"},
+		[]string{Dir, api.ServicesDir, "/var/lib/devctl", "/run/devctl"},
 		// The files and folders of a service belong to the service's user.
 		[]string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER"},
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory

@@ -23,11 +23,8 @@ import (
 	"devctl/units"
 )
 
-// stateFile is where the agent stores its own state. unitDir is where systemd looks for the administrator's units.
-const (
-	stateFile = "/var/lib/devctl/agent/units.json"
-	unitDir   = "/etc/systemd/system"
-)
+// stateFile is where the agent stores its own state.
+const stateFile = "/var/lib/devctl/agent/units.json"
 
 // ErrJoined ends Run when etcd no longer knew the node and the node has joined again. The next start continues from
 // there.
@@ -108,7 +105,7 @@ func Run(outer context.Context, c Config) error {
 	g.Go(func() error { return followAssignments(ctx, cli, c, desired) })
 	g.Go(func() error {
 		r := &reconciler{
-			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: unitDir, stateFile: stateFile,
+			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
 			kinds: kinds.All, node: node,
 			checks: &checks{address: c.Identity.Address, restart: sd.restart, log: c.Log},

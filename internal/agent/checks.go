@@ -19,6 +19,8 @@ const (
 	firstChecks  = time.Second
 	// checkHurry is the time between two checks of an instance that starts, because others wait for it.
 	checkHurry = 500 * time.Millisecond
+	// firstPatience and lastPatience limit how long an instance may fail after a restart, until it starts once more.
+	firstPatience, lastPatience = 2 * time.Minute, time.Hour
 	// maxAnswer is how many bytes of an answer are compared.
 	maxAnswer = 64 << 10
 )
@@ -44,6 +46,9 @@ type checked struct {
 	healthy  bool
 	failures int // in a row
 	problem  string
+	// patience is how long after restarted it starts once more. It is 0 unless the instance has failed after it worked.
+	patience  time.Duration
+	restarted time.Time
 }
 
 // follow checks what is assigned now, until ctx ends. It waits a moment for the first results: after a restart of the agent,
@@ -124,13 +129,15 @@ func (c *checks) note(k *checked, asked time.Time, err error) (again, starting b
 		return false, true
 	}
 	if err == nil {
-		k.healthy, k.failures, k.problem = true, 0, ""
+		k.healthy, k.failures, k.problem, k.patience = true, 0, "", 0
 		return false, false
 	}
 	k.failures++
 	k.problem = err.Error()
-	again = k.healthy && k.failures >= k.Tolerance
-	k.healthy = k.healthy && !again
+	again = k.failures >= k.Tolerance && (k.healthy || k.patience > 0 && asked.Sub(k.restarted) > k.patience)
+	if again {
+		k.healthy, k.restarted, k.patience = false, asked, min(max(2*k.patience, firstPatience), lastPatience)
+	}
 	return again, !k.healthy
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -119,6 +120,21 @@ func TestChecks(t *testing.T) {
 	c.follow(t.Context(), nil)
 	if s, _ := c.judge(unit, running); s != running || len(c.all) > 0 {
 		t.Errorf("after the check: %+v, %v", s, c.all)
+	}
+}
+
+func TestRestartsUntilItWorks(t *testing.T) {
+	t.Parallel()
+	c, k, begun := &checks{}, &checked{URLCheck: api.URLCheck{Tolerance: 2}}, time.Now()
+	c.note(k, begun, nil)
+	var restarts []int
+	for minute := range 20 {
+		if again, _ := c.note(k, begun.Add(time.Duration(minute)*time.Minute), io.EOF); again {
+			restarts = append(restarts, minute)
+		}
+	}
+	if want := []int{1, 4, 9, 18}; !slices.Equal(restarts, want) {
+		t.Errorf("it starts again after %v minutes, want %v", restarts, want)
 	}
 }
 

@@ -28,7 +28,7 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 	if c == nil {
 		return cmp.Or(err, errors.New("only nodes on a cloud load images from a bucket"))
 	}
-	loader := imageload.Loader{Open: c.Open, Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Log: log}
+	loader := imageload.Loader{Open: c.Open, Podman: "podman", Dir: api.ImageArchives, Stall: time.Minute, Units: units.ImageFiles, Log: log}
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for {
 		err := loader.Load(ctx, image, archive)

@@ -38,7 +38,9 @@ type Loader struct {
 	Podman string        // program
 	Dir    string        // for an archive until it is loaded
 	Stall  time.Duration // maximum time without new data
-	Log    *slog.Logger
+	// Units are the files of the units that load images, as a pattern. The images that they name stay.
+	Units string
+	Log   *slog.Logger
 }
 
 // Load ensures that podman has the image. If podman already has it, Load sends no requests. url is the URL of its archive
@@ -230,16 +232,24 @@ type writer func(p []byte) (int, error)
 
 func (w writer) Write(p []byte) (int, error) { return w(p) }
 
-// prune removes the oldest images of the service. It keeps the wanted one, the newest other one, and those in use.
+// prune removes the oldest images of the service. It keeps the wanted one, the newest other one, and those that are in use or that
+// another unit has loaded.
 func (l Loader) prune(ctx context.Context, image string) error {
 	repository := image[:strings.LastIndex(image, ":")]
 	list, err := l.podman(ctx, "image", "ls", "--sort=created", "--filter=reference="+repository, "--format={{.Repository}}:{{.Tag}}")
 	if err != nil {
 		return err
 	}
+	files, _ := filepath.Glob(l.Units) // only a wrong pattern fails
+	var wanted []byte
+	for _, file := range files {
+		text, _ := os.ReadFile(file) // the agent may have just removed it
+		wanted = append(wanted, text...)
+	}
 	stay := 1
 	for _, old := range strings.Fields(list) { // newest first
-		if old == image {
+		// podman also lists the other names of these images.
+		if old == image || !strings.HasPrefix(old, repository+":") || bytes.Contains(wanted, []byte(old)) {
 			continue
 		}
 		if stay++; stay <= kept {

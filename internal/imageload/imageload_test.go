@@ -167,11 +167,16 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// TestOldImagesGo checks that only the wanted image, the newest other one and running ones stay.
+// TestOldImagesGo checks that only the wanted images, the newest other one, running ones and those of other services stay.
 func TestOldImagesGo(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	all := archive("localhost/devctl/redis:0", "localhost/devctl/redis:1", "localhost/devctl/redis:11", image, "localhost/devctl/redis:3")
+	all := archive("localhost/devctl/redis:0", "localhost/devctl/redis:1", "localhost/devctl/redis:11", image, "localhost/devctl/redis:3",
+		"localhost/devctl/redis:-5", "localhost/devctl/alias:3")
+	b.loader.Units = filepath.Join(b.dir, "*.service")
+	if err := os.WriteFile(filepath.Join(b.dir, "other.service"), []byte("Environment=DEVCTL_IMAGE=localhost/devctl/redis:-5\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	b.answer = serve(all, all)
 	if err := b.loader.Load(t.Context(), image, b.url); err != nil {
 		t.Fatal(err)
@@ -183,7 +188,7 @@ func TestOldImagesGo(t *testing.T) {
 	for i := range left {
 		left[i] = filepath.Base(left[i])
 	}
-	if diff := cmp.Diff([]string{"redis:0", "redis:2", "redis:3"}, left); diff != "" {
+	if diff := cmp.Diff([]string{"alias:3", "redis:-5", "redis:0", "redis:2", "redis:3"}, left); diff != "" {
 		t.Errorf("images (-want +got):\n%s", diff)
 	}
 	if !strings.Contains(b.told.String(), "in use by a container") {
