@@ -99,6 +99,9 @@ func (s RedisServer) Service() string { return s.Name + serverSuffix }
 
 const serverSuffix = "_redis"
 
+// CopyVolumes is a regular expression for all that CopyVolume can return.
+const CopyVolumes = `[a-z0-9-]+` + serverSuffix + `(-[0-9]+)?`
+
 // CopyVolume returns the name of the volume of one copy of a Redis server. The first copy is number 1.
 func CopyVolume(service string, number int) string {
 	if number == 1 {

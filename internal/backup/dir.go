@@ -224,7 +224,11 @@ func (d Dir) find(name string) (Info, error) {
 	if err != nil {
 		return Info{}, fmt.Errorf("read the description of backup %s: %w", name, err)
 	}
-	return ParseInfo(text)
+	info, err := ParseInfo(text)
+	if err != nil {
+		return Info{}, fmt.Errorf("%w; copy %s again, or move it away", err, d.info(name))
+	}
+	return info, nil
 }
 
 // Find describes one backup. The error is fs.ErrNotExist if there is no backup of that name.

@@ -23,6 +23,7 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 	if err := os.Remove(socket); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a killed process
 		return err
 	}
+	_ = dir.Prune(rule, "") // a new rule frees a full disk; the next backup reports an error
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -73,5 +74,15 @@ func TestServe(t *testing.T) {
 	third := write(t, socket, noon.Add(time.Hour))
 	if diff := cmp.Diff([]backup.Info{second, third}, list(t, dir)); diff != "" {
 		t.Errorf("two hours after the first backup, there are (-want +got):\n%s", diff)
+	}
+
+	// A stricter rule needs no new backup, for which the disk may be too full.
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if err := backup.Serve(ended, string(socket)+"2", dir, backup.Rule{Keep: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]backup.Info{second}, list(t, dir)); diff != "" {
+		t.Errorf("with a stricter rule, there are (-want +got):\n%s", diff)
 	}
 }

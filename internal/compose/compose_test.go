@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -529,7 +530,7 @@ func TestFromPicoRed(t *testing.T) {
 	text, err := FromPicoRed([]byte(`{
 		"NodeName": "one", "NetTimeout": 5, "HandlersScript": "change-dns.sh",
 		"Applications": {
-			"Web Site": {"CheckURL": "http://10.0.0.1:8080/health", "ExpectedReply": "fine\n", "CheckInterval": 5, "Tolerance": 3},
+			"Web Site": {"CheckURL": "http://10.0.0.1:8080/health", "ExpectedReply": "$fine\n", "CheckInterval": 5, "Tolerance": 3},
 			"mail": {"CheckURL": "http://localhost/", "CheckInterval": 10, "Tolerance": 0}
 		}
 	}`), folder)
@@ -544,7 +545,14 @@ func TestFromPicoRed(t *testing.T) {
 	if diff := cmp.Diff([]string{"mail", "web-site"}, handler.Trigger.Watches); diff != "" || handler.Files[0].Mode != 0o555 {
 		t.Errorf("the script has the mode %o and watches (-want +got):\n%s", handler.Files[0].Mode, diff)
 	}
-	want := &api.URLCheck{Port: 8080, Path: "/health", Expect: "fine\n", Interval: 5 * time.Second, Tolerance: 3}
+	for service, name := range map[string]string{"web-site": "Web Site", "mail": "mail"} {
+		argv := slices.Concat(handler.Entrypoint, []string{service, "198.18.0.21", "up"})
+		argv[2] = strings.Replace(argv[2], "/handler", "printf %s,", 1)
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil || string(out) != name+",198.18.0.21,up," {
+			t.Errorf("for %s the script gets %q, %v", service, out, err)
+		}
+	}
+	want := &api.URLCheck{Port: 8080, Path: "/health", Expect: "$fine\n", Interval: 5 * time.Second, Tolerance: 3}
 	if diff := cmp.Diff(want, web.Check); diff != "" || mail.Check != nil {
 		t.Errorf("mail has the check %v, and web (-want +got):\n%s", mail.Check, diff)
 	}

@@ -64,7 +64,7 @@ func FromPicoRed(settings []byte, folder string) (string, error) {
 	}
 	const handler = "handler"
 	out := composeFile{Services: map[string]composeService{}}
-	var names []string
+	var names, renamed []string
 	for _, name := range slices.Sorted(maps.Keys(p.Applications)) {
 		app := p.Applications[name]
 		u, err := url.Parse(app.CheckURL)
@@ -81,31 +81,42 @@ func FromPicoRed(settings []byte, folder string) (string, error) {
 		}
 		s := composeService{Image: host + ":latest", Expose: []int{port}}
 		if app.Tolerance > 0 {
-			check := map[string]any{"url": fmt.Sprintf("http://127.0.0.1:%d%s", port, u.RequestURI()), "tolerance": app.Tolerance}
+			check := map[string]any{"url": fmt.Sprintf("http://127.0.0.1:%d%s", port, literal(u.RequestURI())), "tolerance": app.Tolerance}
 			check["interval"] = (time.Duration(cmp.Or(app.CheckInterval, 1)) * time.Second).String()
 			if app.ExpectedReply != "" {
-				check["expect"] = app.ExpectedReply
+				check["expect"] = literal(app.ExpectedReply)
 			}
 			s.Extension = map[string]any{"check": check}
 		}
 		out.Services[host] = s
 		names = append(names, host)
+		if host != name {
+			renamed = append(renamed, fmt.Sprintf("%s) name='%s';;", host, strings.ReplaceAll(name, "'", `'\''`)))
+		}
 	}
 	slices.Sort(names)
 	if p.HandlersScript != "" {
+		entrypoint := []string{"/" + handler}
+		if len(renamed) > 0 { // the script knows the applications by their old names
+			script := fmt.Sprintf(`name=$1; shift; case $name in %s esac; exec /%s "$name" "$@"`, strings.Join(renamed, " "), handler)
+			entrypoint = []string{"/bin/sh", "-c", literal(script), "sh"}
+		}
 		out.Services[handler] = composeService{
-			Image: "debian:12", Entrypoint: []string{"/" + handler}, Configs: []composeMount{{handler, "/" + handler, 0o555}},
+			Image: "debian:12", Entrypoint: entrypoint, Configs: []composeMount{{handler, "/" + handler, 0o555}},
 			Extension: map[string]any{"watch": names},
 		}
 		script := p.HandlersScript
 		if !filepath.IsAbs(script) {
 			script = filepath.Join(folder, script)
 		}
-		out.Configs = map[string]composeConfig{handler: {script}}
+		out.Configs = map[string]composeConfig{handler: {literal(script)}}
 	}
 	text, err := yaml.Marshal(out)
 	return "# From the settings of PicoRed. Put your own images here.\n" + string(text), err
 }
+
+// literal returns a text in which Compose finds no variables.
+func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 
 // noHost matches what a host name cannot have.
 var noHost = regexp.MustCompile(`[^a-z0-9]+`)

@@ -89,6 +89,9 @@ func (c *controller) whileAllowed(r *http.Request) (*http.Request, context.Cance
 
 // postAccess gives a user access, and issues the certificate for it. An older certificate of the user ends.
 func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
+	if _, org := holderOf(r); org != orgAdmin { // a user could outlast their own access
+		return &api.Error{Status: http.StatusForbidden, Message: "only somebody with the stack's state can grant access"}
+	}
 	var req api.AccessRequest
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err

@@ -45,6 +45,10 @@ func TestUsersHaveRoles(t *testing.T) {
 	status := func(cli *api.Client) error { _, err := cli.Status(t.Context()); return err }
 	servers := func(cli *api.Client) error { _, err := cli.RedisServers(t.Context(), ""); return err }
 	access := func(cli *api.Client) error { _, err := cli.Access(t.Context()); return err }
+	grant := func(cli *api.Client) error {
+		_, err := cli.Grant(t.Context(), api.AccessRequest{Name: "carol", Role: api.Admin, Seconds: 3600})
+		return err
+	}
 	for _, tc := range []struct {
 		who  string
 		cli  *api.Client
@@ -58,6 +62,7 @@ func TestUsersHaveRoles(t *testing.T) {
 		{"an operator", operator, servers, ""},
 		{"an operator", operator, access, "needs the role admin"},
 		{"an admin", boss, access, ""},
+		{"an admin", boss, grant, "only somebody with the stack's state"},
 	} {
 		if err := tc.call(tc.cli); tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%s gets %v, want %q", tc.who, err, tc.want)

@@ -313,6 +313,26 @@ func TestBackups(t *testing.T) {
 	}
 	restore("")
 
+	// A backup may be taken then too.
+	for _, step := range []func() error{
+		func() error { return data.FlushAll(t.Context()).Err() },
+		func() error { return send(false) },
+		func() error { return data.FlushAll(t.Context()).Err() },
+		func() error { _, err := cli.Backup(t.Context()); return err },
+	} {
+		if err := step(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	poll.Until(t, "the backup of no keys has ended", func() error {
+		st, err := cli.Status(t.Context())
+		if err == nil && (st.Backups.Backup.Running() || st.Backups.Restore != nil) {
+			err = fmt.Errorf("the status is %+v", st.Backups)
+		}
+		return err
+	})
+	restore("")
+
 	if _, err := cli.Restore(t.Context(), api.RestoreRequest{Backup: "../../etc"}); err == nil || !strings.Contains(err.Error(), `there is no backup "../../etc"`) {
 		t.Errorf("a restore of no backup gives %v", err)
 	}

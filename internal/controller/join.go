@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/discovery"
 	"devctl/internal/httpbody"
 	"devctl/internal/pki"
 	"devctl/internal/plan"
@@ -46,12 +47,31 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), authTimeout)
 	defer cancel()
+	if s.deployment != nil && plan.IsElastic(*s.deployment, req.Identity) {
+		if err := c.noteAddress(ctx, req.Name, req.Address); err != nil {
+			return c.unavailable(r.Context(), err)
+		}
+	}
 	if err := c.ensureNodeUser(ctx, user, req.Role, s.assignments...); err != nil {
 		return c.unavailable(r.Context(), err)
 	}
 	c.log.Info("node has a certificate", "node", req.Name, "address", req.Address)
 	httpbody.WriteJSON(w, http.StatusOK, api.JoinResponse{Certificate: certificate})
 	return nil
+}
+
+// noteAddress stores the address from which an elastic worker has joined. No deployment has it, and the worker's record may be
+// false or missing. An empty address forgets the worker.
+func (c *controller) noteAddress(ctx context.Context, name, address string) error {
+	return update(ctx, c.etcd, discovery.JoinedKey, func(all *map[string]string) error {
+		if *all == nil {
+			*all = map[string]string{}
+		}
+		if (*all)[name] = address; address == "" {
+			delete(*all, name)
+		}
+		return nil
+	})
 }
 
 // checkJoin checks a request without looking at other nodes. It checks the certificate's role, the form of the name,
@@ -112,6 +132,9 @@ func (s state) checkPlace(id api.Identity) error {
 	}
 	if at := s.elsewhere[id.Name]; at != "" {
 		return conflict("%s is alive at %s; it cannot be at %s too", id.Name, at, id.Address)
+	}
+	if at := s.joined[id.Name]; at != "" && at != id.Address {
+		return conflict("%s has joined from %s; it cannot be at %s too", id.Name, at, id.Address)
 	}
 	if listed {
 		return nil // what other nodes say about their addresses must not keep it out

@@ -38,7 +38,7 @@ func (s *state) correct() {
 }
 
 // identity returns who a node is, and the ID of its machine. The deployment does not contain elastic workers. For them, the
-// first record counts: it was written just after a controller had checked the worker's address.
+// first record counts, with the address that a controller has checked.
 func (s *state) identity(n api.NodeRecord) (api.Identity, string) {
 	if s.deployment != nil {
 		for _, id := range s.deployment.AllNodes() {
@@ -54,7 +54,7 @@ func (s *state) identity(n api.NodeRecord) (api.Identity, string) {
 	if t := s.told.Nodes[n.Name]; t.Elastic != nil { // its name belongs to one machine
 		return *t.Elastic, t.ID
 	}
-	n.Address = cmp.Or(s.placement.Addresses()[n.Name], n.Address) // its data moves to other nodes
+	n.Address = cmp.Or(s.joined[n.Name], s.placement.Addresses()[n.Name], n.Address) // its data moves to other nodes
 	return n.Identity, n.ID
 }
 

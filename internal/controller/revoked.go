@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,7 +71,7 @@ func (c *controller) revokeNode(w http.ResponseWriter, r *http.Request, name str
 	if err != nil {
 		return c.unavailable(r.Context(), err)
 	}
-	address := s.revoked[name].Address
+	address := cmp.Or(s.joined[name], s.revoked[name].Address)
 	for _, n := range s.nodes {
 		if n.Name == name {
 			address = n.Address
@@ -88,19 +89,27 @@ func (c *controller) revokeNode(w http.ResponseWriter, r *http.Request, name str
 	}
 	renew := r.URL.Query().Get("renew") == "true"
 	var now revocations
-	var user string // whose certificates end
+	var users []string // whose certificates end
 	err = update(r.Context(), c.etcd, discovery.RevokedKey, func(all *revocations) error {
 		if *all == nil {
 			*all = revocations{}
 		}
 		one := (*all)[name]
-		user = all.userOf(name)
+		users = []string{all.userOf(name)}
+		for other, at := range s.joined { // an elastic worker may have joined under several names
+			if at == address && other != name {
+				users = append(users, all.userOf(other))
+				alias := (*all)[other]
+				alias.Count++
+				(*all)[other] = alias
+			}
+		}
 		one.Count, one.Out, one.Address = one.Count+1, !renew, address
 		(*all)[name], now = one, *all
 		return nil
 	})
 	if err == nil {
-		err = c.endRevoked(r.Context(), now, []string{user})
+		err = c.endRevoked(r.Context(), now, users)
 	}
 	if err != nil {
 		return c.unavailable(r.Context(), err)

@@ -93,3 +93,37 @@ func TestRevokedNode(t *testing.T) {
 		}
 	}
 }
+
+// TestRevokedElasticWorker revokes a worker that sends no heartbeat, and has joined under two names.
+func TestRevokedElasticWorker(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.control(1, wholeRedis())
+	c.authOn()
+	admin := c.admin()
+	if _, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: elasticDeployment(), Secrets: testSecrets}); err != nil {
+		t.Fatal(err)
+	}
+	join := func(name, address string) (pki.Pair, answer) {
+		return c.join(api.Identity{Stack: testStack, Name: name, Role: api.RoleWorker, Zone: "a", Address: address})
+	}
+	clients := map[string]*clientv3.Client{}
+	for name, address := range map[string]string{"worker-0aaaaaaa": "127.0.0.31", "worker-0bbbbbbb": "127.0.0.31", "worker-0ccccccc": "127.0.0.32"} {
+		cert, _ := join(name, address)
+		clients[name] = c.etcd(cert)
+	}
+	if _, got := join("worker-0ccccccc", "127.0.0.31"); got.status != http.StatusConflict {
+		t.Errorf("it joins under the name of a silent worker: %d %s", got.status, got.body)
+	}
+	if err := admin.Revoke(t.Context(), "worker-0aaaaaaa", false); err != nil {
+		t.Fatal(err)
+	}
+	for name, cli := range clients {
+		if _, err := cli.Get(t.Context(), discovery.SecretKey(api.SecretStats)); (err == nil) != (name == "worker-0ccccccc") {
+			t.Errorf("%s gets %v", name, err)
+		}
+	}
+	if _, got := join("worker-0bbbbbbb", "127.0.0.31"); got.status != http.StatusForbidden {
+		t.Errorf("it joins again: %d %s", got.status, got.body)
+	}
+}

@@ -149,6 +149,7 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 		if !known || u.Hash != a.Hash || !u.Ready() && u.Active != "failed" {
 			return false
 		}
+		run.Node = a.Node // its volume may have taken it elsewhere
 		result := api.RunResult{Run: run, Ended: now}
 		event := api.Event{Level: levelInfo, Node: a.Node, Unit: a.Unit, Message: fmt.Sprintf("%s has run on %s: %s", run.Service, a.Node, run.Reason)}
 		if u.Ready() {
@@ -232,6 +233,8 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 		}
 		after, why := before.look(s, a, now)
 		if mark := r.Marks[a.Service]; mark != "" {
+			after.Up = false // this forgets a machine that was lost
+			after, _ = after.look(s, a, now)
 			after.Up, why = mark == api.MarkUp, "somebody has marked it"
 		}
 		if known || after.Up {

@@ -182,6 +182,11 @@ func TestWatch(t *testing.T) {
 	s.expect("when the mark is gone", s.step(time.Second), "alert web 198.18.0.22 down", "alert web 198.18.0.22 up")
 	ended()
 
+	s.state.runs.Marks, s.state.nodes[1].ID = map[string]string{"web": api.MarkUp}, "a third"
+	s.expect("when its machine is replaced while it is marked up", s.step(time.Second))
+	s.state.runs.Marks = nil
+	s.expect("when that mark is gone", s.step(time.Second))
+
 	s.state.deployment.Services[2].Image = "image:2"
 	s.expect("when there is a new version", s.step(time.Second))
 	s.report("web", "activating", "start", "")

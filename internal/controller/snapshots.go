@@ -175,7 +175,8 @@ func snapshotDue(age time.Duration, taken, changed bool) bool {
 	return age >= snapshotEvery || changed && (!taken || age >= snapshotPause)
 }
 
-// changedAt returns the revision of the last change of the deployment or an assignment, or 0 if there is no deployment.
+// changedAt returns the revision of the last change of the deployment, an assignment or somebody's access. It returns 0 if there is
+// no deployment.
 func (l *leader) changedAt(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
@@ -183,6 +184,8 @@ func (l *leader) changedAt(ctx context.Context) (int64, error) {
 	resp, err := l.etcd.Txn(ctx).Then(
 		clientv3.OpGet(discovery.DeploymentKey, clientv3.WithKeysOnly()),
 		clientv3.OpGet(discovery.AssignmentsPrefix, latest...),
+		clientv3.OpGet(discovery.AccessKey, clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.RevokedKey, clientv3.WithKeysOnly()),
 	).Commit()
 	if err != nil {
 		return 0, fmt.Errorf("ask for the last change: %w", err)

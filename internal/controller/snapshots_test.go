@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -85,6 +86,14 @@ func TestSnapshots(t *testing.T) {
 		t.Error("the deployment's secrets are not in it")
 	}
 
+	c.grant("alice", api.Viewer)
+	poll.Until(t, "a snapshot has the new access", func() (err error) {
+		if kept, err = c.snapshots.List(); err == nil && kept[0].Revision <= revision {
+			err = fmt.Errorf("the latest is of revision %d", kept[0].Revision)
+		}
+		return err
+	})
+
 	c.members[0].Stop()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
@@ -108,7 +117,7 @@ func TestLatestKeys(t *testing.T) {
 	t.Parallel()
 	s, place := wholeState(), &lastKeys{}
 	l := &leader{controller: &controller{snapshots: place, keepers: keepersOf(kind.Controller{})}}
-	if err := l.saveLatest(s); err != nil || place.Pattern != "" {
+	if err := l.saveLatest(s); err != nil || len(place.Values) != 1 || place.Values[kind.Backups.String()] == "" {
 		t.Errorf("before the first server it stores %+v: %v", place.Latest, err)
 	}
 	s.secrets = map[string]string{api.SecretServers: "secret"}
@@ -121,7 +130,7 @@ func TestLatestKeys(t *testing.T) {
 	}
 	got := strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(place.Values)), " "), "/devctl/v1/", "")
 	want := "assignments/w/app-cache_redis-1.service assignments/w/sentinel.service assignments/w/services-proxy.service " +
-		"secrets/app-_redis servers volumes/cache_redis volumes/cache_redis-12"
+		"backups secrets/app-_redis servers volumes/cache_redis volumes/cache_redis-12"
 	if got != want || !json.Valid([]byte(place.Values[discovery.AssignmentKey("w", "sentinel.service")])) {
 		t.Errorf("it stores %v, want %s", place.Values, want)
 	}

@@ -53,6 +53,7 @@ type state struct {
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
+	joined      map[string]string  // by elastic worker: the address from which it has joined
 	endpoint    pki.Pair           // certificate of the load balancers for clients; empty if there is none yet
 	changes     []*mvccpb.KeyValue // by users, without an event yet
 }
@@ -77,6 +78,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
 		clientv3.OpGet(discovery.DrainedKey),
 		clientv3.OpGet(discovery.SparesKey),
+		clientv3.OpGet(discovery.JoinedKey),
 	}
 	resp, err := c.etcd.Txn(ctx).Then(append(own, c.keeperReads()...)...).Commit()
 	if err != nil {
@@ -137,6 +139,9 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		return state{}, err
 	}
 	if err := decodeOne(kvs(13), &s.spares); err != nil {
+		return state{}, err
+	}
+	if err := decodeOne(kvs(14), &s.joined); err != nil {
 		return state{}, err
 	}
 	if err := c.decodeKept(&s, resp.Responses[len(own):]); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +17,10 @@ import (
 // errNotDeployed refuses what needs a deployment by an admin.
 var errNotDeployed = &api.Error{Status: http.StatusConflict, Message: "an admin has not deployed the stack with this version of devctl yet",
 	Hint: "Ask an admin of the stack to run `devctl deploy`."}
+
+// archiveSecret matches the secrets with the URL of an image. They are in the environment of a unit that runs as root, also after
+// their service is gone.
+var archiveSecret = regexp.MustCompile(`-image-[0-9a-f]{12}$`)
 
 // putServices replaces the services from Compose files, and nothing else. Operators may do this, so it does not trust what they
 // send.
@@ -34,15 +39,11 @@ func (c *controller) putServices(w http.ResponseWriter, r *http.Request) error {
 		return &api.Error{Status: http.StatusBadRequest, Message: "the request has no base: the revision of the deployment that it changes"}
 	}
 	problems := containers.Refusals(*s.deployment, req.Services)
-	known := s.deployment.Services
-	if s.worked != nil {
-		known = slices.Concat(known, s.worked.Services)
-	}
 	for name := range req.Secrets {
-		// The URL of an image is in the environment of a unit that runs as root.
-		isArchive := func(s api.Service) bool { return s.Archive == "${secret:"+name+"}" }
-		if !containers.SecretName.MatchString(name) || slices.ContainsFunc(known, isArchive) {
+		if !containers.SecretName.MatchString(name) {
 			problems = append(problems, fmt.Sprintf("%q is not a secret of a service", name))
+		} else if archiveSecret.MatchString(name) {
+			problems = append(problems, fmt.Sprintf("%q is named like the URL of an image: use a name that does not end in \"image\"", name))
 		}
 	}
 	if len(problems) > 0 {

@@ -112,8 +112,8 @@ func TestOperatorHasLimits(t *testing.T) {
 	admin, operator, viewer := c.admin(), c.grant("bob", api.Operator), c.grant("alice", api.Viewer)
 	d := testDeployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances = api.RedisSpec{}, api.EndpointSpec{}, 0
-	d.Services = []api.Service{{Name: "db", Image: "x:1", Archive: "${secret:app-db-image}"}}
-	secrets := map[string]string{"app-db-image": "https://bucket.example/x"}
+	d.Services = []api.Service{{Name: "db", Image: "x:1", Archive: "${secret:app-db-image-0123456789ab}"}}
+	secrets := map[string]string{"app-db-image-0123456789ab": "https://bucket.example/x"}
 	maps.Copy(secrets, testSecrets)
 	first, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: secrets})
 	if err != nil {
@@ -143,8 +143,11 @@ func TestOperatorHasLimits(t *testing.T) {
 		`"redis-app" is not a secret of a service`: {operator, api.ServicesRequest{
 			Services: []api.Service{web}, Secrets: map[string]string{api.SecretRedisApp: "mine"}, Base: first.Revision,
 		}},
-		`"app-db-image" is not a secret of a service`: {operator, api.ServicesRequest{
-			Services: d.Services, Secrets: map[string]string{"app-db-image": "x\nPATH=/tmp"}, Base: first.Revision,
+		`"app-db-image-0123456789ab" is named like the URL of an image`: {operator, api.ServicesRequest{
+			Services: d.Services, Secrets: map[string]string{"app-db-image-0123456789ab": "x\nPATH=/tmp"}, Base: first.Revision,
+		}},
+		`"app-gone-image-0123456789ab" is named like the URL of an image`: {operator, api.ServicesRequest{
+			Services: d.Services, Secrets: map[string]string{"app-gone-image-0123456789ab": "x\nPATH=/tmp"}, Base: first.Revision,
 		}},
 		`"app-_redis" is not a secret of a service`: {operator, api.ServicesRequest{
 			Services: []api.Service{web}, Secrets: map[string]string{api.SecretServers: "mine"}, Base: first.Revision,

@@ -147,6 +147,9 @@ func (c *controller) removeNodeUser(ctx context.Context, name string) error {
 	if _, err := c.etcd.RoleDelete(ctx, roleOf(nodeOf(name))); err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
 		return fmt.Errorf("remove the etcd role of %s: %w", name, err)
 	}
+	if err := c.noteAddress(ctx, nodeOf(name), ""); err != nil {
+		return fmt.Errorf("forget the address of %s: %w", name, err)
+	}
 	if _, err := c.etcd.UserDelete(ctx, name); err != nil && !errors.Is(err, rpctypes.ErrUserNotFound) {
 		return fmt.Errorf("remove etcd user %q: %w", name, err)
 	}

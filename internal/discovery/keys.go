@@ -25,6 +25,7 @@ const (
 	DrainedKey        = root + "drained"      // IDs of drained machines by node; only for controllers
 	SparesKey         = root + "spares"       // names of the spare nodes that should run; only for controllers
 	BootsKey          = root + "boots"        // which machines have joined; only for controllers
+	JoinedKey         = root + "joined"       // checked addresses of elastic workers by name; only for controllers
 	ElectionKey       = root + "election/controller"
 	EndpointPrefix    = root + "election/endpoint/" // empty while no node holds the endpoint
 	EndpointKey       = EndpointPrefix + "holder"   // its holder, if keepalived does not choose it

@@ -193,3 +193,19 @@ func TestSurplus(t *testing.T) {
 		}
 	}
 }
+
+// TestInstancesLeaveALostWorker checks that they do not wait with its load balancer, which has no other place.
+func TestInstancesLeaveALostWorker(t *testing.T) {
+	t.Parallel()
+	workers := []api.Identity{elasticWorker("worker-aaaaaaaa", "10.10.0.21"), elasticWorker("worker-bbbbbbbb", "10.10.0.22")}
+	d := api.Deployment{
+		Stack: "aws", Balancer: api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020},
+		Workers: &api.ElasticWorkers{Network: "10.10.0.0/16", Min: 2}, Services: []api.Service{web(2, 80)},
+	}
+	current := apply(nil, Assignments(Expected(d, workers, nil, nil), nil))
+	d.Silent = []string{workers[0].Name}
+	moved := apart(apply(current, Assignments(Expected(d, workers[1:], workers[:1], current), current)), "")
+	if len(moved) != 2 || moved[0].Node != workers[1].Name || moved[1].Node != workers[1].Name {
+		t.Errorf("the instances are %+v", moved)
+	}
+}

@@ -232,7 +232,7 @@ func nextInstances(ops, all []Operation, starting bool, current []api.Assignment
 	for _, op := range ops {
 		a := op.Assignment
 		switch {
-		case now.down(a), op.Kind == Delete && !now.Live[a.Node]:
+		case now.down(a), op.Kind == Delete && (!now.Live[a.Node] || a.Once()):
 		case op.Kind == Delete && slices.ContainsFunc(all, func(o Operation) bool { return o.succeeds(op) }):
 			continue // its successor starts first
 		case busy, !now.Live[a.Node]:
@@ -275,7 +275,7 @@ func (o Operation) displaces(other Operation) bool {
 // starts later.
 func (o Operation) succeeds(other Operation) bool {
 	a, b := o.Assignment, other.Assignment
-	return o.Creates() && !o.alone() && other.Kind == Delete && a.Instance != nil && b.Instance != nil && a.Service == b.Service && a.Instance.Number == b.Instance.Number
+	return o.Creates() && !o.alone() && !a.Once() && !b.Once() && other.Kind == Delete && a.Instance != nil && b.Instance != nil && a.Service == b.Service && a.Instance.Number == b.Instance.Number
 }
 
 // staying returns the services that keep one of their current assignments.

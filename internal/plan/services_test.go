@@ -252,8 +252,14 @@ func TestNextServices(t *testing.T) {
 	twice.Instances = 2
 	migration := running(2, changed(service("db", 2))[0], after(service("migrate", 0), "db"))
 	migration.Services[1].Trigger, migration.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "migrate", Number: 1, Node: "worker-1"}}
+	tick := func(run int64) api.Deployment {
+		d := running(2, service("tick", 0))
+		d.Services[0].Trigger, d.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "tick", Number: run, Node: "worker-1"}}
+		return d
+	}
 	cases := map[string]nextCase{
-		"the proxies come first": {running(2), both, nil, []string{"put services-proxy worker-1", "put services-proxy worker-2"}},
+		"a run that has ended goes when the next one starts": {tick(1), tick(2), nil, []string{"put app-tick_run-2 worker-1", "delete app-tick_run-1 worker-1"}},
+		"the proxies come first":                             {running(2), both, nil, []string{"put services-proxy worker-1", "put services-proxy worker-2"}},
 		"everything new starts at once, while the proxies change": {running(2, web(2)), both, nil, []string{
 			"put services-proxy worker-1", "put services-proxy worker-2", "put app-api-1 worker-1", "put app-api-2 worker-2",
 		}},
@@ -666,6 +672,21 @@ func TestBecomesSingleton(t *testing.T) {
 				t.Errorf("in the end there are %d instances: %+v", len(all), all)
 			}
 		})
+	}
+}
+
+// TestBecomesSingletonWhileCutOff checks that an instance without a fence keeps its place. It still runs there.
+func TestBecomesSingletonWhileCutOff(t *testing.T) {
+	t.Parallel()
+	current := apply(nil, Assignments(running(3, web(1, 80)), nil))
+	node, to := apart(current, "")[0].Node, running(3, web(1, 80))
+	to.Services[0].Singleton, to.Silent = true, []string{node}
+	now := healthy(current)
+	now.Live[node] = false
+	for _, op := range Next(Assignments(to, current), current, now) {
+		if op.Assignment.Instance != nil {
+			t.Errorf("%s", op)
+		}
 	}
 }
 

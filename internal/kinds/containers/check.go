@@ -25,6 +25,7 @@ var (
 	SecretName = regexp.MustCompile(`^` + api.InstancePrefix + `[a-z][A-Za-z0-9._-]*$`)
 
 	imageName = regexp.MustCompile(`^[a-z0-9][a-z0-9._/-]*:[a-z0-9][a-z0-9._-]*$`)
+	ofServer  = regexp.MustCompile(`^` + api.CopyVolumes + `$`)
 	inFile    = regexp.MustCompile(`^/[^:\x00]*$`) // a path in a container
 	secretIn  = regexp.MustCompile(`\$\{secret[^:}]*:([^}]*)`)
 )
@@ -87,6 +88,11 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 		}
 		for _, problem := range unsafe(s) {
 			no("has an invalid %s", problem)
+		}
+		for _, v := range s.Volumes {
+			if ofServer.MatchString(v.Name) { // a server runs the commands in its files with all rights
+				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
+			}
 		}
 		for _, name := range s.CapAdd {
 			if !slices.Contains(has[s.Name], name) && !slices.Contains(harmless, strings.TrimPrefix(strings.ToUpper(name), "CAP_")) {

@@ -41,6 +41,7 @@ func TestRefusals(t *testing.T) {
 		{now, `{"image": "x:1\nExecStartPre=/bin/sh"}`, "invalid image"},
 		{now, `{"volumes": [{"name": "/etc", "target": "/host"}]}`, "invalid volume"},
 		{now, `{"volumes": [{"name": "data", "target": "/data:dev"}]}`, "invalid volume"},
+		{now, `{"volumes": [{"name": "cache_redis-2", "target": "/data"}]}`, "named like that of a Redis server"},
 		{now, `{"files": [{"path": "/x:rw"}]}`, "invalid file"},
 		{now, `{"files": [{"path": "/x", "content": "${secret:redis-check}"}]}`, "invalid file"},
 		{now, `{"environment": {"X": "${secret-sha256:redis-check}"}}`, "invalid variable"},

@@ -95,11 +95,11 @@ func (p *placer) open(n api.Identity) bool {
 	return !slices.Contains(p.d.Silent, n.Name) && !slices.Contains(p.d.Drained, n.Name)
 }
 
-// avoids reports whether an instance should be on another node. A new server does not wait for a silent node. Only a singleton
-// leaves such a node, because it ends there before it can start elsewhere.
+// avoids reports whether an instance should be on another node. A new server does not wait for a silent node. A singleton
+// leaves such a node, because it ends there before it can start elsewhere. Others only leave an elastic worker, which may never return.
 func (p *placer) avoids(i *instance, n api.Identity) bool {
 	s := &i.service
-	impatient := i.server != nil || s.Singleton && len(s.Volumes) == 0
+	impatient := i.server != nil || len(s.Volumes) == 0 && (s.Singleton || p.d.Workers != nil && !s.Global)
 	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open)
 }
 
@@ -111,7 +111,8 @@ func (p *placer) keep(i *instance) {
 	shared := func(n api.Identity) bool { return movable && p.instances[spot{service: name, node: n.Name}] > 0 }
 	for _, a := range p.before[i.unit()] {
 		at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == a.Node })
-		if at >= 0 && !(movable && p.avoids(i, nodes[at])) && (i.node.Name == "" || shared(i.node) && !shared(nodes[at])) {
+		unfenced := i.service.Singleton && !a.Instance.Singleton && slices.Contains(p.d.Silent, a.Node) // it may still run there
+		if at >= 0 && (unfenced || !movable || !p.avoids(i, nodes[at])) && (i.node.Name == "" || shared(i.node) && !shared(nodes[at])) {
 			i.node, i.reach = nodes[at], *a.Instance
 		}
 	}

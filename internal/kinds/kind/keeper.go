@@ -27,7 +27,7 @@ type Keeper struct {
 	Work func(ctx context.Context, l Leader) error
 	// Warnings returns problems that do not make the stack unhealthy, one sentence each.
 	Warnings func(s State) []string
-	// Latest is set if users create the services through Routes, so that no file describes them.
+	// Latest is set if users change the state through Routes, so that no file describes it.
 	Latest *Latest
 }
 

@@ -77,7 +77,7 @@ func halfRestored(t *api.BackupTask) bool {
 // the restore, or copy a part of the data.
 func onlyPart(restored *api.BackupTask, so string) error {
 	return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("backup %s is not completely restored, so %s", restored.Backup, so),
-		Hint: fmt.Sprintf("`devctl backup restore %s` continues.", restored.Backup)}
+		Hint: fmt.Sprintf("`devctl backup restore %s` continues. To give it up, delete all keys, and run `devctl backup create`.", restored.Backup)}
 }
 
 // backupProblems returns what is wrong with the backups of the stack.

@@ -30,6 +30,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, make(chan struct{}, 1)}
 	return kind.Keeper{
 		Key: kind.Backups, Wakes: true, Pass: k.pass, Work: k.keepBackups,
+		Latest:   &kind.Latest{}, // an older status would repeat a restore, or forget that one is incomplete
 		Warnings: func(s kind.State) []string { return stateOf(s).backupProblems(s.Time) },
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.postBackup},

@@ -21,8 +21,16 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 	if k.Backups(s.Deployment) == nil {
 		return backup.ErrNoPlace
 	}
+	emptied := false
+	if halfRestored(s.backups.Restore) {
+		keys, err := countKeys(r.Context(), k.Controller, s)
+		emptied = err == nil && keys == 0
+	}
 	var task api.BackupTask
 	err = noteBackups(r.Context(), k.Store, func(b *api.BackupStatus) error {
+		if emptied && !b.Restore.Running() { // somebody has given it up
+			b.Restore = nil
+		}
 		if halfRestored(b.Restore) {
 			return onlyPart(b.Restore, "a new backup would be partial")
 		}

@@ -33,7 +33,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := &keeper{Controller: c}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Pages: k.pages(), Pass: pass,
-		Latest: &kind.Latest{Volumes: `[a-z0-9-]+_redis(-[0-9]+)?`, Units: `(.*_redis.*|sentinel|services-proxy)\.service`},
+		Latest: &kind.Latest{Volumes: api.CopyVolumes, Units: `(.*_redis.*|sentinel|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
 			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Handle: k.putServer},
