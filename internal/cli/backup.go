@@ -118,7 +118,7 @@ func newBackupRestoreCommand(d *deps) *cobra.Command {
 		Use:   "restore NAME",
 		Short: "Restore a backup into an empty stack",
 		Long: `Restores all keys with their expiry times, and all functions. The stack may have a different number of shards than
-the backup. It must have no keys: a restore never replaces data.
+the backup. It must have no keys: a restore never replaces data. Expired keys are counted, but not restored.
 
 It also restores the Redis servers, except those that have keys. A missing one is created with a new password,
 and with its old port if that is free. With --server, it restores nothing else.

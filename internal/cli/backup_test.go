@@ -108,7 +108,14 @@ func TestBackupRestore(t *testing.T) {
 			}
 		})
 	}
-	w := newWorld(t)
+	w, all := newWorld(t), testBackups()
+	all[0].Servers = []backup.Server{{SavedServer: api.SavedServer{Name: "cache"}}}
+	w.deps.backups, w.cluster.task = &fakeBackups{all: all}, task
+	ctx, cancel := context.WithCancel(t.Context())
+	w.cluster.statuses, w.cluster.onStatus = during(restored, task, task), func(int) { cancel() }
+	w.runContext(ctx, "backup", "restore", "--latest").want(t, 130, "devctl backup restore 20261121T115900.000Z --server cache restores the Redis servers")
+
+	w = newWorld(t)
 	w.run("backup", "restore", "--latest").want(t, 1, `there is no backup of stack "local"`, "next: devctl backup save takes one")
 	w.run("backup", "restore").want(t, exitUsage, "give either the name of a backup or --latest")
 }

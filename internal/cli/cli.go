@@ -40,10 +40,32 @@ func run(ctx context.Context, d *deps, args []string) int {
 	root.SetArgs(append([]string{}, args...)) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 	if cmd.GroupID == groupLife && errors.Is(err, context.Canceled) {
-		err = ops.WithNext(err, d.command(cmd.Name())+" starts again") // all of these commands can be run again at any time
+		err = ops.WithNext(err, d.command(asTyped(cmd))+" starts again") // all of these commands can be run again at any time
 	}
 	d.explain(err)
 	return exitCode(err)
+}
+
+// asTyped returns a command with its arguments and its own flags.
+func asTyped(cmd *cobra.Command) string {
+	words := []string{cmd.Name()}
+	for _, arg := range cmd.Flags().Args() {
+		words = append(words, quoted(arg))
+	}
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		value := f.Value.String()
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		switch {
+		case !f.Changed:
+		case f.NoOptDefVal != "" && value == f.NoOptDefVal:
+			words = append(words, "--"+f.Name)
+		default:
+			words = append(words, "--"+f.Name+"="+quoted(value))
+		}
+	})
+	return strings.Join(words, " ")
 }
 
 // globalOptions are the flags that every command takes.

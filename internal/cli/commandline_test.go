@@ -31,6 +31,7 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"status --wacth", `unknown flag --wacth of "devctl status"; did you mean "--watch"?`},
 		{"status -Z", `unknown flag -Z of "devctl status"`},
 		{"status -o jsno", `--output does not take "jsno": use table, json, yaml`},
+		{"destroy --yes -C no/such/folder", "--project-dir needs a folder that exists: "},
 		{"status extra", `unexpected argument "extra": usage: devctl status [flags]`},
 		{"up --timeout soon", `--timeout does not take "soon": use a duration, for example 90s or 5m` + "\n"},
 		{"deploy --timeout 0s", `--timeout does not take "0s": use a duration above zero, for example 5m`},

@@ -255,7 +255,7 @@ func (d *deps) command(rest string) string {
 	words := []string{d.program}
 	if d.global.access != "" {
 		words = append(words, "--access", quoted(d.global.access))
-	} else if d.global.stack != "" && d.global.stack != cmp.Or(d.global.selected, defaultStack) {
+	} else if usual := cmp.Or(d.global.selected, defaultStack); d.global.stack != "" && (d.global.stack != usual || cmp.Or(d.getenv("DEVCTL_STACK"), usual) != usual) {
 		words = append(words, "-s", quoted(d.global.stack))
 	}
 	if d.global.dir != "" && d.global.dir != "." {

@@ -96,6 +96,11 @@ func runSnapshotRestore(ctx context.Context, d *deps, wanted string, opts restor
 	}
 	dir := filepath.Join(home, "restore-"+spec.Stack) // for secrets
 	defer func() { _ = os.RemoveAll(dir) }()
+	question := fmt.Sprintf("This replaces the %d main nodes of stack %s and restores etcd from snapshot %s (%s old). Continue?",
+		len(spec.Mains()), spec.Stack, chosen.Name, d.now().Sub(chosen.Time).Round(time.Second))
+	if err := confirm(ctx, d, question); err != nil { // ask first: the latest keys may change while the question is open
+		return err
+	}
 	// Everything that can fail comes before the first change.
 	read := func(use func(io.Reader) error) error {
 		if chosen.file == "" {
@@ -114,11 +119,6 @@ func runSnapshotRestore(ctx context.Context, d *deps, wanted string, opts restor
 	}
 	packed, err := ops.PackMembers(ctx, spec, chosen.Info, read, servers, filepath.Join(binDir(d.getenv), "etcdutl"), dir)
 	if err != nil {
-		return err
-	}
-	question := fmt.Sprintf("This replaces the %d main nodes of stack %s and restores etcd from snapshot %s (%s old). Continue?",
-		len(spec.Mains()), spec.Stack, chosen.Name, d.now().Sub(chosen.Time).Round(time.Second))
-	if err := confirm(ctx, d, question); err != nil {
 		return err
 	}
 	return restore(ctx, d, spec, out, chosen, packed)

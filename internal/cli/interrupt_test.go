@@ -87,7 +87,7 @@ func TestInterruptedWhileItChecks(t *testing.T) {
 	w := newWorld(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.deps.preflight = func(context.Context, localcloud.PreflightArgs) []error { cancel(); return nil }
-	w.runContext(ctx, "up", "--yes").want(t, 130, "cancelled: interrupted\n", "next: devctl up starts again\n")
+	w.runContext(ctx, "up", "--yes", "--allow-replace", "data-1").want(t, 130, "cancelled: interrupted\n", "next: devctl up --allow-replace=data-1 starts again\n")
 	if w.touched() {
 		t.Errorf("touched: %v", w.env.calls)
 	}

@@ -165,7 +165,7 @@ func TestRollElsewhere(t *testing.T) {
 		code int
 		said []string
 	}{
-		"-s local roll":           {exitFailed, []string{`the nodes of stack "local" are on this machine: up replaces outdated ones, one by one`, "next: devctl up\n"}},
+		"-s local roll":           {exitFailed, []string{`the nodes of stack "local" are on this machine: up replaces outdated ones, one by one`, "next: devctl -s local up\n"}},
 		"-s do roll main-3":       {exitFailed, []string{`the nodes of stack "do" are droplets: use up to replace one`, "next: devctl -s do up --allow-replace main-3\n"}},
 		"-s do roll":              {exitFailed, []string{"next: devctl -s do up --allow-replace NODE\n"}},
 		"roll dta-2":              {exitUsage, []string{`stack "prod" has no main or data node "dta-2"; did you mean "data-2"?`, "next: devctl roll --help"}},

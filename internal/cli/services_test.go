@@ -70,6 +70,8 @@ func (f *fakeImages) Pull(_ context.Context, ref, _ string) error {
 	return nil
 }
 
+func (*fakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
+
 func (f *fakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.exposed, nil }
 
 func (f *fakeImages) MakeImage(_ context.Context, image images.Service, _ func(string)) error {
@@ -115,6 +117,17 @@ func TestDeployServices(t *testing.T) {
 	name := strings.TrimSuffix(strings.TrimPrefix(placeholder, "${secret:"), "}")
 	if sent.Secrets[name] != "geheim" {
 		t.Errorf("the token is %q, and the secrets are %v", placeholder, sent.Secrets)
+	}
+}
+
+func TestWatcherWithoutAProgram(t *testing.T) {
+	t.Parallel()
+	w, _ := withServices(t)
+	w.cluster.statuses = []api.Status{testStatus()}
+	w.write("stacks/team.yaml", teamFile+"  alert: {build: ./web, x-devctl: {watch: [web]}}\n")
+	w.run("deploy").want(t, 1, "deploy service alert: it watches others, but has no program", "next: give the service a command")
+	if len(w.cluster.deploys) > 0 {
+		t.Errorf("deployed: %+v", w.cluster.deploys)
 	}
 }
 
@@ -191,7 +204,10 @@ func TestServicesOnClouds(t *testing.T) {
 				t.Errorf("%d services, and the saved images are %v", len(sent.Deployment.Services), store.saved)
 			}
 
-			// The bucket only gets an index if no node needs a whole archive.
+			// A deleted image is uploaded again. The bucket only gets an index if no node needs a whole archive.
+			for _, s := range sent.Deployment.Services {
+				w.cluster.assigned = append(w.cluster.assigned, api.Assignment{Node: "worker", Unit: s.Name, Text: "podman run " + s.Image})
+			}
 			for _, older := range []int{1, 0} {
 				st := testStatus()
 				for i := range st.Nodes {
@@ -214,9 +230,6 @@ func TestServicesOnClouds(t *testing.T) {
 			}
 			operator := accessFor(t, api.Operator)
 			w.cluster.desired = &sent.Deployment
-			for _, s := range sent.Deployment.Services {
-				w.cluster.assigned = append(w.cluster.assigned, api.Assignment{Node: "worker", Unit: s.Name, Text: "podman run " + s.Image})
-			}
 			w.run("--access", operator, "deploy").want(t, 0)
 			w.write("stacks/team.yaml", teamFile+"  other: {image: \"other:1\"}\n")
 			w.run("--access", operator, "deploy").want(t, 1, "the workers cannot get a new image: ", "next: an admin can deploy this image")

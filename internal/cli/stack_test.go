@@ -57,10 +57,11 @@ func TestStackSelect(t *testing.T) {
 	w.environ["DEVCTL_STACK"] = "local"
 	checked("local")
 	checked("alpha", "-s", "alpha")
-	delete(w.environ, "DEVCTL_STACK")
 
-	// A command to paste names the stack if it is not the selected one.
+	// A command to paste names the stack if it is not the selected one, or if the environment names another.
 	w.env.outputs = nil
+	w.run("outputs", "-s", "alpha").want(t, 1, "next: devctl -s alpha up\n")
+	delete(w.environ, "DEVCTL_STACK")
 	w.run("outputs").want(t, 1, `stack "alpha" is not up`+"\nnext: devctl up\n")
 	w.run("outputs", "-s", "local").want(t, 1, "next: devctl -s local up\n")
 	if out := w.run("stack", "ls").want(t, 0).out; !strings.Contains(out, "alpha *") || strings.Contains(out, "local *") {

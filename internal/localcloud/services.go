@@ -84,6 +84,18 @@ func (c *Cloud) ImagePorts(ctx context.Context, ref string) (ports []int, err er
 	return slices.Compact(ports), err
 }
 
+// ImageEntrypoint returns the entrypoint of an image on this machine.
+func (c *Cloud) ImageEntrypoint(ctx context.Context, ref string) (entrypoint []string, err error) {
+	err = c.call(ctx, fmt.Sprintf("read the entrypoint of image %q", ref), func(ctx context.Context) error {
+		found, err := c.docker.ImageInspect(ctx, ref)
+		if err == nil && found.Config != nil {
+			entrypoint = found.Config.Entrypoint
+		}
+		return err
+	})
+	return entrypoint, err
+}
+
 // Pull downloads an image. login is USER:PASSWORD. Without it, Docker's own program pulls, because it has the logins of its user.
 func (c *Cloud) Pull(ctx context.Context, ref, login string) error {
 	action := fmt.Sprintf("pull image %q", ref)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"devctl/internal/api"
@@ -46,6 +47,10 @@ func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, se
 			err = s.restoreStored(ctx, info.Name, timeout)
 		default:
 			err = s.send(limited, dir, info.Cluster())
+		}
+		if next := (*NextError)(nil); errors.As(err, &next) && len(servers) > 0 { // the controllers only restore the cluster
+			next.Next += "; when the Redis Cluster has its keys, %s restores the Redis servers"
+			next.Commands = append(next.Commands, "backup restore "+info.Name+" --server "+strings.Join(servers, " --server "))
 		}
 		if err != nil {
 			return 0, err

@@ -43,8 +43,10 @@ type store struct {
 	provided       int
 }
 
-func (*store) Close() error                                      { return nil }
-func (*store) ImageID(context.Context, string) (string, error)   { return "sha256:0123456789abcdef", nil }
+func (*store) Close() error                                              { return nil }
+func (*store) ImageID(context.Context, string) (string, error)           { return "sha256:0123456789abcdef", nil }
+func (*store) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
+
 func (*store) ImagePorts(context.Context, string) ([]int, error) { return nil, nil }
 func (s *store) ProvideServices(context.Context, string, *images.Set, []images.Service, []string, func(string)) error {
 	s.provided++

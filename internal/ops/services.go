@@ -38,6 +38,8 @@ type ImageStore interface {
 	ImageID(ctx context.Context, ref string) (string, error)
 	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
 	ImagePorts(ctx context.Context, ref string) ([]int, error)
+	// ImageEntrypoint returns the entrypoint of an image on this machine.
+	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
 	// Pull downloads an image. login is USER:PASSWORD, or empty for the logins of Docker's user.
 	Pull(ctx context.Context, ref, login string) error
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
@@ -161,6 +163,9 @@ func (d Deploy) provide(ctx context.Context, now api.Assigned, vault *compose.Va
 			return true, store.MakeImage(ctx, image, log)
 		})
 	}
+	if err == nil {
+		err = checkWatchers(ctx, store, services, sources, log)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -184,13 +189,32 @@ func (d Deploy) provide(ctx context.Context, now api.Assigned, vault *compose.Va
 	if spec.Provider == stacks.ProviderLocal {
 		return services, sources, store.ProvideServices(ctx, spec.Stack, d.Images, wanted, used, log)
 	}
-	for _, s := range services {
-		if old := now.Deployment.Service(s.Name); old != nil && old.Archive != s.Archive { // the access key may be new
-			used = slices.DeleteFunc(used, func(ref string) bool { return ref == s.Image })
+	// An operator may have no rights in the bucket. An admin checks all images: one may be deleted, or have an old signature.
+	if vault.Hash != nil {
+		wanted = slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(used, s.Ref) })
+	}
+	return services, sources, d.upload(ctx, store, wanted, log)
+}
+
+// checkWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.
+func checkWatchers(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, log func(string)) error {
+	for i, s := range services {
+		if s.Trigger == nil || len(s.Trigger.Watches) == 0 || len(s.Command)+len(s.Entrypoint) > 0 {
+			continue
+		}
+		if err := store.MakeImage(ctx, sources[i], log); err != nil {
+			return err
+		}
+		entrypoint, err := store.ImageEntrypoint(ctx, cmp.Or(sources[i].From, sources[i].Ref))
+		if err != nil {
+			return err
+		}
+		if len(entrypoint) == 0 {
+			return WithNext(fmt.Errorf("deploy service %s: it watches others, but has no program for the arguments of an event", s.Name),
+				"give the service a command, or its image an ENTRYPOINT; then %s", "deploy")
 		}
 	}
-	missing := slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(used, s.Ref) })
-	return services, sources, d.upload(ctx, store, missing, log)
+	return nil
 }
 
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
