@@ -1,4 +1,4 @@
-# A guestbook: a web app with its database, a task for the night, and alerts. The README of devctl explains how to run it.
+# A guestbook: a web app with its database, a nightly task, and alerts. The README of devctl explains how to run it.
 services:
   web:
     build: .
