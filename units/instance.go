@@ -77,13 +77,24 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 		unit.Yield = Command{api.Daemon, "drain", "%N"}
 	}
 	if s.Health != nil {
-		// podman's own checks may be far apart, and each failure of them counts. systemd waits for this command even if the
-		// container has ended.
-		unit.StartPost = Command{"/bin/sh", "-c", `'until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done'`, "sh",
-			"timeout", fmt.Sprint(s.Health.Timeout.Seconds()), Podman, "exec", "%N"}
-		unit.StartPost = append(unit.StartPost, quotedAll(s.Health.Command)...)
+		unit = checked(unit, *s.Health)
 	}
 	return unit.Unit(name)
+}
+
+// checked lets a unit become active when its health check first succeeds. These early failures do not count.
+//
+// It also starts a timer for podman's checks, whose failures count. podman's own timer would run one more check at once.
+func checked(s Service, h api.HealthCheck) Service {
+	const timer = "health-${INVOCATION_ID}"
+	repeat := fmt.Sprintf("systemd-run --quiet --collect --unit=%s --on-active=%[2]dms --on-unit-inactive=%[2]dms "+
+		"--timer-property=AccuracySec=1s --property=LogLevelMax=notice %[3]s healthcheck run %%N", timer, h.Interval.Milliseconds(), Podman)
+	// systemd waits for this command even if the container has ended.
+	wait := `until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done`
+	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + repeat + "; " + wait + "'", "sh", "timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N"},
+		quotedAll(h.Command)...)
+	s.Mend = Command{"/usr/bin/systemctl", "stop", "--no-block", timer + ".timer"}
+	return s
 }
 
 // FenceTimeout is how long a singleton may run without a proof that it is still assigned to its node.
@@ -244,7 +255,7 @@ func healthOptions(h *api.HealthCheck) []string {
 		command = "CMD " + h.Command[0]
 	}
 	return []string{
-		"--health-cmd=" + command, "--health-interval=" + h.Interval.String(), "--health-timeout=" + h.Timeout.String(),
+		"--health-cmd=" + command, "--health-interval=disable", "--health-timeout=" + h.Timeout.String(),
 		"--health-retries=" + strconv.Itoa(h.Retries), "--health-start-period=" + h.StartPeriod.String(),
 		"--health-on-failure=kill", // systemd starts another container
 	}
