@@ -13,6 +13,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/internal/api"
+
 	"devctl/internal/backoff"
 )
 
@@ -41,7 +43,7 @@ func (b *bench) crowd() (section, error) {
 			return s, err
 		}
 	}
-	load, err := b.idleLoad(`devctld agent|^haproxy|\[sentinel\]`)
+	load, _, err := b.idleLoad(`devctld agent|^haproxy|\[sentinel\]`)
 	if err != nil {
 		return s, err
 	}
@@ -74,20 +76,20 @@ func (b *bench) visit() error {
 	return c.Set(b.ctx, "key", "value", 0).Err()
 }
 
-// idleLoad returns how many percent of a core some processes of all nodes use, after they have come to rest. pattern matches their
-// command lines.
-func (b *bench) idleLoad(pattern string) (float64, error) {
+// idleLoad returns how many percent of a core some processes use on all nodes and on the workers, after they have come to rest.
+// pattern matches their command lines.
+func (b *bench) idleLoad(pattern string) (all, ofWorkers float64, err error) {
 	st, err := b.status()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	script := fmt.Sprintf(`pids=$(pgrep -f '%s')
 ticks() { for p in $pids; do cat /proc/$p/stat; done 2>/dev/null | awk '{sum += $14 + $15} END {print sum + 0}'; }
 sleep %[2]v; before=$(ticks); sleep %[2]v; echo $(($(ticks) - before))`, pattern, quietTime.Seconds())
 	ticks := make([]float64, len(st.Nodes)) // of 10 ms
-	var all errgroup.Group
+	var nodes errgroup.Group
 	for i, n := range st.Nodes {
-		all.Go(func() error {
+		nodes.Go(func() error {
 			out, err := b.onNode(n.Name, script)
 			if err == nil {
 				_, err = fmt.Sscan(out, &ticks[i])
@@ -95,8 +97,13 @@ sleep %[2]v; before=$(ticks); sleep %[2]v; echo $(($(ticks) - before))`, pattern
 			return err
 		})
 	}
-	err = all.Wait()
-	return mean(ticks) * float64(len(ticks)) / quietTime.Seconds(), err
+	err = nodes.Wait()
+	for i, n := range st.Nodes {
+		if all += ticks[i] / quietTime.Seconds(); n.Role == api.RoleWorker {
+			ofWorkers += ticks[i] / quietTime.Seconds()
+		}
+	}
+	return all, ofWorkers, err
 }
 
 // busy counts the failovers of servers that have no fault.
