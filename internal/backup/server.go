@@ -23,7 +23,6 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 	if err := os.Remove(socket); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a killed process
 		return err
 	}
-	_ = dir.Prune(rule, "") // a new rule frees a full disk; the next backup reports an error
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		return err
@@ -61,6 +60,9 @@ func (s server) write(w http.ResponseWriter, r *http.Request) error {
 	shard, err := strconv.Atoi(r.PathValue("shard"))
 	if err != nil {
 		return err
+	}
+	if shard == 0 { // a stricter rule frees a full disk; finish reports an error
+		_ = s.dir.Prune(s.rule, "")
 	}
 	file, err := s.dir.Write(r.Context(), r.PathValue("name"), shard, r.Body)
 	if err != nil {

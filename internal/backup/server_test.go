@@ -1,7 +1,6 @@
 package backup_test
 
 import (
-	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -71,18 +70,12 @@ func TestServe(t *testing.T) {
 	if err := os.Chtimes(filepath.Join(string(dir), backup.InfoDir, first.Name+".json"), long, long); err != nil {
 		t.Fatal(err)
 	}
+	// The old one goes before the next one is complete, for which the disk may be too full.
+	if err := writing(next, strings.NewReader(noKeys)); err != nil || len(list(t, dir)) != 1 {
+		t.Errorf("after the start of a backup, there are %+v, %v", list(t, dir), err)
+	}
 	third := write(t, socket, noon.Add(time.Hour))
 	if diff := cmp.Diff([]backup.Info{second, third}, list(t, dir)); diff != "" {
 		t.Errorf("two hours after the first backup, there are (-want +got):\n%s", diff)
-	}
-
-	// A stricter rule needs no new backup, for which the disk may be too full.
-	ended, end := context.WithCancel(t.Context())
-	end()
-	if err := backup.Serve(ended, string(socket)+"2", dir, backup.Rule{Keep: 1}); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff([]backup.Info{second}, list(t, dir)); diff != "" {
-		t.Errorf("with a stricter rule, there are (-want +got):\n%s", diff)
 	}
 }

@@ -90,7 +90,8 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 			no("has an invalid %s", problem)
 		}
 		for _, v := range s.Volumes {
-			if ofServer.MatchString(v.Name) { // a server runs the commands in its files with all rights
+			// A server runs the commands in its files with all rights.
+			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !mounts(old.Volumes, v.Name)) {
 				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
 			}
 		}

@@ -16,7 +16,7 @@ func TestRefusals(t *testing.T) {
 	const usual = `{"name": "web", "image": "localhost/devctl-services/web:0123456789ab", "instances": 2, "ports": [{"target": 80, "published": 8080}]}`
 	now := api.Deployment{
 		Balancer: api.BalancerSpec{Port: 7010, StatsPort: 7020}, Page: &api.PageSpec{Port: 8000},
-		Services: []api.Service{{Name: "web", CapAdd: []string{"NET_ADMIN"}, Ports: []api.ServicePort{{Target: 80, Published: 8080}}}},
+		Services: []api.Service{{Name: "web", CapAdd: []string{"NET_ADMIN"}, Volumes: []api.Volume{{Name: "old_redis"}}, Ports: []api.ServicePort{{Target: 80, Published: 8080}}}},
 	}
 	cloud := now
 	cloud.Endpoint.Platform, cloud.Balancer.Shards = facts.AWS, 3
@@ -41,6 +41,7 @@ func TestRefusals(t *testing.T) {
 		{now, `{"image": "x:1\nExecStartPre=/bin/sh"}`, "invalid image"},
 		{now, `{"volumes": [{"name": "/etc", "target": "/host"}]}`, "invalid volume"},
 		{now, `{"volumes": [{"name": "data", "target": "/data:dev"}]}`, "invalid volume"},
+		{now, `{"volumes": [{"name": "old_redis", "target": "/data"}]}`, ""},
 		{now, `{"volumes": [{"name": "cache_redis-2", "target": "/data"}]}`, "named like that of a Redis server"},
 		{now, `{"files": [{"path": "/x:rw"}]}`, "invalid file"},
 		{now, `{"files": [{"path": "/x", "content": "${secret:redis-check}"}]}`, "invalid file"},
