@@ -204,7 +204,7 @@ func TestCheckServer(t *testing.T) {
 	t.Parallel()
 	s := wholeState()
 	s.volumes = map[string]string{"old_redis": "worker-1", "restored_redis": "worker-1"}
-	s.deployment.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "old_redis"}}}}
+	s.deployment.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "old_redis"}, {Name: "shop_redis-2"}}}}
 	for i := range s.nodes {
 		s.nodes[i].Memory = 1 << 30
 	}
@@ -223,6 +223,7 @@ func TestCheckServer(t *testing.T) {
 		{"cache", 1 << 20, "1048576 bytes are too little memory"},
 		{"cache", 2 << 30, "no worker has 2048 MiB free: worker-1 has 1024 MiB, worker-2 has 1024 MiB"},
 		{"old", 64 << 20, "a service of a Compose file uses the volume old_redis"},
+		{"shop", 64 << 20, "a service of a Compose file uses the volume shop_redis-2"},
 		{"restored", 64 << 20, ""},
 	} {
 		got := ""

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"devctl/internal/backoff"
 )
 
 // Group is a Redis server with replicas, as its Sentinels must know it.
@@ -233,8 +235,13 @@ func replicasOf(ctx context.Context, sentinels []string, password, name string) 
 
 // HandOver lets another copy of a server take over from its primary, and none of those that leave. Clients can write again when it
 // has done so, and no write is lost. It may take more than one call, because the Sentinels have to notice who leaves.
-func HandOver(ctx context.Context, sentinels []string, password, name, primary string, leaving []string) error {
+func HandOver(ctx context.Context, sentinels []string, password, name, primary string, staying, leaving []string) error {
 	creds := Manager(password)
+	// The Sentinels would also choose an old primary that has just returned, although it lacks the latest writes.
+	staying, err := caughtUp(ctx, creds, primary, staying)
+	if err != nil {
+		return fmt.Errorf("let another copy of %s take over: %w", name, err)
+	}
 	for _, address := range leaving {
 		if _, err := once(ctx, address, creds, command{"CONFIG", "SET", "replica-priority", "0"}); err != nil {
 			return fmt.Errorf("keep %s from taking over: %w", address, err)
@@ -243,17 +250,56 @@ func HandOver(ctx context.Context, sentinels []string, password, name, primary s
 	if _, err := once(ctx, primary, creds, command{"CLIENT", "PAUSE", "5000", "WRITE"}); err != nil {
 		return fmt.Errorf("pause the writes of %s: %w", name, err)
 	}
-	var err error
-	for _, address := range sentinels {
-		if address == "" {
-			continue
-		}
-		if err = failover(ctx, address, creds, name); err == nil {
-			return nil
+	if _, err = caughtUp(ctx, creds, primary, staying); err == nil {
+		for _, address := range sentinels {
+			if address == "" {
+				continue
+			}
+			if err = failover(ctx, address, creds, name); err == nil {
+				return nil
+			}
 		}
 	}
 	_, unpause := once(ctx, primary, creds, command{"CLIENT", "UNPAUSE"})
 	return errors.Join(fmt.Errorf("let another copy of %s take over: %w", name, err), unpause)
+}
+
+// catchUp is how long a replica has to get the latest writes of its primary.
+const catchUp = time.Second
+
+// caughtUp waits until the copies that respond have all writes that the primary has now, and returns them. It fails if one of them
+// does not follow the primary, or if none responds.
+func caughtUp(ctx context.Context, creds Credentials, primary string, copies []string) (ready []string, err error) {
+	replication := func(address string) (Fields, error) {
+		replies, err := once(ctx, address, creds, command{"INFO", "replication"})
+		if err != nil {
+			return nil, err
+		}
+		return parseInfo(replies[0]), nil
+	}
+	want, err := replication(primary)
+	if err != nil {
+		return nil, err
+	}
+	for _, address := range copies {
+		for begun := time.Now(); ; _ = backoff.Sleep(ctx, catchUp/50) {
+			has, err := replication(address)
+			if err != nil {
+				break
+			}
+			if has["master_link_status"] != "up" || has["master_replid"] != want["master_replid"] || time.Since(begun) > catchUp {
+				return nil, fmt.Errorf("%s is not in sync yet", address)
+			}
+			if has.Number("master_repl_offset") >= want.Number("master_repl_offset") {
+				ready = append(ready, address)
+				break
+			}
+		}
+	}
+	if len(ready) == 0 {
+		return nil, errors.New("no copy that stays responds")
+	}
+	return ready, nil
 }
 
 // failover asks a Sentinel for another primary. It also returns nil if the Sentinels replace it already.

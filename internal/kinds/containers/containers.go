@@ -36,6 +36,11 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 // obstacles returns the services whose memory or volumes no node of d has.
 func obstacles(d api.Deployment, current []api.Assignment) []string {
 	out := tooLarge(d, current)
+	for _, s := range d.Servers {
+		if volume := Borrowed(d.Services, s); volume != "" {
+			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))
+		}
+	}
 	all := slices.Clone(d.Services)
 	for _, s := range servers(d) {
 		for number := range s.Instances {

@@ -216,6 +216,19 @@ func sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, add
 	return out, addresses
 }
 
+// Borrowed returns a volume of the services that has the name of one of the server's copies, or "" if there is none. It would be
+// deleted with that copy.
+func Borrowed(services []api.Service, server api.RedisServer) string {
+	for _, s := range services {
+		for _, v := range s.Volumes {
+			if server.CopyOf(v.Name) > 0 {
+				return v.Name
+			}
+		}
+	}
+	return ""
+}
+
 // discards returns the units that delete the data of deleted servers and copies, after their instances have ended.
 func discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit

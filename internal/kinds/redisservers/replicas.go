@@ -55,10 +55,12 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 	moved := map[string]int{} // numbers of the new primaries, by the hash of the server's password
 	var news []api.Event
 	for _, one := range s.servers.All {
-		var leaving []string
+		var staying, leaving []string
 		for number, address := range copies[one.Service()] {
 			if number > 1+one.Replicas {
 				leaving = append(leaving, address)
+			} else {
+				staying = append(staying, address)
 			}
 			if address != primaries[one.Group] || number == one.Primary {
 				continue
@@ -69,7 +71,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			}
 		}
 		if primary := primaries[one.Group]; slices.Contains(leaving, primary) && s.hasSuccessor(one.RedisServer) {
-			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, leaving))
+			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
 		}
 	}
 	if len(moved) == 0 {

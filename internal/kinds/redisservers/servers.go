@@ -86,9 +86,9 @@ func (k *keeper) storeServer(ctx context.Context, s state, one *server, req api.
 // updateServer changes an existing server. What the request leaves out stays as it is stored, because another request may have
 // changed it meanwhile.
 func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api.RedisServerRequest) error {
-	if silent := s.silentHost(one.RedisServer); silent != "" && req.Memory > one.Memory {
+	if silent := s.silentHost(one.RedisServer); silent != "" && req.Memory != 0 && req.Memory != one.Memory {
 		return &api.Error{Status: http.StatusConflict, Hint: "Try again when `devctl status` lists it as ready.",
-			Message: fmt.Sprintf("Redis server %s has data on %s, which does not respond, so its free memory is unknown", one.Name, silent)}
+			Message: fmt.Sprintf("Redis server %s has data on %s, which does not respond, so its memory cannot change", one.Name, silent)}
 	}
 	return k.storeServer(ctx, s, one, req, func(all *List, one *server) error {
 		at := slices.IndexFunc(all.All, func(o server) bool { return o.Hash == one.Hash && !o.Deleted })
@@ -106,7 +106,7 @@ func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api
 // silentHost returns a node that has a copy of the server and does not respond, or "" if there is none.
 func (s state) silentHost(one api.RedisServer) string {
 	for _, a := range s.Assignments {
-		if _, live := s.Node(a.Node); a.Service == one.Service() && !live {
+		if _, live := s.Node(a.Node); a.Service == one.Service() && !a.Once() && !live {
 			return a.Node
 		}
 	}
@@ -263,7 +263,6 @@ func (s state) checkServer(req api.RedisServer) error {
 	no := func(status int, hint, format string, args ...any) error {
 		return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
 	}
-	volume := req.Service() // it may exist: somebody has restored a backup
 	switch {
 	case !serverName.MatchString(req.Name):
 		return no(http.StatusBadRequest, "", "%q is not a name for a Redis server: use up to 40 lowercase letters, digits and hyphens", req.Name)
@@ -277,9 +276,9 @@ func (s state) checkServer(req api.RedisServer) error {
 		return no(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
 	case strings.HasPrefix(s.Deployment.Endpoint.Address, "198.19."):
 		return no(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
-	case slices.ContainsFunc(s.Deployment.Services, func(o api.Service) bool {
-		return slices.ContainsFunc(o.Volumes, func(v api.Volume) bool { return v.Name == volume })
-	}):
+	}
+	// A volume that no service uses may exist: somebody has restored a backup.
+	if volume := containers.Borrowed(s.Deployment.Services, req); volume != "" {
 		return no(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
 	}
 	return nil

@@ -89,15 +89,38 @@ func TestUpdateServer(t *testing.T) {
 		t.Errorf("one of the changes is lost: %+v", one)
 	}
 	s.Assignments = []api.Assignment{{Node: "worker-1", Service: one.Service(), Instance: &api.Instance{Number: 1}}}
-	if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: 1 << 40}); err == nil || !strings.Contains(err.Error(), "worker-1, which does not respond") {
-		t.Errorf("more memory on a silent node: %v", err)
+	for _, memory := range []int64{1 << 40, 8 << 20} {
+		if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: memory}); err == nil || !strings.Contains(err.Error(), "worker-1, which does not respond") {
+			t.Errorf("%d bytes on a silent node: %v", memory, err)
+		}
 	}
 	if s.hasSuccessor(one.RedisServer) {
 		t.Error("a copy on a silent node counts as a successor")
 	}
+	s.Assignments[0].Instance.Run = -1 // only the data of a removed copy is left there
 	d.Sizes["worker-1"] = 1 << 20
 	if err := k.updateServer(t.Context(), s, &one, api.RedisServerRequest{Memory: 8 << 20}); err != nil {
 		t.Errorf("less memory on a full node: %v", err)
+	}
+}
+
+// TestDataOnRemovedNode checks that a deletion does not wait for a node that has left the stack.
+func TestDataOnRemovedNode(t *testing.T) {
+	t.Parallel()
+	d := api.Deployment{Nodes: []api.Identity{{Name: "worker-1"}}}
+	s := state{State: kind.State{
+		Deployment: &d, Target: func() api.Deployment { return d },
+		Volumes: map[string]string{"a_redis": "worker-2", "a_redis-2": "worker-2", "b_redis": "worker-1", "b_redis-2": "worker-2"},
+	}}
+	s.servers.All = []server{{RedisServer: api.RedisServer{Name: "a"}}, {RedisServer: api.RedisServer{Name: "b", Replicas: 1, Deleted: true}}}
+	s.servers.All[0].Manager, s.servers.All[1].Manager = "hash", "hash"
+	var forgotten []string
+	l := kind.Leader{Now: time.Now, ForgetVolume: func(_ context.Context, name string) error {
+		forgotten = append(forgotten, name)
+		return nil
+	}}
+	if err := keepServers(t.Context(), l, &s); err != nil || strings.Join(forgotten, " ") != "a_redis-2 b_redis-2" {
+		t.Errorf("it forgets %v: %v", forgotten, err)
 	}
 }
 
