@@ -268,7 +268,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			reload = reload || (had || live[t.Unit].Known) && (o.Hash == "" || text != r.desired[t.Unit].Text)
 			// Own the unit before its first file exists. If it is unassigned during the installation, its files must be found
 			// again.
-			begin[t.Unit], o.Renews = r.way(r.desired[t.Unit], o, text)
+			begin[t.Unit], o.Renews = r.way(r.desired[t.Unit], o, text, live[t.Unit])
 			o.Hash, o.Files = "", union(o.Files, paths(r.files[t.Unit]))
 			owned[t.Unit], installs = o, append(installs, t.Unit)
 		}
@@ -298,9 +298,9 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 	}
 }
 
-// way returns how a unit gets its new files. It restarts only if it has to. o is what the agent created for the unit before, and text
-// is its unit file on disk. renews is set if the unit gets the files while it runs.
-func (r *reconciler) way(a api.Assignment, o applied, text string) (begin func(context.Context, string) error, renews bool) {
+// way returns how a unit gets its new files. It restarts only if it has to. The agent created o for the unit before, and text
+// is its unit file on disk. The result renews is set if the unit gets the files while it runs.
+func (r *reconciler) way(a api.Assignment, o applied, text string, now unitState) (begin func(context.Context, string) error, renews bool) {
 	if o.Hash != "" || o.Renews {
 		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
 		if i >= 0 {
@@ -312,6 +312,9 @@ func (r *reconciler) way(a api.Assignment, o applied, text string) (begin func(c
 	}
 	if o.Hash != "" && a.Reloads && r.allFiles(a, o, func(f api.File, before string) bool { return f.Live || f.Content == before }) {
 		return r.systemd.start, false // it sees the changes at once
+	}
+	if now.Active == "activating" { // it may have read its old files, and systemd would drop a reload
+		return r.systemd.restart, false
 	}
 	if o.Hash != "" && (a.Reloads || o.Hash == a.Hash) { // only files have changed, or only secrets in them
 		return r.systemd.refresh, false

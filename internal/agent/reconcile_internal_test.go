@@ -185,6 +185,9 @@ func TestReload(t *testing.T) {
 	b.expect("new", "enable redis-1.service", "restart redis-1.service")
 	b.assign(with("h2", "[Unit]\n", "two"))
 	b.expect("another file", "enable redis-1.service", "refresh redis-1.service")
+	b.systemd.state["redis-1.service"] = unitState{Active: "activating", Sub: "start"}
+	b.assign(with("h2b", "[Unit]\n", "too early"))
+	b.expect("another file while it starts", "enable redis-1.service", "restart redis-1.service")
 	b.assign(with("h3", "[Service]\n", "three"))
 	b.expect("another unit file", "reload", "enable redis-1.service", "restart redis-1.service")
 	if got := b.read("services", "redis-1.service", "redis.conf"); got != "three" {

@@ -29,6 +29,9 @@ func runEndpoint(ctx context.Context, get getter, log *slog.Logger) error {
 	if keeper.Address == "" {
 		return fmt.Errorf("%s is missing: %s must set the address", endpoint.KeyAddress, endpoint.EnvFile)
 	}
+	if err := endpoint.Report(keeper.File, ""); err != nil { // a process that was killed has left it
+		return err
+	}
 	if keeper.Cloud, err = addressOf(ctx, n, get, log); err != nil {
 		return err
 	}

@@ -19,9 +19,10 @@ const (
 
 const (
 	backend = "redis" // name of the only backend
-	// slots is how many servers the backend has, named redis1 and so on. Each shard has two, because a dead primary and its
-	// successor may both be known for some seconds: shard 1 has the first one and the one after api.MaxShards.
-	slots = 2 * api.MaxShards
+	// SlotsPerShard is two, because a dead primary and its successor may both be known for some seconds.
+	SlotsPerShard = 2
+	// slots is how many servers the backend has, named redis1 and so on. Shard 1 has the first one and the one after api.MaxShards.
+	slots = SlotsPerShard * api.MaxShards
 )
 
 // certificate is the file with the certificate for clients and its key.
@@ -32,7 +33,7 @@ const certificate = api.ServicesDir + "/haproxy.service/endpoint.pem"
 // servers at run time.
 func Files(spec api.BalancerSpec, _ api.Identity) []api.File {
 	files := []api.File{{
-		Path:    path.Join(api.ServicesDir, "haproxy.service", "haproxy.cfg"),
+		Path:    path.Join(api.ServicesDir, UnitName, "haproxy.cfg"),
 		Mode:    0o400,
 		Content: withID(config(spec)),
 	}}

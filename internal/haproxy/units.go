@@ -11,15 +11,17 @@ import (
 // Socket is the socket of the runtime API on load balancers.
 const Socket = "/run/devctl/haproxy/admin.sock"
 
+// UnitName is the name of the unit that Unit returns.
+const UnitName = "haproxy.service"
+
 // Unit returns the unit of the load balancer on a worker. Its haproxy.cfg is in api.ServicesDir, its runtime API at
 // Socket. A reload starts new workers and drops no connections.
 func Unit(image string) units.Unit {
-	const name = "haproxy.service"
 	sockets := path.Dir(Socket)
-	s := container(name, image, sockets)
+	s := container(UnitName, image, sockets)
 	s.Description = "HAProxy in front of the Redis primaries"
 	s.Directory = strings.TrimPrefix(sockets, "/run/") // on a tmpfs, so a reboot deletes it
-	return s.Unit(name)
+	return s.Unit(UnitName)
 }
 
 // ServicesUnit returns the unit of the HAProxy in front of the services from Compose files. It runs on every worker, and

@@ -33,6 +33,7 @@ func TestFaults(t *testing.T) {
 		short  string // if set, only `make soak` causes the fault, and this is its short form
 	}{
 		{"HAProxy hangs on the holder of the virtual IP", hangBalancer, ""},
+		{"HAProxy misses a reload", missReload, ""},
 		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
 		{"the other worker is removed", removing(otherWorker), ""},
 		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},
@@ -121,6 +122,23 @@ func hangBalancer(t *testing.T, s *stack, before api.Status) string {
 	})
 	signal("CONT")
 	s.healthy(t, 8, time.Now())
+	return ""
+}
+
+// missReload changes HAProxy's file without a reload, and changes it back. The status shows which file HAProxy has loaded.
+func missReload(t *testing.T, s *stack, before api.Status) string {
+	worker := node(t, before, otherWorker(before))
+	edit := func(script string) {
+		docker(t, "exec", worker.ID, "sed", "-i", script, api.ServicesDir+"/haproxy.service/haproxy.cfg")
+	}
+	edit("s/ description / description other/")
+	poll.Until(t, "HAProxy has loaded the other file", func() error {
+		if problems := s.status(t).Problems; !slices.Contains(problems, "HAProxy on "+worker.Name+" has not loaded its new configuration yet") {
+			return fmt.Errorf("the problems are %q", problems)
+		}
+		return nil
+	})
+	edit("s/ description other/ description /")
 	return ""
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"devctl/internal/endpoint"
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/units"
 )
 
 // attend keeps the servers of the node's HAProxy in line with the node records, and checks whether the node holds the
@@ -37,6 +39,13 @@ func attend(ctx context.Context, n kind.Node) error {
 		}
 	}
 }
+
+const (
+	// maxSilence is how long the node records count after etcd has last sent any.
+	maxSilence = 10 * time.Second
+	// reloadPatience is how long HAProxy has to load a new configuration. It ignores a reload while it is busy with another one.
+	reloadPatience = 10 * time.Second
+)
 
 // worker is a node that may run HAProxy.
 type worker struct {
@@ -104,6 +113,7 @@ func (w *worker) follow(ctx context.Context) error {
 		)
 		var failing bool
 		written := "nothing yet"
+		current := time.Now() // when HAProxy last had the configuration that is on the disk, or was asked to load it
 		for {
 			// Do this even if no record has changed: HAProxy may have restarted.
 			tick.Reset(w.Pace())
@@ -121,7 +131,11 @@ func (w *worker) follow(ctx context.Context) error {
 				if p == nil {
 					p = claimed(nodes)
 				}
-				want = servers(*p, nodes, want)
+				fresh := nodes
+				if time.Since(heard) > maxSilence {
+					fresh = nil
+				}
+				want = servers(*p, fresh, want)
 				holding := holders(*p, nodes)
 				now.unheld = len(holding) == 0
 				holder = other(holding, w.Name)
@@ -147,6 +161,12 @@ func (w *worker) follow(ctx context.Context) error {
 			}
 			failing = err != nil
 			w.report(now)
+			if failing || !behind(lb) {
+				current = time.Now()
+			} else if time.Since(current) > reloadPatience {
+				current = time.Now()
+				w.Log.Warn("HAProxy has missed its new configuration, reloading it", "error", w.Reload(gctx, haproxy.UnitName))
+			}
 		}
 	})
 	return g.Wait()
@@ -180,8 +200,8 @@ func claimed(nodes []api.NodeRecord) *api.Placement {
 	return p
 }
 
-// servers returns the members that their own nodes report as primaries with slots. Without any, it returns the known
-// servers: an empty backend would only make things worse, and HAProxy itself checks which servers live.
+// servers returns the members that their own nodes report as primaries with slots. A shard without such a report may still have a
+// primary. It keeps its known server, and gets another member that may take over. HAProxy itself checks which one is the primary.
 func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) []netip.AddrPort {
 	var out []netip.AddrPort
 	for _, m := range p.Redis {
@@ -190,10 +210,27 @@ func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) []
 			out = append(out, m.Address)
 		}
 	}
-	if len(out) == 0 {
-		return known
+	reported := slices.Clone(out)
+	members := slices.Clone(known)
+	for _, m := range p.Redis {
+		members = append(members, m.Address)
+	}
+	for _, m := range members {
+		if ofShard(reported, m) == 0 && ofShard(known, m) > 0 && ofShard(out, m) < haproxy.SlotsPerShard && !slices.Contains(out, m) {
+			out = append(out, m)
+		}
 	}
 	return out
+}
+
+// ofShard counts the servers that belong to the same shard as a member.
+func ofShard(servers []netip.AddrPort, member netip.AddrPort) (n int) {
+	for _, s := range servers {
+		if s.Port() == member.Port() {
+			n++
+		}
+	}
+	return n
 }
 
 // holders returns the load balancers that report that they have the endpoint's address.
@@ -240,4 +277,10 @@ func hasAddress(address string) bool {
 		}
 	}
 	return false
+}
+
+// behind reports whether the load balancer of this node runs another configuration than the one in its file.
+func behind(lb api.LoadBalancer) bool {
+	text, err := os.ReadFile(units.Config(haproxy.UnitName, "haproxy.cfg"))
+	return err == nil && lb.Config != "" && lb.Config != haproxy.ConfigID(string(text))
 }

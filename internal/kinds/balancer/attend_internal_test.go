@@ -39,7 +39,6 @@ func TestServers(t *testing.T) {
 		member("data-1", 2, "198.18.0.101:7102"), member("data-2", 2, "198.18.0.102:7102"),
 	}}
 	honest := []api.NodeRecord{node("data-1", "198.18.0.101", leads(1), follows), node("data-2", "198.18.0.102", leads(2))}
-	known := addresses("198.18.0.109:7101")
 	const command = "198.18.0.21 port 1\nset server redis/redis1 addr 198.18.0.21 port 7101"
 	for _, tc := range []struct {
 		name  string
@@ -50,28 +49,45 @@ func TestServers(t *testing.T) {
 	}{
 		{"primaries and replicas", honest, addresses("198.18.0.101:7101", "198.18.0.102:7102"), nil},
 		{"after a failover", []api.NodeRecord{node("data-1", "198.18.0.101", leads(1), leads(2))}, addresses("198.18.0.101:7101", "198.18.0.101:7102"), nil},
-		{"without slots", []api.NodeRecord{node("data-1", "198.18.0.101", api.RedisInstance{Shard: 1, Role: "primary"})}, known, nil},
-		{"every record has vanished", nil, known, nil},
-		{"no instance answers", []api.NodeRecord{node("data-1", "198.18.0.101")}, known, nil},
+		{"without slots", []api.NodeRecord{node("data-1", "198.18.0.101", api.RedisInstance{Shard: 1, Role: "primary"})}, nil, nil},
+		{"every record has vanished", nil, nil, nil},
+		{"no instance answers", []api.NodeRecord{node("data-1", "198.18.0.101")}, nil, nil},
 		{"a worker claims to be a primary", append(honest[:2:2], node("worker-1", "198.18.0.21", leads(1), leads(3))), addresses("198.18.0.101:7101", "198.18.0.102:7102"), nil},
 		{"a data node claims a shard that it does not have", []api.NodeRecord{node("data-2", "198.18.0.102", leads(2), leads(3))},
 			addresses("198.18.0.102:7102"), addresses("198.18.0.102:7102", "198.18.0.102:7103")},
 		{"a data node claims another address", []api.NodeRecord{node("data-1", "198.18.0.21", leads(1))}, addresses("198.18.0.101:7101"), addresses("198.18.0.21:7101")},
-		{"commands instead of an address", []api.NodeRecord{node("data-1", command, leads(1))}, addresses("198.18.0.101:7101"), known},
-		{"commands in an IPv6 zone", []api.NodeRecord{node("data-1", "fe80::1%"+command, leads(1))}, addresses("198.18.0.101:7101"), known},
+		{"commands instead of an address", []api.NodeRecord{node("data-1", command, leads(1))}, addresses("198.18.0.101:7101"), []netip.AddrPort{}},
+		{"commands in an IPv6 zone", []api.NodeRecord{node("data-1", "fe80::1%"+command, leads(1))}, addresses("198.18.0.101:7101"), []netip.AddrPort{}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			if d := cmp.Diff(tc.want, servers(placed, tc.nodes, known), byValue); d != "" {
+			if d := cmp.Diff(tc.want, servers(placed, tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
 				t.Errorf("servers (-want +got):\n%s", d)
 			}
 			if tc.claimed == nil {
 				tc.claimed = tc.want
 			}
-			if d := cmp.Diff(tc.claimed, servers(*claimed(tc.nodes), tc.nodes, known), byValue); d != "" {
+			if d := cmp.Diff(tc.claimed, servers(*claimed(tc.nodes), tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
 				t.Errorf("servers with older controllers (-want +got):\n%s", d)
 			}
 		})
+	}
+
+	known := addresses("198.18.0.101:7101", "198.18.0.102:7102")
+	for name, tc := range map[string]struct {
+		nodes []api.NodeRecord
+		want  []netip.AddrPort
+	}{
+		"the agent of a primary is silent": {honest[1:], addresses("198.18.0.102:7102", "198.18.0.101:7101", "198.18.0.102:7101")},
+		"a replica has taken over":         {[]api.NodeRecord{node("data-2", "", leads(1), leads(2))}, addresses("198.18.0.102:7101", "198.18.0.102:7102")},
+		"etcd is silent":                   {nil, addresses("198.18.0.101:7101", "198.18.0.102:7102", "198.18.0.102:7101", "198.18.0.101:7102")},
+	} {
+		if d := cmp.Diff(tc.want, servers(placed, tc.nodes, known), byValue); d != "" {
+			t.Errorf("%s (-want +got):\n%s", name, d)
+		}
+	}
+	if d := cmp.Diff(known, servers(*claimed(nil), nil, known), byValue); d != "" {
+		t.Errorf("without records and with older controllers (-want +got):\n%s", d)
 	}
 }
 

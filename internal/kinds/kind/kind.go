@@ -144,6 +144,8 @@ type Node struct {
 	// placement is nil if the controllers are older.
 	Records   func(ctx context.Context, changed func([]api.NodeRecord)) error
 	Placement func(ctx context.Context, changed func(*api.Placement)) error
+	// Reload lets a unit read its files again.
+	Reload func(ctx context.Context, unit string) error
 	// Pace returns the time until the next check.
 	Pace func() time.Duration
 	// Report replaces the last report.
