@@ -76,7 +76,7 @@ func (d Dir) prepare(name string) error {
 	if err := d.unused(name); err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(string(d), name)); err == nil {
+	if d.started(name) {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Join(string(d), InfoDir), 0o700); err != nil {
@@ -92,6 +92,12 @@ func (d Dir) prepare(name string) error {
 		return fmt.Errorf("create the folder of a backup: %w", err)
 	}
 	return nil
+}
+
+// started reports whether a backup has its folder.
+func (d Dir) started(name string) bool {
+	_, err := os.Stat(filepath.Join(string(d), name))
+	return err == nil
 }
 
 // clean removes every folder without a description.

@@ -61,7 +61,7 @@ func (s server) write(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if shard == 0 { // a stricter rule frees a full disk; finish reports an error
+	if !s.dir.started(r.PathValue("name")) { // a stricter rule frees a full disk; finish reports an error
 		_ = s.dir.Prune(s.rule, "")
 	}
 	file, err := s.dir.Write(r.Context(), r.PathValue("name"), shard, r.Body)

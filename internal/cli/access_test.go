@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,7 +31,7 @@ func TestAccess(t *testing.T) {
 	}
 
 	alice := newWorld(t) // she has neither a project nor a state
-	if err := os.RemoveAll(alice.dir); err != nil {
+	if err := errors.Join(os.RemoveAll(alice.dir), os.Mkdir(alice.dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	alice.cluster.statuses = []api.Status{testStatus()}

@@ -124,12 +124,12 @@ func (d *deps) bind(cmd *cobra.Command) error {
 	if err := bindEnvironment(cmd, d.getenv); err != nil {
 		return err
 	}
-	if d.global.access != "" {
-		return d.bindAccess(cmd)
-	}
 	// Otherwise, the search for a project would find the one of a parent folder, or the built-in one.
 	if _, err := os.Stat(d.global.dir); err != nil && d.running != "devctl stack init" {
 		return usagef(cmd, "--project-dir needs a folder that exists: %w", err)
+	}
+	if d.global.access != "" {
+		return d.bindAccess(cmd)
 	}
 	home, err := dataDir(d.getenv)
 	if err != nil {

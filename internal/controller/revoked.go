@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -59,6 +60,17 @@ func (all revocations) lockedOut(id api.Identity) string {
 		}
 	}
 	return ""
+}
+
+// withAliases also locks out the other names under which revoked workers have joined. One may have joined during its revocation.
+func (all revocations) withAliases(joined map[string]string) revocations {
+	out := maps.Clone(all)
+	for name, address := range joined {
+		if all.lockedOut(api.Identity{Address: address}) != "" {
+			out[name] = revocation{Out: true}
+		}
+	}
+	return out
 }
 
 // revokeNode ends all certificates of a node. Unless they are to be renewed, the node may not join again.

@@ -127,3 +127,12 @@ func TestRevokedElasticWorker(t *testing.T) {
 		t.Errorf("it joins again: %d %s", got.status, got.body)
 	}
 }
+
+// TestAliasOfRevokedWorker has a worker that joined under another name while it was revoked.
+func TestAliasOfRevokedWorker(t *testing.T) {
+	t.Parallel()
+	all := revocations{"worker-a": {Count: 1, Out: true, Address: "198.18.0.21"}}.withAliases(map[string]string{"worker-b": "198.18.0.21", "worker-c": "198.18.0.22"})
+	if !all.ends("worker-b") || all.ends("worker-c") {
+		t.Errorf("the revocations are %+v", all)
+	}
+}

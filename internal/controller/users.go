@@ -84,10 +84,11 @@ func (l *leader) keepUsersOnce(ctx context.Context, absences map[string]int) err
 	if err != nil {
 		return err
 	}
-	if err := l.endRevoked(ctx, s.revoked, users.Users); err != nil {
+	revoked := s.revoked.withAliases(s.joined)
+	if err := l.endRevoked(ctx, revoked, users.Users); err != nil {
 		return err
 	}
-	users.Users = slices.DeleteFunc(users.Users, s.revoked.ends)
+	users.Users = slices.DeleteFunc(users.Users, revoked.ends)
 	absent := s.absent(users.Users)
 	for _, name := range longGone(absent, absences, usersGrace) {
 		if err := l.removeNodeUser(ctx, name); err != nil {
