@@ -158,7 +158,7 @@ ip route add fd00:1::/64 via fd00:2::1`)
 		{"free", free, "app-free-1.service", Instance(free, 1, "198.18.0.21", nil).Text},
 		{"some", some, unit.Name, unit.Text},
 		{"shell", some, unit.Name, strings.Join(Once(some, unit.Name, 7, true, nil), " ")},
-		{"none", none, RunName("none", "1"), Run(none, 2).Text}, // each run has the same address, or the table would grow
+		{"none", none, RunName("none", "1"), Run(none, 2, false).Text}, // each run has the same address, or the table would grow
 	} {
 		mac := ""
 		if option := macOption.FindStringSubmatch(container.Podman); option != nil {

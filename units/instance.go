@@ -35,7 +35,7 @@ func InstanceName(s api.Service, number int) string {
 	if s.StartFirst {
 		s.Instances, s.DependsOn, s.Patience = 0, nil, 0 // they change no instance
 		text, _ := json.Marshal(s)                       // it is plain data
-		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
+		version = fmt.Sprintf("-%.3x", sha256.Sum256(append(text, Slice(s.Name)...)))
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
 }
@@ -131,7 +131,9 @@ func RunName(service, number string) string {
 
 // Run returns the unit of a service that runs once. It is active when the program has ended with 0, and failed when it has
 // used all attempts. After a restart of the node, a finished program does not run again.
-func Run(s api.Service, number int64) Unit {
+//
+// With hold, the unit runs no program. It waits a minute for the command of Held, and then until that has ended.
+func Run(s api.Service, number int64, hold bool) Unit {
 	name := RunName(s.Name, strconv.FormatInt(number, 10))
 	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", "--hostname=" + s.Name, "--stop-timeout=" + strconv.Itoa(s.StopGrace)}
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(nil)...))...)
@@ -145,9 +147,28 @@ func Run(s api.Service, number int64) Unit {
 	unit.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + loadFirewall(s, name) + "'"}
 	unit.Start = append(Command{"/bin/sh", "-c", `'[ -s "$$0" ] || { "$$@" && echo ended >"$$0"; }'`, Config(name, EndedFile)},
 		podmanRun(options, s.Image, quotedAll(s.Command))...)
+	if hold {
+		unit.StartTimeout = "infinity"
+		unit.Start = Command{"/bin/sh", "-c", `'for i in $$(seq 300); do [ -s "$$0" ] || sleep 0.2; done; flock "$$0" true'`, Config(name, EndedFile)}
+	}
 	unit.hardening = limits(s)
 	unit.wants = append(unit.wants, prerequisites(s)...)
 	return unit.Unit(name)
+}
+
+// Held returns a command that runs argv while the unit of a run holds its files. It waits up to ten minutes for the unit, which may
+// have to download its image.
+func Held(unit string, argv []string) []string {
+	const script = `for i in $(seq 3000); do
+	case $(systemctl show --property=SubState --value "$0") in
+	start) exec "$@" ;;
+	failed | exited) break ;;
+	esac
+	sleep 0.2
+done
+echo "$0 did not start" >&2; exit 125`
+	ended := Config(unit, EndedFile)
+	return append([]string{"/bin/sh", "-c", script, unit, "flock", "--close", ended, "/bin/sh", "-c", `echo begun >"$0"; exec "$@"`, ended}, argv...)
 }
 
 // DiscardName returns the name of the unit that Discard returns.
@@ -170,10 +191,19 @@ func Discard(volume, user, disk string) Unit {
 	return unit.Unit(DiscardName(volume))
 }
 
-// limits returns how much memory and processor time a container of a service may use. All share one slice, so devctl's own
+// limits returns how much memory and processor time a container of a service may use. All are in app.slice, so devctl's own
 // services get half of a busy node's processors, however many instances it has.
 func limits(s api.Service) []setting {
-	return append([]setting{{"OOMScoreAdjust", oomScore}, {"Slice", "app.slice"}}, quotas(s)...)
+	slice := "app.slice"
+	if s.StartFirst || s.Trigger != nil {
+		slice = Slice(s.Name)
+	}
+	return append([]setting{{"OOMScoreAdjust", oomScore}, {"Slice", slice}}, quotas(s)...)
+}
+
+// Slice returns the slice of a service whose units get new names. journalctl can follow it, and then also shows later units.
+func Slice(service string) string {
+	return "app-" + strings.ReplaceAll(service, "-", "_") + ".slice" // a hyphen would begin another level
 }
 
 // oomScore lets devctl's own services stay if the node has no memory left.
@@ -265,7 +295,7 @@ func healthOptions(h *api.HealthCheck) []string {
 // container is deleted when the program ends. number is not 0, and differs for containers that run at the same time.
 func Once(s api.Service, unit string, number uint16, terminal bool, argv []string) []string {
 	out := []string{Podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run",
-		"--oom-score-adj=" + oomScore}
+		"--oom-score-adj=" + oomScore, "--name=" + onceName(unit, number)}
 	if terminal {
 		out = append(out, "--tty")
 	}
@@ -273,6 +303,15 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 		out = append([]string{"/bin/sh", "-c", RequireDisk(s.Disk) + `exec "$@"`, "sh"}, out...)
 	}
 	return scoped(quotas(s), slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv))
+}
+
+// CancelOnce returns the command that ends the container of Once.
+func CancelOnce(unit string, number uint16) []string {
+	return []string{Podman, "rm", "--force", "--ignore", onceName(unit, number)}
+}
+
+func onceName(unit string, number uint16) string {
+	return fmt.Sprintf("%s_once-%d", strings.TrimSuffix(unit, ".service"), number)
 }
 
 // scoped returns a command that runs argv within limits. argv is in the environment, because some versions of systemd-run replace

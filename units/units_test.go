@@ -55,7 +55,7 @@ func rendered() map[string]Unit {
 		Run(api.Service{
 			Name: "clean", Image: "localhost/devctl-services/clean:0123456789ab", StopGrace: 10, Command: []string{"tidy", "--all of it"},
 			Memory: 1 << 20, Trigger: &api.Trigger{Schedule: "0 3 * * *", Timeout: 600, Attempts: 3},
-		}, 17),
+		}, 17, false),
 		Instance(api.Service{Name: "clock", Image: "localhost/devctl-services/clock:0123456789ab", StopGrace: 10, Singleton: true}, 1, "198.18.0.21", nil),
 		Instance(api.Service{Name: "worker", Image: "localhost/devctl-services/worker:0123456789ab", StopGrace: 10, Egress: []string{},
 			Health: &api.HealthCheck{Command: []string{"/check"}, Interval: time.Minute, Timeout: time.Second, Retries: 1}}, 2, "198.18.0.21", nil),

@@ -92,11 +92,14 @@ type Run struct {
 	Args    []string  `json:"args,omitempty"` // for the program: the service, its node's address, and up or down
 	Zone    string    `json:"zone,omitempty"` // of this node
 	Version string    `json:"version"`        // of the service when the run was due
+	Hold    bool      `json:"hold,omitempty"` // as in a RunRequest; the run then has no version and no result
 }
 
 // RunRequest is the body of POST /v1/run.
 type RunRequest struct {
 	Service string `json:"service"`
+	// Hold means that the service's program does not run. A node only gets its image and files, for another command.
+	Hold bool `json:"hold,omitempty"`
 }
 
 // States that a MarkRequest sets.

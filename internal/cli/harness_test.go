@@ -196,6 +196,7 @@ func (r result) want(t *testing.T, code int, messages ...string) result {
 
 // fakeCluster returns prepared answers. Each status request gets the next status, and the last one is repeated.
 type fakeCluster struct {
+	live      []api.Identity
 	requested []api.RedisServer
 
 	mu       sync.Mutex
@@ -363,7 +364,7 @@ func (c *fakeCluster) Volume(_ context.Context, req api.VolumeRequest) error {
 func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return api.Assigned{Deployed: "rev1", Deployment: c.desired, Assignments: c.assigned, Volumes: c.volumes, Servers: c.requested}, c.deaf
+	return api.Assigned{Deployed: "rev1", Deployment: c.desired, Assignments: c.assigned, Volumes: c.volumes, Servers: c.requested, Live: c.live}, c.deaf
 }
 
 func (c *fakeCluster) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {

@@ -3,12 +3,14 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -117,7 +119,7 @@ func openJournals(ctx context.Context, d *deps) (from journals, mistakes, err er
 				}
 			}
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
-				return d.exec(ctx, spec.Stack, req.Node, localcloud.ExecOptions{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr})
+				return d.exec(ctx, spec.Stack, req.Node, localcloud.ExecOptions{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
 			}
 			from.services, mistakes = d.services().Load(spec, &compose.Vault{})
 			return from, mistakes, nil
@@ -138,7 +140,7 @@ func deployedJournals(ctx context.Context, d *deps) (from journals, err error) {
 		return from, err
 	}
 	from.stack = st.Stack
-	for _, n := range st.Nodes {
+	for _, n := range slices.Concat(st.Nodes, st.Missing) {
 		from.nodes = append(from.nodes, n.Name)
 		for _, u := range n.Units {
 			from.units = append(from.units, strings.TrimSuffix(u.Name, ".service"))
@@ -184,6 +186,7 @@ func unitLogs(ctx context.Context, d *deps, opts logsOptions, from journals, uni
 		failures = make([]error, len(from.nodes))
 		g        errgroup.Group
 	)
+	warn := func(err error) { fmt.Fprintln(d.streams.Err, d.errStyle().Warn("warning: ")+err.Error()) }
 	width := 0
 	for _, node := range from.nodes {
 		width = max(width, len(node))
@@ -202,6 +205,11 @@ func unitLogs(ctx context.Context, d *deps, opts logsOptions, from journals, uni
 			if failures[i] = logsError(ctx, d, node, code, err); failures[i] != nil && complaint.Len() > 0 {
 				failures[i] = fmt.Errorf("%w: %s", failures[i], strings.TrimSpace(complaint.String()))
 			}
+			if failures[i] != nil && opts.follow { // the others may go on for hours
+				mu.Lock()
+				defer mu.Unlock()
+				warn(failures[i])
+			}
 			return nil
 		})
 	}
@@ -216,9 +224,11 @@ func unitLogs(ctx context.Context, d *deps, opts logsOptions, from journals, uni
 	}
 	failed := slices.DeleteFunc(failures, func(err error) bool { return err == nil })
 	switch {
+	case opts.follow && len(failed) > 0:
+		return ops.WithNext(errors.New("no node sends its journal any longer"), d.command("status")+" shows the nodes")
 	case printed:
 		for _, err := range failed {
-			fmt.Fprintln(d.streams.Err, d.errStyle().Warn("warning: ")+err.Error())
+			warn(err)
 		}
 		return nil
 	case len(failed) > 0:
@@ -236,9 +246,9 @@ func (j journals) request(opts logsOptions, node string, names []string) api.Log
 			req.Units = append(req.Units, unitFile(unit))
 			continue
 		}
+		req.Units = append(req.Units, units.Slice(unit))
 		if j.services[i].Trigger != nil {
-			// journalctl fails if it gets only a pattern, and no unit matches.
-			req.Units = append(req.Units, units.RunName(unit, "0"), units.RunName(unit, "*"))
+			req.Units = append(req.Units, units.RunName(unit, "*"))
 		}
 		// An instance may have a higher number: a global service keeps its numbers, and the file may differ from the deployment.
 		numbers := []string{"[1-9]", "[1-9][0-9]"}
@@ -319,11 +329,19 @@ func (p *prefixWriter) Write(data []byte) (int, error) {
 	defer p.mu.Unlock()
 	*p.printed = true
 	for line := range bytes.Lines(lines) {
-		if _, err := p.w.Write(append([]byte(p.prefix), line...)); err != nil {
+		if _, err := p.w.Write(append([]byte(p.prefix), bytes.Map(harmless, line)...)); err != nil {
 			return 0, err
 		}
 	}
 	return len(data), nil
+}
+
+// harmless removes the characters with which a node could control the terminal.
+func harmless(r rune) rune {
+	if unicode.IsControl(r) && r != '\n' && r != '\t' {
+		return -1
+	}
+	return r
 }
 
 // flush completes a last line without a line break.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -85,7 +87,8 @@ func newRunCommand(d *deps) *cobra.Command {
 		Short: "Run a service or a command once",
 		Long: `Runs a command in a new container with the image, the variables, the files and the volumes of one of your own
 services, and exits with its exit code. The container is deleted afterwards. It runs on the same worker as the first
-instance of the service, and reaches other services in the same way.
+instance of the service, and reaches other services in the same way. For a service that ends by itself, it runs where
+the next run would. That run waits until the command has ended.
 
 Without a command, it runs a service that ends by itself, for example before its schedule, and waits
 until it has ended.`,
@@ -118,16 +121,65 @@ until it has ended.`,
 			if err != nil {
 				return err
 			}
-			found, service, err := instanceOf(cmd, d, spec, args[0], nil)
-			if err != nil {
-				return err
-			}
-			service.Disk = found.Instance.Disk
-			return runOnNode(cmd.Context(), d, found.Node, units.Once(service, found.Unit, 1+rand.N[uint16](math.MaxUint16), d.streams.terminal(), argv))
+			return runOnce(cmd, d, spec, args[0], argv)
 		},
 	}
 	cmd.Flags().SetInterspersed(false)
 	return cmd
+}
+
+// cancelTimeout is how long a node has to end the container of an interrupted command.
+const cancelTimeout = time.Minute
+
+// runOnce runs argv in a new container of a service.
+func runOnce(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, argv []string) error {
+	ctx := cmd.Context()
+	found, service, err := instanceOf(cmd, d, spec, name, nil)
+	if service.Trigger != nil {
+		found, err = hold(ctx, d, service.Name)
+	}
+	if err != nil {
+		return err
+	}
+	service.Disk = found.Instance.Disk
+	number := 1 + rand.N[uint16](math.MaxUint16)
+	argv = units.Once(service, found.Unit, number, d.streams.terminal(), argv)
+	if service.Trigger != nil {
+		argv = units.Held(found.Unit, argv)
+	}
+	err = runOnNode(ctx, d, found.Node, argv)
+	if ctx.Err() != nil { // the end of the connection does not end the container
+		ctx, cancel := context.WithTimeout(d.hard, cancelTimeout)
+		defer cancel()
+		if code, failed := d.execOn(spec)(ctx, found.Node, units.CancelOnce(found.Unit, number), nil, io.Discard, io.Discard); failed != nil || code != 0 {
+			return ops.WithNext(err, "the command may still run: %s", "exec node/"+found.Node+" -- podman ps")
+		}
+	}
+	return err
+}
+
+func hold(ctx context.Context, d *deps, service string) (api.Assignment, error) {
+	c, err := d.connect(ctx)
+	if err != nil {
+		return api.Assignment{}, err
+	}
+	defer c.Close()
+	return d.stack(c).Hold(ctx, service)
+}
+
+// execOn returns how commands without a terminal run on the nodes of a stack.
+func (d *deps) execOn(spec *stacks.Spec) ops.Exec {
+	return func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
+		if spec.Provider == stacks.ProviderLocal {
+			return d.exec(ctx, spec.Stack, node, localcloud.ExecOptions{Argv: argv, Stdin: in, Stdout: out, Stderr: errs})
+		}
+		s, err := sessionOn(ctx, d, spec, node)
+		if err != nil {
+			return 0, err
+		}
+		s.Stdin, s.Stdout, s.Stderr = in, out, errs
+		return d.ssh(ctx, s, argv)
+	}
 }
 
 func newSSHCommand(d *deps) *cobra.Command {
@@ -223,7 +275,7 @@ func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (re
 		return remote.Session{}, err
 	}
 	defer c.Close()
-	st, err := c.Status(ctx)
+	st, err := ops.Await(ctx, c.Status)
 	if err != nil {
 		return remote.Session{}, ops.WithNext(fmt.Errorf("find the machine of %s: %w", node, err), "ssh core@ADDRESS, to a main node's address in `devctl outputs`")
 	}
@@ -256,26 +308,32 @@ func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (re
 	return remote.Session{Machine: to, Via: via, KnownHosts: filepath.Join(home, "known_hosts")}, nil
 }
 
-// instanceOf returns the first instance of a service that is deployed, or the named instance. others are names that the
-// command takes too.
+// instanceOf returns the named instance, or the first one of a service on a node that responds. others are names that the
+// command takes too. It also returns a service that has no instance, with an error.
 func instanceOf(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, others []string) (found api.Assignment, service api.Service, err error) {
 	c, _, err := d.reach(cmd.Context(), spec.Stack)
 	if err != nil {
 		return found, service, err
 	}
 	defer c.Close()
-	now, err := c.Assignments(cmd.Context())
+	now, err := ops.Await(cmd.Context(), c.Assignments)
 	if err != nil {
 		return found, service, ops.WithNext(fmt.Errorf("find service %s: %w", name, err), d.command("status")+" shows more")
 	}
 	if now.Deployment == nil {
 		now.Deployment = &api.Deployment{}
 	}
+	rank := func(a api.Assignment) int {
+		if slices.ContainsFunc(now.Live, func(n api.Identity) bool { return n.Name == a.Node }) {
+			return a.Instance.Number
+		}
+		return a.Instance.Number + len(now.Assignments)
+	}
 	for _, s := range now.Deployment.Services {
 		others = append(others, s.Name)
 		for _, a := range now.Assignments {
 			named := s.Name == name || a.Instance != nil && fmt.Sprintf("%s-%d", s.Name, a.Instance.Number) == name
-			if a.Service == s.Name && named && (found.Instance == nil || a.Instance.Number < found.Instance.Number) {
+			if a.Service == s.Name && named && (found.Instance == nil || rank(a) < rank(found)) {
 				found, service = a, s
 			}
 		}
@@ -285,8 +343,8 @@ func instanceOf(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, oth
 		return found, service, ops.WithNext(fmt.Errorf("stack %q runs no services of its own", spec.Stack), "name a Compose file as devctl:services in the spec, and run "+d.command("deploy"))
 	case found.Instance == nil && now.Deployment.Service(name) != nil:
 		err := fmt.Errorf("service %s has no container now, so there is none to enter or to copy", name)
-		if now.Deployment.Service(name).Trigger != nil {
-			return found, service, ops.WithNext(err, "it ends by itself: %s runs it with its own command", "run "+name)
+		if service = *now.Deployment.Service(name); service.Trigger != nil {
+			return found, service, ops.WithNext(err, "it ends by itself: %s runs a command in a new one", "run "+name+" -- COMMAND")
 		}
 		return found, service, ops.WithNext(err, "%s shows its instances", "service show "+name)
 	case found.Instance == nil:
@@ -314,7 +372,7 @@ func (d *deps) nodeNames(ctx context.Context, spec *stacks.Spec) ([]string, erro
 		return nil, err
 	}
 	defer c.Close()
-	st, err := c.Status(ctx)
+	st, err := ops.Await(ctx, c.Status)
 	for _, n := range st.Nodes {
 		if n.Role == api.RoleWorker {
 			names = append(names, n.Name)

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -340,12 +341,17 @@ func TestExecInAService(t *testing.T) {
 	w.run("run", "web", "--", "ls", "-l").want(t, 0)
 	want := []string{
 		"local/worker-2: podman exec --interactive app-web-1 ls -l", "local/worker-1: podman exec --interactive app-web-2 ls", "local/main-1: ls",
-		"local/worker-2: /usr/bin/podman run --rm --interactive --pull=never --cgroups=disabled --log-driver=none --hostname=web-run --oom-score-adj=500 " +
+		"local/worker-2: /usr/bin/podman run --rm --interactive --pull=never --cgroups=disabled --log-driver=none --hostname=web-run --oom-score-adj=500 --name=app-web-1_once-N " +
 			"--entrypoint=[\"/app\"] --env-file=/etc/devctl/services/app-web-1.service/environment --security-opt=label=disable " +
 			"--ulimit=host --volume=/etc/devctl/services/services-proxy.service/hosts:/etc/hosts:ro --no-healthcheck web:1 ls -l",
 	}
+	nodes.calls[3] = regexp.MustCompile(`_once-\d+`).ReplaceAllString(nodes.calls[3], "_once-N")
 	if d := cmp.Diff(want, nodes.calls); d != "" {
 		t.Error(d)
+	}
+	w.cluster.live = []api.Identity{{Name: "worker-1"}}
+	if w.run("exec", "web", "ls").want(t, 0); !strings.Contains(nodes.calls[4], "app-web-2") {
+		t.Errorf("while the node of the first instance is silent: %s", nodes.calls[4])
 	}
 	for _, command := range []string{"exec", "run"} {
 		w.run(command, "wbe", "ls").want(t, 2, `stack "local" has no "wbe"; did you mean "web"?`)

@@ -10,7 +10,6 @@ import (
 
 	"devctl/internal/cli/output"
 	"devctl/internal/compose"
-	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -104,17 +103,7 @@ func withVolumes(ctx context.Context, d *deps, use func(spec *stacks.Spec, volum
 		return err
 	}
 	defer c.Close()
-	volumes, err := d.stack(c).Volumes(ctx, func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
-		if spec.Provider != stacks.ProviderLocal {
-			s, err := sessionOn(ctx, d, spec, node)
-			if err != nil {
-				return 0, err
-			}
-			s.Stdin, s.Stdout, s.Stderr = in, out, errs
-			return d.ssh(ctx, s, argv)
-		}
-		return d.exec(ctx, spec.Stack, node, localcloud.ExecOptions{Argv: argv, Stdin: in, Stdout: out, Stderr: errs})
-	})
+	volumes, err := d.stack(c).Volumes(ctx, d.execOn(spec))
 	if err != nil {
 		return err
 	}

@@ -142,12 +142,15 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 		}
 		at := slices.IndexFunc(s.assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
 		if at < 0 { // it has not started, and would now start another version than the one that it stands for
-			return service.Trigger.Once() && run.Version != versionOf(*service)
+			return service.Trigger.Once() && !run.Hold && run.Version != versionOf(*service)
 		}
 		a := s.assignments[at]
 		u, known := s.units[a.Node][a.Unit]
 		if !known || u.Hash != a.Hash || !u.Ready() && u.Active != "failed" {
 			return false
+		}
+		if run.Hold {
+			return true
 		}
 		run.Node = a.Node // its volume may have taken it elsewhere
 		result := api.RunResult{Run: run, Ended: now}
@@ -323,7 +326,9 @@ func (w sight) look(s state, a api.Assignment, now time.Time) (after sight, why 
 func (r *runs) add(s state, run api.Run) {
 	r.Number++
 	run.Number = r.Number
-	run.Version = versionOf(*s.deployment.Service(run.Service))
+	if !run.Hold {
+		run.Version = versionOf(*s.deployment.Service(run.Service))
+	}
 	r.Due = append(r.Due, run)
 }
 
@@ -367,7 +372,7 @@ func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 		if at := all.first(req.Service); at != nil {
 			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("%s runs already, on %s", req.Service, cmp.Or(at.Node, "no worker yet"))}
 		}
-		all.add(s, api.Run{Service: req.Service, Time: s.now(c.self.Name, time.Now()).UTC().Truncate(time.Second), Reason: "somebody asked for it"})
+		all.add(s, api.Run{Service: req.Service, Time: s.now(c.self.Name, time.Now()).UTC().Truncate(time.Second), Reason: "somebody asked for it", Hold: req.Hold})
 		run = all.Due[len(all.Due)-1]
 		return nil
 	})

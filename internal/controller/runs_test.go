@@ -318,3 +318,19 @@ func TestWatchLostElasticWorker(t *testing.T) {
 	s.state.deployment.Nodes, s.state.nodes = s.state.deployment.Nodes[1:], s.state.nodes[1:]
 	s.expect("when it is lost", s.step(time.Second), "alert web "+lost.Address+" down")
 }
+
+// TestHeldRun checks that a run which only holds the files for another command does not count as the migration.
+func TestHeldRun(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, api.Service{Name: "migrate", Image: "image", Command: []string{"drop-tables"}, Trigger: &api.Trigger{Attempts: 1}})
+	s.state.runs.add(s.state, api.Run{Service: "migrate", Hold: true})
+	s.expect("with the run of the new version", s.step(0), "migrate", "migrate")
+	if all := s.state.assignments; len(all) != 1 || strings.Contains(all[0].Text, "drop-tables") {
+		t.Errorf("the assignments are %+v", all)
+	}
+	s.report("migrate", "active", "exited", "")
+	s.expect("when the command has ended", s.step(time.Second), "migrate")
+	if ended := s.state.ended(); len(ended)+len(s.state.runs.Last) > 0 {
+		t.Errorf("%v has ended, with %+v", ended, s.state.runs.Last)
+	}
+}

@@ -24,6 +24,8 @@ type ExecOptions struct {
 	Stderr io.Writer // not used with TTY
 	TTY    bool
 	Env    []string // NAME=VALUE; unlike Argv, only root can see it on the node
+	// Tied ends the command when the connection ends. The command cannot read Stdin then.
+	Tied bool
 	// Sizes sends the terminal's size, at the start and after each change. It may be nil.
 	Sizes <-chan Size
 }
@@ -60,7 +62,11 @@ func (c *Cloud) exec(ctx context.Context, stack, node string, o ExecOptions) (ex
 // and a line on stderr. Without a shell, it would be an error of the container runtime. The line starts with the node's
 // name.
 func (o ExecOptions) throughShell(node string) ExecOptions {
-	o.Argv = append([]string{"/bin/sh", "-c", `exec "$@"`, node}, o.Argv...)
+	script := `exec "$@"`
+	if o.Tied { // Docker closes stdin, and sends no signal
+		script = `exec 3<&0 </dev/null; { read -r _ <&3; kill $$; } >/dev/null 2>&1 & exec "$@" 3<&-`
+	}
+	o.Argv = append([]string{"/bin/sh", "-c", script, node}, o.Argv...)
 	return o
 }
 
@@ -74,7 +80,7 @@ func (c *Cloud) run(ctx context.Context, id string, argv ...string) (output stri
 // execIn runs a command in a container. If ctx ends, the command may continue to run there.
 func (c *Cloud) execIn(ctx context.Context, id string, o ExecOptions) (exit int, err error) {
 	options := container.ExecOptions{
-		Cmd: o.Argv, Tty: o.TTY, AttachStdin: o.Stdin != nil, AttachStdout: true, AttachStderr: true,
+		Cmd: o.Argv, Tty: o.TTY, AttachStdin: o.Stdin != nil || o.Tied, AttachStdout: true, AttachStderr: true,
 	}
 	options.Env = o.Env
 	if o.TTY {

@@ -68,9 +68,41 @@ func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout 
 	return nil
 }
 
+func (s Stack) request(ctx context.Context, req api.RunRequest) (api.Run, error) {
+	return Await(ctx, func(ctx context.Context) (api.Run, error) { return s.API.Run(ctx, req) })
+}
+
+// Hold lets a node get the image and the files of a service that ends by itself, and returns the unit that holds them.
+func (s Stack) Hold(ctx context.Context, name string) (api.Assignment, error) {
+	run, err := s.request(ctx, api.RunRequest{Service: name, Hold: true})
+	if err != nil {
+		return api.Assignment{}, WithNext(err, "%s shows its runs", "service show "+name)
+	}
+	a, err := Await(ctx, func(ctx context.Context) (api.Assignment, error) {
+		for {
+			now, err := s.API.Assignments(ctx)
+			if err != nil {
+				return api.Assignment{}, err
+			}
+			if at := slices.IndexFunc(now.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 {
+				return now.Assignments[at], nil
+			}
+			select {
+			case <-ctx.Done():
+				return api.Assignment{}, ctx.Err()
+			case <-s.After(pollEvery):
+			}
+		}
+	})
+	if err != nil {
+		return a, WithNext(fmt.Errorf("find a node for %s: %w", name, err), "%s shows what it waits for", "status")
+	}
+	return a, nil
+}
+
 // Run lets a service that ends by itself run once, and waits until it has ended.
 func (s Stack) Run(ctx context.Context, name string) error {
-	run, err := s.API.Run(ctx, api.RunRequest{Service: name})
+	run, err := s.request(ctx, api.RunRequest{Service: name})
 	if err != nil {
 		return WithNext(err, "%s lists the services, and %s runs a command in a new container of one that runs all the time", "status", "run "+name+" -- COMMAND")
 	}

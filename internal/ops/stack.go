@@ -66,6 +66,16 @@ func (s Stack) Status(ctx context.Context) (api.Status, error) {
 	return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, err), "%s shows what the controller says, %s repairs the stack", "logs main-1 devctl-controller", "up")
 }
 
+// awaitTimeout is enough for the controllers to elect another leader on a busy machine.
+const awaitTimeout = 45 * time.Second
+
+// Await asks the controllers for something that a command cannot do without. Their client itself would try forever.
+func Await[T any](ctx context.Context, request func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+	defer cancel()
+	return request(ctx)
+}
+
 const (
 	healTimeout = 5 * time.Minute
 	healPoll    = time.Second

@@ -26,7 +26,8 @@ type Volume struct {
 	Services []string `json:"services"` // that use it
 
 	units []string
-	disk  string // its ID, on clouds
+	tasks []string // the services that end by themselves
+	disk  string   // its ID, on clouds
 }
 
 // Volumes are the volumes of a stack.
@@ -42,10 +43,11 @@ type Exec func(ctx context.Context, node string, argv []string, in io.Reader, ou
 
 // Volumes asks the controllers for the volumes.
 func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
-	now, err := s.API.Assignments(ctx)
+	now, err := Await(ctx, s.API.Assignments)
 	all := Volumes{All: []Volume{}, stack: s, exec: exec}
+	var services []api.Service
 	if now.Deployment != nil {
-		all.disks = now.Deployment.Disks
+		all.disks, services = now.Deployment.Disks, now.Deployment.Services
 	}
 	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
 		v := Volume{Name: name, Services: []string{}}
@@ -53,6 +55,11 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 		for _, a := range now.Assignments {
 			if a.Instance != nil && slices.Contains(a.Instance.Volumes, name) {
 				v.units, v.Services = append(v.units, a.Unit), append(v.Services, a.Service)
+			}
+		}
+		for _, s := range services {
+			if s.Trigger != nil && slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return v.Name == name }) {
+				v.tasks, v.Services = append(v.tasks, s.Name), append(v.Services, s.Name)
 			}
 		}
 		v.Services = slices.Compact(slices.Sorted(slices.Values(v.Services)))
@@ -75,6 +82,8 @@ podman volume export "$volume"
 [ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
 	// fillVolume reads an archive of $2 bytes. It counts them, because podman also accepts one that ends between two files.
 	fillVolume = `podman volume create "$1" >/dev/null
+[ -z "$(ls -A "$(podman volume inspect --format '{{.Mountpoint}}' "$1")")" ] ||
+	{ echo "the node still has the data of a deleted volume: run \"podman volume rm $1\" there" >&2; exit 1; }
 got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { podman volume import "$1" - >/dev/null && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
 	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }`
 	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
@@ -99,14 +108,41 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 		return fmt.Errorf("back up volume %s: %w", volume.Name, err)
 	}
 	defer os.Remove(part.Name())
-	err = v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, part, append([]string{volume.Name}, volume.units...)...)
-	if err = errors.Join(err, part.Sync(), part.Close()); err == nil {
-		err = os.Rename(part.Name(), file)
-	}
+	before, err := v.lastRun(ctx, volume)
 	if err != nil {
+		return errors.Join(err, part.Close())
+	}
+	err = v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, part, append([]string{volume.Name}, volume.units...)...)
+	if err = errors.Join(err, part.Sync(), part.Close()); err != nil {
 		return WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
 	}
-	return nil
+	if after, err := v.lastRun(ctx, volume); err != nil || after != before {
+		return cmp.Or(err, volume.errWritten())
+	}
+	return os.Rename(part.Name(), file)
+}
+
+// lastRun returns the number of the last run of the volume's tasks. It fails while one of them runs.
+func (v Volumes) lastRun(ctx context.Context, volume Volume) (number int64, err error) {
+	if len(volume.tasks) == 0 {
+		return 0, nil
+	}
+	st, err := Await(ctx, v.stack.API.Status)
+	for _, s := range st.Services {
+		switch {
+		case !slices.Contains(volume.tasks, s.Name):
+		case s.Running != nil:
+			return 0, volume.errWritten()
+		case s.Last != nil:
+			number = max(number, s.Last.Number)
+		}
+	}
+	return number, WithNext(err, "%s shows more", "status")
+}
+
+func (v Volume) errWritten() error {
+	return WithNext(fmt.Errorf("back up volume %s: a run of %s may change it during the copy", v.Name, strings.Join(v.tasks, " or ")),
+		"try again when %s shows that the run has ended", "service list")
 }
 
 // Restore creates a volume from a file, and returns its node. That is the node of a volume that one of the services needs with it, or
@@ -178,7 +214,7 @@ func (v Volumes) Remove(ctx context.Context, volume Volume) error {
 	}
 	if err := v.run(ctx, volume.Node, units.RequireDisk(v.disks[volume.Node].ID)+removeVolume, nil, io.Discard, volume.Name); err != nil {
 		return WithNext(fmt.Errorf("the stack no longer has volume %s, but its data is still on %s: %w", volume.Name, volume.Node, err),
-			"%s", "exec node/"+volume.Node+" -- podman volume rm "+volume.Name)
+			"%s", "exec node/"+volume.Node+" -- sh -c 'podman volume create "+volume.Name+"; podman volume rm "+volume.Name+"'")
 	}
 	return nil
 }

@@ -72,3 +72,27 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("the nodes ran (-want +got):\n%s", diff)
 	}
 }
+
+// TestVolumeOfATask checks that a copy fails if a task may have changed the volume meanwhile.
+func TestVolumeOfATask(t *testing.T) {
+	t.Parallel()
+	status := func(last int64, running *api.Run) api.Status {
+		return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Running: running, Last: &api.RunResult{Run: api.Run{Number: last}}}}}
+	}
+	for name, tc := range map[string]struct {
+		after api.Status
+		works bool
+	}{"no run": {status(1, nil), true}, "it has begun": {status(1, &api.Run{Number: 2}), false}, "it has run": {status(2, nil), false}} {
+		stack, _ := stackOf(&controllers{statuses: []api.Status{status(1, nil), tc.after}, assigned: api.Assigned{
+			Volumes:    map[string]string{"data": "worker-2"},
+			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
+		}})
+		volumes, err := stack.Volumes(t.Context(), func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil })
+		if err != nil || volumes.All[0].CheckUnused() == nil {
+			t.Fatalf("the volumes are %+v: %v", volumes.All, err)
+		}
+		if err := volumes.Copy(t.Context(), volumes.All[0], filepath.Join(t.TempDir(), "data.tar")); (err == nil) != tc.works {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

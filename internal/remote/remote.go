@@ -67,10 +67,11 @@ func (s Session) args(argv []string) []string {
 	return append(args, target(s.Machine), "--", quote(append([]string{"sudo", "--"}, argv...)))
 }
 
-// options makes SSH remember the key of a machine, and not of an address.
+// options makes SSH remember the key of a machine, and not of an address. SSH gives up on a machine that does not respond.
 func (s Session) options(m Machine) []string {
 	return []string{
 		"-o", "LogLevel=ERROR", "-o", "StrictHostKeyChecking=accept-new", "-o", `UserKnownHostsFile="` + s.KnownHosts + `"`, "-o", "HostKeyAlias=devctl-" + m.ID,
+		"-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=15",
 	}
 }
 

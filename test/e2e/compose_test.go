@@ -192,16 +192,22 @@ func TestCompose(t *testing.T) {
 	t.Run("instances and single runs have limits", func(t *testing.T) {
 		p := s.start(t, "run", "monitor", "--", `word='a $b'; echo "${word}"; exec sleep infinity`)
 		p.until("the command runs", func() bool { return strings.Contains(p.said.String(), "a $b\n") })
-		poll.Until(t, "the kernel limits all three programs", func() error {
-			var all []string
-			for _, worker := range []string{"worker-1", "worker-2"} {
-				all = append(all, strings.Fields(docker(t, "exec", node(t, machines, worker).ID, "sh", "-c", limitsScript))...)
+		limited := func(programs int) func() error {
+			return func() error {
+				var all []string
+				for _, worker := range []string{"worker-1", "worker-2"} {
+					all = append(all, strings.Fields(docker(t, "exec", node(t, machines, worker).ID, "sh", "-c", limitsScript))...)
+				}
+				if !slices.Equal(all, slices.Repeat([]string{"50000", "100000", "67108864"}, programs)) {
+					return fmt.Errorf("the limits are %v", all)
+				}
+				return nil
 			}
-			if !slices.Equal(all, slices.Repeat([]string{"50000", "100000", "67108864"}, 3)) {
-				return fmt.Errorf("the limits are %v", all)
-			}
-			return nil
-		})
+		}
+		poll.Until(t, "the kernel limits all three programs", limited(3))
+		p.signal(syscall.SIGINT)
+		p.end(130)
+		poll.Until(t, "Ctrl-C has ended the single run", limited(2))
 		if r := s.run(t, "run", "monitor", "--", "exit 7"); r.code != 7 {
 			t.Errorf("a failed command: exit %d\n%s", r.code, r.stderr)
 		}

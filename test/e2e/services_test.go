@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -264,6 +265,41 @@ func TestServices(t *testing.T) {
 		if text, err := fetch(http.DefaultClient, worker+"/store/note"); err != nil || text != "marked" {
 			t.Errorf("after another run, the note is %q: %v", text, err)
 		}
+	})
+
+	t.Run("a service that ends by itself runs another command", func(t *testing.T) {
+		s.must(t, "run", "mark", "--", "note", "by hand")
+		poll.Until(t, "it can run again", func() error {
+			if r := s.run(t, "run", "mark", "--", "get", "http://store:8080/note"); r.code != 0 || r.stdout != "by hand" {
+				return fmt.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
+			}
+			return nil
+		})
+	})
+
+	t.Run("logs --follow shows later runs, and ends on the nodes too", func(t *testing.T) {
+		readers := func(want int) func() error {
+			return func() error {
+				for _, n := range s.status(t).Nodes {
+					if got := docker(t, "exec", n.ID, "sh", "-c", "pgrep -cf '^journalctl .*app-tick' || true"); strings.TrimSpace(got) != fmt.Sprint(want) {
+						return fmt.Errorf("%s runs journalctl %s times", n.Name, got)
+					}
+				}
+				return nil
+			}
+		}
+		logs := s.start(t, "logs", "tick", "--follow", "--lines=0")
+		poll.Until(t, "all nodes send their logs", readers(1))
+		poll.Until(t, "it shows a run", func() error {
+			s.run(t, "run", "tick") // this is refused while its schedule runs it
+			if !strings.Contains(logs.said.String(), "the clock ticks") {
+				return fmt.Errorf("it has printed:\n%s", &logs.said)
+			}
+			return nil
+		})
+		logs.signal(syscall.SIGINT)
+		logs.end(0)
+		poll.Until(t, "no node sends its logs", readers(0))
 	})
 
 	t.Run("a mistake changes nothing", func(t *testing.T) {

@@ -58,7 +58,7 @@ func (p *placer) runs(current []api.Assignment) []kind.Unit {
 			"DEVCTL_STACK": d.Stack, "DEVCTL_EVENT": strconv.FormatInt(run.Number, 10), "DEVCTL_TIME": run.Time.UTC().Format(time.RFC3339),
 			"DEVCTL_REASON": reason, "DEVCTL_ZONE": run.Zone,
 		})
-		unit := units.Run(i.service, run.Number)
+		unit := units.Run(i.service, run.Number, run.Hold)
 		ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
 		out = append(out, kind.Unit{Assignment: i.assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.service.Image, Reason: run.Reason})
 	}
