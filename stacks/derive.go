@@ -2,6 +2,7 @@ package stacks
 
 import (
 	"cmp"
+	"fmt"
 	"encoding/binary"
 	"net/netip"
 	"path/filepath"
@@ -303,6 +304,24 @@ func (s *Spec) page() *api.PageSpec {
 		Port: s.Page.Port, Memory: int64(s.Page.Memory), Connections: s.Page.Connections, Seconds: s.Page.Time.Seconds(),
 		PerCaller: s.Page.PerCaller, Total: s.Page.Total,
 	}
+}
+
+// ControllerSettings returns the settings of a deployment that no unit or file on a node contains, by their keys in the spec.
+func ControllerSettings(d api.Deployment) map[string]string {
+	seconds := func(n int) string { return Duration(time.Duration(n) * time.Second).String() }
+	redis := d.Redis.Complete()
+	out := map[string]string{
+		"backups.every": "never", "backups.keep": fmt.Sprint(d.Backups.Keep),
+		"redis.failover.maxLag": seconds(redis.MaxLag), "redis.failover.maxWait": seconds(redis.MaxWait),
+	}
+	if d.Backups.Minutes > 0 {
+		out["backups.every"] = Duration(d.Backups.Every()).String()
+	}
+	if p := d.Page; p != nil {
+		out["page.memory"], out["page.connections"], out["page.time"] = Size(p.Memory).String(), fmt.Sprint(p.Connections), seconds(p.Seconds)
+		out["page.perCaller"], out["page.total"] = fmt.Sprint(p.PerCaller), fmt.Sprint(p.Total)
+	}
+	return out
 }
 
 // BackupSchedule returns when backups are taken, and how many stay.

@@ -76,11 +76,22 @@ type RedisInstance struct {
 	Slots     int    `json:"slots"`               // number of hash slots of a primary
 	State     string `json:"state"`               // cluster_state: ok | fail
 	Offset    int64  `json:"offset"`              // replication offset
+	Used      int64  `json:"used,omitempty"`      // bytes that count towards its maxmemory
 	DiskFull  bool   `json:"diskFull,omitempty"`  // its data disk is full
 	Direct    bool   `json:"direct,omitempty"`    // it sends clients to other members, and not to RedisSpec.Endpoint
 	// Copy says where the instance has a complete copy of its shard: on disk, in memory until its log is written, or
 	// nowhere. It is unknown after an error, and empty if the agent is older.
 	Copy string `json:"copy,omitempty"`
+}
+
+// LargestShard returns the bytes of memory that the fullest member uses, up to its limit.
+func (d *Deployment) LargestShard(nodes []NodeRecord) (used int64) {
+	for _, n := range nodes {
+		for _, r := range n.Redis {
+			used = max(used, r.Used)
+		}
+	}
+	return min(used, d.Redis.MaxMemory)
 }
 
 // Values of RedisInstance.Copy.

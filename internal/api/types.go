@@ -130,7 +130,7 @@ type NodeRecord struct {
 func (r *NodeRecord) ClearCounters() {
 	r.LastHeartbeat = time.Time{}
 	for i := range r.Redis {
-		r.Redis[i].Offset = 0
+		r.Redis[i].Offset, r.Redis[i].Used = 0, 0
 	}
 }
 
@@ -160,6 +160,8 @@ type Deployment struct {
 	Sizes map[string]int64 `json:"-"`
 	// Silent are those of these nodes that do not respond. The controllers add them.
 	Silent []string `json:"-"`
+	// ShardData is the result of LargestShard. The controllers add it.
+	ShardData int64 `json:"-"`
 	// Drained are the workers that instances should leave. The controllers add them.
 	Drained []string `json:"-"`
 	// Spares are nodes that only run while Redis servers need them. The controllers add these to Nodes, and estimate the Sizes of
@@ -335,6 +337,8 @@ type Assigned struct {
 	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
 	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
 	Drained []string          `json:"drained,omitempty"` // as in a deployment
+	// ShardData is as in a deployment.
+	ShardData int64 `json:"shardData,omitempty"`
 	// Spares are the names of the spares that are part of the stack now.
 	Spares []string `json:"spares,omitempty"`
 	// Passwords are as in a deployment.

@@ -57,13 +57,14 @@ func approveSaved(ctx context.Context, d *deps, env environment, spec *stacks.Sp
 	return found.approval(), found.deployment.Check()
 }
 
-// approveAsking shows the changes and asks for approval. It does not ask if nothing changes.
+// approveAsking shows the changes and asks for approval. It does not ask if it knows that nothing changes.
 func approveAsking(ctx context.Context, d *deps, env environment, spec *stacks.Spec, allowed []string) (approval, error) {
 	found, err := preview(ctx, d, env, spec)
 	if err != nil {
 		return approval{}, err
 	}
-	if !found.plan.Empty() {
+	same := found.plan.Empty() && found.deployment.Unknown == ""
+	if !same {
 		if err := writePlan(d.streams.Err, found.plan, d.errStyle()); err != nil {
 			return approval{}, err
 		}
@@ -71,7 +72,7 @@ func approveAsking(ctx context.Context, d *deps, env environment, spec *stacks.S
 	if err := guard(spec, found.plan.Losses, allowed); err != nil {
 		return approval{}, err
 	}
-	if err := found.deployment.Check(); err != nil || found.plan.Empty() {
+	if err := found.deployment.Check(); err != nil || same {
 		return found.approval(), err
 	}
 	return found.approval(), confirm(ctx, d, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))

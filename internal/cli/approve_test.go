@@ -131,6 +131,41 @@ func TestPlanThatIsNotWhatWouldRun(t *testing.T) {
 	}
 }
 
+// TestPlanCoversTasks changes a service that has no unit until it runs, on a stack that is not up and on one that is.
+func TestPlanCoversTasks(t *testing.T) {
+	t.Parallel()
+	const file = `services:
+  clean: {image: "store:1", command: [old], x-devctl: {schedule: "0 3 * * *"}}
+  web: {image: "store:1", expose: [80], environment: {TOKEN: "${TOKEN}"}}
+`
+	for _, isUp := range []bool{false, true} {
+		w, _ := withServices(t)
+		if w.deployFile(file); !isUp {
+			w.env.outputs = nil
+		}
+		plan := filepath.Join(w.dir, "plan.json")
+		w.run("preview", "--save-plan", plan).want(t, 0)
+		w.write("stacks/team.yaml", strings.Replace(file, "old", "new", 1))
+		w.run("up", "--plan", plan).want(t, 1, "nothing was changed:\n  services: clean has a different value than in the plan\nnext: ")
+	}
+}
+
+func TestUpAsksIfTheDeploymentIsUnknown(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).terminal("n")
+	w.cluster.deaf = os.ErrDeadlineExceeded
+	w.run("up").want(t, 130, "the controllers do not respond", "[y/N]")
+}
+
+func TestPreviewOfWhatCannotBeDeployed(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.write("stacks/Pulumi.local.yaml", strings.NewReplacer("shards: 3", "shards: 4", "data: {count: 3}", "data: {count: 4}").Replace(localSpec))
+	w.run("preview", "--save-plan", filepath.Join(w.dir, "plan.json")).want(t, 1, "the number of Redis shards cannot change from 3 to 4")
+	w.write("stacks/Pulumi.local.yaml", strings.Replace(localSpec, "shards", "shrads", 1))
+	w.run("preview", "--detailed-exitcode").want(t, 1, "shrads")
+}
+
 func TestPlanFilesThatAreNone(t *testing.T) {
 	t.Parallel()
 	w, file := plannedWorld(t)
@@ -320,6 +355,10 @@ func TestPreviewOfTheDeployment(t *testing.T) {
 		"nothing": {func(*world) {}, []string{"No changes"}},
 		"a change": {func(w *world) { w.write("stacks/Pulumi.local.yaml", spec) }, []string{
 			"deployment\n", "~ file /etc/devctl/services/redis-1", "- maxmemory 67108864\n", "+ maxmemory 100663296\n", "Stack local: the deployment changes"}},
+		"a setting of the controllers": {func(w *world) {
+			w.deployFile("")
+			w.write("stacks/Pulumi.local.yaml", localSpec+"  devctl:backups: {keep: 1}\n")
+		}, []string{"backups.keep: 28 → 1", "the deployment changes"}},
 		"not up": {func(w *world) { w.env.outputs = nil }, []string{"deployment\n", "  + start haproxy, keepalived on worker-1, worker-2; redis-1 on data-1, data-2;"}},
 		"no answer": {func(w *world) { w.cluster.deaf = os.ErrDeadlineExceeded }, []string{
 			"What the deployment changes on the nodes: the controllers do not respond."}},

@@ -24,7 +24,7 @@ func Main(args []string) int {
 }
 
 // Run runs devctl with the given arguments, without the program's name. It returns the exit code: 0 done, 1 failed, 2
-// wrong usage or spec, 130 cancelled. `--detailed-exitcode` returns 2 for changes.
+// wrong usage or spec, 130 cancelled. With `--detailed-exitcode`, only changes return 2.
 //
 // The first SIGINT or SIGTERM cancels the command's context. The second one also cancels the hard context.
 func Run(ctx context.Context, s Streams, args []string) int {
@@ -43,6 +43,9 @@ func run(ctx context.Context, d *deps, args []string) int {
 		err = ops.WithNext(err, d.command(asTyped(cmd))+" starts again") // all of these commands can be run again at any time
 	}
 	d.explain(err)
+	if detailed, _ := cmd.Flags().GetBool("detailed-exitcode"); detailed && !errors.As(err, new(*exitError)) && exitCode(err) == exitUsage {
+		return exitFailed // a script must not take a mistake for changes
+	}
 	return exitCode(err)
 }
 
@@ -100,7 +103,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 
 - 0: done
 - 1: failed
-- 2: wrong usage or spec; nothing was changed. With --detailed-exitcode, 2 also means that there are changes.
+- 2: wrong usage or spec; nothing was changed. With --detailed-exitcode, this is 1, and 2 means that there are changes.
 - 130: cancelled`,
 		Example: `  devctl up                  # create or update the stack
   devctl status --watch      # show its state

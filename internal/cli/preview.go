@@ -160,6 +160,9 @@ func showPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fo
 	if err := printPlan(d, opts.format, found.plan, "preview"); err != nil {
 		return err
 	}
+	if err := found.deployment.Check(); err != nil {
+		return err
+	}
 	if opts.savePlan != "" {
 		if err := savePlan(ctx, d, env, spec, found, opts); err != nil {
 			return err

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/api"
 	"devctl/internal/cli/planview"
+	"devctl/internal/compose"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/planfile"
@@ -71,7 +73,9 @@ func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fou
 	f := planfile.File{
 		Project: project.Name, Stack: spec.Stack, Created: d.now().UTC(), Source: planfile.Live,
 		Spec: values, Program: program, Secrets: map[string]string{}, State: map[string]planfile.Resource{},
-		Operations: operations(found.events, found.placeholders), DeploymentKnown: found.deployment.Unknown == "" && !found.deployment.Recorded,
+		Operations: operations(found.events, found.placeholders), Services: serviceDigests(ctx, d, spec, basis.Key),
+		// A new stack has no key yet, so its secrets get other names in each preview.
+		DeploymentKnown: len(found.deployment.Before) > 0 && !found.deployment.Recorded,
 	}
 	if found.offline {
 		f.Source = planfile.Offline
@@ -96,6 +100,23 @@ func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fou
 		f.Deployment = append(f.Deployment, planfile.Deployed{Op: string(op.Kind), Node: a.Node, Unit: a.Unit, Hash: a.Hash})
 	}
 	return f, nil
+}
+
+// serviceDigests returns a digest of each service in the Compose files, or nil if this machine cannot read them. It runs no commands
+// for secrets. Without a key, the digests do not depend on secrets.
+func serviceDigests(ctx context.Context, d *deps, spec *stacks.Spec, key string) map[string]string {
+	vault := &compose.Vault{Offline: true, Hash: func(text string) (string, error) {
+		return api.ServiceHash(nil, secretDigest(key, text)), nil
+	}}
+	services, err := d.services().Render(ctx, spec, vault)
+	if err != nil {
+		return nil
+	}
+	digests := map[string]string{}
+	for _, s := range services {
+		digests[s.Name] = planfile.Digest(s)
+	}
+	return digests
 }
 
 // secretDigest returns a digest that only the key's owner can compare. Without a key it only says that there is a

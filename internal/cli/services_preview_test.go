@@ -68,6 +68,8 @@ func TestPortsOfImages(t *testing.T) {
 	wantWords(t, preview(), "No changes")
 	delete(store.ids, w.cluster.desired.Services[0].Image) // as on another machine
 	wantWords(t, preview(), "No changes")
+	delete(store.ids, "store:1")
+	wantWords(t, preview(), "Whether store gets another image", "docker pull store:1")
 }
 
 func TestPreviewOfServices(t *testing.T) {

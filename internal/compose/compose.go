@@ -162,7 +162,7 @@ func (l *reader) environment(file string) error {
 	}
 	more, err := dotenv.GetEnvFromFile(l.env, []string{file})
 	if err != nil {
-		return fmt.Errorf("read the variables in %s: %w", file, err)
+		return fmt.Errorf("read the variables in %s: %s", file, withoutValues(err))
 	}
 	for name, value := range more {
 		if _, set := l.env[name]; !set {

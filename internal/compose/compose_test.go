@@ -520,6 +520,20 @@ func TestHiddenValues(t *testing.T) {
 	}
 }
 
+func TestMistakesShowNoValues(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{".env", "vars"} {
+		for _, line := range []string{`A="geheim`, "geheim+/", "A=geheim${"} {
+			texts := map[string]string{"a.yaml": "services: {a: {image: a, env_file: vars}}\n", "vars": ""}
+			texts[file] = line + "\n"
+			_, err := Load(team(files(t, texts)), nil, &Vault{})
+			if err == nil || strings.Contains(err.Error(), "geheim") || !strings.Contains(err.Error(), file) {
+				t.Errorf("%s in %s: %v", line, file, err)
+			}
+		}
+	}
+}
+
 // TestFromPicoRed converts settings of PicoRed and loads the result.
 func TestFromPicoRed(t *testing.T) {
 	t.Parallel()

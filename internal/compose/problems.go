@@ -146,9 +146,15 @@ func (l *reader) refuse(found []loader.UnsupportedAttribute) {
 // complaint matches errors of Compose's own library that concern a key or a service.
 var complaint = regexp.MustCompile(`^(?:((?:services|secrets|configs|volumes|networks)\.\S+?):? |service "([^"]+)" )(.*)$`)
 
+// quoting matches the part of a syntax error that repeats a line of a file with variables.
+var quoting = regexp.MustCompile(`(?s)(unterminated quoted value|in variable name|(?:failed to read .*)Invalid template).*`)
+
+// withoutValues returns the text of an error of Compose's own library. It leaves out what may be a secret.
+func withoutValues(err error) string { return quoting.ReplaceAllString(err.Error(), "$1") }
+
 // invalid reports an error of Compose's own library.
 func (l *reader) invalid(err error) {
-	message := strings.TrimSuffix(err.Error(), ": invalid compose project")
+	message := strings.TrimSuffix(withoutValues(err), ": invalid compose project")
 	if _, rest, found := strings.Cut(message, ": "); found && strings.HasPrefix(message, "validating ") { // and the file
 		message = rest
 	}

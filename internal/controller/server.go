@@ -201,7 +201,7 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 		Passwords: s.passwords.valid(), Spares: s.expectedSpares(),
 	}
 	if s.deployment != nil {
-		out.Sizes, out.Drained = s.target().Sizes, s.drained()
+		out.Sizes, out.Drained, out.ShardData = s.target().Sizes, s.drained(), s.deployment.LargestShard(s.nodes)
 	}
 	if s.worked != nil {
 		out.Worked = s.worked.Services

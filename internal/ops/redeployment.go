@@ -37,6 +37,9 @@ type Redeployment struct {
 	ServicesBefore, ServicesAfter []api.Service
 	// EntranceBefore and EntranceAfter are how clients connect. They are empty if unknown.
 	EntranceBefore, EntranceAfter Entrance
+	// SettingsBefore and SettingsAfter are the settings that only the controllers use, by their keys in the spec. They are empty for
+	// the first deployment.
+	SettingsBefore, SettingsAfter map[string]string
 
 	Operations []plan.Operation
 	Obstacles  []string         // why the controllers would refuse the deployment
@@ -201,13 +204,17 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
 	want.Volumes, want.Servers, want.Passwords = now.Volumes, now.Servers, now.Passwords
-	want.Sizes, want.Drained = now.Sizes, now.Drained
+	want.Sizes, want.Drained, want.ShardData = now.Sizes, now.Drained, now.ShardData
+	for _, n := range now.Silent {
+		want.Silent = append(want.Silent, n.Name)
+	}
 	r := Redeployment{Before: before, After: slices.Clone(before), Obstacles: plan.Obstacles(want, before)}
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.Services
 	if now.Deployment != nil {
 		r.ServicesBefore = now.Deployment.Services
 		r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
+		r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
 	}
 	for _, op := range r.Operations {
 		r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool {

@@ -339,6 +339,11 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	if err != nil {
 		return nil, nil, err
 	}
+	for i, source := range sources {
+		if source.Ref == source.From && running.Service(services[i].Name) != nil {
+			unknowns = append(unknowns, fmt.Sprintf("Whether %s gets another image: this machine does not have it. Run `docker pull %s` first.", services[i].Name, source.From))
+		}
+	}
 	var guessed []string
 	err = expose(ctx, store, services, sources, func(s *api.Service, _ images.Service) (bool, error) {
 		if !keepPorts(s, running) {
@@ -347,7 +352,7 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 		return false, nil
 	})
 	if len(guessed) > 0 {
-		unknowns = []string{"The ports of " + strings.Join(guessed, ", ") + ": a preview does not build or pull images."}
+		unknowns = append(unknowns, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
 	}
 	return services, unknowns, err
 }

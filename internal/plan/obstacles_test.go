@@ -24,6 +24,13 @@ func TestObstacles(t *testing.T) {
 		"more shards": {deployment(2, 3, 4, 1), current, []string{
 			"the number of Redis shards cannot change from 3 to 4: the hash slots are spread over 3",
 		}},
+		"memory that is just enough": {with(base, func(d *api.Deployment) { d.Redis.MaxMemory, d.ShardData = 8<<20, 8<<20 }), current, nil},
+		"less memory than data": {with(base, func(d *api.Deployment) { d.Redis.MaxMemory, d.ShardData = 8<<20, 8<<20+1 }), current, []string{
+			"a Redis shard uses 9 MiB, which does not fit into a maxmemory of 8 MiB (delete keys first)",
+		}},
+		"the volume of a future replica": {with(running(2, withVolume(service("db", 1), "shop_redis-2")), func(d *api.Deployment) {
+			d.Servers = []api.RedisServer{{Name: "shop"}}
+		}), nil, []string{"a service uses the volume shop_redis-2, and this name belongs to Redis server shop"}},
 		"two nodes less": {deployment(2, 1, 3, 1), current, []string{
 			"Redis shard 2 would lose all of its members (on data-2, data-3)",
 		}},

@@ -18,7 +18,10 @@ func Compare(plan, now File) []string {
 	}
 	out := values("spec", plan.Spec, now.Spec)
 	out = append(out, values("program", plan.Program, now.Program)...)
-	out = append(out, secrets(plan.Secrets, now.Secrets)...)
+	out = append(out, digests("secrets", plan.Secrets, now.Secrets)...)
+	if plan.Services != nil && now.Services != nil {
+		out = append(out, digests("services", plan.Services, now.Services)...)
+	}
 	out = append(out, states(plan.State, now.State)...)
 	out = append(out, operations(plan.Operations, now.Operations)...)
 	if plan.DeploymentKnown && now.DeploymentKnown {
@@ -51,18 +54,19 @@ func values(part string, was, is map[string]string) []string {
 	return out
 }
 
-func secrets(was, is map[string]string) []string {
+// digests is values for those that cannot be shown.
+func digests(part string, was, is map[string]string) []string {
 	var out []string
 	for _, name := range keys(was, is) {
 		before, had := was[name]
 		after, has := is[name]
 		switch {
 		case !had:
-			out = append(out, fmt.Sprintf("secrets: %s was not set in the plan, is set", name))
+			out = append(out, fmt.Sprintf("%s: %s was not set in the plan, is set", part, name))
 		case !has:
-			out = append(out, fmt.Sprintf("secrets: %s was set in the plan, is not set", name))
+			out = append(out, fmt.Sprintf("%s: %s was set in the plan, is not set", part, name))
 		case before != after:
-			out = append(out, fmt.Sprintf("secrets: %s has a different value than in the plan", name))
+			out = append(out, fmt.Sprintf("%s: %s has a different value than in the plan", part, name))
 		}
 	}
 	return out

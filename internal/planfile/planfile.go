@@ -51,9 +51,11 @@ type File struct {
 	Secrets    map[string]string   `json:"secrets,omitempty"` // imported secrets by name, see Keyed
 	State      map[string]Resource `json:"state"`             // by URN
 	Operations []Operation         `json:"operations"`        // sorted by URN
+	// Services are digests of the services in the Compose files, by name. It is nil if the files could not be read.
+	Services map[string]string `json:"services,omitzero"`
 	// Deployment is what the controllers would change. It is nil if they did not answer or were not asked.
 	Deployment []Deployed `json:"deployment,omitempty"`
-	// DeploymentKnown is set if the controllers answered, even if nothing would change.
+	// DeploymentKnown is set if the controllers said what runs, even if nothing would change.
 	DeploymentKnown bool `json:"deploymentKnown"`
 
 	// Sum is the SHA-256 of the file without this field. It detects incomplete or edited files.

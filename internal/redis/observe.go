@@ -18,7 +18,8 @@ type observation struct {
 	linkUp bool   // of a replica: the link is up and no full copy is in progress
 	offset int64  // replication offset
 	keys   int64
-	open   bool // it has a complete copy and may serve it to others
+	used   int64 // bytes that count towards maxmemory
+	open   bool  // it has a complete copy and may serve it to others
 
 	tookOver bool   // since it started it was a replica, and then took over
 	stuck    string // why it cannot write its log and rejects writes; "" while it can
@@ -30,7 +31,7 @@ type observation struct {
 // observe asks one member for everything at once.
 func observe(ctx context.Context, c *client) (observation, error) {
 	replies, err := c.do(ctx,
-		command{"CLUSTER", "NODES"}, command{"CLUSTER", "INFO"}, command{"INFO", "server", "replication", "persistence"}, command{"DBSIZE"}, mayCopy())
+		command{"CLUSTER", "NODES"}, command{"CLUSTER", "INFO"}, command{"INFO", "server", "replication", "persistence", "memory"}, command{"DBSIZE"}, mayCopy())
 	if err != nil {
 		return observation{}, err
 	}
@@ -43,6 +44,7 @@ func observe(ctx context.Context, c *client) (observation, error) {
 
 		tookOver: info["second_repl_offset"] != "-1",
 	}
+	o.used = info.Number("used_memory") - info.Number("mem_not_counted_for_evict")
 	o.logs = info["aof_enabled"] == "1"
 	rewriting := info["aof_rewrite_in_progress"] == "1" || info["aof_rewrite_scheduled"] == "1"
 	o.logged, o.open = o.logs && !rewriting, o.logs && o.open

@@ -38,6 +38,9 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 		g.Configs = append(g.Configs, newConfig([]string{node}, changes, false))
 	}
 	g.Configs = append(once(g.Configs), once(d.serviceConfigs())...)
+	if changes := diff.Compare(asSettings(d.SettingsBefore), asSettings(d.SettingsAfter)); len(changes) > 0 {
+		g.Configs = append(g.Configs, newConfig([]string{"the controllers"}, changes, false))
+	}
 	if len(d.Before) > 0 { // a new stack only starts units
 		g.Steps = d.steps(successors)
 	}
@@ -49,6 +52,15 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 		g.Notice, g.Why = NoticeOutage, why
 	}
 	return g, len(g.Configs)+len(g.Steps) > 0
+}
+
+// asSettings returns values of the spec as a configuration.
+func asSettings(values map[string]string) diff.Config {
+	part := diff.Part{Kind: diff.Setting, Name: "devctl"}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		part.Attributes = append(part.Attributes, diff.Attribute{Name: key, Value: values[key]})
+	}
+	return diff.Config{Parts: []diff.Part{part}}
 }
 
 // lockout returns why clients can no longer connect as before, or "" if they can.

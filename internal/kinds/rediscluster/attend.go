@@ -98,9 +98,9 @@ func report(before, now []api.RedisInstance) kind.Report {
 	}
 }
 
-// sameRole compares two instances without their offsets, which change with every write.
+// sameRole compares two instances without their offsets and memory, which change with every write.
 func sameRole(a, b api.RedisInstance) bool {
-	a.Offset, b.Offset = 0, 0
+	a.Offset, a.Used, b.Offset, b.Used = 0, 0, 0, 0
 	return a == b
 }
 

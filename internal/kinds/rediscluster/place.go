@@ -32,7 +32,7 @@ func reserves(d *api.Deployment, a api.Assignment) int64 {
 	return d.Redis.MaxMemory
 }
 
-// obstacles returns the shards that would lose their data.
+// obstacles returns the shards that would lose their data, or have no room for it.
 func obstacles(d api.Deployment, current []api.Assignment) []string {
 	holders := map[int][]string{}
 	for _, a := range current {
@@ -43,6 +43,9 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	var out []string
 	if have := len(holders); have > 0 && d.Redis.Shards != have {
 		out = append(out, fmt.Sprintf("the number of Redis shards cannot change from %d to %d: the hash slots are spread over %d", have, d.Redis.Shards, have))
+	}
+	if d.Redis.Shards > 0 && d.Redis.MaxMemory < d.ShardData {
+		out = append(out, fmt.Sprintf("a Redis shard uses %d MiB, which does not fit into a maxmemory of %d MiB (delete keys first)", (d.ShardData-1)>>20+1, d.Redis.MaxMemory>>20))
 	}
 	for _, shard := range slices.Sorted(maps.Keys(holders)) {
 		stays := slices.ContainsFunc(holders[shard], func(node string) bool {
