@@ -65,6 +65,7 @@ $(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mo
 # All archives contain linux/amd64 programs for cloud machines. Only Linux can run local stacks, which need the most
 # programs.
 dist: ## Build the archives of a release into dist/
+	@git diff --quiet HEAD -- '*Pulumi*.yaml' || { echo "devctl contains the example specs, and they are changed: run git stash first" >&2; exit 1; }
 	@set -e; for platform in linux/amd64 $(filter-out linux/amd64,$(PLATFORMS)); do \
 	  bin=$(BIN)/$$platform; programs="client $$bin/pulumi"; \
 	  case $$platform in linux/*) programs="$$programs devctl $$bin/etcd $$bin/etcdctl $$bin/etcdutl" ;; esac; \
@@ -76,9 +77,9 @@ up: ## Install missing packages, build devctl, and start the local stack
 	@scripts/prerequisites up
 	@$(MAKE) --silent devctl $(filter-out %/pulumi,$(TOOLS:%=$(BIN)/%))
 	@# The images are built while pulumi is compiled. If that fails, `devctl up` tries again and says why.
-	@$(MAKE) --silent --question tools || { $(BIN)/devctl images >/dev/null 2>&1 & \
+	@$(MAKE) --silent --question tools || { $(BIN)/devctl --stack local images >/dev/null 2>&1 & \
 	  nice $(MAKE) --silent tools || { kill $$!; exit 1; }; }
-	@$(BIN)/devctl up --yes
+	@$(BIN)/devctl --stack local up --yes
 
 test: ## Install missing packages, and run all tests
 	@scripts/prerequisites test

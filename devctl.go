@@ -9,7 +9,7 @@ import "embed"
 //go:embed Pulumi.yaml stacks/Pulumi.local.yaml
 var DefaultProject embed.FS
 
-// Examples holds a stack file for every provider, in the folder stacks.
+// Examples holds a stack file for every provider, in the folder stacks. A pattern would also embed your own stacks.
 //
-//go:embed stacks/Pulumi.*.yaml
+//go:embed stacks/Pulumi.local.yaml stacks/Pulumi.aws.yaml stacks/Pulumi.digitalocean.yaml
 var Examples embed.FS

@@ -22,6 +22,13 @@ func (c *Cloud) BuildImages(ctx context.Context, base images.Image, others []ima
 // SaveService writes an archive of a service image in podman's format. It first builds all missing images of the set,
 // because the others are usually needed next.
 func (c *Cloud) SaveService(ctx context.Context, set *images.Set, image string, w io.Writer, log func(string)) error {
+	engine, err := c.docker.ServerVersion(ctx)
+	if err != nil {
+		return c.explain(ctx, "ask Docker for its processor type", err)
+	}
+	if engine.Arch != "amd64" {
+		return fmt.Errorf("build image %s: cloud machines need amd64, and Docker runs on %s; run this command once on an amd64 machine", image, engine.Arch)
+	}
 	if err := c.BuildImages(ctx, set.Base, set.Services, log); err != nil {
 		return err
 	}

@@ -50,13 +50,18 @@ func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(stri
 		return err
 	}
 	started := time.Now()
-	pullErr := c.pullBase(ctx, base.Ref)
-	if pullErr == nil {
-		log(fmt.Sprintf("base image: pulled %s in %s", registryBase, seconds(started)))
-		return nil
-	}
+	pullErr := c.pullBase(ctx)
 	if ctx.Err() != nil {
-		return pullErr
+		return ctx.Err()
+	}
+	// The image may also be left from an earlier pull.
+	if exists, err := c.imageExists(ctx, registryBase); err != nil {
+		return err
+	} else if exists {
+		log(fmt.Sprintf("base image: got %s in %s", registryBase, seconds(started)))
+		return c.call(ctx, fmt.Sprintf("tag image %q", base.Ref), func(ctx context.Context) error {
+			return c.docker.ImageTag(ctx, registryBase, base.Ref)
+		})
 	}
 	log("base image: cannot reach a registry, building it from Debian packages")
 	if err := c.bootstrapBase(ctx, base); err != nil {
@@ -66,7 +71,7 @@ func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(stri
 	return nil
 }
 
-func (c *Cloud) pullBase(ctx context.Context, ref string) error {
+func (c *Cloud) pullBase(ctx context.Context) error {
 	action := "pull " + registryBase
 	pulling, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -87,9 +92,7 @@ func (c *Cloud) pullBase(ctx context.Context, ref string) error {
 	if _, err := drain(answer); err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	return c.call(ctx, fmt.Sprintf("tag image %q", ref), func(ctx context.Context) error {
-		return c.docker.ImageTag(ctx, registryBase, ref)
-	})
+	return nil
 }
 
 // bootstrapBase builds the base image with mmdebstrap.

@@ -11,6 +11,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
@@ -83,13 +86,28 @@ func (c *Cloud) stopped() bool {
 }
 
 // Connect returns a Cloud for the Docker engine in the environment (DOCKER_HOST and related variables), or for the
-// default one. It sends no request yet.
+// default one. If that has no socket, it takes the engine of Docker's current context. It sends no request yet.
 func Connect(opts ...client.Opt) (*Cloud, error) {
+	if host := contextHost(); host != "" {
+		opts = append([]client.Opt{client.WithHost(host)}, opts...)
+	}
 	docker, err := client.NewClientWithOpts(append([]client.Opt{client.FromEnv, client.WithAPIVersionNegotiation()}, opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to Docker: %w; check DOCKER_HOST", err)
 	}
 	return &Cloud{docker: docker, Dropped: droppedCapabilities()}, nil
+}
+
+// contextHost returns the socket of Docker's current context, or "" if there is no need for it. Colima has no other one.
+func contextHost() string {
+	if _, err := os.Stat(strings.TrimPrefix(client.DefaultDockerHost, "unix://")); err == nil || os.Getenv(client.EnvOverrideHost) != "" {
+		return ""
+	}
+	out, err := exec.Command("docker", "context", "inspect", "--format={{.Endpoints.docker.Host}}").Output()
+	if host := strings.TrimSpace(string(out)); err == nil && strings.HasPrefix(host, "unix://") {
+		return host
+	}
+	return ""
 }
 
 // Close closes idle connections.

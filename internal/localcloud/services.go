@@ -286,10 +286,11 @@ func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) erro
 
 // environ returns the environment of Docker's own program when it gets images for services.
 func (c *Cloud) environ() []string {
+	env := append(os.Environ(), "DOCKER_HOST="+c.docker.DaemonHost()) // its current context may be another engine
 	if c.Architecture == "" || c.Architecture == runtime.GOARCH {
-		return os.Environ()
+		return env
 	}
-	return append(os.Environ(), "DOCKER_DEFAULT_PLATFORM=linux/"+c.Architecture)
+	return append(env, "DOCKER_DEFAULT_PLATFORM=linux/"+c.Architecture)
 }
 
 // runDocker runs Docker's own program. Its error contains the last lines of the output.
