@@ -105,7 +105,7 @@ func checkDisk(home string) finding {
 
 func judgeDisk(dir string, free uint64) finding {
 	detail := fmt.Sprintf("%.1f GiB free at %s", float64(free)/gib, dir)
-	const fix = "free some space: `docker system prune` removes what Docker does not use"
+	const fix = "free some space: `docker builder prune` and `docker image prune` remove only caches"
 	switch {
 	case free < diskFail:
 		return fail(detail+", at least 2 GiB are needed", fix)

@@ -51,7 +51,9 @@ func Hold(o Options, command string) (release func(), err error) {
 	case errors.Is(err, unix.EWOULDBLOCK):
 		err = heldBy(o.Stack, file)
 	case err == nil:
-		err = sign(file, command)
+		if err = sign(file, command); errors.Is(err, unix.ENOSPC) {
+			err = nil // destroy must be able to free the disk
+		}
 	default:
 		err = fmt.Errorf("lock stack %q: %w", o.Stack, err)
 	}

@@ -63,7 +63,8 @@ func TestNetworkConflicts(t *testing.T) {
 		t.Errorf("preflight of the stack that has the network: %v", problem)
 	}
 	err = c.EnsureNetwork(t.Context(), alpha.name, beta.cidr())
-	want = `stack "lctest-alpha" already has a network, with addresses 198.18.240.0/24 instead of 198.18.241.0/24; run ` + "`devctl destroy -s lctest-alpha` first"
+	want = `stack "lctest-alpha" already has a network, with addresses 198.18.240.0/24 instead of 198.18.241.0/24; ` +
+		"if another project owns it, use another name for this stack; otherwise run `devctl destroy -s lctest-alpha` first"
 	if err == nil || err.Error() != want {
 		t.Errorf("other addresses: got %v, want %s", err, want)
 	}
@@ -181,6 +182,33 @@ func TestSizeChangeTouchesNothingElse(t *testing.T) {
 	}
 	if diff := cmp.Diff(one, again); diff != "" {
 		t.Errorf("changing nothing changed data-1:\n%s", diff)
+	}
+}
+
+// TestStoppedGroup changes the configuration of a stopped group. Then it loses everything but its disks.
+func TestStoppedGroup(t *testing.T) {
+	c := connect(t, alpha)
+	g := group(t, c, alpha, api.RoleData, 1)
+	nodes, _ := converge(t, c, g, false)
+	if err := c.docker.ContainerStop(t.Context(), nodes["data-1"].ID, container.StopOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	g.Config = strings.Replace(testConfig, "RemainAfterExit=yes", `Environment=CHANGED=1\nRemainAfterExit=yes`, 1)
+	c.Spare = func(ctx context.Context, _ api.Identity) error {
+		all, err := c.Nodes(ctx, alpha.name, api.RoleData)
+		if err == nil && !all[0].Running {
+			err = errors.New("no node runs, so nobody would ever answer")
+		}
+		return err
+	}
+	nodes, _ = converge(t, c, g, true)
+
+	if err := errors.Join(c.docker.ContainerRemove(t.Context(), nodes["data-1"].ID, container.RemoveOptions{Force: true}),
+		c.docker.NetworkRemove(t.Context(), NetworkName(alpha.name))); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.CheckNew(t.Context(), alpha.name, alpha.cidr()); err == nil || !strings.Contains(err.Error(), "new ones cannot use its disks") {
+		t.Errorf("after a prune: %v", err)
 	}
 }
 

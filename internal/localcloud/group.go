@@ -145,6 +145,9 @@ func (c *Cloud) Converge(ctx context.Context, g Group, formed bool, log func(str
 		}
 	}
 	if formed {
+		if have, err = c.wake(ctx, g, have, log); err != nil {
+			return have, err
+		}
 		if err := c.tell(ctx, g); err != nil {
 			return have, err
 		}
@@ -164,6 +167,19 @@ func (c *Cloud) Converge(ctx context.Context, g Group, formed bool, log func(str
 	}
 	have, listErr := c.Nodes(context.WithoutCancel(ctx), g.Stack, g.Role)
 	return have, errors.Join(err, listErr)
+}
+
+// wake starts a stopped group with its old configuration, and returns its machines. Nodes are only replaced while the others work.
+func (c *Cloud) wake(ctx context.Context, g Group, have []Node, log func(string)) ([]Node, error) {
+	outdated := func(s step) bool { return s.kind == replace }
+	if slices.ContainsFunc(have, func(n Node) bool { return n.Running }) || !slices.ContainsFunc(plan(g, have), outdated) {
+		return have, nil
+	}
+	steps := slices.DeleteFunc(repairs(g, have), func(s step) bool { return s.kind != start })
+	if err := c.applyTogether(ctx, g, steps, true, log); err != nil {
+		log(err.Error()) // the new configuration may repair it
+	}
+	return c.Nodes(ctx, g.Stack, g.Role)
 }
 
 // tell sends the group to the supervisor before the group changes. If this process then dies, the supervisor brings
@@ -213,7 +229,11 @@ func (c *Cloud) converge(ctx context.Context, g Group, steps []step, formed bool
 			return interrupted(oneByOne[i:], nil)
 		}
 		if formed && c.Spare != nil && s.kind != create {
-			if err := wait(waits, c.Spare, s.node); err != nil {
+			waits, cancel := c.impatient(waits, 0)
+			err := wait(waits, c.Spare, s.node)
+			if cancel(); errors.Is(err, errGivenUp) {
+				return interrupted(oneByOne[i:], nil)
+			} else if err != nil {
 				return fmt.Errorf("before changing node %s: %w", s.node.Name, err)
 			}
 		}
@@ -289,14 +309,14 @@ func interrupted(left, unready []step) error {
 	return nil
 }
 
-// errGivenUp means that the wait for a first node was cancelled.
+// errGivenUp means that a wait for a node was cancelled.
 var errGivenUp = errors.New("interrupted before it was ready")
 
 // stopPatience is how long to wait for first nodes after Stop. It is longer than they need if all others exist.
 const stopPatience = 15 * time.Second
 
-// impatient returns a context that ends stopPatience after Stop, with the cause errGivenUp.
-func (c *Cloud) impatient(ctx context.Context) (context.Context, context.CancelFunc) {
+// impatient returns a context that ends some time after Stop, with the cause errGivenUp.
+func (c *Cloud) impatient(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		select {
@@ -306,7 +326,7 @@ func (c *Cloud) impatient(ctx context.Context) (context.Context, context.CancelF
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(stopPatience):
+		case <-time.After(patience):
 			cancel(errGivenUp)
 		}
 	}()
@@ -334,7 +354,7 @@ func (c *Cloud) apply(ctx context.Context, g Group, s step, formed bool, log fun
 	waiting := ctx
 	if !formed {
 		var cancel context.CancelFunc
-		waiting, cancel = c.impatient(ctx)
+		waiting, cancel = c.impatient(ctx, stopPatience)
 		defer cancel()
 	}
 	if err := c.waitReady(waiting, name, id, g.Units, settled); err != nil {

@@ -47,7 +47,17 @@ func TestStopFinishesTheNodeInWork(t *testing.T) {
 		}
 	}
 
-	c.Stop = nil
+	stop = make(chan struct{})
+	c.Stop, c.Spare = stop, func(ctx context.Context, _ api.Identity) error {
+		close(stop)
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	if _, err := c.Converge(t.Context(), g, true, func(line string) { t.Error(line) }); err == nil || err.Error() != "interrupted; not started: data-2, data-3" {
+		t.Errorf("during the wait before a node: %v", err)
+	}
+
+	c.Stop, c.Spare = nil, nil
 	_, lines := converge(t, c, g, true)
 	if len(lines) != 4 || lines[0] != "data-2: replacing" || lines[2] != "data-3: replacing" {
 		t.Errorf("the next run did %v, want to replace data-2 and data-3", lines)

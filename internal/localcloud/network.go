@@ -10,6 +10,7 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/api/types/volume"
 
 	"devctl/internal/api"
 )
@@ -21,6 +22,9 @@ func NetworkName(stack string) string { return api.ResourceName(stack) }
 // create the network. Machines are only created when the state contains the network, so these belong to another state.
 func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 	found, err := c.FindNetwork(ctx, stack)
+	if err == nil && found == "" {
+		return c.checkNoDisks(ctx, stack)
+	}
 	if err != nil || found != cidr {
 		return err // a network with other addresses is about to be replaced
 	}
@@ -30,6 +34,21 @@ func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 	}
 	return fmt.Errorf("stack %[1]q already runs on this Docker engine, and its state is somewhere else; "+
 		"if another user or another DEVCTL_HOME owns it, use another name for this stack; if its state is lost, `devctl destroy -s %[1]s` removes it with its data", stack)
+}
+
+// checkNoDisks returns an error if the disks of a stack have outlived its machines, as after `docker system prune` of a stopped stack.
+// New machines would delete them, or not know which one has the volume of a service.
+func (c *Cloud) checkNoDisks(ctx context.Context, stack string) error {
+	var disks volume.ListResponse
+	err := c.call(ctx, "list the volumes of stack "+stack, func(ctx context.Context) (err error) {
+		disks, err = c.docker.VolumeList(ctx, volume.ListOptions{Filters: labelled(stackLabel(stack), labelRole)})
+		return err
+	})
+	if err != nil || len(disks.Volumes) == 0 {
+		return err
+	}
+	return fmt.Errorf("the machines of stack %[1]q are gone, and new ones cannot use its disks: `docker volume ls -f label=%[2]s` lists them; "+
+		"copy what you need, then `devctl destroy -s %[1]s` removes them and keeps the backups", stack, stackLabel(stack))
 }
 
 // EnsureNetwork makes sure that the stack has its network: a bridge with the addresses of cidr, and its first address
@@ -50,7 +69,8 @@ func (c *Cloud) EnsureNetwork(ctx context.Context, stack, cidr string) error {
 			return nil
 		}
 		if found != "" {
-			return fmt.Errorf("stack %q already has a network, with addresses %s instead of %s; run `devctl destroy -s %s` first", stack, found, cidr, stack)
+			return fmt.Errorf("stack %q already has a network, with addresses %s instead of %s; "+
+				"if another project owns it, use another name for this stack; otherwise run `devctl destroy -s %s` first", stack, found, cidr, stack)
 		}
 		err = c.createNetwork(limited, stack, prefix)
 		// Docker refuses a second network with the same addresses. If no other network has them, another process is

@@ -2,10 +2,12 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"devctl/internal/backup"
 )
@@ -48,7 +50,13 @@ func (x Destroy) Check(ctx context.Context) error {
 func (x Destroy) Run(ctx context.Context) (found bool, kept []backup.Info, err error) {
 	if x.Resources != nil {
 		found = true
-		if err := x.Resources(ctx); err != nil {
+		err := x.Resources(ctx)
+		if x.Local && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
+			if _, err = x.sweep(ctx); err == nil {
+				err = x.Resources(ctx)
+			}
+		}
+		if err != nil {
 			return found, nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"syscall"
 	"testing"
 
 	"devctl/internal/backup"
@@ -62,5 +63,22 @@ func TestDestroy(t *testing.T) {
 				t.Errorf("did %q, want %q; found %v, %d backups, error %s", did, test.did, found, len(kept), got)
 			}
 		})
+	}
+}
+
+func TestDestroyOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	left := []string{"volume a"}
+	x := ops.Destroy{Stack: "local", Local: true, Backups: backups{log: &log{}}, Say: func(string, ...any) {}}
+	x.Sweep = func(context.Context, string) error { left = nil; return nil }
+	x.Leftovers = func(context.Context, string) ([]string, error) { return left, nil }
+	x.Resources = func(context.Context) error {
+		if len(left) > 0 {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	if _, _, err := x.Run(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
