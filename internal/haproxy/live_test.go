@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -271,6 +272,11 @@ func TestLive(t *testing.T) {
 	}
 
 	shard := status.Shards[0]
+	replica := server(t, shard.Replicas[0])
+	if got, err := Reconcile(t.Context(), sock, append(slices.Clone(want), replica), replica); err != nil || got.Up != 3 {
+		t.Errorf("with a replica that may take over: %+v, %v", got, err)
+	}
+	reconcile(want)
 	old := goredis.NewClient(&goredis.Options{Addr: shard.Primary.Address, Username: admin.User, Password: admin.Password, Protocol: 2, DisableIdentity: true})
 	defer old.Close()
 	oldID, err := old.ClusterMyID(t.Context()).Result()

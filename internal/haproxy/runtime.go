@@ -21,8 +21,10 @@ import (
 //
 // The servers must be IPv4 addresses. HAProxy would read what else a string or an IPv6 zone contains as commands.
 //
+// The unsure servers among them may be replicas. They get no clients before their first check.
+//
 // It returns the number of these servers, how many of them pass HAProxy's check, and which configuration it has loaded.
-func Reconcile(ctx context.Context, sock string, want []netip.AddrPort) (api.LoadBalancer, error) {
+func Reconcile(ctx context.Context, sock string, want []netip.AddrPort, unsure ...netip.AddrPort) (api.LoadBalancer, error) {
 	info, err := ask(ctx, sock, "show info") // first, so that the servers are not those of an older process
 	if err != nil {
 		return api.LoadBalancer{}, err
@@ -31,7 +33,7 @@ func Reconcile(ctx context.Context, sock string, want []netip.AddrPort) (api.Loa
 	if err != nil {
 		return api.LoadBalancer{}, err
 	}
-	changes, err := plan(have, want)
+	changes, err := plan(have, want, unsure...)
 	if err != nil {
 		return api.LoadBalancer{}, err
 	}
@@ -68,7 +70,7 @@ type change struct {
 
 // plan returns the changes that put the servers into the slots, in the given order. Without a server it returns none,
 // because an empty backend would only make things worse.
-func plan(have []slot, want []netip.AddrPort) ([]change, error) {
+func plan(have []slot, want []netip.AddrPort, unsure ...netip.AddrPort) ([]change, error) {
 	if len(want) == 0 {
 		return nil, nil
 	}
@@ -105,6 +107,10 @@ func plan(have []slot, want []netip.AddrPort) ([]change, error) {
 		name := empty[max(own, 0)] // more than two servers of a shard get the slots of others
 		empty = slices.DeleteFunc(empty, func(other string) bool { return other == name })
 		move(name, server)
+		if slices.Contains(unsure, server) { // a server counts as up when its maintenance ends
+			state(name, "drain")
+			changes = append(changes, change{slot: name, words: "health down"})
+		}
 		state(name, "ready")
 	}
 	return changes, nil

@@ -82,8 +82,8 @@ defaults
     retries 10
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
-    # A machine that is lost does not close its connections.
-    default-server tcp-ut 5s inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
+    # A machine that is lost does not close its connections. This time also limits how long an instance may not read.
+    default-server tcp-ut 30s inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
 `, UID, GID)
 	var certificates []api.File
 	if servers.TLS != "" {

@@ -107,6 +107,7 @@ func (w *worker) follow(ctx context.Context) error {
 			placed *api.Placement   // nil if the controllers write none
 			asked  bool             // whether they do is known
 			want   []netip.AddrPort
+			unsure []netip.AddrPort
 			now    sight
 			holder string    // another node that reports that it has the address
 			heard  time.Time // when etcd last sent records
@@ -135,7 +136,7 @@ func (w *worker) follow(ctx context.Context) error {
 				if time.Since(heard) > maxSilence {
 					fresh = nil
 				}
-				want = servers(*p, fresh, want)
+				want, unsure = servers(*p, fresh, want)
 				holding := holders(*p, nodes)
 				now.unheld = len(holding) == 0
 				holder = other(holding, w.Name)
@@ -151,7 +152,7 @@ func (w *worker) follow(ctx context.Context) error {
 			}
 			now.holds = holdsEndpoint(w.Assigned())
 			w.report(now)
-			lb, err := haproxy.Reconcile(gctx, haproxy.Socket, want)
+			lb, err := haproxy.Reconcile(gctx, haproxy.Socket, want, unsure...)
 			now.lb = &lb
 			if err != nil {
 				now.lb = nil
@@ -201,9 +202,8 @@ func claimed(nodes []api.NodeRecord) *api.Placement {
 }
 
 // servers returns the members that their own nodes report as primaries with slots. A shard without such a report may still have a
-// primary. It keeps its known server, and gets another member that may take over. HAProxy itself checks which one is the primary.
-func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) []netip.AddrPort {
-	var out []netip.AddrPort
+// primary. It keeps its known server, and gets another member that may take over. These are also returned as unsure.
+func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) (out, unsure []netip.AddrPort) {
 	for _, m := range p.Redis {
 		leads := func(r api.RedisInstance) bool { return r.Shard == m.Shard && r.Role == "primary" && r.Slots > 0 }
 		if slices.ContainsFunc(nodes, func(n api.NodeRecord) bool { return n.Name == m.Node && slices.ContainsFunc(n.Redis, leads) }) {
@@ -220,7 +220,7 @@ func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) []
 			out = append(out, m)
 		}
 	}
-	return out
+	return out, out[len(reported):]
 }
 
 // ofShard counts the servers that belong to the same shard as a member.

@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,6 +23,11 @@ func addresses(all ...string) []netip.AddrPort {
 
 func member(node string, shard int, address string) api.RedisPlace {
 	return api.RedisPlace{Node: node, Shard: shard, Address: netip.MustParseAddrPort(address)}
+}
+
+func wanted(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) []netip.AddrPort {
+	all, _ := servers(p, nodes, known)
+	return all
 }
 
 // TestServers checks which addresses HAProxy gets, also while records lie.
@@ -61,13 +67,13 @@ func TestServers(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			if d := cmp.Diff(tc.want, servers(placed, tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
+			if d := cmp.Diff(tc.want, wanted(placed, tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
 				t.Errorf("servers (-want +got):\n%s", d)
 			}
 			if tc.claimed == nil {
 				tc.claimed = tc.want
 			}
-			if d := cmp.Diff(tc.claimed, servers(*claimed(tc.nodes), tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
+			if d := cmp.Diff(tc.claimed, wanted(*claimed(tc.nodes), tc.nodes, nil), byValue, cmpopts.EquateEmpty()); d != "" {
 				t.Errorf("servers with older controllers (-want +got):\n%s", d)
 			}
 		})
@@ -82,11 +88,14 @@ func TestServers(t *testing.T) {
 		"a replica has taken over":         {[]api.NodeRecord{node("data-2", "", leads(1), leads(2))}, addresses("198.18.0.102:7101", "198.18.0.102:7102")},
 		"etcd is silent":                   {nil, addresses("198.18.0.101:7101", "198.18.0.102:7102", "198.18.0.102:7101", "198.18.0.101:7102")},
 	} {
-		if d := cmp.Diff(tc.want, servers(placed, tc.nodes, known), byValue); d != "" {
+		if d := cmp.Diff(tc.want, wanted(placed, tc.nodes, known), byValue); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
-	if d := cmp.Diff(known, servers(*claimed(nil), nil, known), byValue); d != "" {
+	if _, unsure := servers(placed, honest[1:], known); !slices.Equal(unsure, addresses("198.18.0.101:7101", "198.18.0.102:7101")) {
+		t.Errorf("the unsure servers are %v", unsure)
+	}
+	if d := cmp.Diff(known, wanted(*claimed(nil), nil, known), byValue); d != "" {
 		t.Errorf("without records and with older controllers (-want +got):\n%s", d)
 	}
 }
