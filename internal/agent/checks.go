@@ -46,7 +46,7 @@ type checked struct {
 	healthy  bool
 	failures int // in a row
 	problem  string
-	// patience is how long after restarted it starts once more. It is 0 unless the instance has failed after it worked.
+	// patience is how long after restarted it starts once more. It is 0 unless the instance has failed or ended after it worked.
 	patience  time.Duration
 	restarted time.Time
 }
@@ -151,7 +151,7 @@ func (c *checks) judge(unit string, s unitState) (after unitState, problem strin
 		return s, ""
 	case s.Active != "active" || s.Job != "":
 		if k.healthy {
-			k.healthy = false
+			k.healthy, k.restarted, k.patience = false, time.Now(), firstPatience
 			select {
 			case k.begins <- struct{}{}:
 			default:

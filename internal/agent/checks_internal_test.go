@@ -138,6 +138,16 @@ func TestRestartsUntilItWorks(t *testing.T) {
 	}
 }
 
+func TestHangsAfterACrash(t *testing.T) {
+	t.Parallel()
+	k := &checked{URLCheck: api.URLCheck{Tolerance: 1}, healthy: true}
+	c := &checks{all: map[string]*checked{"app-web-1.service": k}}
+	c.judge("app-web-1.service", unitState{Active: "activating"})
+	if again, _ := c.note(k, time.Now().Add(2*firstPatience), io.EOF); !again {
+		t.Error("it never starts again")
+	}
+}
+
 // TestLateAnswer lets the old container answer after its unit was started again. The new one must still pass its own check.
 func TestLateAnswer(t *testing.T) {
 	t.Parallel()

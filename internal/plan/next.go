@@ -109,7 +109,8 @@ func (o Operation) reloads(ops []Operation, current []api.Assignment) bool {
 // is deleted after those that need it.
 func waits(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
 	if op.Kind == Delete {
-		return slices.ContainsFunc(current, func(a api.Assignment) bool { return (ref{a.Node, a.Needs}) == refOf(op.Assignment) })
+		return slices.ContainsFunc(current, func(a api.Assignment) bool { return (ref{a.Node, a.Needs}) == refOf(op.Assignment) }) ||
+			unfenced(op, ops, current, now)
 	}
 	if op.alone() && slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == op.Assignment.Service && refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once()
@@ -141,6 +142,15 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		}
 		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == d.Service && (now.Done(a) || !d.Healthy) })
 	})
+}
+
+// unfenced reports whether op deletes an ordinary instance that may still run on a silent node of the stack, while its service
+// becomes a singleton. The singleton waits as long as this assignment exists.
+func unfenced(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
+	old := op.Assignment
+	return old.Instance != nil && !op.alone() && !now.Live[old.Node] &&
+		slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && o.alone() && o.Assignment.Service == old.Service }) &&
+		slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == old.Node && !deletes(ops, a) })
 }
 
 // updating reports whether an instance of a changed service is about to be replaced. That does not happen while one of its nodes is

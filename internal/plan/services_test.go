@@ -690,6 +690,23 @@ func TestBecomesSingletonWhileCutOff(t *testing.T) {
 	}
 }
 
+// TestReplicasBecomeSingleton checks that the singleton waits for a second instance whose node is silent.
+func TestReplicasBecomeSingleton(t *testing.T) {
+	t.Parallel()
+	current := apply(nil, Assignments(running(3, web(2, 80)), nil))
+	second := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Instance != nil && a.Instance.Number == 2 })
+	node, to := current[second].Node, running(3, web(1, 80))
+	to.Services[0].Singleton, to.Silent = true, []string{node}
+	for range 5 {
+		now := healthy(current)
+		now.Live[node] = false
+		current = apply(current, Next(Assignments(to, current), current, now))
+	}
+	if slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Instance != nil && a.Instance.Singleton }) {
+		t.Errorf("the singleton runs, and web-2 may still run on %s", node)
+	}
+}
+
 // TestGlobalServicesStay checks that no instance of a global service moves when another one's worker leaves.
 func TestGlobalServicesStay(t *testing.T) {
 	t.Parallel()
