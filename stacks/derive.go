@@ -2,8 +2,8 @@ package stacks
 
 import (
 	"cmp"
-	"fmt"
 	"encoding/binary"
+	"fmt"
 	"net/netip"
 	"path/filepath"
 	"slices"

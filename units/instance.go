@@ -156,10 +156,9 @@ func Run(s api.Service, number int64, hold bool) Unit {
 	return unit.Unit(name)
 }
 
-// Held returns a command that runs argv while the unit of a run holds its files. It waits up to ten minutes for the unit, which may
-// have to download its image.
+// Held returns a command that runs argv while the unit of a run holds its files. It waits up to a minute for the unit to start.
 func Held(unit string, argv []string) []string {
-	const script = `for i in $(seq 3000); do
+	const script = `for i in $(seq 300); do
 	case $(systemctl show --property=SubState --value "$0") in
 	start) exec "$@" ;;
 	failed | exited) break ;;
@@ -305,9 +304,9 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 	return scoped(quotas(s), slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv))
 }
 
-// CancelOnce returns the command that ends the container of Once.
+// CancelOnce returns the command that ends the command of Once, also if that has not created its container yet.
 func CancelOnce(unit string, number uint16) []string {
-	return []string{Podman, "rm", "--force", "--ignore", onceName(unit, number)}
+	return []string{"/bin/sh", "-c", `pkill -f "[-]-name=$0\b"; exec ` + Podman + ` rm --force --ignore "$0"`, onceName(unit, number)}
 }
 
 func onceName(unit string, number uint16) string {

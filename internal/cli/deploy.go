@@ -116,6 +116,7 @@ func deployable(ctx context.Context, d *deps) (spec *stacks.Spec, out *stacks.Ou
 	if spec, out, err = d.standing(ctx); err != nil {
 		return nil, nil, nil, err
 	}
+	d.warnOfOtherProject(spec.Stack)
 	release, err = d.hold(spec.Stack, "deploy")
 	return spec, out, release, err
 }

@@ -223,7 +223,23 @@ func (d *deps) connected(out *stacks.Outputs) (ops.Stack, error) {
 
 // services returns the stack's own services, for operations on them.
 func (d *deps) services() ops.Services {
-	return ops.Services{Environ: d.environ, Images: d.imageStore, Bundles: d.bundles, Record: d.record, Buckets: d.buckets}
+	return ops.Services{Environ: d.environ, Images: d.imageStore, Bundles: d.bundles, Project: d.projectFolder, Record: d.record, Buckets: d.buckets}
+}
+
+// projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.
+func (d *deps) projectFolder() (folder string) {
+	if project, err := stacks.FindProject(d.global.dir); err == nil {
+		folder, _ = projectKey(project)
+	}
+	return folder
+}
+
+// warnOfOtherProject warns if two folders use one state. That is right for two checkouts, and wrong for two projects.
+func (d *deps) warnOfOtherProject(stack string) {
+	if other := d.services().OtherProject(stack); other != "" {
+		d.say("%sstack %s was last deployed from %s, and this changes the same stack. For another one, use another stack name.",
+			d.errStyle().Warn("warning: "), stack, other)
+	}
 }
 
 // controllers connects to the controllers of the selected stack, or of the stack that the file of --access is for. It also

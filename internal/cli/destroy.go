@@ -52,6 +52,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	if err := work.Check(ctx); err != nil {
 		return err
 	}
+	d.warnOfOtherProject(stack)
 	what := "everything that is left of it"
 	if spec != nil {
 		what = count(spec.Size(), "node", "nodes") + " on " + spec.Provider

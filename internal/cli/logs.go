@@ -205,7 +205,7 @@ func unitLogs(ctx context.Context, d *deps, opts logsOptions, from journals, uni
 			if failures[i] = logsError(ctx, d, node, code, err); failures[i] != nil && complaint.Len() > 0 {
 				failures[i] = fmt.Errorf("%w: %s", failures[i], strings.TrimSpace(complaint.String()))
 			}
-			if failures[i] != nil && opts.follow { // the others may go on for hours
+			if failures[i] != nil && opts.follow { // the others may continue for hours
 				mu.Lock()
 				defer mu.Unlock()
 				warn(failures[i])

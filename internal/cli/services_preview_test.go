@@ -186,3 +186,17 @@ func TestOfflinePreviewOfServices(t *testing.T) {
 	w.write("stacks/team.yaml", "services: {web: {image: web, environment: {COLOUR: blue}}}")
 	wantWords(t, w.run("preview", "--offline").want(t, 0).out, "-COLOUR=green +COLOUR=blue", "since the last deployment from this machine")
 }
+
+func TestStackOfAnotherProject(t *testing.T) {
+	t.Parallel()
+	w, _ := withServices(t)
+	w.deployFile(teamFile)
+	if r := w.run("deploy").want(t, 0); strings.Contains(r.err, "last deployed") {
+		t.Errorf("in the same folder:\n%s", r.err)
+	}
+	other := t.TempDir()
+	if err := os.CopyFS(other, os.DirFS(w.dir)); err != nil {
+		t.Fatal(err)
+	}
+	w.terminal("no").run("destroy", "-C", other).want(t, 130, "warning: stack local was last deployed from DIR,")
+}

@@ -107,6 +107,7 @@ func runUp(ctx context.Context, d *deps, opts upOptions) error {
 	if err != nil {
 		return err
 	}
+	d.warnOfOtherProject(spec.Stack)
 	release, err := d.hold(spec.Stack, "up")
 	if err != nil {
 		return err

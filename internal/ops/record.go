@@ -22,8 +22,9 @@ import (
 // record is what this machine keeps of its last deployment of a stack, for offline previews. It has placeholders instead of secrets.
 type record struct {
 	api.Assigned
-	Images  map[string]string `json:"images"`  // the names on the nodes, by the names in the Compose files
-	Secrets []string          `json:"secrets"` // the names of the services' secrets
+	Images  map[string]string `json:"images"`            // the names on the nodes, by the names in the Compose files
+	Project string            `json:"project,omitempty"` // its folder
+	Secrets []string          `json:"secrets"`           // the names of the services' secrets
 }
 
 // saveRecord saves what runs after a deployment.
@@ -32,7 +33,7 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 	if err != nil {
 		return err
 	}
-	r := record{Images: map[string]string{}, Secrets: slices.Sorted(maps.Keys(vault.Values))}
+	r := record{Project: d.Services.Project(), Images: map[string]string{}, Secrets: slices.Sorted(maps.Keys(vault.Values))}
 	if r.Assigned, err = ask(ctx, d.Stack.API.Assignments); err != nil {
 		return err
 	}
@@ -59,6 +60,15 @@ func (own Services) readRecord(stack string) (r record, err error) {
 		err = json.Unmarshal(text, &r)
 	}
 	return r, err
+}
+
+// OtherProject returns the folder of another project from which this machine has last deployed the stack, or "".
+func (own Services) OtherProject(stack string) string {
+	last, _ := own.readRecord(stack) // there may be none
+	if _, err := os.Stat(last.Project); err != nil || last.Project == own.Project() {
+		return ""
+	}
+	return last.Project
 }
 
 // Forget deletes the record of a stack's last deployment, if there is one.
@@ -96,6 +106,7 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 		}
 	}
 	_ = sign(want.Services, spec, out, vault) // without an access key, up creates it
+	last.ShardData = 0                        // keys come and go
 	r := redeployment(want, last.Assigned)
 	r.Recorded = true
 	r.Unknowns = []string{"Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked."}

@@ -72,32 +72,33 @@ func (s Stack) request(ctx context.Context, req api.RunRequest) (api.Run, error)
 	return Await(ctx, func(ctx context.Context) (api.Run, error) { return s.API.Run(ctx, req) })
 }
 
+// holdTimeout is how long a node has to download the image of a service.
+const holdTimeout = 10 * time.Minute
+
 // Hold lets a node get the image and the files of a service that ends by itself, and returns the unit that holds them.
 func (s Stack) Hold(ctx context.Context, name string) (api.Assignment, error) {
 	run, err := s.request(ctx, api.RunRequest{Service: name, Hold: true})
 	if err != nil {
 		return api.Assignment{}, WithNext(err, "%s shows its runs", "service show "+name)
 	}
-	a, err := Await(ctx, func(ctx context.Context) (api.Assignment, error) {
-		for {
-			now, err := s.API.Assignments(ctx)
-			if err != nil {
-				return api.Assignment{}, err
-			}
-			if at := slices.IndexFunc(now.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 {
-				return now.Assignments[at], nil
-			}
-			select {
-			case <-ctx.Done():
-				return api.Assignment{}, ctx.Err()
-			case <-s.After(pollEvery):
-			}
+	ctx, cancel := context.WithTimeout(ctx, holdTimeout)
+	defer cancel()
+	for polls := 1; ; polls++ {
+		now, err := Await(ctx, s.API.Assignments)
+		if err != nil {
+			return api.Assignment{}, WithNext(fmt.Errorf("find a node for %s: %w", name, err), "%s shows what it waits for", "status")
 		}
-	})
-	if err != nil {
-		return a, WithNext(fmt.Errorf("find a node for %s: %w", name, err), "%s shows what it waits for", "status")
+		if at := slices.IndexFunc(now.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 {
+			return now.Assignments[at], nil
+		}
+		if polls == healTell {
+			s.Say("%s waits for its image, the services that it depends on, or an earlier command", name)
+		}
+		select {
+		case <-ctx.Done(): // the next request fails
+		case <-s.After(pollEvery):
+		}
 	}
-	return a, nil
 }
 
 // Run lets a service that ends by itself run once, and waits until it has ended.

@@ -26,6 +26,8 @@ type Services struct {
 	Environ func() []string                           // variables for the Compose files, as NAME=VALUE
 	Images  func(provider string) (ImageStore, error) // of this machine, for the provider's nodes
 	Bundles func() (folder string, err error)         // for images on their way to a bucket
+	// Project returns the absolute folder of the project, or "" for the built-in one.
+	Project func() string
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.

@@ -26,7 +26,7 @@ type Volume struct {
 	Services []string `json:"services"` // that use it
 
 	units []string
-	tasks []string // the services that end by themselves
+	tasks []string // the services that end by themselves, and may write to it
 	disk  string   // its ID, on clouds
 }
 
@@ -58,8 +58,12 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 			}
 		}
 		for _, s := range services {
-			if s.Trigger != nil && slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return v.Name == name }) {
-				v.tasks, v.Services = append(v.tasks, s.Name), append(v.Services, s.Name)
+			at := slices.IndexFunc(s.Volumes, func(v api.Volume) bool { return v.Name == name })
+			if s.Trigger == nil || at < 0 {
+				continue
+			}
+			if v.Services = append(v.Services, s.Name); !s.Volumes[at].ReadOnly {
+				v.tasks = append(v.tasks, s.Name)
 			}
 		}
 		v.Services = slices.Compact(slices.Sorted(slices.Values(v.Services)))

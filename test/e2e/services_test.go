@@ -269,12 +269,9 @@ func TestServices(t *testing.T) {
 
 	t.Run("a service that ends by itself runs another command", func(t *testing.T) {
 		s.must(t, "run", "mark", "--", "note", "by hand")
-		poll.Until(t, "it can run again", func() error {
-			if r := s.run(t, "run", "mark", "--", "get", "http://store:8080/note"); r.code != 0 || r.stdout != "by hand" {
-				return fmt.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
-			}
-			return nil
-		})
+		if note := s.must(t, "run", "mark", "--", "get", "http://store:8080/note").stdout; note != "by hand" {
+			t.Errorf("the note is %q", note)
+		}
 	})
 
 	t.Run("logs --follow shows later runs, and ends on the nodes too", func(t *testing.T) {
