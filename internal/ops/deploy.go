@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -241,6 +242,9 @@ func (s *settling) failure(err error) error {
 	if undone := (undoneError{}); errors.As(err, &undone) {
 		return WithNext(fmt.Errorf("deploy on stack %q: %w, so all of your services run as before:\n    %s", s.Spec.Stack, err,
 			strings.ReplaceAll(undone.Log, "\n", "\n    ")), "correct the service and run %s again", "deploy")
+	}
+	if refusal := (&api.Error{}); errors.As(err, &refusal) && refusal.Status == http.StatusConflict { // it says what to do
+		return fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, refusal)
 	}
 	var b strings.Builder
 	if errors.Is(err, context.DeadlineExceeded) {
