@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"io"
@@ -77,9 +78,8 @@ func TestLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	line := make([]byte, len("--no-pager"))
-	if _, err := io.ReadFull(resp.Body, line); err != nil || string(line) != "--no-pager" {
-		t.Errorf("the first line begins with %q: %v", line, err)
+	if line, err := bufio.NewReader(resp.Body).ReadString('\n'); err != nil || !strings.HasSuffix(line, "--lines=7\n") {
+		t.Errorf("the first line is %q: %v", line, err)
 	}
 	if _, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}).Get(srv.URL); err == nil {
 		t.Error("a client without a certificate gets an answer")

@@ -65,13 +65,14 @@ type LogsRequest struct {
 // Journalctl returns the command that prints these lines on the node.
 func (r LogsRequest) Journalctl() []string {
 	argv := []string{"journalctl", "--no-pager", "--quiet", "--output=short-iso", "--lines=" + strconv.Itoa(r.Lines)}
-	if r.Follow {
-		argv = append(argv, "--follow")
-	}
 	for _, unit := range r.Units {
 		argv = append(argv, "--unit="+unit)
 	}
-	return argv
+	if !r.Follow {
+		return argv
+	}
+	// If there is no line yet, journalctl of systemd 252 shows no later ones either, unless it starts at the beginning.
+	return append([]string{"/bin/sh", "-c", `[ -n "$("$@" --lines=1)" ] || set -- "$@" --since=@0; exec "$@" --follow`, "sh"}, argv...)
 }
 
 func (r LogsRequest) query() string {

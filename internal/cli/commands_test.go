@@ -120,9 +120,9 @@ func TestLogsOfANode(t *testing.T) {
 	if r.out != "line\n" {
 		t.Errorf("stdout %q", r.out)
 	}
-	want := []string{"local/data-1: journalctl --no-pager --quiet --output=short-iso --lines=5 --follow --unit=redis-1.service --unit=crond.timer"}
-	if d := cmp.Diff(want, nodes.calls); d != "" {
-		t.Error(d)
+	const want = `--follow sh journalctl --no-pager --quiet --output=short-iso --lines=5 --unit=redis-1.service --unit=crond.timer`
+	if len(nodes.calls) != 1 || !strings.HasPrefix(nodes.calls[0], "local/data-1: ") || !strings.HasSuffix(nodes.calls[0], want) {
+		t.Errorf("the nodes ran %q", nodes.calls)
 	}
 }
 

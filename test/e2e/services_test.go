@@ -278,21 +278,24 @@ func TestServices(t *testing.T) {
 		readers := func(want int) func() error {
 			return func() error {
 				for _, n := range s.status(t).Nodes {
-					if got := docker(t, "exec", n.ID, "sh", "-c", "pgrep -cf '^journalctl .*app-tick' || true"); strings.TrimSpace(got) != fmt.Sprint(want) {
+					if got := docker(t, "exec", n.ID, "sh", "-c", "pgrep -cf '^journalctl .*app-tick.*--follow' || true"); strings.TrimSpace(got) != fmt.Sprint(want) {
 						return fmt.Errorf("%s runs journalctl %s times", n.Name, got)
 					}
 				}
 				return nil
 			}
 		}
-		logs := s.start(t, "logs", "tick", "--follow", "--lines=0")
+		logs := s.start(t, "logs", "tick", "--follow")
 		poll.Until(t, "all nodes send their logs", readers(1))
-		poll.Until(t, "it shows a run", func() error {
-			s.run(t, "run", "tick") // this is refused while its schedule runs it
-			if !strings.Contains(logs.said.String(), "the clock ticks") {
-				return fmt.Errorf("it has printed:\n%s", &logs.said)
+		poll.Until(t, "tick runs", func() error {
+			if r := s.run(t, "run", "tick"); r.code != 0 { // its schedule may run it now
+				return errors.New(r.stderr)
 			}
 			return nil
+		})
+		runs := event.FindAllString(s.must(t, "logs", "tick").stdout, -1)
+		logs.until("it shows all runs", func() bool {
+			return !slices.ContainsFunc(runs, func(run string) bool { return !strings.Contains(logs.said.String(), run) })
 		})
 		logs.signal(syscall.SIGINT)
 		logs.end(0)
