@@ -151,13 +151,13 @@ func (c *checks) judge(unit string, s unitState) (after unitState, problem strin
 		return s, ""
 	case s.Active != "active" || s.Job != "":
 		if k.healthy {
-			k.healthy, k.restarted, k.patience = false, time.Now(), firstPatience
+			k.healthy, k.patience = false, firstPatience
 			select {
 			case k.begins <- struct{}{}:
 			default:
 			}
 		}
-		k.failures, k.down = 0, time.Now()
+		k.failures, k.down, k.restarted = 0, time.Now(), time.Now()
 		return s, ""
 	case k.healthy:
 		return s, ""

@@ -369,9 +369,10 @@ func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 	}
 	var run api.Run
 	err = update(r.Context(), c.etcd, discovery.RunsKey, func(all *runs) error {
-		// It waits behind a held run, whose command may have just ended.
-		if at := slices.IndexFunc(all.Due, func(run api.Run) bool { return run.Service == req.Service && !run.Hold }); at >= 0 {
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("%s runs already, on %s", req.Service, cmp.Or(all.Due[at].Node, "no worker yet"))}
+		// One run may wait behind a held one, whose command may have just ended.
+		due := slices.DeleteFunc(slices.Clone(all.Due), func(run api.Run) bool { return run.Service != req.Service })
+		if len(due) > 1 || len(due) == 1 && !due[0].Hold {
+			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("%s runs already, on %s", req.Service, cmp.Or(due[0].Node, "no worker yet"))}
 		}
 		all.add(s, api.Run{Service: req.Service, Time: s.now(c.self.Name, time.Now()).UTC().Truncate(time.Second), Reason: "somebody asked for it", Hold: req.Hold})
 		run = all.Due[len(all.Due)-1]

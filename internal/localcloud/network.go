@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,7 @@ func NetworkName(stack string) string { return api.ResourceName(stack) }
 // create the network. Machines are only created when the state contains the network, so these belong to another state.
 func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 	found, err := c.FindNetwork(ctx, stack)
-	if err == nil && found == "" {
+	if err == nil && found == "" && c.EtcdData == nil { // a snapshot knows where the volumes are
 		return c.checkNoDisks(ctx, stack)
 	}
 	if err != nil || found != cidr {
@@ -41,10 +42,12 @@ func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 func (c *Cloud) checkNoDisks(ctx context.Context, stack string) error {
 	var disks volume.ListResponse
 	err := c.call(ctx, "list the volumes of stack "+stack, func(ctx context.Context) (err error) {
-		disks, err = c.docker.VolumeList(ctx, volume.ListOptions{Filters: labelled(stackLabel(stack), labelRole)})
+		disks, err = c.docker.VolumeList(ctx, volume.ListOptions{Filters: labelled(stackLabel(stack))})
 		return err
 	})
-	if err != nil || len(disks.Volumes) == 0 {
+	if err != nil || !slices.ContainsFunc(disks.Volumes, func(v *volume.Volume) bool {
+		return v.Labels[labelRole] != "" || strings.HasPrefix(v.Name, api.ResourceName(stack, "volumes"))
+	}) {
 		return err
 	}
 	return fmt.Errorf("the machines of stack %[1]q are gone, and new ones cannot use its disks: `docker volume ls -f label=%[2]s` lists them; "+

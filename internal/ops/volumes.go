@@ -58,12 +58,13 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 			}
 		}
 		for _, s := range services {
-			at := slices.IndexFunc(s.Volumes, func(v api.Volume) bool { return v.Name == name })
-			if s.Trigger == nil || at < 0 {
-				continue
-			}
-			if v.Services = append(v.Services, s.Name); !s.Volumes[at].ReadOnly {
-				v.tasks = append(v.tasks, s.Name)
+			for _, mount := range s.Volumes {
+				if s.Trigger == nil || mount.Name != name {
+					continue
+				}
+				if v.Services = append(v.Services, s.Name); !mount.ReadOnly {
+					v.tasks = append(v.tasks, s.Name)
+				}
 			}
 		}
 		v.Services = slices.Compact(slices.Sorted(slices.Values(v.Services)))

@@ -110,7 +110,7 @@ func (o Operation) reloads(ops []Operation, current []api.Assignment) bool {
 func waits(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
 	if op.Kind == Delete {
 		return slices.ContainsFunc(current, func(a api.Assignment) bool { return (ref{a.Node, a.Needs}) == refOf(op.Assignment) }) ||
-			unfenced(op, ops, current, now)
+			op.Assignment.Instance != nil && unfenced(op.Assignment.Service, ops, current, now)
 	}
 	if op.alone() && slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == op.Assignment.Service && refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once()
@@ -144,13 +144,16 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 	})
 }
 
-// unfenced reports whether op deletes an ordinary instance that may still run on a silent node of the stack, while its service
-// becomes a singleton. The singleton waits as long as this assignment exists.
-func unfenced(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
-	old := op.Assignment
-	return old.Instance != nil && !op.alone() && !now.Live[old.Node] &&
-		slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && o.alone() && o.Assignment.Service == old.Service }) &&
-		slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == old.Node && !deletes(ops, a) })
+// unfenced reports whether a service becomes a singleton while an ordinary instance may still run on a silent node of the stack.
+// All of its instances then stay, and the singleton waits for them.
+func unfenced(service string, ops []Operation, current []api.Assignment, now Observed) bool {
+	inStack := func(node string) bool {
+		return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && !deletes(ops, a) })
+	}
+	return slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && o.alone() && o.Assignment.Service == service }) &&
+		slices.ContainsFunc(current, func(a api.Assignment) bool {
+			return a.Service == service && a.Instance != nil && !a.Instance.Singleton && !now.Live[a.Node] && inStack(a.Node)
+		})
 }
 
 // updating reports whether an instance of a changed service is about to be replaced. That does not happen while one of its nodes is

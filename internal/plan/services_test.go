@@ -693,7 +693,9 @@ func TestBecomesSingletonWhileCutOff(t *testing.T) {
 // TestReplicasBecomeSingleton checks that the singleton waits for a second instance whose node is silent.
 func TestReplicasBecomeSingleton(t *testing.T) {
 	t.Parallel()
-	current := apply(nil, Assignments(running(3, web(2, 80)), nil))
+	from := running(3, web(2, 80))
+	from.Services[0].StartFirst = true // its units have other names than the singleton's
+	current := apply(nil, Assignments(from, nil))
 	second := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Instance != nil && a.Instance.Number == 2 })
 	node, to := current[second].Node, running(3, web(1, 80))
 	to.Services[0].Singleton, to.Silent = true, []string{node}
@@ -704,6 +706,9 @@ func TestReplicasBecomeSingleton(t *testing.T) {
 	}
 	if slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Instance != nil && a.Instance.Singleton }) {
 		t.Errorf("the singleton runs, and web-2 may still run on %s", node)
+	}
+	if len(apart(current, node)) == 0 {
+		t.Error("the first instance has ended, and nothing replaces it")
 	}
 }
 
