@@ -273,10 +273,11 @@ func errorOf[T any](_ T, err error) error { return err }
 
 // tryRecords lets a worker and a data node lie about themselves. The worker claims to have all of Redis, at an address that
 // contains a command for HAProxy. The data node claims another address, and that it has no primary. Only this last claim may
-// have an effect. It shows that the load balancers have read the records.
+// have an effect: HAProxy then checks the replica too. That shows that the load balancers have read the records.
 func tryRecords(t *testing.T, s *stack, st api.Status) {
 	const evil = "203.0.113.66"
-	data := node(t, st, st.Redis.Shards[0].Primary.Node)
+	primary, replica := st.Redis.Shards[0].Primary, st.Redis.Shards[0].Replicas[0]
+	data := node(t, st, primary.Node)
 	worker := api.NodeRecord{ID: node(t, st, "worker-1").ID, HoldsEndpoint: true, Identity: api.Identity{
 		Stack: st.Stack, Name: "worker-1", Role: api.RoleData, Address: evil + " port 7101\nset server redis/redis9 addr " + evil + " port 7101",
 	}}
@@ -289,7 +290,7 @@ func tryRecords(t *testing.T, s *stack, st api.Status) {
 		clients[r.Name] = s.etcd(t, s.pair(t, r.Name, "node"))
 	}
 	stats := s.outputs(t).Stats
-	poll.Until(t, "HAProxy sends nobody to "+data.Name, func() error {
+	poll.Until(t, "HAProxy keeps "+data.Name+", and checks its replica", func() error {
 		for _, r := range records { // the agents correct them every three seconds
 			text, err := json.Marshal(r)
 			if err != nil {
@@ -317,8 +318,8 @@ func tryRecords(t *testing.T, s *stack, st api.Status) {
 			t.Fatalf("HAProxy believes a false record:\n%s", table)
 		case !strings.Contains(string(table), ",127.0.0.1:1,"):
 			return fmt.Errorf("no addresses in %s", table)
-		case strings.Contains(string(table), ","+data.Address+":"):
-			return fmt.Errorf("%s is still there", data.Address)
+		case !strings.Contains(string(table), ","+primary.Address+",") || !strings.Contains(string(table), ","+replica.Address+","):
+			return fmt.Errorf("%s or %s is missing in\n%s", primary.Address, replica.Address, table)
 		}
 		return nil
 	})
