@@ -94,6 +94,16 @@ func (d *Deployment) LargestShard(nodes []NodeRecord) (used int64) {
 	return min(used, d.Redis.MaxMemory)
 }
 
+// Copies returns the shards of which the node has a complete copy on its disk.
+func (r NodeRecord) Copies() (shards []int) {
+	for _, member := range r.Redis {
+		if member.Copy == CopyDisk {
+			shards = append(shards, member.Shard)
+		}
+	}
+	return shards
+}
+
 // Values of RedisInstance.Copy.
 const (
 	CopyNone    = "none"

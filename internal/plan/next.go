@@ -17,6 +17,8 @@ type Observed struct {
 	Units kind.Units
 	// InSync is set if all shards are served and all of their copies are in sync.
 	InSync bool
+	// Copies are the shards of which a node has a complete copy on its disk, by node.
+	Copies map[string][]int
 	// Holder is the node that has the endpoint's address, or "".
 	Holder string
 	// Changed are the services from Compose files that have not worked yet in this version.
@@ -193,10 +195,11 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 	return out
 }
 
-// shardSurvives reports whether another copy of a's shard works and stays.
+// shardSurvives reports whether another complete copy of a's shard works and stays. A new unit works long before it has one.
 func shardSurvives(a api.Assignment, current []api.Assignment, gone map[ref]bool, now Observed) bool {
 	return slices.ContainsFunc(current, func(b api.Assignment) bool {
-		return b.Shard == a.Shard && b.Node != a.Node && !gone[refOf(b)] && now.Live[b.Node] && now.Units[b.Node][b.Unit].Ready()
+		return b.Shard == a.Shard && b.Node != a.Node && !gone[refOf(b)] && now.Live[b.Node] && now.Units[b.Node][b.Unit].Ready() &&
+			(now.InSync || slices.Contains(now.Copies[b.Node], b.Shard))
 	})
 }
 

@@ -118,6 +118,10 @@ func TestNext(t *testing.T) {
 			delete(o.Live, "data-4")
 			set(*o, "data-2", "redis-2.service", "failed", "")
 		}, []string{"put redis-2 data-3", "put redis-3 data-1", "delete redis-3 data-4"}},
+		"the last member with a complete copy stays": {four, with(four, without("data-4")), func(o *Observed) {
+			delete(o.Live, "data-4")
+			o.InSync, o.Copies = false, map[string][]int{"data-1": {1, 3}, "data-2": {1}, "data-3": {3}}
+		}, []string{"put redis-2 data-3", "put redis-3 data-1", "delete redis-3 data-4"}},
 		"load balancers change worker by worker": {base, newImages, nil, []string{"put haproxy worker-1", "put keepalived worker-1"}},
 		"the endpoint's holder comes last": {base, newImages, func(o *Observed) { o.Holder = "worker-1" }, []string{
 			"put haproxy worker-2", "put keepalived worker-2",

@@ -13,12 +13,10 @@ import (
 // none, and the controllers choose a successor:
 //
 //   - Another member answers at the old primary's address before the others notice a failure: it came back at once and
-//     empty.
-// The others then drop the address and stop looking.
+//     empty. The others then drop the address and stop looking.
 //   - The primary came back with less data than before. Its own node detects this from its files (Attend).
 //   - No replica was in sync, because each one has just restarted or was cut off. A replica that is far behind waits
-//     for the
-// primary.
+//     for the primary.
 //
 // Only a member with a complete copy takes over. Such members are open: they may serve copies.
 
@@ -68,9 +66,10 @@ func (p *picture) successor(shard int, from primary) (s successor, ok bool) {
 	case from.alive && p.seen[from.address].open:
 		return successor{}, false
 	case from.alive:
-		// Clients write to this primary. An old copy would lose those writes.
+		// Clients write to this primary. An old copy would lose those writes. A new leader does not know the age, but it sees
+		// that the primary misses keys.
 		s.reason = "came back with less data than before"
-		return s, from.member.Reduced && isRecent
+		return s, from.member.Reduced && (isRecent || !known && p.seen[s.Address].keys > p.seen[from.address].keys)
 	case p.vanished(from.id):
 		s.reason = "was replaced by an empty member"
 	case !p.missedByAll(from.id):

@@ -135,6 +135,15 @@ func TestSuccessor(t *testing.T) {
 			seen[m.Address].nodes[0].failing = true
 		}
 	}
+	reducedTo := func(keys int64) func([]Member, map[string]observation) {
+		return func(members []Member, seen map[string]observation) {
+			members[0].Reduced = true
+			o := seen[members[0].Address]
+			o.open, o.keys = false, keys
+			seen[members[0].Address] = o
+		}
+	}
+	const less, byHand = "came back with less data than before", "to use it, run CLUSTER FAILOVER TAKEOVER there"
 	for _, tt := range []struct {
 		name    string
 		change  func(members []Member, seen map[string]observation)
@@ -160,12 +169,10 @@ func TestSuccessor(t *testing.T) {
 			o.open = false
 			seen[members[1].Address] = o
 		}, past{missed: map[string]time.Duration{"a": time.Hour}}, "is gone, and no member that responds has a complete copy: bring back data-1 (198.18.0.101:7101)", ""},
-		{"the primary has lost something", func(members []Member, seen map[string]observation) {
-			members[0].Reduced = true
-			o := seen[members[0].Address]
-			o.open = false
-			seen[members[0].Address] = o
-		}, past{behind: map[string]time.Duration{"b": 0}}, "came back with less data than before; " + two + " takes over shard 1", "came back with less data than before"},
+		{"the primary has lost something", reducedTo(5), past{behind: map[string]time.Duration{"b": 0}}, less + "; " + two + " takes over shard 1", less},
+		{"the primary has lost keys, and the copy is old", reducedTo(1), past{behind: map[string]time.Duration{"b": time.Hour}}, byHand, ""},
+		{"a new leader sees that the primary has lost keys", reducedTo(1), past{}, less + "; " + two + " takes over shard 1", less},
+		{"a new leader does not see what the primary has lost", reducedTo(5), past{}, byHand, ""},
 		{"its node has not looked yet", func(members []Member, seen map[string]observation) {
 			o := seen[members[0].Address]
 			o.open = false
@@ -191,6 +198,9 @@ func TestSuccessor(t *testing.T) {
 			problems := p.status().Problems
 			if !slices.ContainsFunc(problems, func(text string) bool { return strings.HasSuffix(text, tt.problem) }) {
 				t.Errorf("problems %q, want one that ends with %q", problems, tt.problem)
+			}
+			if p.status().Shards[0].Primary.InSync {
+				t.Error("the primary counts as a complete copy")
 			}
 			steps := fmt.Sprint(p.failover())
 			want := "[]"

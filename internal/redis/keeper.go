@@ -38,9 +38,13 @@ func (k *Keeper) note(p *picture, now time.Time) {
 // longestLook is the maximum time between two observations of a controller that works as it should.
 const longestLook = 15 * time.Second
 
+// longestGap is the time without an observation after which a keeper forgets which replicas were in sync. Another controller may
+// have led meanwhile, or none.
+const longestGap = time.Minute
+
 // recall records which primaries are fit and which replicas are in sync. It returns what is known about the others.
 func (k *Keeper) recall(p *picture, now time.Time) past {
-	if k.copies == nil {
+	if k.copies == nil || now.Sub(k.looked) > longestGap {
 		k.copies, k.fit = map[string]*progress{}, map[string]time.Time{}
 	}
 	// A controller that was stopped itself must not count that time against the members.

@@ -82,3 +82,19 @@ func TestKeeperAsksOnce(t *testing.T) {
 		}
 	}
 }
+
+// TestKeeperForgetsAfterAGap has a controller that leads again. The replica may have been cut off in between.
+func TestKeeperForgetsAfterAGap(t *testing.T) {
+	t.Parallel()
+	spec := api.RedisSpec{Shards: 2, Replicas: 1}
+	for gap, want := range map[time.Duration]bool{longestLook: true, longestGap + time.Second: false} {
+		var k Keeper
+		now := time.Now()
+		members, seen := three()
+		k.recall(draw(spec, members, seen, nil), now)
+		delete(seen, members[0].Address)
+		if _, known := k.recall(draw(spec, members, seen, nil), now.Add(gap)).behind["b"]; known != want {
+			t.Errorf("after %v, the lag is known: %v", gap, known)
+		}
+	}
+}

@@ -82,7 +82,7 @@ func (p *picture) shardStatus(shard int) (s api.ShardStatus, alive bool) {
 	owner, ok := p.primaryOf(shard)
 	if ok {
 		s.Slots = formatSlots(owner.slots)
-		s.Primary = api.ShardMember{Address: owner.address, InSync: owner.alive}
+		s.Primary = api.ShardMember{Address: owner.address, InSync: owner.alive && p.seen[owner.address].open}
 		for _, m := range p.members {
 			if m.Address == owner.address {
 				s.Primary.Node, s.Primary.Zone = m.Node, m.Zone
@@ -164,7 +164,7 @@ func (p *picture) reduced(m Member, owner primary) string {
 		return what + fmt.Sprintf("; bring back %s, which may have all data", strings.Join(silent, " or "))
 	}
 	if copies := p.copies(owner.id); len(copies) > 0 {
-		return what + fmt.Sprintf("; only %s has a copy, and it is older: to use it, run CLUSTER FAILOVER TAKEOVER there", copies[0])
+		return what + fmt.Sprintf("; only %s has a copy, and it may be older: to use it, run CLUSTER FAILOVER TAKEOVER there", copies[0])
 	}
 	return what
 }
