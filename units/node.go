@@ -75,6 +75,8 @@ func (a NodeArgs) agent() Unit {
 		// The files and folders of a service belong to the service's user.
 		[]string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER"},
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory
+	// A worker whose agent hangs would keep the endpoint, with routes that get older and older.
+	s.hardening = append(s.hardening, setting{"WatchdogSec", "90"})
 	return s.Unit("devctl-agent.service")
 }
 

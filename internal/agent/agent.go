@@ -46,6 +46,8 @@ type Config struct {
 	Log      *slog.Logger
 	// Ready is called once, after the first heartbeat that etcd accepted.
 	Ready func()
+	// Alive, unless nil, is called every few seconds while the agent does not hang. It needs no etcd.
+	Alive func()
 	// Idle, unless nil, is called from time to time when the agent has checked everything and has nothing to do.
 	Idle func()
 	// Busy, unless nil, is called when it has work again.

@@ -142,6 +142,7 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 		Client: cli,
 		Log:    c.Log,
 		Wake:   b.wake,
+		Alive:  c.Alive,
 		Keys: func(now time.Time) (map[string][]byte, error) {
 			r := api.NodeRecord{
 				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition, Layers: true,

@@ -253,6 +253,9 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		r.log.Info(string(t.Kind), "unit", t.Unit, "reason", t.Reason)
 		switch t.Kind {
 		case stop:
+			o := owned[t.Unit]
+			o.Hash = "" // if it is assigned again before it has stopped, it is installed again
+			owned[t.Unit] = o
 			step(t.Unit, "stop it", r.systemd.stop(ctx, t.Unit))
 		case start:
 			step(t.Unit, "start it", r.systemd.start(ctx, t.Unit))

@@ -307,6 +307,18 @@ func TestReconcileLife(t *testing.T) {
 	b.expect("gone")
 }
 
+func TestReconcileAssignedAgainWhileItStops(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.assign(b.redis("h1", "[Unit]\n"))
+	b.expect("assigned", "enable redis-1.service", "restart redis-1.service")
+	b.assign()
+	b.expect("withdrawn", "stop redis-1.service")
+	b.systemd.state["redis-1.service"] = unitState{Known: true, Active: "deactivating", Job: "stop"}
+	b.assign(b.redis("h1", "[Unit]\n"))
+	b.expect("assigned again", "reload", "enable redis-1.service", "restart redis-1.service")
+}
+
 func TestReconcileNewVersionDropsFiles(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

@@ -156,6 +156,7 @@ func runAgent(ctx context.Context, get getter, log *slog.Logger) error {
 		return agent.Run(ctx, agent.Config{
 			Identity: n.Identity, Platform: n.Platform, ID: n.ID, Ignition: n.Ignition, Version: version.Version, Mains: n.Mains, Lifetime: n.Lifetime, Log: log,
 			Ready: func() { notify(log, "registered as "+n.Identity.Name) },
+			Alive: func() { _, _ = sd.SdNotify(false, sd.SdNotifyWatchdog) }, // if it fails for long, systemd restarts the agent
 			Busy:  unsettle,
 			Idle:  func() { shrink(log) },
 		})

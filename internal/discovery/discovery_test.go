@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -285,6 +286,23 @@ func TestPresenceOfAStranger(t *testing.T) {
 	if err := p.Run(ctx); !errors.Is(err, enough) || denied != 3 {
 		t.Errorf("it ended with %v after %d refusals", err, denied)
 	}
+}
+
+// TestAliveWithoutEtcd checks that a process does not look hung while etcd is down. systemd would restart it again and again.
+func TestAliveWithoutEtcd(t *testing.T) {
+	t.Parallel()
+	m := etcdtest.Start(t)
+	p := presence(etcdtest.Dial(t, m), "worker-1")
+	m.Stop()
+	var signs atomic.Int32
+	p.Alive = func() { signs.Add(1) }
+	start(t, p.Run)
+	poll.Until(t, "it shows three times that it is alive", func() error {
+		if n := signs.Load(); n < 3 {
+			return fmt.Errorf("it did %d times", n)
+		}
+		return nil
+	})
 }
 
 func TestPresenceWritesWhatChanged(t *testing.T) {

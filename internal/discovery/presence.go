@@ -34,6 +34,8 @@ type Presence struct {
 	Keys func(now time.Time) (map[string][]byte, error)
 	// Wake requests a write at once. May be nil.
 	Wake <-chan struct{}
+	// Alive is called before every heartbeat, also while etcd does not answer. May be nil.
+	Alive func()
 	// Beaten is called after every successful heartbeat. May be nil.
 	Beaten func()
 	// Denied is called after every heartbeat that etcd rejects because it does not know this client, or does not let it
@@ -74,6 +76,9 @@ func (p *Presence) Run(ctx context.Context) error {
 			}
 			err = p.write(ctx)
 		case <-timer.C:
+			if p.Alive != nil {
+				p.Alive()
+			}
 			if err = p.beat(ctx); err == nil {
 				timer.Reset(interval)
 			}

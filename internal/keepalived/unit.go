@@ -2,6 +2,7 @@ package keepalived
 
 import (
 	"devctl/internal/api"
+	"devctl/internal/haproxy"
 	"devctl/units"
 )
 
@@ -22,7 +23,7 @@ func Unit(image string) units.Unit {
 	s.Description = "keepalived for the stack's virtual IP"
 	s.Documentation = "https://www.keepalived.org/manpage.html"
 	// Units stop in reverse order, so the address moves before HAProxy stops.
-	s.After = []string{"haproxy.service", units.ServicesProxyName}
+	s.After = []string{haproxy.UnitName, units.ServicesProxyName}
 	s.Yield = units.Command{api.Daemon, "leave"}
 	s.Reload = units.Command{units.Podman, "kill", "--signal=HUP", "%N"}
 	return s.Unit(name)

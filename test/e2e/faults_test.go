@@ -34,6 +34,7 @@ func TestFaults(t *testing.T) {
 	}{
 		{"HAProxy hangs on the holder of the virtual IP", hangBalancer, ""},
 		{"HAProxy misses a reload", missReload, ""},
+		{"an agent hangs", hangAgent, "internal/discovery: TestAliveWithoutEtcd"},
 		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
 		{"the other worker is removed", removing(otherWorker), ""},
 		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},
@@ -121,6 +122,24 @@ func hangBalancer(t *testing.T, s *stack, before api.Status) string {
 		return nil
 	})
 	signal("CONT")
+	s.healthy(t, 8, time.Now())
+	return ""
+}
+
+// hangAgent pauses an agent for good. systemd must replace it.
+func hangAgent(t *testing.T, s *stack, before api.Status) string {
+	worker := node(t, before, before.Endpoint.Holder)
+	process := func() string {
+		return docker(t, "exec", worker.ID, "systemctl", "show", "--property=MainPID", "devctl-agent")
+	}
+	hung := process()
+	docker(t, "exec", worker.ID, "systemctl", "kill", "--signal=STOP", "devctl-agent")
+	poll.Until(t, "systemd ends the agent of "+worker.Name, func() error {
+		if process() == hung {
+			return fmt.Errorf("it still has %s", hung)
+		}
+		return nil
+	})
 	s.healthy(t, 8, time.Now())
 	return ""
 }

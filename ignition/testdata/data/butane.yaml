@@ -126,6 +126,7 @@ systemd:
         MemoryDenyWriteExecute=yes
         SystemCallArchitectures=native
         OOMScoreAdjust=-500
+        WatchdogSec=90
 
         [Install]
         WantedBy=multi-user.target
