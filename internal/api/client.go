@@ -117,19 +117,22 @@ func majorMinor(v string) ([2]int, bool) {
 const (
 	dialTimeout    = 2 * time.Second
 	requestTimeout = 20 * time.Second // for one attempt at one controller
+	callTimeout    = time.Minute      // for all attempts; enough to elect another leader on a busy machine
 	retryPause     = 250 * time.Millisecond
 	maxAnswer      = 16 << 20 // bytes
 	maxEventLine   = 1 << 20  // bytes
 )
 
 // Client calls the controllers of one stack. All of them give the same answers, so it keeps using one until that fails,
-// and then tries the next. It is safe for concurrent use.
+// and then tries the next. A call gives up after a minute, unless its context has a deadline. Streams have no such limit. It is
+// safe for concurrent use.
 type Client struct {
 	// Caller is the value of CallerHeader. Set it before the first call.
 	Caller string
 
 	endpoints []string
 	http      *http.Client
+	timeout   time.Duration // of a call without a deadline
 
 	mu   sync.Mutex
 	good int // index of the endpoint that last answered
@@ -137,7 +140,7 @@ type Client struct {
 
 // NewClient returns a client for the controllers at endpoints (host:port, at least one). It connects on the first call.
 func NewClient(endpoints []string, config *tls.Config) *Client {
-	return &Client{endpoints: endpoints, http: &http.Client{Transport: &http.Transport{
+	return &Client{endpoints: endpoints, timeout: callTimeout, http: &http.Client{Transport: &http.Transport{
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return dialController(ctx, network, address, config)
 		},
@@ -286,6 +289,11 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 		if body, err = json.Marshal(in); err != nil {
 			return fmt.Errorf("encode request: %w", err)
 		}
+	}
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.timeout)
+		defer cancel()
 	}
 	return c.try(ctx, func(endpoint string) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -163,6 +163,18 @@ func TestClientRetriesUntilServed(t *testing.T) {
 	}
 }
 
+func TestCallWithoutDeadlineGivesUp(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	addr := ca.serve(t, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	c := NewClient([]string{addr}, ca.client)
+	defer c.Close()
+	c.timeout = retryPause
+	if err := c.Mark(t.Context(), MarkRequest{Service: "web"}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v, want a timeout", err)
+	}
+}
+
 func TestClientErrors(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)

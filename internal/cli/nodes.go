@@ -275,7 +275,7 @@ func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (re
 		return remote.Session{}, err
 	}
 	defer c.Close()
-	st, err := ops.Await(ctx, c.Status)
+	st, err := c.Status(ctx)
 	if err != nil {
 		return remote.Session{}, ops.WithNext(fmt.Errorf("find the machine of %s: %w", node, err), "ssh core@ADDRESS, to a main node's address in `devctl outputs`")
 	}
@@ -316,7 +316,7 @@ func instanceOf(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, oth
 		return found, service, err
 	}
 	defer c.Close()
-	now, err := ops.Await(cmd.Context(), c.Assignments)
+	now, err := c.Assignments(cmd.Context())
 	if err != nil {
 		return found, service, ops.WithNext(fmt.Errorf("find service %s: %w", name, err), d.command("status")+" shows more")
 	}
@@ -372,7 +372,7 @@ func (d *deps) nodeNames(ctx context.Context, spec *stacks.Spec) ([]string, erro
 		return nil, err
 	}
 	defer c.Close()
-	st, err := ops.Await(ctx, c.Status)
+	st, err := c.Status(ctx)
 	for _, n := range st.Nodes {
 		if n.Role == api.RoleWorker {
 			names = append(names, n.Name)

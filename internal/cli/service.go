@@ -177,7 +177,7 @@ type serviceView struct {
 
 func runServiceShow(ctx context.Context, d *deps, name string, format output.Format) error {
 	return withService(ctx, d, name, func(c cluster, st api.Status, s api.ServiceStatus) error {
-		now, err := ops.Await(ctx, c.Assignments)
+		now, err := c.Assignments(ctx)
 		if err != nil {
 			return ops.WithNext(err, d.command("status")+" shows more")
 		}

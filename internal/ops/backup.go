@@ -13,14 +13,9 @@ import (
 	"devctl/internal/backup"
 )
 
-// answerTimeout is how long the controllers have to answer a question or to accept a task.
-const answerTimeout = 10 * time.Second
-
 // Backup takes a backup and waits until it is complete.
 func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTask, error) {
-	asked, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	task, err := s.API.Backup(asked)
+	task, err := s.API.Backup(ctx)
 	if err != nil {
 		return task, err
 	}
@@ -91,9 +86,7 @@ func (s Stack) restoreServer(ctx context.Context, dir backup.Dir, info backup.In
 
 // restoreStored restores the shards from a backup of the controllers, and waits until they are complete.
 func (s Stack) restoreStored(ctx context.Context, name string, timeout time.Duration) error {
-	asked, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	task, err := s.API.Restore(asked, api.RestoreRequest{Backup: name})
+	task, err := s.API.Restore(ctx, api.RestoreRequest{Backup: name})
 	if err != nil {
 		return err
 	}

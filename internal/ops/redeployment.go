@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"devctl/images"
 	"devctl/internal/api"
@@ -18,9 +17,6 @@ import (
 	"devctl/internal/plan"
 	"devctl/stacks"
 )
-
-// askTimeout is how long the controllers have to answer a question that they need not answer. One that is slow takes half of it.
-const askTimeout = 10 * time.Second
 
 // Redeployment is how deploying a spec would change what the nodes run.
 type Redeployment struct {
@@ -161,14 +157,6 @@ func ChangedPackages(spec *stacks.Spec, last string) []images.Package {
 		return nil
 	}
 	return spec.Packages.Since(before)
-}
-
-// ask asks a question that the controllers need not answer. Without an answer, a preview shows less, and a stack counts as
-// lost.
-func ask[T any](ctx context.Context, question func(context.Context) (T, error)) (T, error) {
-	asked, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	return question(asked)
 }
 
 // RedeployOffline is Redeploy without the controllers. It compares with the deployment of another spec. Without

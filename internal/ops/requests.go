@@ -29,12 +29,15 @@ func CheckScale(spec *stacks.Spec, role api.Role) error {
 	return WithNext(err, "change it there, then %s", "up")
 }
 
-// Scale changes the number of workers, and waits until they have joined and the stack is healthy. If ctx ends, the cloud
-// continues.
+// Scale changes the number of workers, and waits until they have joined and the stack is healthy. If ctx ends after the instances
+// have moved, the cloud continues.
 func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout time.Duration) error {
 	asked, cancel := context.WithTimeout(ctx, scaleAnswer)
 	defer cancel()
 	answer, err := s.API.Workers(asked, api.WorkersRequest{Count: count})
+	if err != nil && asked.Err() != nil {
+		return WithNext(err, "workers may stay drained: %s continues, and %s lets one take instances again", fmt.Sprint("scale worker ", count), "drain --undo NODE")
+	}
 	if err != nil {
 		return err
 	}
@@ -68,23 +71,19 @@ func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout 
 	return nil
 }
 
-func (s Stack) request(ctx context.Context, req api.RunRequest) (api.Run, error) {
-	return Await(ctx, func(ctx context.Context) (api.Run, error) { return s.API.Run(ctx, req) })
-}
-
 // holdTimeout is how long a node has to download the image of a service.
 const holdTimeout = 10 * time.Minute
 
 // Hold lets a node get the image and the files of a service that ends by itself, and returns the unit that holds them.
 func (s Stack) Hold(ctx context.Context, name string) (api.Assignment, error) {
-	run, err := s.request(ctx, api.RunRequest{Service: name, Hold: true})
+	run, err := s.API.Run(ctx, api.RunRequest{Service: name, Hold: true})
 	if err != nil {
 		return api.Assignment{}, WithNext(err, "%s shows its runs", "service show "+name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, holdTimeout)
 	defer cancel()
 	for polls := 1; ; polls++ {
-		now, err := Await(ctx, s.API.Assignments)
+		now, err := s.API.Assignments(ctx)
 		if err != nil {
 			return api.Assignment{}, WithNext(fmt.Errorf("find a node for %s: %w", name, err), "%s shows what it waits for", "status")
 		}
@@ -103,7 +102,7 @@ func (s Stack) Hold(ctx context.Context, name string) (api.Assignment, error) {
 
 // Run lets a service that ends by itself run once, and waits until it has ended.
 func (s Stack) Run(ctx context.Context, name string) error {
-	run, err := s.request(ctx, api.RunRequest{Service: name})
+	run, err := s.API.Run(ctx, api.RunRequest{Service: name})
 	if err != nil {
 		return WithNext(err, "%s lists the services, and %s runs a command in a new container of one that runs all the time", "status", "run "+name+" -- COMMAND")
 	}

@@ -84,9 +84,7 @@ func (l Leftovers) Sweeping(ctx context.Context, op Operation, check func([]driv
 
 // CheckUnused returns an error if one of the strays may have data.
 func (s Stack) CheckUnused(ctx context.Context, strays []driver.Stray) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	st, err := s.API.Status(ctx)
+	st, err := ask(ctx, s.API.Status)
 	if err != nil {
 		return err
 	}

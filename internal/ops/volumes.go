@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,7 +44,7 @@ type Exec func(ctx context.Context, node string, argv []string, in io.Reader, ou
 
 // Volumes asks the controllers for the volumes.
 func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
-	now, err := Await(ctx, s.API.Assignments)
+	now, err := s.API.Assignments(ctx)
 	all := Volumes{All: []Volume{}, stack: s, exec: exec}
 	var services []api.Service
 	if now.Deployment != nil {
@@ -108,15 +109,15 @@ func (v Volumes) run(ctx context.Context, node, script string, in io.Reader, out
 
 // Copy copies a volume to a file, which only appears when it is complete.
 func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
+	before, err := v.lastRun(ctx, volume)
+	if err != nil {
+		return err
+	}
 	part, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+"-*") // has mode 0600
 	if err != nil {
 		return fmt.Errorf("back up volume %s: %w", volume.Name, err)
 	}
 	defer os.Remove(part.Name())
-	before, err := v.lastRun(ctx, volume)
-	if err != nil {
-		return errors.Join(err, part.Close())
-	}
 	err = v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, part, append([]string{volume.Name}, volume.units...)...)
 	if err = errors.Join(err, part.Sync(), part.Close()); err != nil {
 		return WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
@@ -132,7 +133,7 @@ func (v Volumes) lastRun(ctx context.Context, volume Volume) (number int64, err 
 	if len(volume.tasks) == 0 {
 		return 0, nil
 	}
-	st, err := Await(ctx, v.stack.API.Status)
+	st, err := v.stack.API.Status(ctx)
 	for _, s := range st.Services {
 		switch {
 		case !slices.Contains(volume.tasks, s.Name):
@@ -181,10 +182,12 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}
 	// Only now can a service use it.
-	if err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
+	err = v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node})
+	if refusal := (&api.Error{}); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
 		return "", errors.Join(err, v.run(context.WithoutCancel(ctx), node, removeVolume, nil, io.Discard, name))
 	}
-	return node, nil
+	// Without an answer, the controllers may have the volume. Its data must stay, or a service would start with an empty one.
+	return node, WithNext(err, "the data is on "+node+": %s shows whether the stack has the volume", "volume list")
 }
 
 // wholeArchive returns the size of a tar archive, and goes back to its start. It fails if the archive has no end.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,8 +50,12 @@ func TestVolumes(t *testing.T) {
 	if node, err := volumes.Restore(t.Context(), spec, both, "log", file); err != nil || node != "worker-2" {
 		t.Errorf("the second volume of a service is restored on %q: %v", node, err)
 	}
-	c.refuse = errors.New("no leader") // then the worker must not keep the data
-	if _, err := volumes.Restore(t.Context(), spec, nil, "unknown", file); !errors.Is(err, c.refuse) {
+	c.refuse = &api.Error{Status: http.StatusConflict} // then the worker must not keep the data
+	if _, err := volumes.Restore(t.Context(), spec, nil, "refused", file); !errors.Is(err, c.refuse) {
+		t.Error(err)
+	}
+	c.refuse = context.DeadlineExceeded // the controllers may have stored it, so the data stays
+	if _, err := volumes.Restore(t.Context(), spec, nil, "unanswered", file); !errors.Is(err, c.refuse) {
 		t.Error(err)
 	}
 	complaint = "no space left"
@@ -67,7 +72,8 @@ func TestVolumes(t *testing.T) {
 	if _, err := volumes.Restore(t.Context(), spec, nil, "half", file); err == nil || !strings.Contains(err.Error(), "its end is missing") {
 		t.Error(err)
 	}
-	did := []string{"worker-2 data app-db-1.service", "worker-1 new 3072", "worker-2 log 3072", "worker-1 unknown 3072", "worker-1 unknown", "worker-2 data app-db-1.service"}
+	did := []string{"worker-2 data app-db-1.service", "worker-1 new 3072", "worker-2 log 3072",
+		"worker-1 refused 3072", "worker-1 refused", "worker-1 unanswered 3072", "worker-2 data app-db-1.service"}
 	if diff := cmp.Diff(did, ran); diff != "" {
 		t.Errorf("the nodes ran (-want +got):\n%s", diff)
 	}
