@@ -81,6 +81,8 @@ type EtcdStatus struct {
 	Members int    `json:"members"`
 	Healthy int    `json:"healthy"`
 	Leader  string `json:"leader"` // node name
+	// Voters are the nodes of the healthy members. Older controllers do not name them.
+	Voters []string `json:"voters,omitempty"`
 }
 
 // EndpointStatus is the state of the endpoint, where clients connect.

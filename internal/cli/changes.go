@@ -29,7 +29,7 @@ func statusChanges(a, b api.Status) []string {
 		say("deployment %s is in progress", b.Deployed)
 	}
 	lines = append(lines, nodeChanges(a, b)...)
-	if a.Etcd != b.Etcd {
+	if a.Etcd.Healthy != b.Etcd.Healthy || a.Etcd.Members != b.Etcd.Members || a.Etcd.Leader != b.Etcd.Leader {
 		say("etcd: %d of %d members healthy, leader %s", b.Etcd.Healthy, b.Etcd.Members, orNone(b.Etcd.Leader))
 	}
 	shardChanges(a, b, say)

@@ -14,7 +14,7 @@ import (
 )
 
 func addAllowReplace(d *deps, cmd *cobra.Command, allowed *[]string) {
-	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, disk, network or bucket; repeatable")
+	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, a disk or the network; repeatable")
 	mustRegister(cmd, "allow-replace", completeLosses(d))
 }
 

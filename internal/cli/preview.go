@@ -46,7 +46,7 @@ branch. It then needs no state.
 With --allow-replace, it shows what "up" would do with the same flag.
 
 With --save-plan, it also writes the plan to a file. "up --plan" applies exactly that plan. If the plan deletes or
-replaces a main node, a data node, the network or the bucket, --allow-replace must name it here. "up" then needs
+replaces a main node, a data node, a disk or the network, --allow-replace must name it here. "up" then needs
 no other permission.`,
 		Example: `  devctl preview
   devctl preview -o json | jq .summary

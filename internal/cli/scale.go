@@ -31,7 +31,8 @@ When there are too many workers, the controllers first remove machines that have
 workers without a load balancer, from the zone with the most workers. AWS does not know which workers the endpoint
 needs.
 
-If you interrupt devctl, AWS continues.
+Instances leave a worker before it is removed. If you interrupt devctl during this time, run the command again.
+After it, AWS continues without devctl.
 
 On DigitalOcean, "scale data" adds or removes room for Redis servers. It writes devctl:nodes.data.count to the spec
 and runs "up", which shows the plan and asks. It does not remove a node that has volumes. If it stops early, the spec

@@ -61,7 +61,7 @@ func newUpCommand(d *deps) *cobra.Command {
 them. It first checks the spec and this machine. Then it shows the changes, asks for confirmation and shows
 progress. Existing resources are kept. At the end it prints the stack's addresses.
 
-Main nodes, data nodes, the network and the bucket are only deleted or replaced if --allow-replace names them.
+Main nodes, data nodes, their disks and the network are only deleted or replaced if --allow-replace names them.
 
 If the configuration of machines changes, main and data nodes are replaced one at a time:
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -108,7 +109,7 @@ func TestDeployUntilSettled(t *testing.T) {
 		t.Errorf("the first deployment gives %+v", resp)
 	}
 	st := eventuallyStatus(t, cli, settled)
-	if st.Deployed != resp.Revision || st.Endpoint.Holder != "worker-1" || st.Etcd != (api.EtcdStatus{Members: 1, Healthy: 1, Leader: "main-1"}) {
+	if st.Deployed != resp.Revision || st.Endpoint.Holder != "worker-1" || !reflect.DeepEqual(st.Etcd, api.EtcdStatus{Members: 1, Healthy: 1, Leader: "main-1", Voters: []string{"main-1"}}) {
 		t.Errorf("status is of %s, endpoint %+v, etcd %+v", st.Deployed, st.Endpoint, st.Etcd)
 	}
 	if c := st.Certificate; c.Owner != api.OwnerAdmin || time.Until(c.Expires) < 300*24*time.Hour { // the simulated agents report none

@@ -17,6 +17,9 @@ const (
 	// membersGrace is how many checks in a row must find a member gone before it is removed. Only checks that etcd's
 	// quorum answered count.
 	membersGrace = 6
+	// learnerGrace is the same for a learner. It is longer, because a node may join before it is deployed to. But etcd only accepts
+	// one learner, so a lost one would keep all new main nodes out.
+	learnerGrace = 60
 )
 
 // reapMembers removes the etcd members of main nodes that the stack no longer has, until ctx ends. They would still
@@ -48,6 +51,9 @@ func (l *leader) reapMembersOnce(ctx context.Context, absences map[member]int) e
 		return err
 	}
 	for _, m := range longGone(s.surplus(members), absences, membersGrace) {
+		if m.learner && absences[m] < learnerGrace {
+			continue
+		}
 		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 		_, err := l.etcd.MemberRemove(ctx, m.id)
 		cancel()
@@ -59,8 +65,7 @@ func (l *leader) reapMembersOnce(ctx context.Context, absences map[member]int) e
 	return nil
 }
 
-// surplus returns the voters that do not respond and whose main nodes neither live nor are in the deployment. It leaves
-// out learners, because a node may join before it is deployed to.
+// surplus returns the members that do not respond and whose main nodes neither live nor are in the deployment.
 func (s state) surplus(members []member) []member {
 	if s.deployment == nil {
 		return nil
@@ -68,6 +73,6 @@ func (s state) surplus(members []member) []member {
 	return slices.DeleteFunc(slices.Clone(members), func(m member) bool {
 		_, lives := s.node(m.name)
 		wanted := slices.ContainsFunc(s.deployment.Nodes, func(id api.Identity) bool { return id.Name == m.name })
-		return m.answers || m.learner || lives || wanted
+		return m.answers || lives || wanted
 	})
 }

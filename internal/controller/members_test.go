@@ -3,11 +3,15 @@ package controller
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"devctl/internal/api"
 	"devctl/internal/discovery"
@@ -61,17 +65,33 @@ func TestMembersOfMainsThatAreGone(t *testing.T) {
 	if got := look(membersGrace); got != 2 {
 		t.Errorf("%d members are left, want 2", got)
 	}
+	var st api.Status
+	if err := l.addEtcd(t.Context(), state{deployment: &d}, &st); err != nil || strings.Contains(fmt.Sprint(st.Problems), "expected") {
+		t.Errorf("the controller still expects the third member: %v, %v", st.Problems, err)
+	}
+
+	poll.Until(t, "a learner is added that never starts", func() error {
+		_, err := root.MemberAddAsLearner(t.Context(), []string{"https://127.9.9.9:1"})
+		if errors.Is(err, rpctypes.ErrPeerURLExist) { // an answer was lost
+			return nil
+		}
+		return err
+	})
+	if got := look(learnerGrace - 1); got != 3 {
+		t.Errorf("%d members are left of 3 within the learner's time of grace", got)
+	}
+	if got := look(learnerGrace + membersGrace); got != 2 {
+		t.Errorf("%d members are left, want 2 without the learner", got)
+	}
 }
 
 func TestSurplusMembers(t *testing.T) {
 	t.Parallel()
 	d := testDeployment(2, 3) // it contains main-1
 	s := state{deployment: &d, nodes: []api.NodeRecord{{Identity: testNode(api.RoleMain, 2, 10)}}}
-	gone := member{id: 9, name: "main-9"}
-	got := s.surplus([]member{
-		{id: 1, name: "main-1"}, {id: 2, name: "main-2"}, {id: 3, name: "main-3", answers: true}, {id: 4, name: "https://198.18.0.14:2380", learner: true}, gone,
-	})
-	if !slices.Equal(got, []member{gone}) {
+	learner, gone := member{id: 4, name: "https://198.18.0.14:2380", learner: true}, member{id: 9, name: "main-9"}
+	got := s.surplus([]member{{id: 1, name: "main-1"}, {id: 2, name: "main-2"}, {id: 3, name: "main-3", answers: true}, learner, gone})
+	if !slices.Equal(got, []member{learner, gone}) {
 		t.Errorf("surplus are %+v", got)
 	}
 	s.deployment = nil

@@ -216,7 +216,7 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 	}
 	now := s.now(c.self.Name, time.Now())
 	st := s.status(c.self.Stack, now)
-	if err := c.addEtcd(r.Context(), &st); err != nil {
+	if err := c.addEtcd(r.Context(), s, &st); err != nil {
 		return c.unavailable(r.Context(), err)
 	}
 	expires, err := c.authority.Expires()

@@ -275,7 +275,7 @@ func (s state) judge() kind.Status {
 }
 
 // addEtcd adds the state of etcd's members to a status.
-func (c *controller) addEtcd(ctx context.Context, st *api.Status) error {
+func (c *controller) addEtcd(ctx context.Context, s state, st *api.Status) error {
 	members, err := c.members(ctx)
 	if err != nil {
 		return err
@@ -287,7 +287,7 @@ func (c *controller) addEtcd(ctx context.Context, st *api.Status) error {
 	for _, m := range members {
 		switch {
 		case m.healthy:
-			st.Etcd.Healthy++
+			st.Etcd.Voters = append(st.Etcd.Voters, m.name)
 		case m.full: // reported once for all members
 		case m.learner:
 			st.Problems = append(st.Problems, fmt.Sprintf("etcd member %s is still a learner", m.name))
@@ -298,8 +298,14 @@ func (c *controller) addEtcd(ctx context.Context, st *api.Status) error {
 			st.Etcd.Leader = m.name
 		}
 	}
-	if missing := len(c.mains) - len(members); missing > 0 {
-		st.Problems = append(st.Problems, fmt.Sprintf("etcd has %d members, expected %d", len(members), len(c.mains)))
+	slices.SortFunc(st.Etcd.Voters, plan.CompareNames)
+	st.Etcd.Healthy = len(st.Etcd.Voters)
+	expected := len(c.mains)
+	if s.deployment != nil { // on clouds, this machine stays when others are removed, and its configuration still has them
+		expected = min(expected, len(kind.Group(s.deployment.Nodes, api.RoleMain)))
+	}
+	if len(members) < expected {
+		st.Problems = append(st.Problems, fmt.Sprintf("etcd has %d members, expected %d", len(members), expected))
 	}
 	st.Healthy = len(st.Problems) == 0
 	return nil

@@ -29,7 +29,7 @@ func TestFullEtcdIsRepaired(t *testing.T) {
 	con := &controller{etcd: root, mains: c.mains}
 	poll.Until(t, "the status says that etcd is full", func() error {
 		var st api.Status
-		if err := con.addEtcd(t.Context(), &st); err != nil {
+		if err := con.addEtcd(t.Context(), state{}, &st); err != nil {
 			return err
 		}
 		if want := "etcd's database is full and rejects changes until the controllers have freed space"; !slices.Equal(st.Problems, []string{want}) || st.Healthy {

@@ -115,6 +115,9 @@ func identifyOnce(ctx context.Context, c identifier, get getter, founded bool) (
 // workerName returns the name of a machine in an elastic group.
 func workerName(machine string) string { return "worker-" + machine[max(0, len(machine)-8):] }
 
+// fewestLeft is the smallest number of main nodes to which a stack can shrink.
+const fewestLeft = 3
+
 // checkMains rejects a list of main nodes in these cases:
 //
 //   - An expected main node is missing.
@@ -123,7 +126,7 @@ func workerName(machine string) string { return "worker-" + machine[max(0, len(m
 //     machine.
 //
 // The list may have more nodes than expected. The stack may have grown, or the machine does not have to know all of
-// them.
+// them. A main node also accepts a list without the last names, because it stays when the stack shrinks.
 func checkMains(mains, names string, role api.Role, name, address string) error {
 	peers, err := parseMains(mains)
 	if err != nil {
@@ -143,6 +146,9 @@ func checkMains(mains, names string, role api.Role, name, address string) error 
 	slices.Sort(addresses)
 	want := strings.Split(names, ",")
 	slices.Sort(want)
+	if slices.Contains(got, name) && len(got) >= fewestLeft {
+		want = want[:min(len(want), len(got))]
+	}
 	if slices.ContainsFunc(want, func(name string) bool { return !slices.Contains(got, name) }) {
 		return fmt.Errorf("%s contains %s, but the main nodes are %s", keyMains, strings.Join(got, ", "), strings.Join(want, ", "))
 	}

@@ -122,6 +122,16 @@ func TestIdentify(t *testing.T) {
 			want: []setting{{keyInstance, "412345678"}, {keyNode, "worker-12345678"}, {keyZone, "fra1"}, {keyAddress, "10.20.0.4"},
 				{keyMains, mains + ",main-4=10.20.0.6,main-5=10.20.0.7"}},
 		}, {
+			name:  "a main after the stack has shrunk",
+			env:   map[string]string{keyRole: "main", keyNode: "main-2", keyMainNames: names + ",main-4,main-5"},
+			cloud: &fakeCloud{machine: droplet, mains: mains},
+			want:  []setting{{keyInstance, "412345678"}, {keyZone, "fra1"}, {keyAddress, "10.20.0.4"}, {keyMains, mains}, {keyEtcd, "join"}},
+		}, {
+			name:  "a new main before the list has grown",
+			env:   map[string]string{keyRole: "main", keyNode: "main-4", keyMainNames: names + ",main-4,main-5"},
+			cloud: &fakeCloud{machine: droplet, mains: mains},
+			err:   "DEVCTL_MAINS contains main-1, main-2, main-3, but the main nodes are main-1, main-2, main-3, main-4, main-5",
+		}, {
 			name:  "one address for two",
 			env:   map[string]string{keyRole: "worker", keyMainNames: names},
 			cloud: &fakeCloud{machine: droplet, mains: "main-1=10.20.0.3,main-2=10.20.0.3,main-3=10.20.0.5"},

@@ -31,11 +31,12 @@ func (s Stack) DrainWorker(ctx context.Context, node string, timeout time.Durati
 }
 
 // Vacate waits like WaitReplaceable, and then drains a worker. A service that does not move keeps no machine from being replaced.
-// If the spec no longer has the worker, the controllers forget it. Otherwise they would miss it, and other nodes could not be replaced.
+// If the spec no longer has a worker or a main node, the controllers forget it. Otherwise they would miss it, and other nodes could
+// not be replaced.
 func (s Stack) Vacate(ctx context.Context, spec *stacks.Spec, node api.Identity) (api.Status, error) {
 	st, err := s.vacate(ctx, node)
 	stays := slices.ContainsFunc(spec.AllNodes(), func(n api.Identity) bool { return n.Name == node.Name })
-	if err != nil || stays || node.Role != api.RoleWorker {
+	if err != nil || stays || node.Role == api.RoleData {
 		return st, err
 	}
 	if _, err := s.deployWithout(ctx, node.Name); err != nil && ctx.Err() == nil {

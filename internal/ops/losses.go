@@ -57,9 +57,6 @@ func Losable(spec *stacks.Spec, losses []Loss) []string {
 			names = append(names, l.Name)
 		}
 	}
-	if spec.Provider != stacks.ProviderLocal && !slices.Contains(names, LossBucket) {
-		names = append(names, LossBucket)
-	}
 	return names
 }
 
@@ -67,6 +64,9 @@ func Losable(spec *stacks.Spec, losses []Loss) []string {
 func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
 	missing := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return slices.Contains(allowed, l.Name) })
 	switch {
+	case MovesBucket(losses):
+		return WithNext(errors.New("a stack cannot get another region or bucket, nothing was changed"),
+			"change the spec back, or create another stack: %s and %s take the keys there", "backup save", "backup restore")
 	case len(missing) > 0:
 		return notAllowed(missing, allowed)
 	case networkGoes(losses):
@@ -88,6 +88,12 @@ func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
 			"%s replaces one, and the others are not changed yet", "up --allow-replace "+together[0])
 	}
 	return nil
+}
+
+// MovesBucket reports whether the stack would get another bucket or region. Such an update would fail halfway: many names can exist
+// only once in an account, and the keys of machines only fit the old bucket.
+func MovesBucket(losses []Loss) bool {
+	return slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == LossBucket && l.Action == engine.OpReplace })
 }
 
 // notAllowed says what would be lost and how to allow it.
@@ -113,6 +119,9 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 	if err := s.checkDisksUnused(ctx, losses); err != nil {
 		return err
 	}
+	if err := s.checkQuorumStays(ctx, spec, losses); err != nil {
+		return err
+	}
 	i := slices.IndexFunc(losses, func(l Loss) bool { return l.Together })
 	if i < 0 {
 		return nil
@@ -128,6 +137,30 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 		return WithNext(fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err), "%s shows what is missing", "status")
 	}
 	return nil
+}
+
+// checkQuorumStays refuses to delete main nodes that etcd needs. A cloud deletes them all at once, and their members still count
+// until after the deployment. A local stack waits before each node.
+func (s Stack) checkQuorumStays(ctx context.Context, spec *stacks.Spec, losses []Loss) error {
+	surplus := deleted(losses, api.RoleMain)
+	if len(surplus) == 0 || spec.Provider == stacks.ProviderLocal {
+		return nil
+	}
+	st, err := s.Status(ctx)
+	if err != nil {
+		return fmt.Errorf("delete %s, nothing was changed: %w", strings.Join(surplus, ", "), err)
+	}
+	var names []string // also of the replaced ones
+	for _, l := range losses {
+		if strings.HasPrefix(l.Name, string(api.RoleMain)) {
+			names = append(names, l.Name)
+		}
+	}
+	if keepsQuorum(st, names...) {
+		return nil
+	}
+	return WithNext(fmt.Errorf("delete %s, nothing was changed: etcd would lose its quorum, %d of %d members are healthy", strings.Join(surplus, ", "), st.Etcd.Healthy, st.Etcd.Members),
+		"keep the number of main nodes until the others are replaced or repaired: %s shows them", "status")
 }
 
 // checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers.

@@ -58,6 +58,9 @@ func TestGuard(t *testing.T) {
 		"not named":  {[]ops.Loss{network, data4}, "", lost + "  network is replaced (cidr)\n  data-4 is deleted\nnext: to allow this: devctl up --allow-replace network,data-4"},
 		"one of two": {[]ops.Loss{network, data4}, "data-4", lost + "  network is replaced (cidr)\nnext: to allow this: devctl up --allow-replace data-4,network"},
 		"both":       {[]ops.Loss{network, data4}, "data-4 network", ""},
+		"another region": {[]ops.Loss{network, {Name: ops.LossBucket, Action: engine.OpReplace}}, "network bucket",
+			"a stack cannot get another region or bucket, nothing was changed\nnext: change the spec back, or create another stack: " +
+				"devctl backup save and devctl backup restore take the keys there"},
 		"the quorum": {mains, "main-4 main-5 main-6 main-7", "removing 4 of 7 main nodes would break the etcd quorum, nothing was changed\n" +
 			"next: set nodes.main.count to 5 first, and continue when the stack is healthy"},
 		"the quorum and the network": {append(mains, network), "network main-4 main-5 main-6 main-7", ""},
@@ -91,6 +94,31 @@ func TestDisksAreSpared(t *testing.T) {
 		stack, _ := stackOf(&controllers{assigned: api.Assigned{Volumes: map[string]string{"db": location}}})
 		if got := explained(stack.Spare(t.Context(), testSpec(t), nil, losses)); got != want {
 			t.Errorf("with a volume at %s: %s", location, got)
+		}
+	}
+}
+
+func TestFewerMainsKeepTheQuorum(t *testing.T) {
+	t.Parallel()
+	onCloud := testSpec(t)
+	onCloud.Provider = stacks.ProviderDigitalOcean
+	fewer := []ops.Loss{{Name: "main-4", Action: engine.OpDelete}, {Name: "main-5", Action: engine.OpDelete}}
+	replaced := append(fewer, ops.Loss{Name: "main-1", Action: engine.OpReplace, Together: true})
+	for name, test := range map[string]struct {
+		voters  string
+		losses  []ops.Loss
+		refused bool
+	}{
+		"all are healthy":            {"main-1 main-2 main-3 main-4 main-5", fewer, false},
+		"one that goes is down":      {"main-1 main-2 main-3 main-5", fewer, false},
+		"one that stays is down":     {"main-1 main-3 main-4 main-5", fewer, true},
+		"one that stays is replaced": {"main-1 main-2 main-3 main-4 main-5", replaced, true},
+	} {
+		voters := strings.Fields(test.voters)
+		stack, _ := stackOf(&controllers{statuses: []api.Status{{Etcd: api.EtcdStatus{Members: 5, Healthy: len(voters), Voters: voters}}}})
+		err := stack.Spare(t.Context(), onCloud, nil, test.losses)
+		if (err != nil) != test.refused || err != nil && !strings.Contains(err.Error(), "etcd would lose its quorum") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

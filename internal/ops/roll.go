@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/internal/api"
@@ -87,6 +88,9 @@ func (r Roll) replace(ctx context.Context, node api.Identity) (id string, err er
 	if err != nil {
 		return "", err
 	}
+	if err := r.checkOthersStay(ctx, st, node); err != nil {
+		return "", err
+	}
 	if ctx.Err() != nil {
 		return "", ctx.Err()
 	}
@@ -127,6 +131,24 @@ func (r Roll) machine(ctx context.Context, st api.Status, node api.Identity) (st
 		return "", fmt.Errorf("its slot has %s, but %s reports as %[3]s: it is already being replaced", id, n.ID, node.Name)
 	}
 	return id, nil
+}
+
+// checkOthersStay fails if the cloud is about to stop another machine of the node's role, for example after an interrupted roll.
+// Such a machine still works for a while, so the status does not show it.
+func (r Roll) checkOthersStay(ctx context.Context, st api.Status, node api.Identity) error {
+	for _, n := range st.Nodes {
+		if n.Role != node.Role || n.Name == node.Name || n.Spare {
+			continue
+		}
+		id, state, err := r.Machines.Machine(ctx, api.Identity{Stack: node.Stack, Name: n.Name, Role: n.Role})
+		if err != nil {
+			return err
+		}
+		if id != n.ID || strings.HasPrefix(state, driver.Terminating) {
+			return fmt.Errorf("%s is replacing %s: wait until it is back", r.Cloud, n.Name)
+		}
+	}
+	return nil
 }
 
 // seen describes the last known state of a node that did not return in time.

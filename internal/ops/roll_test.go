@@ -1,6 +1,7 @@
 package ops_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,7 +13,7 @@ import (
 	"devctl/internal/ops"
 )
 
-// slots are the machines that a cloud reports for a node, one for each question.
+// slots are the machines that a cloud reports for a node, one for each question. An ID may be followed by a state.
 type slots struct {
 	ids    []string
 	ended  []string
@@ -21,7 +22,8 @@ type slots struct {
 
 func (s *slots) Machine(context.Context, api.Identity) (id, state string, err error) {
 	id, s.ids = s.ids[0], s.ids[1:]
-	return id, "InService", nil
+	id, state, _ = strings.Cut(id, " ")
+	return id, cmp.Or(state, "InService"), nil
 }
 
 func (s *slots) Replace(_ context.Context, machine string) error {
@@ -68,5 +70,22 @@ func TestRollOfOneNode(t *testing.T) {
 				t.Errorf("stopped %q", test.slots.ended)
 			}
 		})
+	}
+}
+
+// TestRollAfterAnInterruptedRoll has a machine that still works, although the cloud was told to stop it.
+func TestRollAfterAnInterruptedRoll(t *testing.T) {
+	t.Parallel()
+	st := api.Status{Healthy: true, Etcd: api.EtcdStatus{Members: 3, Healthy: 3}, Nodes: []api.NodeStatus{
+		{Name: "main-1", ID: "i-1", Role: api.RoleMain, State: api.NodeReady}, {Name: "main-2", ID: "i-2", Role: api.RoleMain, State: api.NodeReady},
+	}}
+	for _, other := range []string{"i-1 Terminating:Wait", "i-new Pending", ""} {
+		stack, _ := stackOf(&controllers{statuses: []api.Status{st}})
+		machines := &slots{ids: []string{"i-2", other}}
+		roll := ops.Roll{Stack: stack, Cloud: "AWS", Machines: machines, Hard: t.Context()}
+		_, _, err := roll.Run(t.Context(), []api.Identity{{Name: "main-2", Role: api.RoleMain}})
+		if explained(err) != "replace main-2: AWS is replacing main-1: wait until it is back" || len(machines.ended) > 0 {
+			t.Errorf("with %q in the other slot, it stopped %q: %v", other, machines.ended, err)
+		}
 	}
 }

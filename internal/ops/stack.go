@@ -57,23 +57,21 @@ type Stack struct {
 
 // Status asks the controllers once. Its error says what to do next.
 func (s Stack) Status(ctx context.Context) (api.Status, error) {
-	asked, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	st, err := s.API.Status(asked)
+	st, err := ask(ctx, s.API.Status)
 	if err == nil || ctx.Err() != nil {
 		return st, err
 	}
 	return st, WithNext(fmt.Errorf("reach stack %q: %w", s.Name, err), "%s shows what the controller says, %s repairs the stack", "logs main-1 devctl-controller", "up")
 }
 
-// awaitTimeout is enough for the controllers to elect another leader on a busy machine.
-const awaitTimeout = 45 * time.Second
+// answerTimeout is how long the controllers have to answer a question that a command can do without, or that it repeats.
+const answerTimeout = 10 * time.Second
 
-// Await asks the controllers for something that a command cannot do without. Their client itself would try forever.
-func Await[T any](ctx context.Context, request func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+// ask asks such a question.
+func ask[T any](ctx context.Context, question func(context.Context) (T, error)) (T, error) {
+	asked, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	return request(ctx)
+	return question(asked)
 }
 
 const (
@@ -188,11 +186,7 @@ func replaceable(st api.Status, node api.Identity) bool {
 	}
 	switch node.Role {
 	case api.RoleMain:
-		others := st.Etcd.Healthy
-		if ready(st, node.Name) {
-			others--
-		}
-		return others > st.Etcd.Members/2
+		return keepsQuorum(st, node.Name)
 	case api.RoleData:
 		return true
 	default:
@@ -200,6 +194,17 @@ func replaceable(st api.Status, node api.Identity) bool {
 		return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
 			slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })
 	}
+}
+
+// keepsQuorum reports whether etcd has a quorum without these main nodes. A node may vote although its agent or its controller fails.
+func keepsQuorum(st api.Status, without ...string) bool {
+	others := st.Etcd.Healthy
+	for _, name := range without {
+		if slices.Contains(st.Etcd.Voters, name) || st.Etcd.Voters == nil && ready(st, name) {
+			others--
+		}
+	}
+	return others > st.Etcd.Members/2
 }
 
 func ready(st api.Status, node string) bool {

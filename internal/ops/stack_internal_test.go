@@ -50,9 +50,14 @@ func TestReplaceable(t *testing.T) {
 		node api.Identity
 		want bool
 	}{
-		"a main of three":                   {healthy(), main1, true},
-		"a main while another is away":      {change(func(st *api.Status) { st.Etcd.Healthy = 2 }), main1, false},
-		"the main that is away":             {change(func(st *api.Status) { st.Etcd.Healthy = 2; without("main-1")(st) }), main1, true},
+		"a main of three":              {healthy(), main1, true},
+		"a main while another is away": {change(func(st *api.Status) { st.Etcd.Healthy = 2 }), main1, false},
+		"the main that is away":        {change(func(st *api.Status) { st.Etcd.Healthy = 2; without("main-1")(st) }), main1, true},
+		"a main that only has its etcd": {change(func(st *api.Status) {
+			st.Etcd.Healthy, st.Etcd.Voters = 2, []string{"main-1", "main-2"}
+			without("main-1")(st)
+		}), main1, false},
+		"a main that does not vote":         {change(func(st *api.Status) { st.Etcd.Healthy, st.Etcd.Voters = 2, []string{"main-2", "main-3"} }), main1, true},
 		"a data node":                       {healthy(), primary, true},
 		"a primary whose replica lags":      {change(func(st *api.Status) { st.Redis.Shards[0].Replicas[0].InSync = false }), primary, false},
 		"the replica that lags":             {change(func(st *api.Status) { st.Redis.Shards[0].Replicas[0].InSync = false }), replica, true},

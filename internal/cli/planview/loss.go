@@ -116,6 +116,9 @@ func (p Plan) LossText() string {
 			together = append(together, l.Name)
 		}
 	}
+	if ops.MovesBucket(p.Losses) {
+		return strings.Join(what, ", ") + ": up refuses this, because another region or bucket needs another stack"
+	}
 	text := strings.Join(what, ", ") + ": up does this only with --allow-replace "
 	if len(together) > 1 && !slices.Contains(names, ops.LossNetwork) {
 		return text + together[0] + ", one machine at a time: the others are kept until then"

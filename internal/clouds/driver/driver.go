@@ -23,7 +23,7 @@ type Driver struct {
 	Account func(ctx context.Context, spec *stacks.Spec, token string, keys Keys) (Account, error)
 	// Types describe resources in previews, by the last part of their type's name.
 	Types map[string]Type
-	// Remedies say what to do about errors that a second run cannot solve, by a part of their message.
+	// Remedies say what to do about errors that a second run alone may not solve, by a part of their message.
 	Remedies map[string]string
 
 	// The other fields are optional.
@@ -68,3 +68,6 @@ type Slots interface {
 	Machine(ctx context.Context, node api.Identity) (id, state string, err error)
 	Replace(ctx context.Context, machine string) error
 }
+
+// Terminating starts the state of a machine that is about to stop.
+const Terminating = "Terminating"

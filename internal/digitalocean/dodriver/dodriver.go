@@ -74,6 +74,8 @@ var remedies = map[string]string{
 		"otherwise, choose another devctl:network.cidr",
 	"Failed to create record": "check that DigitalOcean's control panel lists devctl:digitalocean.hostedZone under Networking, Domains, " +
 		"and that the token has the scopes for domain",
-	"Error deleting volume": driver.DetachDisk,
-	"BucketAlready":         driver.FreeBucket,
+	// The provider does not know this state of a pool: https://github.com/digitalocean/terraform-provider-digitalocean/issues/1605
+	"unexpected state 'deleting'": "DigitalOcean is still deleting the pool of workers: wait a minute",
+	"Error deleting volume":       driver.DetachDisk,
+	"BucketAlready":               driver.FreeBucket,
 }
