@@ -120,7 +120,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	}
 	if err != nil {
 		l.lacks = l.lacks || errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*template.MissingRequiredError))
-		l.invalid(err)
+		l.invalid(err, details)
 		return nil, l.err()
 	}
 	for _, d := range l.documents {

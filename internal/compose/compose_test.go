@@ -648,6 +648,43 @@ func TestMistakesInOtherFiles(t *testing.T) {
 	}
 }
 
+// TestWrongValues has mistakes that Compose's library reports without a place, or not at all. They are in the second of two files.
+func TestWrongValues(t *testing.T) {
+	t.Parallel()
+	for key, want := range map[string]string{
+		`ports: ["80:abc"]`:              `5:5: services.web.ports: has "abc", must be PUBLISHED:TARGET`,
+		"mem_limit: lots":                `5:5: services.web.mem_limit: is "lots", must be a size`,
+		"cpus: many":                     `5:5: services.web.cpus: is "many", must be a number`,
+		"deploy: {replicas: many}":       `5:14: services.web.deploy.replicas: has "many", must be a whole number`,
+		"stop_grace_period: soon":        `5:5: services.web.stop_grace_period: is "soon", must be a time`,
+		"healthcheck: {test: [ls, a]}":   "5:19: services.web.healthcheck.test: must start with CMD",
+		"init: maybe":                    `5:5: services.web.init: is "maybe", must be true or false`,
+		`command: "echo 'a"`:             "5:5: services.web.command: has a quote or a bracket without its end",
+		"env_file: missing.env":          "5:5: services.web.env_file: names ",
+		"extends: other":                 `5:5: services.web.extends: names the service "other", which does not exist`,
+		"user: ${WHO:?name one}":         "5:5: services.web.user: needs the variable WHO, which is not set: name one",
+		"user: ${WHO":                    "5:5: services.web.user: has an incomplete variable: write ${NAME}, or $$ for a dollar sign",
+		"depends_on: [web]":              "5:5: services.web.depends_on: leads in a circle, web -> web",
+		"image: b":                       "5:5: image: is also in line 4",
+		"stop_signal: BANANA":            "5:5: services.web.stop_signal: is BANANA, must be a signal",
+		"ulimits: {nofiles: 3}":          "5:15: services.web.ulimits.nofiles: is not a limit",
+		"cap_drop: [cap_chown, NOTHING]": "5:5: services.web.cap_drop: has NOTHING, must be a capability",
+		"working_dir: here":              "5:5: services.web.working_dir: has here, must be an absolute path",
+	} {
+		t.Run(key, func(t *testing.T) {
+			t.Parallel()
+			paths := files(t, map[string]string{
+				"a.yaml": "services: {db: {image: a, mem_limit: 1g}}",
+				"b.yaml": "services:\n  fine: {image: a, depends_on: [db]}\n  web:\n    image: a\n    " + key + "\n",
+			})
+			_, err := Load(team(paths), nil, &Vault{})
+			if all := new(stacks.SpecError); !errors.As(err, &all) || len(all.Problems) != 1 || !strings.Contains(err.Error(), "b.yaml:"+want) {
+				t.Errorf("got %v\nwant b.yaml:%s", err, want)
+			}
+		})
+	}
+}
+
 func TestPortOfThePage(t *testing.T) {
 	t.Parallel()
 	spec := team(files(t, map[string]string{"team.yaml": `services: {web: {image: "web:1", ports: ["8080:80"]}}`}))

@@ -170,9 +170,8 @@ func (l *reader) ranges(path string, cidrs []string) []string {
 }
 
 // forges reports whether a program with the capability can send packets with the address of another container.
-func forges(capability string) bool {
-	name := strings.TrimPrefix(strings.ToUpper(capability), "CAP_")
-	return name == "ALL" || name == "NET_ADMIN" || name == "NET_RAW"
+func forges(name string) bool {
+	return slices.Contains([]string{"ALL", "NET_ADMIN", "NET_RAW"}, capability(name))
 }
 
 // decode decodes the value of an extension. It refuses unknown keys.

@@ -91,6 +91,8 @@ func Reference() string {
 		}
 		does := "refused; " + remedy(key)
 		switch {
+		case key == "restart":
+			does = "obeyed; a service with `ports`, `expose` or a `healthcheck` always restarts"
 		case whole, slices.Contains(parts, "`*`"):
 			does = "obeyed"
 		case len(parts) > 0:

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -52,6 +51,7 @@ func (l *reader) read(d document, content []byte) {
 	}
 	d.root = root.Content[0]
 	l.documents = append(l.documents, d)
+	l.refuseRepeated(d.file, d.root)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
 	for _, entry := range valueAt(d.root, "include").Content {
 		if entry.Kind == yaml.MappingNode {
@@ -127,6 +127,20 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 	}
 }
 
+// refuseRepeated reports the keys that a mapping has twice.
+func (l *reader) refuseRepeated(file string, n *yaml.Node) {
+	lines := map[string]int{}
+	for i, child := range n.Content {
+		if n.Kind != yaml.MappingNode || i%2 == 1 {
+			l.refuseRepeated(file, child)
+		} else if line, known := lines[child.Value]; known {
+			l.add(stacks.Problem{File: file, Line: child.Line, Column: child.Column, Path: child.Value, Message: fmt.Sprintf("is also in line %d: remove one of the two", line)})
+		} else {
+			lines[child.Value] = child.Line
+		}
+	}
+}
+
 func eachScalar(n *yaml.Node, visit func(*yaml.Node)) {
 	if n.Kind == yaml.ScalarNode {
 		visit(n)
@@ -140,33 +154,6 @@ func eachScalar(n *yaml.Node, visit func(*yaml.Node)) {
 func (l *reader) refuse(found []loader.UnsupportedAttribute) {
 	for _, f := range found {
 		l.report(string(f.Path), "%s", instead(string(f.Path)))
-	}
-}
-
-// complaint matches errors of Compose's own library that concern a key or a service.
-var complaint = regexp.MustCompile(`^(?:((?:services|secrets|configs|volumes|networks)\.\S+?):? |service "([^"]+)" )(.*)$`)
-
-// quoting matches the part of a syntax error that repeats a line of a file with variables.
-var quoting = regexp.MustCompile(`(?s)(unterminated quoted value|in variable name|(?:failed to read .*)Invalid template).*`)
-
-// withoutValues returns the text of an error of Compose's own library. It leaves out what may be a secret.
-func withoutValues(err error) string { return quoting.ReplaceAllString(err.Error(), "$1") }
-
-// invalid reports an error of Compose's own library.
-func (l *reader) invalid(err error) {
-	message := strings.TrimSuffix(withoutValues(err), ": invalid compose project")
-	if _, rest, found := strings.Cut(message, ": "); found && strings.HasPrefix(message, "validating ") { // and the file
-		message = rest
-	}
-	message = strings.ReplaceAll(message, "false schema", "is not a key of Compose")
-	parts := complaint.FindStringSubmatch(message)
-	switch {
-	case parts == nil:
-		l.problems = append(l.problems, stacks.Problem{File: l.documents[0].file, Message: message})
-	case parts[1] != "":
-		l.report(parts[1], "%s", parts[3])
-	default:
-		l.report("services."+parts[2], "%s", parts[3])
 	}
 }
 

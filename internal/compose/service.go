@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,6 +43,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		out.Memory, out.CPUs = cmp.Or(out.Memory, int64(limits.MemoryBytes)), cmp.Or(out.CPUs, float64(limits.NanoCPUs))
 	}
 	l.names(&out, s)
+	l.checkProcess(path, s)
 	if !containers.ServiceName.MatchString(s.Name) || s.Name == "localhost" {
 		l.report(path, "must be at most 40 lower-case letters, digits and hyphens, and start with a letter: other services use it as a host name")
 	}
@@ -115,6 +117,46 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	return out
 }
+
+// What Linux knows, without the prefixes SIG, RLIMIT_ and CAP_. A node would refuse anything else when the service starts.
+var (
+	signals = regexp.MustCompile(`^(?:SIG)?(?:[1-9]|[1-5][0-9]|6[0-4]|RTM(?:IN|AX)(?:[-+][0-9]+)?|ABRT|ALRM|BUS|CHLD|CLD|CONT|FPE|HUP|ILL|INT|IO|IOT|` +
+		`KILL|PIPE|POLL|PROF|PWR|QUIT|SEGV|STKFLT|STOP|SYS|TERM|TRAP|TSTP|TTIN|TTOU|URG|USR1|USR2|VTALRM|WINCH|XCPU|XFSZ)$`)
+	ulimits      = strings.Fields("core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack")
+	capabilities = strings.Fields(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE DAC_READ_SEARCH
+		FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN NET_BIND_SERVICE NET_BROADCAST
+		NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN SYS_BOOT SYS_CHROOT SYS_MODULE SYS_NICE SYS_PACCT SYS_PTRACE
+		SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM`)
+)
+
+// checkProcess reports settings of a service's process that Compose's library does not check.
+func (l *reader) checkProcess(path string, s types.ServiceConfig) {
+	if s.StopSignal != "" && !signals.MatchString(strings.ToUpper(s.StopSignal)) {
+		l.report(path+".stop_signal", "is %s, must be a signal, for example SIGINT", s.StopSignal)
+	}
+	for name := range s.Ulimits {
+		if !slices.Contains(ulimits, name) {
+			l.report(path+".ulimits."+name, "is not a limit, must be one of %s", strings.Join(ulimits, ", "))
+		}
+	}
+	for key, names := range map[string][]string{"cap_add": s.CapAdd, "cap_drop": s.CapDrop} {
+		for _, name := range names {
+			if !slices.Contains(capabilities, capability(name)) {
+				l.report(path+"."+key, "has %s, must be a capability of Linux, for example NET_BIND_SERVICE", name)
+			}
+		}
+	}
+	for key, folders := range map[string][]string{"working_dir": {cmp.Or(s.WorkingDir, "/")}, "tmpfs": s.Tmpfs} {
+		for _, folder := range folders {
+			if !strings.HasPrefix(folder, "/") {
+				l.report(path+"."+key, "has %s, must be an absolute path", folder)
+			}
+		}
+	}
+}
+
+// capability returns the short name of a capability.
+func capability(name string) string { return strings.TrimPrefix(strings.ToUpper(name), "CAP_") }
 
 // names finds the other names of a service. All services of a stack share one network, so it refuses networks that keep two
 // of them apart.
@@ -238,7 +280,7 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	if s.Deploy != nil && s.Deploy.UpdateConfig != nil {
 		update := s.Deploy.UpdateConfig
 		out.StartFirst = update.Order == "start-first"
-		out.Patience = cmp.Or(int(time.Duration(update.Monitor).Seconds()), out.Patience)
+		out.Patience = cmp.Or(seconds(&update.Monitor, 0), out.Patience)
 	}
 	if !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) && !mayEnd(s.Restart) {
 		l.report(path+".restart", "is %s, must be always or unless-stopped, or \"no\" or on-failure for a service that ends by itself", s.Restart)
