@@ -242,9 +242,7 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 	for i, f := range s.Files {
 		add("--volume", Config(unit, InstanceFile(i))+":"+f.Path+":ro")
 	}
-	if add("--ulimit", s.Ulimits...); len(s.Ulimits) == 0 {
-		add("--ulimit", "host") // as in container.service
-	}
+	add("--ulimit", ulimits(s.Ulimits)...)
 	add("--cap-add", s.CapAdd...)
 	add("--cap-drop", s.CapDrop...)
 	add("--tmpfs", s.Tmpfs...)
@@ -370,3 +368,18 @@ const (
 	// ContainerNetwork contains the addresses of the containers. The node's containers.conf names it too.
 	ContainerNetwork = "198.19.128.0/17"
 )
+
+// ulimits returns the limits of a container. podman's defaults for files and processes are higher than some hosts allow, and it
+// cannot take only these two from the host.
+func ulimits(own []string) []string {
+	if len(own) == 0 {
+		return []string{"host"}
+	}
+	all := slices.Clone(own)
+	for _, name := range []string{"nofile=", "nproc="} {
+		if !slices.ContainsFunc(own, func(limit string) bool { return strings.HasPrefix(limit, name) }) {
+			all = append(all, name+"16384:16384")
+		}
+	}
+	return all
+}

@@ -86,14 +86,19 @@ volumes:
 	monitorFile = `name: monitoring
 services:
   monitor:
-    image: ${REDIS_IMAGE:-redis:7}
+    extends: {file: common.yaml, service: tool}
     entrypoint: ["/bin/sh", "-c"]
     command: ["exec sleep infinity"]
     init: true
     user: "1000"
     read_only: true
     tmpfs: /tmp
+    shm_size: 8m
+    working_dir: /tmp
+    ulimits: {nofile: 1000}
+    stop_signal: SIGINT
     secrets: [key]
+    configs: [{source: targets, target: /etc/targets}]
     deploy:
       mode: global
       resources:
@@ -106,6 +111,9 @@ services:
 secrets:
   key:
     external: true
+configs:
+  targets:
+    content: site
 `
 )
 
@@ -136,8 +144,9 @@ func TestCompose(t *testing.T) {
 	s.editSpec(t, "[team.yaml]", "[team.yaml, databases.yaml, monitor.yaml]")
 	for name, content := range map[string]string{
 		"databases.yaml": databasesFile, "monitor.yaml": monitorFile, "changes.yaml": changesFile,
-		".env":    "REDIS_IMAGE=" + newestImage(t, "localhost/devctl/redis"),
-		"web.env": "TOKEN=hidden-variable", "password.txt": "hidden-file", "note.txt": "hello", "web/note": "first",
+		"common.yaml": "services:\n  tool:\n    image: ${REDIS_IMAGE:-redis:7}\n    labels: {team: ops}\n",
+		".env":        "REDIS_IMAGE=" + newestImage(t, "localhost/devctl/redis"),
+		"web.env":     "TOKEN=hidden-variable", "password.txt": "hidden-file", "note.txt": "hello", "web/note": "first",
 		"web/Dockerfile": "FROM scratch\nCOPY app /site\nCOPY note /data/note\nEXPOSE 8080\nENTRYPOINT [\"/site\"]\n",
 	} {
 		s.write(t, "stacks/"+name, content)
@@ -176,6 +185,17 @@ func TestCompose(t *testing.T) {
 		r := s.must(t, "exec", "monitor-2", "--", "sh", "-ec", "for db in orders-db users; do redis-cli -h $db -p 5432 get name; done")
 		if r.stdout != "orders\nusers\n" {
 			t.Errorf("the databases answer %q", r.stdout)
+		}
+	})
+
+	t.Run("a container has the settings of its service", func(t *testing.T) {
+		const script = "id -u; pwd; ulimit -n; df -k --output=size /dev/shm | tail -1; cat /etc/targets; echo; cat /proc/1/comm; " +
+			"touch /tmp/file && echo writable; grep -o ' / [a-z.-]* r[ow]' /proc/mounts | grep -o 'r[ow]$'"
+		got := strings.Fields(s.must(t, "exec", "monitor-1", "--", "sh", "-ec", script).stdout)
+		got = append(got, strings.Fields(docker(t, "exec", home(t, s.complete(t), "app-monitor-1.service").ID,
+			"podman", "inspect", "--format={{.Config.Labels.team}} {{.Config.StopSignal}}", "app-monitor-1"))...)
+		if want := strings.Fields("1000 /tmp 1000 8192 site podman-init writable ro ops 2"); !slices.Equal(got, want) {
+			t.Errorf("they are %q, want %q", got, want)
 		}
 	})
 
