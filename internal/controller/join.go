@@ -2,11 +2,14 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,7 +51,9 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), authTimeout)
 	defer cancel()
 	if s.deployment != nil && plan.IsElastic(*s.deployment, req.Identity) {
-		if err := c.noteAddress(ctx, req.Name, req.Address); err != nil {
+		if err := c.noteAddress(ctx, req.Name, req.Address); errors.Is(err, errManyNames) {
+			return err
+		} else if err != nil {
 			return c.unavailable(r.Context(), err)
 		}
 	}
@@ -60,6 +65,12 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// maxNames is how many elastic workers may have joined from one address. A new machine can get the address of one that is not
+// forgotten yet. But a stolen worker must not join as hundreds, each with its own etcd user and instances.
+const maxNames = 4
+
+var errManyNames = &api.Error{Status: http.StatusTooManyRequests, Message: "too many workers have joined from this address"}
+
 // noteAddress stores the address from which an elastic worker has joined. No deployment has it, and the worker's record may be
 // false or missing. An empty address forgets the worker.
 func (c *controller) noteAddress(ctx context.Context, name, address string) error {
@@ -67,8 +78,13 @@ func (c *controller) noteAddress(ctx context.Context, name, address string) erro
 		if *all == nil {
 			*all = map[string]string{}
 		}
-		if (*all)[name] = address; address == "" {
-			delete(*all, name)
+		delete(*all, name)
+		others := slices.DeleteFunc(slices.Collect(maps.Values(*all)), func(at string) bool { return at != address })
+		if len(others) >= maxNames {
+			return errManyNames
+		}
+		if address != "" {
+			(*all)[name] = address
 		}
 		return nil
 	})

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -20,13 +21,18 @@ import (
 	"devctl/internal/plan"
 )
 
+var zoneName = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
+
 // correct replaces what the nodes' records say about things that the controllers know better. An attacker on a node can
 // write anything into its record. So a record only counts for the state of what is assigned to its node.
 func (s *state) correct() {
 	s.elsewhere = map[string]string{}
 	for i := range s.nodes {
 		n := &s.nodes[i]
-		plain(&n.ID, &n.Version, &n.Config, &n.Trust, (*string)(&n.Role), &n.Zone, &n.Address)
+		plain(&n.ID, &n.Version, &n.Config, &n.Trust, (*string)(&n.Role), &n.Address)
+		if !zoneName.MatchString(n.Zone) { // watchers get it in their environment
+			n.Zone = ""
+		}
 		n.Identity, n.ID = s.identity(*n)
 		n.HoldsEndpoint = n.HoldsEndpoint && slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Node == n.Name && balancer.Runs(a) })
 		for _, k := range kinds.All {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -114,6 +115,11 @@ func TestRevokedElasticWorker(t *testing.T) {
 	}
 	if _, got := join("worker-0ccccccc", "127.0.0.31"); got.status != http.StatusConflict {
 		t.Errorf("it joins under the name of a silent worker: %d %s", got.status, got.body)
+	}
+	for n := 1; n <= maxNames; n++ {
+		if _, got := join(fmt.Sprint("worker-0cccccc", n), "127.0.0.32"); (got.status == http.StatusTooManyRequests) != (n == maxNames) {
+			t.Errorf("it joins under %d more names: %d %s", n, got.status, got.body)
+		}
 	}
 	if err := admin.Revoke(t.Context(), "worker-0aaaaaaa", false); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/internal/api"
@@ -19,6 +20,15 @@ import (
 
 // maxDue is how many runs may wait. It keeps the record small if a service goes up and down all the time.
 const maxDue = 500
+
+// The record contains what nodes report. These limits, in bytes, keep it smaller than the largest value that etcd accepts.
+const (
+	maxReason = 400
+	maxError  = 4000
+)
+
+// lastBytes returns the end of a text.
+func lastBytes(text string, n int) string { return strings.ToValidUTF8(text[max(0, len(text)-n):], "") }
 
 // maxPlanned is how long a planned stop or an update may take until the instance counts as down.
 const maxPlanned = 10 * time.Minute
@@ -92,13 +102,14 @@ func (l *leader) keepRuns(ctx context.Context, s *state) ([]api.Event, error) {
 	}
 	var news []api.Event
 	err := update(ctx, l.etcd, discovery.RunsKey, func(r *runs) error {
-		*r, news = r.next(*s, l.now())
-		s.runs = *r
+		next, news = r.next(*s, l.now())
+		*r = next
 		return nil
 	}, l.elected)
 	if err != nil {
 		return nil, fmt.Errorf("store which services have to run once: %w", err)
 	}
+	s.runs = next // not earlier: a run whose end is not stored must keep its assignment, or it would start again
 	return news, nil
 }
 
@@ -158,7 +169,7 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 		if u.Ready() {
 			succeeded[run.Service] = run.Version
 		} else {
-			result.Error = cmp.Or(u.Message, "it has no log")
+			result.Error = cmp.Or(lastBytes(u.Message, maxError), "it has no log")
 			event.Level, event.Message = levelError, fmt.Sprintf("%s failed on %s%s", run.Service, a.Node, because(u.Message))
 		}
 		last[run.Service] = result
@@ -262,7 +273,7 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 				continue
 			}
 			r.add(s, api.Run{
-				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, state, because(why)),
+				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, state, because(lastBytes(why, maxReason))),
 				Args: []string{a.Service, node.Address, state}, Zone: node.Zone,
 			})
 		}

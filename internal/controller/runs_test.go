@@ -1,15 +1,20 @@
 package controller
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
+	"devctl/internal/discovery"
+	"devctl/internal/discovery/etcdtest"
 	"devctl/internal/plan"
+	"devctl/test/poll"
 )
 
 // story is a cluster that changes step by step.
@@ -332,5 +337,44 @@ func TestHeldRun(t *testing.T) {
 	s.expect("when the command has ended", s.step(time.Second), "migrate")
 	if ended := s.state.ended(); len(ended)+len(s.state.runs.Last) > 0 {
 		t.Errorf("%v has ended, with %+v", ended, s.state.runs.Last)
+	}
+}
+
+// TestRunKeepsItsAssignmentUntilItsEndIsStored has a leader that cannot write. Without its assignment, the run would start again.
+func TestRunKeepsItsAssignmentUntilItsEndIsStored(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, api.Service{Name: "migrate", Image: "image", Trigger: &api.Trigger{Attempts: 1}})
+	s.step(0)
+	cli := etcdtest.Dial(t, etcdtest.Start(t))
+	poll.Until(t, "the run is stored", func() error {
+		return update(t.Context(), cli, discovery.RunsKey, func(r *runs) error { *r = s.state.runs; return nil })
+	})
+	s.report("migrate", "active", "exited", "")
+	l := &leader{controller: &controller{etcd: cli}, elected: clientv3.Compare(clientv3.CreateRevision("nobody"), ">", 0)}
+	if _, err := l.keepRuns(t.Context(), &s.state); err == nil || len(s.state.runs.Due) != 1 {
+		t.Errorf("due are %+v: %v", s.state.runs.Due, err)
+	}
+}
+
+// TestRunsStaySmall has a service that goes up and down with long logs, while its watcher does not end.
+func TestRunsStaySmall(t *testing.T) {
+	t.Parallel()
+	s := watchedStory(t)
+	for range maxDue / 2 {
+		s.report("web", "failed", "failed", strings.Repeat("a line of its log\n", 2000))
+		s.step(time.Second)
+		s.report("web", "active", "running", "")
+		s.step(time.Second)
+	}
+	if text, err := json.Marshal(s.state.runs); len(s.state.runs.Due) != maxDue || len(text) > 1<<20 {
+		t.Errorf("%d runs take %d bytes: %v", len(s.state.runs.Due), len(text), err)
+	}
+}
+
+func TestWatchersGetNoFalseZone(t *testing.T) {
+	t.Parallel()
+	s := state{nodes: []api.NodeRecord{{Identity: api.Identity{Zone: "a\nBASH_ENV=/x"}}, {Identity: api.Identity{Zone: "eu-central-1a"}}}}
+	if s.correct(); s.nodes[0].Zone != "" || s.nodes[1].Zone != "eu-central-1a" {
+		t.Errorf("the nodes are %+v", s.nodes)
 	}
 }

@@ -25,6 +25,10 @@ func (c *controller) putVolume(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.unavailable(r.Context(), err)
 	}
+	if node, _ := api.SplitLocation(s.volumes[req.Name]); node != "" && node == req.Node { // the answer to an earlier attempt was lost
+		httpbody.WriteJSON(w, http.StatusOK, struct{}{})
+		return nil
+	}
 	if err := s.checkVolume(req); err != nil {
 		return err
 	}

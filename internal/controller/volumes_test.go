@@ -66,8 +66,10 @@ func TestVolumesOnDisks(t *testing.T) {
 	if err := deploy(); err != nil {
 		t.Fatal(err)
 	}
-	if err := admin.Volume(t.Context(), api.VolumeRequest{Name: "restored", Node: "data-2"}); err != nil {
-		t.Fatal(err)
+	for range 2 { // a client asks again if an answer is lost
+		if err := admin.Volume(t.Context(), api.VolumeRequest{Name: "restored", Node: "data-2"}); err != nil {
+			t.Fatal(err)
+		}
 	}
 	poll.Until(t, "db has its volume", func() error {
 		now, err := admin.Assignments(t.Context())
