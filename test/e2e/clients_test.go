@@ -154,7 +154,7 @@ func (w *traffic) more(t *testing.T, n int) {
 	})
 }
 
-// stop stops the traffic and checks that an operation succeeded. `make bench` measures the pauses.
+// stop stops the traffic and checks that an operation succeeded. It sets no limit for pauses, because the machine may be busy.
 func (w *traffic) stop(t *testing.T) {
 	t.Helper()
 	w.end()

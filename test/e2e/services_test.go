@@ -203,6 +203,31 @@ func TestServices(t *testing.T) {
 		})
 	})
 
+	t.Run("a watcher runs once, although the leader changes in the middle", func(t *testing.T) {
+		home := home(t, s.healthy(t, 8), "app-store-1.service")
+		mark := func(state string) {
+			s.must(t, "service", "mark", "store", state)
+			want := regexp.MustCompile(`stack e2eteam, zone ` + home.Zone + `, at 2\S+Z, because .* is ` + state + `: somebody has marked it`)
+			poll.Until(t, "the watcher has begun", func() error {
+				if logs := s.run(t, "logs", "alert").stdout; !want.MatchString(logs) {
+					return fmt.Errorf("its logs are:\n%s", logs)
+				}
+				return nil
+			})
+		}
+		s.must(t, "exec", "store", "--", "/app", "note", "wait") // so the run does not end
+		mark("down")
+		for _, id := range s.mains(t) {
+			docker(t, "exec", id, "systemctl", "restart", "devctl-controller")
+		}
+		s.must(t, "exec", "store", "--", "/app", "note", "kept")
+		mark("up") // its run comes after the first one
+		if err := told(t, s, "alert"); err != nil {
+			t.Error(err)
+		}
+		s.must(t, "service", "mark", "store", "auto")
+	})
+
 	t.Run("a service that takes too much memory starts again, and harms nothing else", func(t *testing.T) {
 		home := home(t, s.healthy(t, 8), "app-store-1.service")
 		others := func() string {
@@ -326,7 +351,17 @@ func TestServices(t *testing.T) {
 	})
 
 	t.Run("a schedule is obeyed, and logs knows a service that is no longer in the file", func(t *testing.T) {
-		poll.Until(t, "tick has run", func() error { return told(t, s, "tick", "the clock ticks") })
+		var ticks []string
+		poll.Until(t, "tick has run for its schedule", func() error {
+			logs := s.run(t, "logs", "tick").stdout
+			if ticks = regexp.MustCompile(`at \S+:00Z, because its schedule`).FindAllString(logs, -1); len(ticks) == 0 {
+				return fmt.Errorf("its logs are:\n%s", logs)
+			}
+			return told(t, s, "tick", "the clock ticks")
+		})
+		if once := slices.Compact(slices.Sorted(slices.Values(ticks))); len(once) != len(ticks) {
+			t.Errorf("it has run twice for one time: %q", ticks)
+		}
 	})
 
 	example, err := filepath.Abs("../../examples/guestbook/compose.yaml")

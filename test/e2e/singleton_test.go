@@ -194,6 +194,8 @@ func TestSingleton(t *testing.T) {
 		for old := range all {
 			if late, frozen := all.late(old); late > 0 && !frozen {
 				t.Fatalf("when %s, two instances ran at the same time for %v: %s", f.name, late, strconv.FormatInt(old, 10))
+			} else if late > time.Second && soaking() { // `make test` has no limits in seconds
+				t.Fatalf("a frozen instance ran for %v after it woke: %d", late, old)
 			} else if late > 0 {
 				note(t, "a frozen instance ended %v after it woke", late)
 			}

@@ -6,12 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 //go:embed testdata/upgrade-from
 var upgradeFrom string
 
-// TestUpgrade creates a stack with an older devctl, and lets this one replace all nodes under load. No request may fail.
+// TestUpgrade creates a stack with an older devctl, and lets this one replace all nodes under load. No request may fail, and
+// no shard may pause for more than 2 s.
 func TestUpgrade(t *testing.T) {
 	if !soaking() {
 		t.Skip("it builds an older devctl and needs the whole machine: run `make soak`")
@@ -30,7 +32,9 @@ func TestUpgrade(t *testing.T) {
 	s.allowKey(t, "one") // up then also replaces nodes whose programs have not changed
 	s.roll(t)
 	stop()
-	writer.faultless(t)
+	if writer.faultless(t); writer.pause > 2*time.Second {
+		t.Errorf("a shard paused for %v", writer.pause)
+	}
 
 	waitForPage(t, endpoint+":8082/note", "kept")
 	s.unchanged(t)

@@ -48,6 +48,13 @@ func main() {
 		return
 	case len(os.Args) == 4: // SERVICE ADDRESS up|down
 		log.Print("event ", os.Getenv("DEVCTL_EVENT"), ": ", strings.Join(os.Args[1:], " "))
+		log.Print(os.ExpandEnv("stack $DEVCTL_STACK, zone $DEVCTL_ZONE, at $DEVCTL_TIME, because $DEVCTL_REASON"))
+		for strings.HasSuffix(os.Getenv("DEVCTL_REASON"), "has marked it") {
+			if note, err := get("http://store:8080/note"); err == nil && note != "wait" {
+				break
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
 		return
 	}
 	output, err := os.OpenFile("/dev/stdout", os.O_WRONLY, 0) // as many images do for their logs
