@@ -38,7 +38,7 @@ func ServicesUnit(image, endpoint string) units.Unit {
 	s.Directory = strings.TrimPrefix(sockets, "/run/")
 	s.Start = append(s.Start, "-S", api.ServicesProxySocket+",mode,600")
 	s.Before = []string{units.ServicesReachable}
-	// HAProxy ignores the signal while it starts. systemd ends the loop after 90 s, and the old configuration stays.
+	// HAProxy ignores the signal while it starts. If it rejects the file, the old configuration stays, and the loop waits for a better one.
 	s.Reload = units.Command{"/bin/sh", "-c", "'until " + s.Reload.String() + " && " + api.Daemon + " loaded; do sleep 1; done'"}
 	// While no container runs, podman's bridge and its route do not exist. Without the second route, packets for a
 	// container that has just ended would leave the node.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	sd "github.com/coreos/go-systemd/v22/daemon"
+
 	"devctl/internal/backoff"
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
@@ -29,7 +31,12 @@ var commands = []kind.Command{
 // loadedTimeout is the time in which a busy machine starts the proxy's new workers. After it, the proxy gets another signal.
 const loadedTimeout = 10 * time.Second
 
+// loaded keeps the proxy's reload going until it has worked. If systemd gave up, the unit would look as if it had the new routes,
+// and the controllers would end instances that it still leads to.
 func loaded(ctx context.Context, _ kind.Call) error {
+	if _, err := sd.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Minute.Microseconds())); err != nil {
+		return fmt.Errorf("ask systemd for more time: %w", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
 	defer cancel()
 	return haproxy.Loaded(ctx)
