@@ -21,6 +21,8 @@ type applied struct {
 	Files   []string `json:"files"` // paths, without the unit file
 	// Renews is set while a running unit gets new files without a restart.
 	Renews bool `json:"renews,omitempty"`
+	// Stopped is set when the unit is no longer assigned, and was told to stop.
+	Stopped bool `json:"stopped,omitempty"`
 	// The agent needs these even when etcd does not respond.
 	Shard    int      `json:"shard,omitempty"`
 	Endpoint string   `json:"endpoint,omitempty"`
@@ -94,6 +96,8 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 			tasks = append(tasks, task{install, unit, "it is new on this node"})
 		case o.Hash == "":
 			tasks = append(tasks, task{install, unit, "its installation did not finish"})
+		case o.Stopped:
+			tasks = append(tasks, task{install, unit, "it is assigned again"})
 		case o.Hash != w.Hash:
 			tasks = append(tasks, task{install, unit, "its assignment changed"})
 		case o.Content != w.Content:

@@ -254,7 +254,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		switch t.Kind {
 		case stop:
 			o := owned[t.Unit]
-			o.Hash = "" // if it is assigned again before it has stopped, it is installed again
+			o.Stopped = true
 			owned[t.Unit] = o
 			step(t.Unit, "stop it", r.systemd.stop(ctx, t.Unit))
 		case start:
@@ -304,6 +304,9 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 // way returns how a unit gets its new files. It restarts only if it has to. The agent created o for the unit before, and text
 // is its unit file on disk. The result renews is set if the unit gets the files while it runs.
 func (r *reconciler) way(a api.Assignment, o applied, text string, now unitState) (begin func(context.Context, string) error, renews bool) {
+	if o.Stopped {
+		return r.systemd.restart, false
+	}
 	if o.Hash != "" || o.Renews {
 		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
 		if i >= 0 {

@@ -315,8 +315,11 @@ func TestReconcileAssignedAgainWhileItStops(t *testing.T) {
 	b.assign()
 	b.expect("withdrawn", "stop redis-1.service")
 	b.systemd.state["redis-1.service"] = unitState{Known: true, Active: "deactivating", Job: "stop"}
+	if b.expect("while it stops"); len(b.units) != 1 || b.units[0].Hash != "h1" { // so the controllers wait for it
+		t.Errorf("it reports %+v", b.units)
+	}
 	b.assign(b.redis("h1", "[Unit]\n"))
-	b.expect("assigned again", "reload", "enable redis-1.service", "restart redis-1.service")
+	b.expect("assigned again", "enable redis-1.service", "restart redis-1.service")
 }
 
 func TestReconcileNewVersionDropsFiles(t *testing.T) {

@@ -34,7 +34,11 @@ func newRollWorld(t *testing.T) *rollWorld {
 }
 
 func (w *rollWorld) Machine(_ context.Context, node api.Identity) (id, state string, err error) {
-	w.asked = append(w.asked, "find "+node.Name)
+	if last := len(w.asked) - 1; last >= 0 && strings.HasPrefix(w.asked[last], "find ") {
+		w.asked[last] += " " + node.Name
+	} else {
+		w.asked = append(w.asked, "find "+node.Name)
+	}
 	w.cluster.mu.Lock()
 	defer w.cluster.mu.Unlock()
 	for _, n := range w.cluster.statuses[0].Nodes {
@@ -67,8 +71,9 @@ func (w *rollWorld) wantAsked(want ...string) {
 }
 
 const (
-	endMain2 = "end main20123456789abcdef"
-	endData2 = "end data20123456789abcdef"
+	findMain2 = "find main-2 main-1 main-3" // the others must stay
+	endMain2  = "end main20123456789abcdef"
+	endData2  = "end data20123456789abcdef"
 )
 
 func TestRoll(t *testing.T) {
@@ -79,7 +84,7 @@ func TestRoll(t *testing.T) {
 	if r.out != "" {
 		t.Errorf("stdout:\n%s", r.out)
 	}
-	w.wantAsked("find main-2", endMain2, "find data-2", endData2)
+	w.wantAsked(findMain2, endMain2, "find data-2 data-1 data-3", endData2)
 	w.asked = nil
 	if r := w.run("roll", "--yes").want(t, 0); r.err != "No changes: no main or data node of stack prod runs an older machine configuration than the stack's.\n" {
 		t.Errorf("stderr:\n%s", r.err)
@@ -87,7 +92,7 @@ func TestRoll(t *testing.T) {
 	w.wantAsked()
 	// It replaces the named nodes once, in the order of the names.
 	w.run("roll", "--yes", "data-3", "main-1", "data-3").want(t, 0)
-	w.wantAsked("find data-3", "end data30123456789abcdef", "find main-1", "end main10123456789abcdef")
+	w.wantAsked("find data-3 data-1 data-2", "end data30123456789abcdef", "find main-1 main-2 main-3", "end main10123456789abcdef")
 }
 
 func TestRollAsks(t *testing.T) {
@@ -106,7 +111,7 @@ func TestRollWaitsForTheOthers(t *testing.T) {
 	good := w.cluster.statuses[0]
 	w.cluster.statuses = []api.Status{bad, bad, bad, good}
 	w.run("roll", "--yes", "main-2").want(t, 0)
-	w.wantAsked("find main-2", endMain2)
+	w.wantAsked(findMain2, endMain2)
 	if w.cluster.asked < 4 {
 		t.Errorf("the controllers were asked %d times", w.cluster.asked)
 	}
@@ -118,7 +123,7 @@ func TestRollStops(t *testing.T) {
 	w.lost = true
 	w.run("roll", "--yes", "--timeout", "60ms").want(t, exitFailed, "error: replace main-2: waited 60ms until it is back and the stack is healthy:", "\n  not started: data-2\n",
 		"next: devctl -s prod status --watch shows when the stack is healthy again, then devctl -s prod roll continues\n")
-	w.wantAsked("find main-2", endMain2, "find main-2")
+	w.wantAsked(findMain2, endMain2, "find main-2")
 }
 
 func TestRollInterrupted(t *testing.T) {
@@ -133,7 +138,7 @@ func TestRollInterrupted(t *testing.T) {
 	}
 	w.runContext(ctx, "roll", "--yes").want(t, exitCancelled, "Interrupted: finishing main-2. Ctrl-C again stops at once.",
 		"replaced main-2 by i-new-main-2 in ", "cancelled: replaced so far: main-2; not started: data-2\n", "next: devctl -s prod status shows when the stack is healthy, then devctl -s prod roll continues\n")
-	w.wantAsked("find main-2", endMain2)
+	w.wantAsked(findMain2, endMain2)
 
 	w = newRollWorld(t)
 	w.lost = true

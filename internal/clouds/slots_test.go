@@ -26,7 +26,8 @@ func TestMachineOfASlot(t *testing.T) {
 	for name, tc := range map[string]struct{ answer, id, state, err string }{
 		"one":           {answer: strings.Replace(group, "INSTANCES", instance("i-1", "InService"), 1), id: "i-1", state: "InService"},
 		"none":          {answer: strings.Replace(group, "INSTANCES", "", 1)},
-		"two":           {answer: strings.Replace(group, "INSTANCES", instance("i-1", "Terminating")+instance("i-2", "Pending"), 1), err: "autoscaling group devctl-prod-data-2 has more than one instance: i-1 (Terminating), i-2 (Pending)"},
+		"old and new":   {answer: strings.Replace(group, "INSTANCES", instance("i-1", "Terminating")+instance("i-2", "Pending"), 1), id: "i-2", state: "Pending"},
+		"two":           {answer: strings.Replace(group, "INSTANCES", instance("i-1", "InService")+instance("i-2", "Pending"), 1), err: "autoscaling group devctl-prod-data-2 has more than one instance: i-1 (InService), i-2 (Pending)"},
 		"another stack": {answer: strings.Replace(group, "<Value>prod<", "<Value>dev<", 1), err: `autoscaling group devctl-prod-data-2 does not belong to data-2: its tag devctl:stack is "dev", not "prod"`},
 		"no group":      {answer: "<R/>", err: "look up autoscaling group devctl-prod-data-2: not found in eu-west-1"},
 	} {

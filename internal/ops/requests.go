@@ -80,10 +80,12 @@ func (s Stack) Hold(ctx context.Context, name string) (api.Assignment, error) {
 	if err != nil {
 		return api.Assignment{}, WithNext(err, "%s shows its runs", "service show "+name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, holdTimeout)
-	defer cancel()
+	late := time.Now().Add(holdTimeout)
 	for polls := 1; ; polls++ {
 		now, err := s.API.Assignments(ctx)
+		if err == nil && time.Now().After(late) {
+			err = fmt.Errorf("%w %s", errLate, holdTimeout)
+		}
 		if err != nil {
 			return api.Assignment{}, WithNext(fmt.Errorf("find a node for %s: %w", name, err), "%s shows what it waits for", "status")
 		}

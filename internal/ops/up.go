@@ -119,5 +119,7 @@ func (u Up) handOver(ctx context.Context, out *stacks.Outputs) {
 		return
 	}
 	defer s.API.Close()
+	ctx, cancel := context.WithTimeout(ctx, u.Deploy.Timeout) // a machine may need minutes to boot
+	defer cancel()
 	_, _ = s.API.Deploy(ctx, api.DeployRequest{Deployment: u.Deploy.Spec.Deployment(u.Deploy.Images.Deployed(), out), Secrets: out.Secrets})
 }

@@ -67,9 +67,10 @@ func (p *picture) successor(shard int, from primary) (s successor, ok bool) {
 		return successor{}, false
 	case from.alive:
 		// Clients write to this primary. An old copy would lose those writes. A new leader does not know the age, but it sees
-		// that the primary misses keys.
+		// that the primary misses keys, and that it has not taken writes for long.
 		s.reason = "came back with less data than before"
-		return s, from.member.Reduced && (isRecent || !known && p.seen[s.Address].keys > p.seen[from.address].keys)
+		own := p.seen[from.address]
+		return s, from.member.Reduced && (isRecent || !known && p.seen[s.Address].keys > own.keys && own.uptime <= seconds(p.spec.MaxWait))
 	case p.vanished(from.id):
 		s.reason = "was replaced by an empty member"
 	case !p.missedByAll(from.id):

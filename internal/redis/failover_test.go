@@ -172,6 +172,12 @@ func TestSuccessor(t *testing.T) {
 		{"the primary has lost something", reducedTo(5), past{behind: map[string]time.Duration{"b": 0}}, less + "; " + two + " takes over shard 1", less},
 		{"the primary has lost keys, and the copy is old", reducedTo(1), past{behind: map[string]time.Duration{"b": time.Hour}}, byHand, ""},
 		{"a new leader sees that the primary has lost keys", reducedTo(1), past{}, less + "; " + two + " takes over shard 1", less},
+		{"a new leader comes long after the primary has lost keys", func(members []Member, seen map[string]observation) {
+			reducedTo(1)(members, seen)
+			o := seen[members[0].Address]
+			o.uptime = time.Hour
+			seen[members[0].Address] = o
+		}, past{}, byHand, ""},
 		{"a new leader does not see what the primary has lost", reducedTo(5), past{}, byHand, ""},
 		{"its node has not looked yet", func(members []Member, seen map[string]observation) {
 			o := seen[members[0].Address]

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // observation is what one member reports at one moment.
 type observation struct {
 	run    string // ID of its process; changes with every start
+	uptime time.Duration
 	self   node
 	nodes  []node // its view of the cluster, itself included
 	state  string // cluster_state: ok | fail
@@ -38,6 +40,7 @@ func observe(ctx context.Context, c *client) (observation, error) {
 	cluster, info := parseInfo(replies[1]), parseInfo(replies[2])
 	o := observation{
 		run:    info["run_id"],
+		uptime: time.Duration(info.Number("uptime_in_seconds")) * time.Second,
 		state:  cluster["cluster_state"],
 		open:   replies[4] == "OK",
 		linkUp: info["master_link_status"] == "up" && info["master_sync_in_progress"] == "0",

@@ -3,6 +3,7 @@ package awsdriver
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"devctl/components"
@@ -38,6 +39,9 @@ func (s slots) Machine(ctx context.Context, node api.Identity) (id, state string
 		if group.Tags[key] != want {
 			return "", "", fmt.Errorf("autoscaling group %s does not belong to %s: its tag %s is %q, not %q", name, node.Name, key, group.Tags[key], want)
 		}
+	}
+	if len(group.Instances) > 1 { // the old one may still be listed
+		group.Instances = slices.DeleteFunc(group.Instances, func(i aws.Instance) bool { return strings.HasPrefix(i.State, driver.Terminating) })
 	}
 	switch len(group.Instances) {
 	case 0:
