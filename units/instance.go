@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -35,7 +36,9 @@ func InstanceName(s api.Service, number int) string {
 	if s.StartFirst {
 		s.Instances, s.DependsOn, s.Patience = 0, nil, 0 // they change no instance
 		text, _ := json.Marshal(s)                       // it is plain data
-		version = fmt.Sprintf("-%.3x", sha256.Sum256(append(text, Slice(s.Name)...)))
+		// A new devctl may start the same service in another way.
+		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health))
+		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
 }
@@ -88,13 +91,28 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 func checked(s Service, h api.HealthCheck) Service {
 	const timer = "health-${INVOCATION_ID}"
 	repeat := fmt.Sprintf("systemd-run --quiet --collect --unit=%s --on-active=%[2]dms --on-unit-inactive=%[2]dms "+
-		"--timer-property=AccuracySec=1s --property=LogLevelMax=notice %[3]s healthcheck run %%N", timer, h.Interval.Milliseconds(), Podman)
+		"--timer-property=AccuracySec=1s --property=LogLevelMax=notice /bin/sh -c \"$$0\"", timer, h.Interval.Milliseconds())
 	// systemd waits for this command even if the container has ended.
 	wait := `until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done`
-	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + repeat + "; " + wait + "'", "sh", "timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N"},
-		quotedAll(h.Command)...)
+	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + repeat + "; " + wait + "'", "'" + healthScript(&h) + "'",
+		"timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N"}, quotedAll(h.Command)...)
 	s.Mend = Command{"/usr/bin/systemctl", "stop", "--no-block", timer + ".timer"}
 	return s
+}
+
+// podmanStart is the time that podman itself may need for a check on a busy node.
+const podmanStart = 5 * time.Second
+
+// healthScript returns what the timer of a health check runs. podman counts failed checks, but waits forever for one that hangs.
+// So the script kills the container if as many checks hang in a row. That does not count before the first success, or while a
+// backup has paused the container. The script has no variables, because some versions of systemd-run would replace them.
+func healthScript(h *api.HealthCheck) string {
+	if h == nil {
+		return ""
+	}
+	return fmt.Sprintf(`ends() { timeout %[2]v sh -c "%[1]s healthcheck run %%N || true" || ! systemctl -q is-active %%n || pgrep -r T -f "conmon.* -n %%N "; }; `+
+		"ends && exit; for try in `seq 2 %[3]d`; do sleep %[4]v; ends && exit; done; %[1]s kill %%N",
+		Podman, (h.Timeout + podmanStart).Seconds(), h.Retries, h.Interval.Seconds())
 }
 
 // FenceTimeout is how long a singleton may run without a proof that it is still assigned to its node.
@@ -152,6 +170,9 @@ func Run(s api.Service, number int64, hold bool) Unit {
 		unit.Start = Command{"/bin/sh", "-c", `'for i in $$(seq 300); do [ -s "$$0" ] || sleep 0.2; done; flock "$$0" true'`, Config(name, EndedFile)}
 	}
 	unit.hardening = limits(s)
+	if s.StopSignal != "" {
+		unit.hardening = append(unit.hardening, setting{"KillSignal", strings.ToUpper(s.StopSignal)})
+	}
 	unit.wants = append(unit.wants, prerequisites(s)...)
 	return unit.Unit(name)
 }
@@ -255,7 +276,9 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 	if s.ReadOnly {
 		out = append(out, "--read-only", "--read-only-tmpfs=false")
 	}
-	if s.ShmSize > 0 {
+	if own := slices.ContainsFunc(s.Tmpfs, func(t string) bool { return strings.HasPrefix(t, "/dev/shm") }); s.ReadOnly && !own {
+		add("--tmpfs", fmt.Sprint("/dev/shm:mode=1777,size=", cmp.Or(s.ShmSize, 64<<20))) // podman 5 would make its own read-only
+	} else if s.ShmSize > 0 {
 		add("--shm-size", strconv.FormatInt(s.ShmSize, 10)+"b")
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Labels)) {
@@ -369,17 +392,14 @@ const (
 	ContainerNetwork = "198.19.128.0/17"
 )
 
-// ulimits returns the limits of a container. podman's defaults for files and processes are higher than some hosts allow, and it
-// cannot take only these two from the host.
+// ulimits returns the limits of a container. podman's default for processes is higher than some hosts allow, and it cannot take
+// only this limit from the host.
 func ulimits(own []string) []string {
-	if len(own) == 0 {
+	switch {
+	case len(own) == 0:
 		return []string{"host"}
+	case slices.ContainsFunc(own, func(limit string) bool { return strings.HasPrefix(limit, "nproc=") }):
+		return own
 	}
-	all := slices.Clone(own)
-	for _, name := range []string{"nofile=", "nproc="} {
-		if !slices.ContainsFunc(own, func(limit string) bool { return strings.HasPrefix(limit, name) }) {
-			all = append(all, name+"16384:16384")
-		}
-	}
-	return all
+	return append(slices.Clip(own), "nproc=16384:16384")
 }

@@ -669,6 +669,7 @@ func TestWrongValues(t *testing.T) {
 		"stop_signal: BANANA":            "5:5: services.web.stop_signal: is BANANA, must be a signal",
 		"ulimits: {nofiles: 3}":          "5:15: services.web.ulimits.nofiles: is not a limit",
 		"cap_drop: [cap_chown, NOTHING]": "5:5: services.web.cap_drop: has NOTHING, must be a capability",
+		"tmpfs: ['/x:mode=755,uid=7']":   "5:5: services.web.tmpfs: has the option uid=7, which podman does not support",
 		"working_dir: here":              "5:5: services.web.working_dir: has here, must be an absolute path",
 	} {
 		t.Run(key, func(t *testing.T) {

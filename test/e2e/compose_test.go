@@ -301,6 +301,27 @@ func TestCompose(t *testing.T) {
 		waitForPage(t, private+"/password", "hidden-new-command")
 		says(t, "status", 0, "as before")
 	})
+
+	t.Run("a container whose health check hangs is replaced", func(t *testing.T) {
+		s.write(t, "stacks/changes.yaml", strings.Replace(changesFile, "  private:\n", `  stuck:
+    image: ${REDIS_IMAGE}
+    entrypoint: [sleep, infinity]
+    init: true
+    tmpfs: /tmp
+    healthcheck: {test: "test ! -e /tmp/hang || sleep 9999", interval: 1s, timeout: 5s, retries: 1}
+  private:
+`, 1))
+		s.env = append(s.env, "MANAGED=hidden-new-command")
+		s.must(t, "deploy")
+		for _, command := range []string{"touch /tmp/hang", "test ! -e /tmp/hang"} {
+			poll.Until(t, command+" works", func() error {
+				if r := s.run(t, "exec", "stuck", "--", "sh", "-c", command); r.code != 0 {
+					return fmt.Errorf("exit %d: %s", r.code, r.stderr)
+				}
+				return nil
+			})
+		}
+	})
 }
 
 // limitsScript prints the CPU quota, its period and the memory limit of each `sleep infinity` on a node, with cgroup v1 or v2.
