@@ -82,8 +82,9 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 		}
 	}()
 	ctx = session.Ctx()
-	election := concurrency.NewElection(session, discovery.ElectionKey)
-	if err := election.Campaign(ctx, c.self.Name); err != nil {
+	key := fmt.Sprintf("%s/%x", discovery.ElectionKey, lease.ID)
+	revision, err := discovery.Queue(ctx, c.etcd, key, c.self.Name, lease.ID)
+	if err != nil {
 		return fmt.Errorf("stand for election: %w", err)
 	}
 	won()
@@ -94,7 +95,7 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 	l := &leader{
 		controller: c,
 		lease:      lease.ID,
-		elected:    clientv3.Compare(clientv3.CreateRevision(election.Key()), "=", election.Rev()),
+		elected:    clientv3.Compare(clientv3.CreateRevision(key), "=", revision),
 		wake:       make(chan struct{}, 1),
 		beats:      map[string]time.Time{},
 		writes:     newMeter(time.Now()),

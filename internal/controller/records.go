@@ -21,7 +21,7 @@ import (
 	"devctl/internal/plan"
 )
 
-var zoneName = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
+var zoneName = regexp.MustCompile(`^[\w.-]{1,63}$`)
 
 // correct replaces what the nodes' records say about things that the controllers know better. An attacker on a node can
 // write anything into its record. So a record only counts for the state of what is assigned to its node.

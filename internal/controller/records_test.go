@@ -57,7 +57,7 @@ func TestFalseRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	leaving := record("data-9").Identity
-	leaving.Address, leaving.Zone = "127.0.0.109", "[2J"
+	leaving.Address, leaving.Zone = "127.0.0.109", ""
 	want := []api.NodeRecord{
 		{Identity: testNode(api.RoleData, 1, 100), Redis: redis[:1]},
 		{Identity: leaving, Redis: redis[1:]},

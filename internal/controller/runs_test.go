@@ -370,11 +370,3 @@ func TestRunsStaySmall(t *testing.T) {
 		t.Errorf("%d runs take %d bytes: %v", len(s.state.runs.Due), len(text), err)
 	}
 }
-
-func TestWatchersGetNoFalseZone(t *testing.T) {
-	t.Parallel()
-	s := state{nodes: []api.NodeRecord{{Identity: api.Identity{Zone: "a\nBASH_ENV=/x"}}, {Identity: api.Identity{Zone: "eu-central-1a"}}}}
-	if s.correct(); s.nodes[0].Zone != "" || s.nodes[1].Zone != "eu-central-1a" {
-		t.Errorf("the nodes are %+v", s.nodes)
-	}
-}

@@ -288,6 +288,40 @@ func TestPresenceOfAStranger(t *testing.T) {
 	}
 }
 
+// deaf is a member of etcd that accepts watches, and never sends an event.
+type deaf struct {
+	clientv3.Watcher
+	watching func()
+}
+
+func (d deaf) Watch(ctx context.Context, _ string, _ ...clientv3.OpOption) clientv3.WatchChan {
+	d.watching()
+	events := make(chan clientv3.WatchResponse)
+	context.AfterFunc(ctx, func() { close(events) })
+	return events
+}
+
+// TestQueueWithoutEvents has a candidate that is not told when the one before it leaves. It would block all others.
+func TestQueueWithoutEvents(t *testing.T) {
+	t.Parallel()
+	cli := etcdtest.Dial(t, etcdtest.Start(t))
+	queue := func(key string) {
+		poll.Until(t, key+" is the oldest", func() error {
+			_, err := discovery.Queue(t.Context(), cli, key, "name", clientv3.NoLease)
+			return err
+		})
+	}
+	queue("/line/first")
+	left := false
+	cli.Watcher = deaf{cli.Watcher, func() {
+		_, _ = cli.Delete(t.Context(), "/line/first") // or with the next watch
+		left = true
+	}}
+	if queue("/line/second"); !left {
+		t.Error("the second one did not wait")
+	}
+}
+
 // TestAliveWithoutEtcd checks that a process does not look hung while etcd is down. systemd would restart it again and again.
 func TestAliveWithoutEtcd(t *testing.T) {
 	t.Parallel()

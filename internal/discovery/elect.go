@@ -65,9 +65,41 @@ func acquire(ctx context.Context, cli *clientv3.Client, key, name string, lease 
 		if err != nil || resp.Succeeded {
 			return err
 		}
-		// The first response means that the key is gone, or that the watch failed. In both cases it is time to try again.
-		watch, stop := context.WithCancel(ctx)
-		<-cli.Watch(watch, folder, clientv3.WithPrefix(), clientv3.WithRev(resp.Header.Revision+1), clientv3.WithFilterPut())
-		stop()
+		awaitDeletion(ctx, cli, folder, resp.Header.Revision)
 	}
+}
+
+// Queue creates a key in a folder, and waits until it is the oldest one there. It returns the revision that created the key. This
+// is the protocol of etcd's own elections. But their client trusts one watch, which a member that hangs never answers.
+func Queue(ctx context.Context, cli *clientv3.Client, key, name string, lease clientv3.LeaseID) (revision int64, err error) {
+	folder := path.Dir(key) + "/"
+	do := func(op clientv3.Op) (clientv3.OpResponse, error) {
+		ctx, cancel := context.WithTimeout(ctx, electTTL)
+		defer cancel()
+		return cli.Do(ctx, op)
+	}
+	if _, err := do(clientv3.OpPut(key, name, clientv3.WithLease(lease))); err != nil {
+		return 0, err
+	}
+	for {
+		resp, err := do(clientv3.OpGet(folder, clientv3.WithFirstCreate()...))
+		switch oldest := resp.Get(); {
+		case err != nil:
+			return 0, err
+		case len(oldest.Kvs) == 0:
+			return 0, ErrSessionLost
+		case string(oldest.Kvs[0].Key) == key:
+			return oldest.Kvs[0].CreateRevision, nil
+		default:
+			awaitDeletion(ctx, cli, folder, oldest.Header.Revision)
+		}
+	}
+}
+
+// awaitDeletion returns when it is time to look again: a key was deleted after the revision, or the watch failed, or it was quiet
+// for long.
+func awaitDeletion(ctx context.Context, cli *clientv3.Client, folder string, revision int64) {
+	ctx, stop := context.WithTimeout(ctx, TTL)
+	defer stop()
+	<-cli.Watch(ctx, folder, clientv3.WithPrefix(), clientv3.WithRev(revision+1), clientv3.WithFilterPut())
 }
