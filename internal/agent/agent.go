@@ -93,7 +93,7 @@ func Run(outer context.Context, c Config) error {
 	}
 	own := slices.DeleteFunc(slices.Clone(kinds.All), func(k kind.Kind) bool { return k.Role != c.Identity.Role })
 	node := kind.Node{
-		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh,
+		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh, Restart: sd.restart,
 		Records: func(ctx context.Context, changed func([]api.NodeRecord)) error {
 			return discovery.FollowNodes(ctx, cli, c.Log, changed)
 		},

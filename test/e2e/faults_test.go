@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,6 +36,7 @@ func TestFaults(t *testing.T) {
 		{"HAProxy hangs on the holder of the virtual IP", hangBalancer, ""},
 		{"HAProxy misses a reload", missReload, ""},
 		{"an agent hangs", hangAgent, "internal/discovery: TestAliveWithoutEtcd"},
+		{"both HAProxies of a worker hang for good", hangProxies, "internal/haproxy: TestSilent"},
 		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
 		{"the other worker is removed", removing(otherWorker), ""},
 		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},
@@ -129,19 +131,36 @@ func hangBalancer(t *testing.T, s *stack, before api.Status) string {
 // hangAgent pauses an agent for good. systemd must replace it.
 func hangAgent(t *testing.T, s *stack, before api.Status) string {
 	worker := node(t, before, before.Endpoint.Holder)
-	process := func() string {
-		return docker(t, "exec", worker.ID, "systemctl", "show", "--property=MainPID", "devctl-agent")
-	}
-	hung := process()
-	docker(t, "exec", worker.ID, "systemctl", "kill", "--signal=STOP", "devctl-agent")
-	poll.Until(t, "systemd ends the agent of "+worker.Name, func() error {
-		if process() == hung {
-			return fmt.Errorf("it still has %s", hung)
+	s.hang(t, worker, "^/usr/local/bin/devctld agent", "devctl-agent.service")
+	return ""
+}
+
+// hangProxies pauses the HAProxy processes for good. The agent must restart them.
+func hangProxies(t *testing.T, s *stack, before api.Status) string {
+	s.hang(t, node(t, before, otherWorker(before)), "^haproxy ", "haproxy.service", "services-proxy.service")
+	return ""
+}
+
+// hang pauses the processes that match a pattern, and waits until their units have restarted. No other unit may restart.
+func (s *stack) hang(t *testing.T, n api.NodeStatus, pattern string, units ...string) {
+	others := s.started(t)
+	docker(t, "exec", n.ID, "pkill", "-STOP", "-f", pattern)
+	poll.Until(t, "the paused processes have ended", func() error {
+		if paused := docker(t, "exec", n.ID, "sh", "-c", "pgrep -a -r T || true"); paused != "" {
+			return errors.New(paused)
 		}
 		return nil
 	})
 	s.healthy(t, 8, time.Now())
-	return ""
+	after := s.started(t)
+	for _, unit := range units {
+		key := n.Name + " " + unit
+		if after[key] == others[key] {
+			t.Errorf("%s has not restarted", key)
+		}
+		delete(others, key)
+	}
+	sameProcesses(t, others, after)
 }
 
 // missReload changes HAProxy's file without a reload, and changes it back. The status shows which file HAProxy has loaded.
@@ -241,7 +260,7 @@ func pausePrimary(t *testing.T, s *stack, before api.Status) string {
 	old := redis.NewClient(&redis.Options{Addr: primary.Address, Username: c.Options().Username, Password: c.Options().Password, ReadTimeout: time.Second})
 	t.Cleanup(func() { old.Close() })
 	var lastOld atomic.Int64 // when it last returned "old", instead of "new" or a redirect
-	startTraffic(t, "a client of the old primary", func(ctx context.Context, _ int) error {
+	reader := startTraffic(t, "a client of the old primary", func(ctx context.Context, _ int) error {
 		if got, err := old.Get(ctx, key).Result(); err == nil && got != "new" {
 			lastOld.Store(time.Now().UnixNano())
 		}
@@ -251,6 +270,7 @@ func pausePrimary(t *testing.T, s *stack, before api.Status) string {
 	returned := time.Now()
 	s.healthy(t, 8, returned)
 	whole := time.Now()
+	reader.more(t, 20)
 	if last := time.Unix(0, lastOld.Load()); last.After(whole) {
 		t.Errorf("the old primary says what it was before, though all is well since %v", last.Sub(whole))
 	} else if last.After(returned) {

@@ -175,6 +175,8 @@ func TestServices(t *testing.T) {
 	})
 
 	t.Run("a lost machine's services come back with their data", func(t *testing.T) {
+		s.write(t, "stacks/team.yaml", team) // with an instance of web on each worker
+		s.must(t, "deploy")
 		home := home(t, s.healthy(t, 8), "app-store-1.service")
 		s.must(t, "run", "store", "--", "note", "kept")
 		begun, supervisor := time.Now(), "devctl-"+s.name+"-supervisor"
@@ -186,11 +188,16 @@ func TestServices(t *testing.T) {
 			}
 			return nil
 		})
-		docker(t, "unpause", supervisor)
-		poll.Until(t, "web answers", func() error {
-			_, err := fetch(http.DefaultClient, web)
-			return err
+		poll.Until(t, "the other instance of web answers all requests", func() error {
+			for range 20 {
+				// A request that first goes to the lost instance takes 4 s.
+				if _, err := fetch(&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 3 * time.Second}, web); err != nil {
+					return err
+				}
+			}
+			return nil
 		})
+		docker(t, "unpause", supervisor)
 		s.healthy(t, 8, begun)
 		poll.Until(t, "the data is there", func() error {
 			if text, err := fetch(http.DefaultClient, web+"/store/note"); err != nil || text != "kept" {

@@ -21,6 +21,7 @@ import (
 // attend keeps the servers of the node's HAProxy in line with the node records, and checks whether the node holds the
 // virtual IP. A worker without HAProxy does not follow the records, because etcd would send them every second.
 func attend(ctx context.Context, n kind.Node) error {
+	go haproxy.Watch(ctx, haproxy.UnitName, n.Restart, n.Log)
 	tick := time.NewTicker(n.Pace())
 	defer tick.Stop()
 	w := worker{Node: n}

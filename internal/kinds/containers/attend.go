@@ -13,6 +13,7 @@ import (
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
+	"devctl/units"
 )
 
 // leadPause is the time between two checks of the slots, which a restart of HAProxy resets.
@@ -26,8 +27,9 @@ type router struct {
 	groups []string // of the routes
 }
 
-// attend follows the Sentinels until ctx ends.
+// attend watches the proxy and follows the Sentinels until ctx ends.
 func (r *router) attend(ctx context.Context, n kind.Node) error {
+	go haproxy.Watch(ctx, units.ServicesProxyName, n.Restart, n.Log)
 	var primaries map[string]string
 	var follower redis.Follower
 	for failing := false; ctx.Err() == nil; {

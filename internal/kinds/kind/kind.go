@@ -146,6 +146,8 @@ type Node struct {
 	Placement func(ctx context.Context, changed func(*api.Placement)) error
 	// Reload lets a unit read its files again.
 	Reload func(ctx context.Context, unit string) error
+	// Restart stops a unit, and starts it again.
+	Restart func(ctx context.Context, unit string) error
 	// Pace returns the time until the next check.
 	Pace func() time.Duration
 	// Report replaces the last report.
