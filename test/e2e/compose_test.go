@@ -308,7 +308,7 @@ func TestCompose(t *testing.T) {
     entrypoint: [sleep, infinity]
     init: true
     tmpfs: /tmp
-    healthcheck: {test: "test ! -e /tmp/hang || sleep 9999", interval: 1s, timeout: 5s, retries: 1}
+    healthcheck: {test: "test ! -e /tmp/hang || sleep 9999", interval: 1s, timeout: 5s, retries: 2}
   private:
 `, 1))
 		s.env = append(s.env, "MANAGED=hidden-new-command")

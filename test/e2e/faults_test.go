@@ -36,7 +36,6 @@ func TestFaults(t *testing.T) {
 		{"HAProxy hangs on the holder of the virtual IP", hangBalancer, ""},
 		{"HAProxy misses a reload", missReload, ""},
 		{"an agent hangs", hangAgent, "internal/discovery: TestAliveWithoutEtcd"},
-		{"both HAProxies of a worker hang for good", hangProxies, "internal/haproxy: TestSilent"},
 		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
 		{"the other worker is removed", removing(otherWorker), ""},
 		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},
@@ -132,12 +131,6 @@ func hangBalancer(t *testing.T, s *stack, before api.Status) string {
 func hangAgent(t *testing.T, s *stack, before api.Status) string {
 	worker := node(t, before, before.Endpoint.Holder)
 	s.hang(t, worker, "^/usr/local/bin/devctld agent", "devctl-agent.service")
-	return ""
-}
-
-// hangProxies pauses the HAProxy processes for good. The agent must restart them.
-func hangProxies(t *testing.T, s *stack, before api.Status) string {
-	s.hang(t, node(t, before, otherWorker(before)), "^haproxy ", "haproxy.service", "services-proxy.service")
 	return ""
 }
 

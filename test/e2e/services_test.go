@@ -119,6 +119,12 @@ func TestServices(t *testing.T) {
 		}
 	})
 
+	if soaking() { // it takes two minutes
+		t.Run("the agent restarts HAProxies that hang", func(t *testing.T) {
+			s.hang(t, node(t, s.healthy(t, 8), "worker-2"), "^haproxy ", "haproxy.service", "services-proxy.service")
+		})
+	}
+
 	t.Run("an update fails no request", func(t *testing.T) {
 		s.env = []string{"TEAM_PASSWORD=neu"}
 		s.write(t, "stacks/team.yaml", strings.Replace(team, "green", "blue", 1))
