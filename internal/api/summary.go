@@ -50,7 +50,7 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 		switch {
 		case !u.instance(), u.Ready() && (!wanted || u.Hash == a.Hash):
 		case u.Message != "" && len(listed)-others < maxExplained:
-			u.Message = strings.ToValidUTF8(u.Message[max(0, len(u.Message)-maxMessage):], "")
+			u.Message = Tail(u.Message, maxMessage)
 			listed = append(listed, u)
 		default:
 			state := u.Active + " " + u.Sub
@@ -62,6 +62,9 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 	}
 	return listed, rest
 }
+
+// Tail returns the end of a message, in at most n bytes.
+func Tail(text string, n int) string { return strings.ToValidUTF8(text[max(0, len(text)-n):], "") }
 
 func failedFirst(units []UnitStatus) []UnitStatus {
 	return slices.Concat(slices.DeleteFunc(slices.Clone(units), func(u UnitStatus) bool { return !u.Failed() }),

@@ -32,7 +32,7 @@ workers without a load balancer, from the zone with the most workers. AWS does n
 needs.
 
 Instances leave a worker before it is removed. If you interrupt devctl during this time, run the command again.
-After it, AWS continues without devctl.
+Once they have left, AWS continues without devctl.
 
 On DigitalOcean, "scale data" adds or removes room for Redis servers. It writes devctl:nodes.data.count to the spec
 and runs "up", which shows the plan and asks. It does not remove a node that has volumes. If it stops early, the spec

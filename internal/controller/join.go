@@ -65,9 +65,9 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// maxNames is how many elastic workers may have joined from one address. A new machine can get the address of one that is not
-// forgotten yet. But a stolen worker must not join as hundreds, each with its own etcd user and instances.
-const maxNames = 4
+// maxNames is how many elastic workers may have joined from one address. A new machine can get the address of one that has
+// left in the last hour. But a stolen worker must not join as hundreds, each with its own etcd user and instances.
+const maxNames = 16
 
 var errManyNames = &api.Error{Status: http.StatusTooManyRequests, Message: "too many workers have joined from this address"}
 

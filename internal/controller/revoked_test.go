@@ -117,7 +117,7 @@ func TestRevokedElasticWorker(t *testing.T) {
 		t.Errorf("it joins under the name of a silent worker: %d %s", got.status, got.body)
 	}
 	for n := 1; n <= maxNames; n++ {
-		if _, got := join(fmt.Sprint("worker-0cccccc", n), "127.0.0.32"); (got.status == http.StatusTooManyRequests) != (n == maxNames) {
+		if _, got := join(fmt.Sprintf("worker-0ccccc%02x", n), "127.0.0.32"); (got.status == http.StatusTooManyRequests) != (n == maxNames) {
 			t.Errorf("it joins under %d more names: %d %s", n, got.status, got.body)
 		}
 	}

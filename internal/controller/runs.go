@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/internal/api"
@@ -26,9 +25,6 @@ const (
 	maxReason = 400
 	maxError  = 4000
 )
-
-// lastBytes returns the end of a text.
-func lastBytes(text string, n int) string { return strings.ToValidUTF8(text[max(0, len(text)-n):], "") }
 
 // maxPlanned is how long a planned stop or an update may take until the instance counts as down.
 const maxPlanned = 10 * time.Minute
@@ -169,7 +165,7 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 		if u.Ready() {
 			succeeded[run.Service] = run.Version
 		} else {
-			result.Error = cmp.Or(lastBytes(u.Message, maxError), "it has no log")
+			result.Error = cmp.Or(api.Tail(u.Message, maxError), "it has no log")
 			event.Level, event.Message = levelError, fmt.Sprintf("%s failed on %s%s", run.Service, a.Node, because(u.Message))
 		}
 		last[run.Service] = result
@@ -273,7 +269,7 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 				continue
 			}
 			r.add(s, api.Run{
-				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, state, because(lastBytes(why, maxReason))),
+				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, state, because(api.Tail(why, maxReason))),
 				Args: []string{a.Service, node.Address, state}, Zone: node.Zone,
 			})
 		}

@@ -66,7 +66,7 @@ func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
 	switch {
 	case MovesBucket(losses):
 		return WithNext(errors.New("a stack cannot get another region or bucket, nothing was changed"),
-			"change the spec back, or create another stack: %s and %s take the keys there", "backup save", "backup restore")
+			"change the spec back, or create another stack: %s and %s move the data", "backup save", "backup restore")
 	case len(missing) > 0:
 		return notAllowed(missing, allowed)
 	case networkGoes(losses):

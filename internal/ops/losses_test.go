@@ -60,7 +60,7 @@ func TestGuard(t *testing.T) {
 		"both":       {[]ops.Loss{network, data4}, "data-4 network", ""},
 		"another region": {[]ops.Loss{network, {Name: ops.LossBucket, Action: engine.OpReplace}}, "network bucket",
 			"a stack cannot get another region or bucket, nothing was changed\nnext: change the spec back, or create another stack: " +
-				"devctl backup save and devctl backup restore take the keys there"},
+				"devctl backup save and devctl backup restore move the data"},
 		"the quorum": {mains, "main-4 main-5 main-6 main-7", "removing 4 of 7 main nodes would break the etcd quorum, nothing was changed\n" +
 			"next: set nodes.main.count to 5 first, and continue when the stack is healthy"},
 		"the quorum and the network": {append(mains, network), "network main-4 main-5 main-6 main-7", ""},
