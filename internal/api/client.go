@@ -3,6 +3,7 @@ package api
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -183,6 +184,39 @@ func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse,
 	var out DeployResponse
 	err := c.call(ctx, http.MethodPut, PathDeployment+"?base="+url.QueryEscape(req.Base), req, &out)
 	return out, wrap("deploy", err)
+}
+
+// UnknownField returns a field of a deployment that one of the controllers does not know, or "". It asks all of them, because they
+// have different versions during an upgrade. Those that do not answer are left out.
+//
+// It sends the deployment without its stack's name. Controllers of all versions read such a request, and then refuse it. They would
+// ignore a new parameter that asks for a dry run, and deploy.
+func (c *Client) UnknownField(ctx context.Context, d Deployment) string {
+	d.Stack = ""
+	body, _ := json.Marshal(DeployRequest{Deployment: d}) // it is plain data
+	fields := make([]string, len(c.endpoints))
+	var all sync.WaitGroup
+	for i, endpoint := range c.endpoints {
+		all.Go(func() {
+			resp, err := c.send(ctx, endpoint, http.MethodPut, PathDeployment, body)
+			if err == nil {
+				resp.Body.Close()
+			}
+			fields[i] = RefusedField(err)
+		})
+	}
+	all.Wait()
+	return cmp.Or(fields...)
+}
+
+// RefusedField returns the unknown field for which a controller has refused a request. For other errors it returns "".
+func RefusedField(err error) string {
+	refusal := &Error{}
+	if !errors.As(err, &refusal) || refusal.Status != http.StatusBadRequest {
+		return ""
+	}
+	_, field, _ := strings.Cut(refusal.Message, "json: unknown field ")
+	return strings.Trim(field, `"`)
 }
 
 // Workers sets the number of workers in the cloud's group. It returns when the cloud accepts the number, before the

@@ -136,6 +136,26 @@ func TestClientFailsOverAndRemembers(t *testing.T) {
 	}
 }
 
+// TestUnknownField checks that one older controller is found among newer ones, and among those that are away.
+func TestUnknownField(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	refusing := func(message string) string {
+		return ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprintf(w, `{"error":%q}`, message)
+		})
+	}
+	newer, older := refusing(`the deployment is for stack ""`), refusing(`cannot read the request: json: unknown field "spares"`)
+	for want, endpoints := range map[string][]string{"": {nobody(t), newer}, "spares": {newer, nobody(t), older}} {
+		c := NewClient(endpoints, ca.client)
+		if got := c.UnknownField(t.Context(), Deployment{Stack: "local"}); got != want {
+			t.Errorf("the unknown field is %q, want %q", got, want)
+		}
+		c.Close()
+	}
+}
+
 func TestClientRetriesUntilServed(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)

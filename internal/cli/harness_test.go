@@ -367,6 +367,12 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	return api.Assigned{Deployed: "rev1", Deployment: c.desired, Assignments: c.assigned, Volumes: c.volumes, Servers: c.requested, Live: c.live}, c.deaf
 }
 
+func (c *fakeCluster) UnknownField(context.Context, api.Deployment) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return api.RefusedField(c.refuse)
+}
+
 func (c *fakeCluster) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

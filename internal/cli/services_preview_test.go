@@ -136,6 +136,32 @@ func TestIncompatibleControllers(t *testing.T) {
 	}
 }
 
+// TestSettingThatControllersDoNotKnow checks that a cloud's machines do not change for a deployment that would be refused. A local
+// stack gets new main nodes first.
+func TestSettingThatControllersDoNotKnow(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		world      func(*testing.T) *world
+		command    string
+		next       string
+		provisions bool
+	}{
+		{newScaleWorld, "preview", "remove the setting and run devctl -s prod up", false},
+		{newScaleWorld, "up --yes", "remove the setting and run devctl -s prod up", false},
+		{newWorld, "deploy", "devctl up replaces the main nodes first", false},
+		{newWorld, "up --yes", "devctl up replaces the main nodes first", true},
+	} {
+		w := c.world(t)
+		w.env.preview = []engine.Event{event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}
+		w.cluster.statuses = []api.Status{testStatus()}
+		w.cluster.refuse = &api.Error{Status: 400, Message: `cannot read the request: json: unknown field "gpus"`}
+		w.run(strings.Fields(c.command)...).want(t, 1, `runs an older devctl, which does not know the setting "gpus"`, c.next)
+		if slices.Contains(w.env.calls, "up") != c.provisions {
+			t.Errorf("%s has called the engine for %v", c.command, w.env.calls)
+		}
+	}
+}
+
 // TestRecordedDeployment checks what an offline preview compares with.
 func TestRecordedDeployment(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"encoding/json"
+	"errors"
 	"maps"
 	"net/http"
 	"strings"
@@ -129,6 +131,29 @@ func TestBadRequests(t *testing.T) {
 		if got.header.Get(api.VersionHeader) == "" || got.header.Get("Content-Type") != "application/json" {
 			t.Errorf("%s gets the header %v", name, got.header)
 		}
+	}
+}
+
+// TestQuestionForUnknownFields checks what a newer devctl relies on. The controller names an unknown field before it refuses the
+// missing name of the stack, and the question deploys nothing.
+func TestQuestionForUnknownFields(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.control(1, wholeRedis())
+	cli := c.admin()
+	if _, err := cli.Assignments(t.Context()); err != nil { // this waits for the controller
+		t.Fatal(err)
+	}
+	if field := cli.UnknownField(t.Context(), testDeployment(2, 3)); field != "" {
+		t.Errorf("the controller does not know %q", field)
+	}
+	if now, err := cli.Assignments(t.Context()); err != nil || now.Deployment != nil {
+		t.Errorf("after the question, the deployment is %+v: %v", now.Deployment, err)
+	}
+	got, err := c.do(request{method: "PUT", path: api.PathDeployment, cert: c.issue("admin", orgAdmin), body: `{"deployment":{"services":[{"gpus":1}]}}`})
+	refusal := &api.Error{Status: got.status}
+	if err := errors.Join(err, json.Unmarshal([]byte(got.body), refusal)); err != nil || api.RefusedField(refusal) != "gpus" {
+		t.Errorf("the answer to an unknown field is %d %s: %v", got.status, got.body, err)
 	}
 }
 

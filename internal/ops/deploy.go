@@ -246,6 +246,9 @@ func (s *settling) failure(err error) error {
 	if refusal := (&api.Error{}); errors.As(err, &refusal) && refusal.Status == http.StatusConflict { // it says what to do
 		return fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, refusal)
 	}
+	if field := api.RefusedField(err); field != "" {
+		return fmt.Errorf("deploy: %w", tooOld(s.Spec, field))
+	}
 	var b strings.Builder
 	if errors.Is(err, context.DeadlineExceeded) {
 		fmt.Fprintf(&b, "deploy on stack %q: not ready after %s", s.Spec.Stack, s.Timeout)

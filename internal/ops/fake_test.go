@@ -35,6 +35,8 @@ func (c *controllers) Status(ctx context.Context) (api.Status, error) {
 
 func (c *controllers) Assignments(context.Context) (api.Assigned, error) { return c.assigned, nil }
 
+func (c *controllers) UnknownField(context.Context, api.Deployment) string { return "" }
+
 func (c *controllers) Workers(context.Context, api.WorkersRequest) (api.WorkersResponse, error) {
 	return c.scale, c.refuse
 }

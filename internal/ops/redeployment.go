@@ -23,7 +23,7 @@ type Redeployment struct {
 	Before, After []api.Assignment
 	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
 	Unknown string
-	// Incompatible is set if the reason is the version of the controllers.
+	// Incompatible is set if the version of the controllers is the reason, or if they do not know a setting.
 	Incompatible error
 	// Unknowns are details that the comparison cannot know, one sentence each.
 	Unknowns []string
@@ -115,8 +115,23 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 			MarkOutdated(&st, out.Configs)
 			r.Outdated = Outdated(st.Nodes)
 		}
+		want.Services = r.ServicesAfter
+		asked, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		if field := stack.API.UnknownField(asked, want); field != "" {
+			r.Incompatible = fmt.Errorf("nothing was changed: %w", tooOld(spec, field))
+		}
 	}
 	return r
+}
+
+// tooOld refuses a deployment with a field that a controller does not know.
+func tooOld(spec *stacks.Spec, field string) error {
+	err := fmt.Errorf("a main node of stack %q runs an older devctl, which does not know the setting %q", spec.Stack, field)
+	if spec.Provider == stacks.ProviderLocal {
+		return WithNext(err, "%s replaces the main nodes first", "up")
+	}
+	return WithNext(err, "remove the setting and run %s, which says how to replace the main nodes. Then add the setting again", "up")
 }
 
 // RedeployServices is Redeploy for an operator, who only changes the stack's own services.

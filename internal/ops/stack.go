@@ -21,6 +21,7 @@ type Controllers interface {
 	Status(ctx context.Context) (api.Status, error)
 	Assignments(ctx context.Context) (api.Assigned, error)
 	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)
+	UnknownField(ctx context.Context, d api.Deployment) string
 	Services(ctx context.Context) (api.Assigned, error)
 	DeployServices(ctx context.Context, req api.ServicesRequest) (api.DeployResponse, error)
 	Hash(ctx context.Context, text string) (string, error)

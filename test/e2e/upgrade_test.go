@@ -2,6 +2,7 @@ package e2e
 
 import (
 	_ "embed" // the commit to upgrade from
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -26,6 +27,14 @@ func TestUpgrade(t *testing.T) {
 	old.must(t, "up", "--yes")
 	old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
 	s.healthy(t, 8)
+
+	// On clouds, this devctl deploys before the main nodes are replaced.
+	started := s.started(t)
+	s.must(t, "deploy")
+	maps.DeleteFunc(started, func(unit, _ string) bool { return !strings.Contains(unit, " redis-") })
+	if sameProcesses(t, started, s.started(t)); len(started) == 0 {
+		t.Error("no node runs Redis")
+	}
 
 	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t), "upgrade-"))
 	stop := mixedLoad(t, endpoint)
