@@ -7,17 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/client/v3/concurrency"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 )
-
-// leaseTTL is the time after a leader's last sign of life when another one may replace it.
-const leaseTTL = 5 * time.Second
 
 // errDeposed means that a leader's write was rejected because its election is over.
 var errDeposed = errors.New("another controller may be the leader now")
@@ -49,7 +44,10 @@ type leader struct {
 func (c *controller) campaign(ctx context.Context) error {
 	retry := backoff.Backoff{Min: 200 * time.Millisecond, Max: 3 * time.Second}
 	for {
-		err := c.lead(ctx, retry.Reset)
+		err := discovery.Lead(ctx, c.etcd, c.self.Name, func(ctx context.Context, term discovery.Term) error {
+			retry.Reset()
+			return c.lead(ctx, term)
+		})
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -60,42 +58,16 @@ func (c *controller) campaign(ctx context.Context) error {
 	}
 }
 
-// lead takes part in one election. If it wins, it leads until the session is lost or ctx ends.
-func (c *controller) lead(ctx context.Context, won func()) error {
-	grantCtx, cancel := context.WithTimeout(ctx, etcdTimeout)
-	lease, err := c.etcd.Grant(grantCtx, int64(leaseTTL/time.Second))
-	cancel()
-	if err != nil {
-		return fmt.Errorf("grant the election's lease: %w", err)
-	}
-	session, err := concurrency.NewSession(c.etcd, concurrency.WithLease(lease.ID), concurrency.WithContext(ctx))
-	if err != nil {
-		return fmt.Errorf("keep the election's lease: %w", err)
-	}
-	defer func() {
-		// Do not use Close: after ctx has ended it could not revoke the lease, and the others would have to wait.
-		session.Orphan()
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		if _, err := c.etcd.Revoke(ctx, lease.ID); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			c.log.Info("cannot revoke the election's lease, waiting until it expires", "error", err)
-		}
-	}()
-	ctx = session.Ctx()
-	key := fmt.Sprintf("%s/%x", discovery.ElectionKey, lease.ID)
-	revision, err := discovery.Queue(ctx, c.etcd, key, c.self.Name, lease.ID)
-	if err != nil {
-		return fmt.Errorf("stand for election: %w", err)
-	}
-	won()
+// lead leads until ctx ends.
+func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	c.log.Info("elected")
 	c.leading.Store(true)
 	defer c.leading.Store(false)
 
 	l := &leader{
 		controller: c,
-		lease:      lease.ID,
-		elected:    clientv3.Compare(clientv3.CreateRevision(key), "=", revision),
+		lease:      term.Lease,
+		elected:    term.Holds,
 		wake:       make(chan struct{}, 1),
 		beats:      map[string]time.Time{},
 		writes:     newMeter(time.Now()),
@@ -131,10 +103,7 @@ func (c *controller) lead(ctx context.Context, won func()) error {
 	if l.machines != nil {
 		g.Go(func() error { return l.reportHung(ctx) })
 	}
-	if err := g.Wait(); session.Ctx().Err() == nil {
-		return err
-	}
-	return errors.New("the election's lease is lost")
+	return g.Wait()
 }
 
 // confirm asks a quorum whether this controller still leads. Without the read, a single etcd member would answer.

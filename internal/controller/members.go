@@ -22,6 +22,13 @@ const (
 	learnerGrace = 60
 )
 
+func (m member) grace() int {
+	if m.learner {
+		return learnerGrace
+	}
+	return membersGrace
+}
+
 // reapMembers removes the etcd members of main nodes that the stack no longer has, until ctx ends. They would still
 // count for every quorum. A member that is replaced is removed by its replacement.
 func (l *leader) reapMembers(ctx context.Context) error {
@@ -50,10 +57,7 @@ func (l *leader) reapMembersOnce(ctx context.Context, absences map[member]int) e
 	if err != nil {
 		return err
 	}
-	for _, m := range longGone(s.surplus(members), absences, membersGrace) {
-		if m.learner && absences[m] < learnerGrace {
-			continue
-		}
+	for _, m := range longGone(s.surplus(members), absences, member.grace) {
 		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 		_, err := l.etcd.MemberRemove(ctx, m.id)
 		cancel()

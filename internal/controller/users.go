@@ -90,7 +90,7 @@ func (l *leader) keepUsersOnce(ctx context.Context, absences map[string]int) err
 	}
 	users.Users = slices.DeleteFunc(users.Users, revoked.ends)
 	absent := s.absent(users.Users)
-	for _, name := range longGone(absent, absences, usersGrace) {
+	for _, name := range longGone(absent, absences, func(string) int { return usersGrace }) {
 		if err := l.removeNodeUser(ctx, name); err != nil {
 			return err
 		}
@@ -126,8 +126,8 @@ func (s state) absent(users []string) []string {
 	return slices.DeleteFunc(slices.Clone(users), func(name string) bool { return known[nodeOf(name)] || !joined.MatchString(name) })
 }
 
-// longGone records one check. It returns what was absent in at least that many checks in a row.
-func longGone[T comparable](absent []T, absences map[T]int, looks int) []T {
+// longGone records one check. It returns what was absent in at least as many checks in a row as its grace says.
+func longGone[T comparable](absent []T, absences map[T]int, grace func(T) int) []T {
 	for known := range absences {
 		if !slices.Contains(absent, known) {
 			delete(absences, known)
@@ -135,7 +135,7 @@ func longGone[T comparable](absent []T, absences map[T]int, looks int) []T {
 	}
 	var gone []T
 	for _, a := range absent {
-		if absences[a]++; absences[a] >= looks {
+		if absences[a]++; absences[a] >= grace(a) {
 			gone = append(gone, a)
 		}
 	}

@@ -301,23 +301,24 @@ func (d deaf) Watch(ctx context.Context, _ string, _ ...clientv3.OpOption) clien
 	return events
 }
 
-// TestQueueWithoutEvents has a candidate that is not told when the one before it leaves. It would block all others.
-func TestQueueWithoutEvents(t *testing.T) {
+// TestLeadWithoutEvents has a candidate that is not told when the one before it leaves. It would block all others.
+func TestLeadWithoutEvents(t *testing.T) {
 	t.Parallel()
 	cli := etcdtest.Dial(t, etcdtest.Start(t))
-	queue := func(key string) {
-		poll.Until(t, key+" is the oldest", func() error {
-			_, err := discovery.Queue(t.Context(), cli, key, "name", clientv3.NoLease)
-			return err
-		})
-	}
-	queue("/line/first")
+	const first = discovery.ElectionKey + "/first"
+	poll.Until(t, "the first one leads", func() error {
+		_, err := cli.Put(t.Context(), first, "main-1")
+		return err
+	})
 	left := false
 	cli.Watcher = deaf{cli.Watcher, func() {
-		_, _ = cli.Delete(t.Context(), "/line/first") // or with the next watch
+		_, _ = cli.Delete(t.Context(), first) // or with the next watch
 		left = true
 	}}
-	if queue("/line/second"); !left {
+	poll.Until(t, "the second one leads", func() error {
+		return discovery.Lead(t.Context(), cli, "main-2", func(context.Context, discovery.Term) error { return nil })
+	})
+	if !left {
 		t.Error("the second one did not wait")
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"path"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -24,29 +23,52 @@ var ErrSessionLost = errors.New("the election's lease is lost")
 //
 // A client writes only key. With etcd's own elections, it would need the permission to write any number of keys.
 func Elect(ctx context.Context, cli *clientv3.Client, key, name string, elected func(context.Context) error) error {
+	return withLease(ctx, cli, func(ctx context.Context, lease clientv3.LeaseID) error {
+		if err := acquire(ctx, cli, key, name, lease); err != nil {
+			return fmt.Errorf("stand for election at %s: %w", key, err)
+		}
+		return elected(ctx)
+	})
+}
+
+// Term is the time for which a controller leads.
+type Term struct {
+	Lease clientv3.LeaseID // ends with it
+	Holds clientv3.Cmp     // true until it ends
+}
+
+// Lead is Elect for the controllers. They use the protocol of etcd's own elections, because older controllers do.
+func Lead(ctx context.Context, cli *clientv3.Client, name string, elected func(context.Context, Term) error) error {
+	return withLease(ctx, cli, func(ctx context.Context, lease clientv3.LeaseID) error {
+		key := fmt.Sprintf("%s/%x", ElectionKey, lease)
+		revision, err := queue(ctx, cli, key, name, lease)
+		if err != nil {
+			return fmt.Errorf("stand for election: %w", err)
+		}
+		return elected(ctx, Term{lease, clientv3.Compare(clientv3.CreateRevision(key), "=", revision)})
+	})
+}
+
+// withLease keeps a lease while f runs. The context of f ends when the lease may have expired.
+func withLease(ctx context.Context, cli *clientv3.Client, f func(context.Context, clientv3.LeaseID) error) error {
 	grantCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	lease, err := cli.Grant(grantCtx, int64(electTTL/time.Second))
 	cancel()
 	if err != nil {
-		return fmt.Errorf("stand for election at %s: %w", key, err)
+		return fmt.Errorf("grant the election's lease: %w", err)
 	}
 	session, err := concurrency.NewSession(cli, concurrency.WithLease(lease.ID), concurrency.WithContext(ctx))
 	if err != nil {
-		return fmt.Errorf("stand for election at %s: %w", key, err)
+		return fmt.Errorf("keep the election's lease: %w", err)
 	}
 	defer func() {
 		// Do not use Close: after ctx has ended it could not revoke the lease, and the others would have to wait.
 		session.Orphan()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		if _, err := cli.Revoke(ctx, lease.ID); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			return // it expires by itself
-		}
+		_, _ = cli.Revoke(ctx, lease.ID) // or it expires by itself
 	}()
-	if err := acquire(session.Ctx(), cli, key, name, lease.ID); err != nil {
-		return fmt.Errorf("stand for election at %s: %w", key, err)
-	}
-	err = elected(session.Ctx())
+	err = f(session.Ctx(), lease.ID)
 	if session.Ctx().Err() != nil && ctx.Err() == nil {
 		return ErrSessionLost
 	}
@@ -69,9 +91,9 @@ func acquire(ctx context.Context, cli *clientv3.Client, key, name string, lease 
 	}
 }
 
-// Queue creates a key in a folder, and waits until it is the oldest one there. It returns the revision that created the key. This
-// is the protocol of etcd's own elections. But their client trusts one watch, which a member that hangs never answers.
-func Queue(ctx context.Context, cli *clientv3.Client, key, name string, lease clientv3.LeaseID) (revision int64, err error) {
+// queue creates a key in a folder, and waits until it is the oldest one there. It returns the revision that created the key.
+// etcd's own client would trust one watch, which a member that hangs never answers.
+func queue(ctx context.Context, cli *clientv3.Client, key, name string, lease clientv3.LeaseID) (revision int64, err error) {
 	folder := path.Dir(key) + "/"
 	do := func(op clientv3.Op) (clientv3.OpResponse, error) {
 		ctx, cancel := context.WithTimeout(ctx, electTTL)
