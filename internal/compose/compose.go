@@ -107,13 +107,8 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
-	project, err := loader.LoadWithContext(context.Background(), details, func(o *loader.Options) {
-		o.SetProjectName(stack, true)
-		o.SkipNormalization = true      // it adds keys that are not in the file
-		o.SkipResolveEnvironment = true // only values that are written in the files
-		o.Profiles = strings.Split(l.env["COMPOSE_PROFILES"], ",")
-		o.Interpolate.Substitute = l.substitute
-	}, loader.WithSupportedAttributes(obeyed(), l.refuse))
+	project, err := loader.LoadWithContext(context.Background(), details, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
+		func(o *loader.Options) { o.Interpolate.Substitute = l.substitute }, loader.WithSupportedAttributes(obeyed(), l.refuse))
 	if err == nil {
 		l.written = project.Services
 		l.project, err = project.WithServicesEnvironmentResolved(true)
@@ -271,5 +266,15 @@ func (l *reader) conflicts(all []Service, spec *stacks.Spec) {
 				l.report("services."+s.Name, "is also the name of an instance of %s: choose another one", other.Name)
 			}
 		}
+	}
+}
+
+// asWritten returns the options with which Compose's library adds nothing to the files.
+func asWritten(project string, profiles ...string) func(*loader.Options) {
+	return func(o *loader.Options) {
+		o.SetProjectName(project, true)
+		o.SkipNormalization = true      // it adds keys that are not in the file
+		o.SkipResolveEnvironment = true // only values that are written in the files
+		o.Profiles = profiles
 	}
 }

@@ -171,7 +171,7 @@ func (l *reader) ranges(path string, cidrs []string) []string {
 
 // forges reports whether a program with the capability can send packets with the address of another container.
 func forges(name string) bool {
-	return slices.Contains([]string{"ALL", "NET_ADMIN", "NET_RAW"}, capability(name))
+	return slices.Contains([]string{"ALL", "NET_ADMIN", "NET_RAW"}, containers.Capability(name))
 }
 
 // decode decodes the value of an extension. It refuses unknown keys.

@@ -102,10 +102,7 @@ func loadAlone(details types.ConfigDetails, file string, keys []string, value an
 		return ""
 	}
 	details.ConfigFiles = []types.ConfigFile{{Filename: file, Content: content}}
-	project, err := loader.LoadWithContext(context.Background(), details, func(o *loader.Options) {
-		o.SetProjectName("part", true)
-		o.SkipNormalization, o.SkipResolveEnvironment, o.Profiles = true, true, []string{"*"}
-	})
+	project, err := loader.LoadWithContext(context.Background(), details, asWritten("part", "*"))
 	if err == nil {
 		_, err = project.WithServicesEnvironmentResolved(true)
 	}

@@ -96,7 +96,7 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 			}
 		}
 		for _, name := range s.CapAdd {
-			if !slices.Contains(has[s.Name], name) && !slices.Contains(harmless, strings.TrimPrefix(strings.ToUpper(name), "CAP_")) {
+			if !slices.Contains(has[s.Name], name) && !slices.Contains(harmless, Capability(name)) {
 				no("needs the capability %s, with which a program may control its worker: an admin must deploy this", name)
 			}
 		}
@@ -118,6 +118,9 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 	}
 	return out
 }
+
+// Capability returns the short name of a capability of Linux.
+func Capability(name string) string { return strings.TrimPrefix(strings.ToUpper(name), "CAP_") }
 
 // maxInstances is how many instances a stack has ports for.
 const maxInstances = api.LastInstancePort - api.FirstInstancePort + 1
