@@ -20,11 +20,19 @@ type NodeArgs struct {
 // empty.
 const EtcdEnvFile = "/run/devctl/etcd.env"
 
+// Names of the servers that come with a machine.
+const (
+	EtcdName       = "etcd.service"
+	EtcdGateName   = "devctl-etcd-gate.service"
+	ControllerName = "devctl-controller.service"
+	AgentName      = "devctl-agent.service"
+)
+
 // Node returns the units that come with a machine of the given role, in start order.
 func Node(role api.Role, a NodeArgs) []Unit {
 	out := []Unit{a.setup()}
 	if role == api.RoleMain && a.Platform.Cloud() {
-		out = append(out, Image("etcd", a.EtcdImage, a.Images, "etcd.service"))
+		out = append(out, Image("etcd", a.EtcdImage, a.Images, EtcdName))
 	}
 	if role == api.RoleMain {
 		out = append(out, a.etcd(), a.etcdGate(), a.controller())
@@ -43,7 +51,7 @@ func (a NodeArgs) setup() Unit {
 	s.remainAfterExit = true
 	s.restart = "on-failure" // systemd does not allow "always" for a oneshot unit
 	s.StartTimeout = ""      // a oneshot unit has none by default
-	s.Before = []string{"etcd.service", "devctl-controller.service", "devctl-agent.service"}
+	s.Before = []string{EtcdName, ControllerName, AgentName}
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile} // it writes the platform's file itself
 	s.Directory = "devctl"
 	s.hardening = hardening([]string{api.NodePKIDir}, nil)
@@ -77,7 +85,7 @@ func (a NodeArgs) agent() Unit {
 	), setting{"OOMScoreAdjust", "-500"}) // the agent must keep running when Redis has filled the node's memory
 	// A worker whose agent hangs would keep the endpoint, with routes that get older and older.
 	s.hardening = append(s.hardening, setting{"WatchdogSec", "90"})
-	return s.Unit("devctl-agent.service")
+	return s.Unit(AgentName)
 }
 
 // etcdGate returns the unit between etcd and its clients on a main node. It stops a single node from filling etcd. The
@@ -89,7 +97,7 @@ func (a NodeArgs) etcdGate() Unit {
 	s.Documentation = "https://etcd.io/docs/v3.7/op-guide/configuration/"
 	s.Environment = small
 	s.hardening = append(hardening(nil, nil), setting{"OOMScoreAdjust", "-500"}) // as for the agent
-	return s.Unit("devctl-etcd-gate.service")
+	return s.Unit(EtcdGateName)
 }
 
 // controller returns the unit of the controller, which runs on main nodes. One of the controllers leads.
@@ -103,7 +111,7 @@ func (a NodeArgs) controller() Unit {
 		writable = []string{api.SnapshotsDir} // a separate volume that exists before systemd starts
 	}
 	s.hardening = hardening(writable, nil)
-	return s.Unit("devctl-controller.service")
+	return s.Unit(ControllerName)
 }
 
 // daemon returns a service that runs a subcommand of devctld.
@@ -192,5 +200,5 @@ func (a NodeArgs) etcd() Unit {
 	s.environmentFiles = []string{api.NodeEnvFile, api.ClusterEnvFile, api.PlatformEnvFile}
 	s.StartPre = Command{api.Daemon, "etcd-prepare"}
 	s.StartTimeout = "infinity" // finding a quorum may take long
-	return s.Unit("etcd.service")
+	return s.Unit(EtcdName)
 }

@@ -8,6 +8,7 @@ import (
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/api"
+	"devctl/units"
 )
 
 // Cloud registers the resources of a local stack.
@@ -103,9 +104,9 @@ func slots(nodes []api.Identity) (out pulumi.MapArray) {
 // bootUnits returns the units that are active when a machine is ready.
 func bootUnits(role api.Role) []string {
 	if role == api.RoleMain {
-		return []string{"etcd.service", "devctl-etcd-gate.service", "devctl-controller.service", "devctl-agent.service"}
+		return []string{units.EtcdName, units.EtcdGateName, units.ControllerName, units.AgentName}
 	}
-	return []string{"devctl-agent.service"}
+	return []string{units.AgentName}
 }
 
 // Endpoint reserves nothing. The address is in the stack's own network, and its machines do not use it.

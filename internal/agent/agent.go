@@ -19,6 +19,7 @@ import (
 	"devctl/internal/etcdmember"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/liveness"
 	"devctl/internal/pki"
 	"devctl/units"
 )
@@ -93,7 +94,7 @@ func Run(outer context.Context, c Config) error {
 	}
 	own := slices.DeleteFunc(slices.Clone(kinds.All), func(k kind.Kind) bool { return k.Role != c.Identity.Role })
 	node := kind.Node{
-		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh, Restart: sd.restart,
+		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh,
 		Records: func(ctx context.Context, changed func([]api.NodeRecord)) error {
 			return discovery.FollowNodes(ctx, cli, c.Log, changed)
 		},
@@ -104,7 +105,19 @@ func Run(outer context.Context, c Config) error {
 	g, ctx := errgroup.WithContext(outer)
 	g.Go(func() error { return certificates.run(ctx) })
 	desired := make(chan assigned)
-	g.Go(func() error { return followAssignments(ctx, cli, c, desired) })
+	g.Go(func() error {
+		return followAssignments(ctx, cli, c, func(now assigned) {
+			board.setDesired(now.units)
+			select {
+			case desired <- now:
+			case <-ctx.Done():
+			}
+		})
+	})
+	g.Go(func() error {
+		probes := func() map[string]liveness.Probe { return probesOf(c.Identity, tls, kinds.All, board.known()) }
+		return liveness.Watcher{Probes: probes, Restart: sd.revive, Log: c.Log}.Run(ctx)
+	})
 	g.Go(func() error {
 		r := &reconciler{
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,

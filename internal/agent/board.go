@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -30,12 +31,13 @@ type board struct {
 
 	mu       sync.Mutex
 	owned    map[string]applied
-	base     []api.UnitStatus // units that came with the machine
-	deployed []api.UnitStatus // assigned units
-	summary  *api.Summary     // of the instances that are not among them
-	reports  []*kind.Report   // of the services
-	expires  time.Time        // when the first of the node's certificates does
-	trust    string           // as in a node's record
+	desired  map[string]api.Assignment // nil until etcd has answered
+	base     []api.UnitStatus          // units that came with the machine
+	deployed []api.UnitStatus          // assigned units
+	summary  *api.Summary              // of the instances that are not among them
+	reports  []*kind.Report            // of the services
+	expires  time.Time                 // when the first of the node's certificates does
+	trust    string                    // as in a node's record
 }
 
 func newBoard(owned map[string]applied) *board {
@@ -62,6 +64,24 @@ func (b *board) setUnits(owned map[string]applied, base, deployed []api.UnitStat
 		b.owned, b.base, b.deployed, b.summary = owned, base, deployed, summary
 		return changed
 	})
+}
+
+func (b *board) setDesired(desired map[string]api.Assignment) {
+	b.change(func() bool {
+		b.desired = desired
+		return false
+	})
+}
+
+// known returns the node's assignments. Until etcd has answered, these are the result of assigned.
+func (b *board) known() []api.Assignment {
+	b.mu.Lock()
+	desired := b.desired
+	b.mu.Unlock()
+	if desired == nil {
+		return b.assigned()
+	}
+	return slices.Collect(maps.Values(desired))
 }
 
 // reporter returns a function that replaces what one service has reported.

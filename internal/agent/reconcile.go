@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,17 +19,10 @@ import (
 	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 	"devctl/internal/kinds/kind"
-	"devctl/units"
 )
 
-const (
-	// resyncInterval is how often the agent reads the secrets again and starts units that do not run.
-	resyncInterval = 30 * time.Second
-	// evidenceAge is the maximum age of the log lines of a failing unit.
-	evidenceAge = 5 * time.Second
-	// crowd is how many units must start at once to slow each other down.
-	crowd = 8
-)
+// resyncInterval is how often the agent reads the secrets again and starts units that do not run.
+const resyncInterval = 30 * time.Second
 
 // manager is the part of systemd that the reconciler needs. It queues jobs without waiting for them. units reports
 // their progress.
@@ -76,21 +68,14 @@ type reconciler struct {
 	starting int // units, in the last pass
 }
 
-// evidence is what a failing unit has logged.
-type evidence struct {
-	taken time.Time
-	read  bool // otherwise, taken is when the unit began to wait for its health
-	text  string
-}
-
 // assigned are the node's assignments by unit, as of a revision of etcd.
 type assigned struct {
 	units    map[string]api.Assignment
 	revision int64
 }
 
-// followAssignments sends the node's assignments whenever they change. It ignores assignments that it cannot parse.
-func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out chan<- assigned) error {
+// followAssignments calls f with the node's assignments whenever they change. It ignores assignments that it cannot parse.
+func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, f func(assigned)) error {
 	var texts map[string][]byte
 	var last map[string]api.Assignment // of these texts
 	return discovery.Follow(ctx, cli, discovery.AssignmentsOf(c.Identity.Name), c.Log, func(s discovery.Snapshot) {
@@ -107,10 +92,7 @@ func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, out 
 			}
 		}
 		texts, last = s.Values, assignments
-		select {
-		case out <- assigned{assignments, s.Revision}:
-		case <-ctx.Done():
-		}
+		f(assigned{assignments, s.Revision})
 	})
 }
 
@@ -405,84 +387,6 @@ func (r *reconciler) remove(ctx context.Context, unit string, o applied) error {
 		}
 	}
 	return r.systemd.forget(ctx, unit)
-}
-
-// publish reports the state of the units.
-func (r *reconciler) publish(ctx context.Context, live map[string]unitState) {
-	names := slices.Collect(maps.Keys(r.owned))
-	for unit := range r.want {
-		if _, ok := r.owned[unit]; !ok {
-			names = append(names, unit)
-		}
-	}
-	slices.Sort(names)
-	r.starting = 0
-	for _, state := range live {
-		if state.Active == "activating" {
-			r.starting++
-		}
-	}
-	base := r.statuses(ctx, r.base, live)
-	listed, rest := api.Summarize(r.statuses(ctx, names, live), r.desired, r.revision)
-	r.report(r.owned, base, listed, rest)
-}
-
-func (r *reconciler) statuses(ctx context.Context, names []string, live map[string]unitState) []api.UnitStatus {
-	out := make([]api.UnitStatus, len(names))
-	for i, unit := range names {
-		state, problem := r.checks.judge(unit, live[unit])
-		out[i] = api.UnitStatus{
-			Name: unit, Active: active(state), Sub: state.Sub,
-			Hash: r.owned[unit].Hash, Message: strings.TrimSpace(problem + "\n" + r.message(ctx, unit, state)),
-		}
-	}
-	return out
-}
-
-// active returns the state of a unit and takes its pending job into account. A unit that is about to restart does not
-// run the new version yet.
-func active(s unitState) string {
-	if s.Active == "active" {
-		switch s.Job {
-		case "start", "restart":
-			return "activating"
-		case "reload":
-			return "reloading"
-		case "stop":
-			return "deactivating"
-		}
-	}
-	return s.Active
-}
-
-// message returns why a unit does not work: what the agent could not do, then the last log lines of the unit. For an
-// image that is being fetched it returns the progress, because images are large.
-func (r *reconciler) message(ctx context.Context, unit string, state unitState) string {
-	fetches := state.Active == "activating" && units.IsImage(unit)
-	fails := state.Active == "failed" || state.Sub == "auto-restart"
-	unhealthy := state.Sub == "start-post" && r.starting < crowd
-	if r.evidence == nil {
-		r.evidence = map[string]evidence{}
-	}
-	e, seen := r.evidence[unit]
-	switch {
-	case state.Active == "active" || state.Active == "inactive":
-		delete(r.evidence, unit)
-		e.text = ""
-	case unhealthy && !seen: // most are healthy before anybody needs their log
-		r.evidence[unit] = evidence{taken: time.Now()}
-	case fails && !e.read, (fails || unhealthy || fetches) && time.Since(e.taken) > evidenceAge:
-		text, err := r.journal(ctx, unit)
-		if err != nil {
-			text = "cannot read its log: " + err.Error()
-		}
-		if fetches {
-			text = text[strings.LastIndex(text, "\n")+1:]
-		}
-		e = evidence{taken: time.Now(), text: text, read: true}
-		r.evidence[unit] = e
-	}
-	return strings.TrimSpace(r.problems[unit] + "\n" + e.text)
 }
 
 func isOwn(unit string) bool { return !api.IsInstance(unit) }

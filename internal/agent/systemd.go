@@ -130,6 +130,15 @@ func (s *systemd) restart(ctx context.Context, unit string) error {
 	return s.job(ctx, "restart", unit, (*dbus.Conn).RestartUnitContext)
 }
 
+// revive restarts a unit that runs. One that starts or stops may take long, and systemd limits that time.
+func (s *systemd) revive(ctx context.Context, unit string) error {
+	now, err := s.units(ctx, []string{unit})
+	if err != nil || active(now[unit]) != "active" && now[unit].Active != "reloading" {
+		return err
+	}
+	return s.restart(ctx, unit)
+}
+
 func (s *systemd) refresh(ctx context.Context, unit string) error {
 	return s.job(ctx, "reload", unit, (*dbus.Conn).ReloadOrRestartUnitContext)
 }

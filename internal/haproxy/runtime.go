@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/liveness"
 )
 
 // Reconcile fills the backend of the HAProxy behind the runtime socket with the wanted servers. It sends only what has
@@ -227,6 +228,12 @@ func ask(ctx context.Context, sock, line string) (string, error) {
 	}
 	return string(answer), nil
 }
+
+// The probes of a load balancer, and of the HAProxy in front of the services. The master of that one passes the question on.
+var (
+	Probe         = liveness.Ask("unix", Socket, "show info\n")
+	ServicesProbe = liveness.Ask("unix", api.ServicesProxySocket, "@1 show info;quit\n")
+)
 
 // serveTimeout is how long a load balancer may take to answer a check.
 const serveTimeout = 250 * time.Millisecond

@@ -1,48 +1,125 @@
-package haproxy
+// Package liveness finds servers that hang, and restarts them. systemd only notices those that end.
+package liveness
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
-	"io/fs"
+	"io"
 	"log/slog"
+	"net"
+	"os"
+	"sync"
 	"syscall"
 	"time"
 
-	"devctl/internal/api"
-	"devctl/units"
+	"golang.org/x/sync/errgroup"
 )
 
-// HAProxy hangs if it has not answered maxMisses questions in a row. That takes 90 s, because a restart ends all connections.
-// Counting questions instead of time spares a machine that was frozen.
+// A server hangs if it was silent maxMisses times in a row. That takes 90 s, because a restart ends all connections. Counting
+// probes instead of time spares a machine that was frozen.
 const (
-	watchPause = 5 * time.Second
-	maxMisses  = 18
+	pause     = 5 * time.Second
+	timeout   = 4 * time.Second
+	maxMisses = 18
+	// calm is the number of pauses between two probes of a server that answers. A node may have hundreds of them.
+	calm = 6
+	// parallel is how many probes run at once.
+	parallel = 16
 )
 
-// Watch restarts the unit of one of a node's two HAProxies if it hangs, until ctx ends.
-func Watch(ctx context.Context, unit string, restart func(ctx context.Context, unit string) error, log *slog.Logger) {
-	sock, question := Socket, "show info"
-	if unit == units.ServicesProxyName {
-		sock, question = api.ServicesProxySocket, "@1 show info;quit"
+// Probe talks to a server until it answers or ctx ends.
+type Probe func(ctx context.Context) error
+
+// Ask returns a probe that sends a question. Any answer will do.
+func Ask(network, address, question string) Probe {
+	return func(ctx context.Context) error {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
+		if _, err := io.WriteString(conn, question); err != nil {
+			return err
+		}
+		_, err = conn.Read(make([]byte, 1))
+		return err
 	}
-	tick := time.NewTicker(watchPause)
+}
+
+// Handshake returns a probe for a server with TLS.
+func Handshake(address string, config *tls.Config) Probe {
+	return func(ctx context.Context) error {
+		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+		if err == nil {
+			err = conn.Close()
+		}
+		return err
+	}
+}
+
+// Silent reports whether the server runs, and does not answer. A server that refuses or reports an error does not hang.
+func (p Probe) Silent(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err := p(ctx)
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
+		errors.Is(err, syscall.EAGAIN) // too many clients wait at a Unix socket
+}
+
+// Watcher restarts the units of servers that hang.
+type Watcher struct {
+	Probes  func() map[string]Probe // by unit
+	Restart func(ctx context.Context, unit string) error
+	Log     *slog.Logger
+}
+
+// Run watches until ctx ends, and returns the cause.
+func (w Watcher) Run(ctx context.Context) error {
+	tick := time.NewTicker(pause)
 	defer tick.Stop()
-	for misses := 0; ; {
+	var misses map[string]int
+	for round := 1; ; round++ {
 		select {
 		case <-ctx.Done():
-			return
+			return context.Cause(ctx)
 		case <-tick.C:
 		}
-		if !silent(ctx, sock, question) {
-			misses = 0
-		} else if misses++; misses%maxMisses == 0 {
-			log.Warn("HAProxy does not answer, restarting it", "unit", unit, "error", restart(ctx, unit))
+		if all := round%calm == 0; all || len(misses) > 0 {
+			misses = w.probe(ctx, misses, all)
 		}
 	}
 }
 
-// silent reports whether HAProxy runs, and does not answer.
-func silent(ctx context.Context, sock, question string) bool {
-	_, err := ask(ctx, sock, question)
-	return err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED)
+// probe probes all servers, or those that were silent. before and after count for each unit how often it was silent in a row.
+func (w Watcher) probe(ctx context.Context, before map[string]int, all bool) (after map[string]int) {
+	after = map[string]int{}
+	var mu sync.Mutex
+	var probes errgroup.Group
+	probes.SetLimit(parallel)
+	for unit, probe := range w.Probes() {
+		if !all && before[unit] == 0 {
+			continue
+		}
+		probes.Go(func() error {
+			if probe.Silent(ctx) {
+				mu.Lock()
+				defer mu.Unlock()
+				after[unit] = before[unit] + 1
+			}
+			return nil
+		})
+	}
+	_ = probes.Wait() // none fails
+	for unit, misses := range after {
+		if misses%maxMisses != 0 {
+			continue
+		}
+		w.Log.Warn("a server does not answer, restarting it", "unit", unit)
+		if err := w.Restart(ctx, unit); err != nil {
+			w.Log.Warn("cannot restart a server that does not answer", "unit", unit, "error", err)
+		}
+	}
+	return after
 }

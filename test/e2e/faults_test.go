@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -129,31 +130,35 @@ func hangBalancer(t *testing.T, s *stack, before api.Status) string {
 
 // hangAgent pauses an agent for good. systemd must replace it.
 func hangAgent(t *testing.T, s *stack, before api.Status) string {
-	worker := node(t, before, before.Endpoint.Holder)
-	s.hang(t, worker, "^/usr/local/bin/devctld agent", "devctl-agent.service")
+	s.hang(t, hung{before.Endpoint.Holder, "^/usr/local/bin/devctld agent", "devctl-agent"})
 	return ""
 }
 
-// hang pauses the processes that match a pattern, and waits until their units have restarted. No other unit may restart.
-func (s *stack) hang(t *testing.T, n api.NodeStatus, pattern string, units ...string) {
-	others := s.started(t)
-	docker(t, "exec", n.ID, "pkill", "-STOP", "-f", pattern)
-	poll.Until(t, "the paused processes have ended", func() error {
-		if paused := docker(t, "exec", n.ID, "sh", "-c", "pgrep -a -r T || true"); paused != "" {
-			return errors.New(paused)
-		}
-		return nil
-	})
+// hung are processes of a node that hang. Both patterns are regular expressions.
+type hung struct{ node, commands, units string }
+
+// hang pauses processes, and waits until their units have restarted. No other unit may restart.
+func (s *stack) hang(t *testing.T, all ...hung) {
+	st, before := s.healthy(t, 8), s.started(t)
+	for _, h := range all {
+		docker(t, "exec", node(t, st, h.node).ID, "pkill", "-STOP", "-f", h.commands)
+	}
+	for _, h := range all {
+		poll.Until(t, "the paused processes of "+h.node+" have ended", func() error {
+			if paused := docker(t, "exec", node(t, st, h.node).ID, "sh", "-c", "pgrep -a -r T || true"); paused != "" {
+				return errors.New(paused)
+			}
+			return nil
+		})
+	}
 	s.healthy(t, 8, time.Now())
 	after := s.started(t)
-	for _, unit := range units {
-		key := n.Name + " " + unit
-		if after[key] == others[key] {
-			t.Errorf("%s has not restarted", key)
+	for key := range before {
+		want := slices.ContainsFunc(all, func(h hung) bool { return regexp.MustCompile(h.node + " .*(" + h.units + ")").MatchString(key) })
+		if restarted := after[key] != before[key]; restarted != want {
+			t.Errorf("%s has restarted: %v, want %v", key, restarted, want)
 		}
-		delete(others, key)
 	}
-	sameProcesses(t, others, after)
 }
 
 // missReload changes HAProxy's file without a reload, and changes it back. The status shows which file HAProxy has loaded.

@@ -15,13 +15,13 @@ import (
 	"devctl/internal/endpoint"
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/liveness"
 	"devctl/units"
 )
 
 // attend keeps the servers of the node's HAProxy in line with the node records, and checks whether the node holds the
 // virtual IP. A worker without HAProxy does not follow the records, because etcd would send them every second.
 func attend(ctx context.Context, n kind.Node) error {
-	go haproxy.Watch(ctx, haproxy.UnitName, n.Restart, n.Log)
 	tick := time.NewTicker(n.Pace())
 	defer tick.Stop()
 	w := worker{Node: n}
@@ -39,6 +39,14 @@ func attend(ctx context.Context, n kind.Node) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// probe returns the probe of a load balancer.
+func probe(_ api.Identity, a api.Assignment) liveness.Probe {
+	if a.Unit != haproxy.UnitName {
+		return nil
+	}
+	return haproxy.Probe
 }
 
 const (

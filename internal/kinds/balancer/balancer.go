@@ -23,6 +23,7 @@ var Kind = kind.Kind{
 	Units:   place,
 	Status:  status,
 	Attend:  attend,
+	Probe:   probe,
 
 	Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
 }

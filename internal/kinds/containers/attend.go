@@ -12,6 +12,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/liveness"
 	"devctl/internal/redis"
 	"devctl/units"
 )
@@ -27,9 +28,8 @@ type router struct {
 	groups []string // of the routes
 }
 
-// attend watches the proxy and follows the Sentinels until ctx ends.
+// attend follows the Sentinels until ctx ends.
 func (r *router) attend(ctx context.Context, n kind.Node) error {
-	go haproxy.Watch(ctx, units.ServicesProxyName, n.Restart, n.Log)
 	var primaries map[string]string
 	var follower redis.Follower
 	for failing := false; ctx.Err() == nil; {
@@ -42,6 +42,19 @@ func (r *router) attend(ctx context.Context, n kind.Node) error {
 		primaries = follower.Next(ctx, sentinels, groups, leadPause)
 	}
 	return context.Cause(ctx)
+}
+
+// probe returns the probe of the proxy, a Sentinel or a Redis server. The services from Compose files have their own health checks.
+func probe(node api.Identity, a api.Assignment) liveness.Probe {
+	switch {
+	case a.Unit == units.ServicesProxyName:
+		return haproxy.ServicesProbe
+	case a.Service == api.ServiceSentinel:
+		return redis.Probe(node.Address, api.SentinelPort)
+	case api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once():
+		return redis.Probe(node.Address, a.Instance.Ports[redis.ServerPort])
+	}
+	return nil
 }
 
 // renews reports whether two versions of a file only differ in a server's size, or in a proxy's routes or Sentinels.

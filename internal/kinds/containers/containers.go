@@ -12,7 +12,10 @@ import (
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
-var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles, Attend: nodeRouter.attend, Renews: renews, Renew: nodeRouter.renew, Commands: commands}
+var Kind = kind.Kind{
+	Role: api.RoleWorker, Units: place, Obstacles: obstacles, Commands: commands,
+	Attend: nodeRouter.attend, Probe: probe, Renews: renews, Renew: nodeRouter.renew,
+}
 
 var nodeRouter router
 

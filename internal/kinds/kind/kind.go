@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/liveness"
 )
 
 // Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. Units, Obstacles
@@ -38,6 +39,9 @@ type Kind struct {
 	Correct func(n *api.NodeRecord, current []api.Assignment)
 	// Attend looks after the service on a node until ctx ends, and returns the cause.
 	Attend func(ctx context.Context, n Node) error
+	// Probe returns how to find out whether a unit on a node hangs. It returns nil for the units of other kinds. Without etcd, the
+	// assignment may only have what Node.Assigned sets.
+	Probe func(node api.Identity, a api.Assignment) liveness.Probe
 	// Renews reports whether a running unit can get the new content of a file, or of its unit file, without a restart. Renew then
 	// gives it its new files. It returns ErrRefused if only a restart helps.
 	Renews func(a api.Assignment, before string, after api.File) bool
@@ -146,8 +150,6 @@ type Node struct {
 	Placement func(ctx context.Context, changed func(*api.Placement)) error
 	// Reload lets a unit read its files again.
 	Reload func(ctx context.Context, unit string) error
-	// Restart stops a unit, and starts it again.
-	Restart func(ctx context.Context, unit string) error
 	// Pace returns the time until the next check.
 	Pace func() time.Duration
 	// Report replaces the last report.

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/liveness"
 	"devctl/internal/redis"
 )
 
@@ -85,6 +86,14 @@ func attend(ctx context.Context, n kind.Node) error {
 		n.Report(report(reported, now))
 		reported = now
 	}
+}
+
+// probe returns the probe of a member.
+func probe(node api.Identity, a api.Assignment) liveness.Probe {
+	if a.Shard == 0 {
+		return nil
+	}
+	return redis.Probe(node.Address, api.RedisPort(a.Shard))
 }
 
 // report returns what to report about the instances after those before.

@@ -32,6 +32,7 @@ var Kind = kind.Kind{
 	Reserves:  reserves,
 	Correct:   correct,
 	Attend:    attend,
+	Probe:     probe,
 	Renews: func(a api.Assignment, before string, after api.File) bool {
 		return a.Shard > 0 && redis.Renews(before, after.Content)
 	},
