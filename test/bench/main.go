@@ -33,6 +33,7 @@ var parts = []part{
 	{"heal", (*bench).heal},
 	{"services", (*bench).services},
 	{"idle-services", (*bench).servicesIdle},
+	{"follow", (*bench).follow},
 	{"servers", (*bench).servers},
 	{"idle-servers", (*bench).serversIdle},
 	{"busy", (*bench).busy},

@@ -120,8 +120,12 @@ func TestServices(t *testing.T) {
 	})
 
 	if soaking() { // it takes two minutes
-		t.Run("the agent restarts HAProxies that hang", func(t *testing.T) {
-			s.hang(t, node(t, s.healthy(t, 8), "worker-2"), "^haproxy ", "haproxy.service", "services-proxy.service")
+		t.Run("agents restart the servers that hang", func(t *testing.T) {
+			s.must(t, "redis", "create", "hung", "--replicas", "1")
+			s.hang(t, hung{"worker-2", "^haproxy ", `haproxy|services-proxy`}, hung{"worker-1", "^redis-server ", `sentinel|app-hung`},
+				hung{"data-1", "^redis-server ", `redis-|sentinel`}, hung{"main-1", "^/usr/local/bin/devctld (controller|etcd-gate)", `controller|gate`},
+				hung{"main-2", "^/usr/local/bin/etcd ", `etcd`})
+			s.must(t, "redis", "delete", "hung", "--yes")
 		})
 	}
 
@@ -242,11 +246,16 @@ func TestServices(t *testing.T) {
 	})
 
 	t.Run("a service that takes too much memory starts again, and harms nothing else", func(t *testing.T) {
+		s.must(t, "redis", "create", "near", "--replicas", "1") // one copy on each worker
+		defer s.must(t, "redis", "delete", "near", "--yes")
 		home := home(t, s.healthy(t, 8), "app-store-1.service")
 		others := func() string {
-			return docker(t, "exec", home.ID, "systemctl", "show", "--property=Id,MainPID", "devctl-agent", "haproxy", "services-proxy")
+			return docker(t, "exec", home.ID, "systemctl", "show", "--property=Id,MainPID", "devctl-agent", "haproxy", "services-proxy", "app-near*")
 		}
 		before, logs := others(), s.start(t, "logs", "store", "--follow")
+		if !strings.Contains(before, "app-near") {
+			t.Errorf("no Redis runs on %s:\n%s", home.Name, before)
+		}
 		starts := func(least int) func() error {
 			return func() error {
 				if strings.Count(logs.said.String(), " started") < least {
@@ -264,7 +273,7 @@ func TestServices(t *testing.T) {
 			return err
 		})
 		poll.Until(t, "logs --follow shows the second start", starts(2))
-		if after := others(); after != before {
+		if after := others(); !slices.Equal(slices.Sorted(strings.Lines(after+"\n")), slices.Sorted(strings.Lines(before+"\n"))) {
 			t.Errorf("the node's own services were\n%s\nand are\n%s", before, after)
 		}
 	})
@@ -376,6 +385,11 @@ func TestServices(t *testing.T) {
 			t.Errorf("it has run twice for one time: %q", ticks)
 		}
 	})
+
+	s.step(t, "an interrupted run starts again with the same number", interruptRun)
+	if soaking() { // it takes three minutes
+		s.step(t, "nothing runs without a majority, and missed times run once", loseMajority)
+	}
 
 	example, err := filepath.Abs("../../examples/guestbook/compose.yaml")
 	if err != nil {
