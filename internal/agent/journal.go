@@ -23,7 +23,7 @@ func journal(ctx context.Context, unit string) (string, error) {
 	out, err := exec.CommandContext(ctx, "journalctl", "--unit="+unit, fmt.Sprintf("--lines=%d", journalLines),
 		"--output=json", "--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER", "--no-pager", "--quiet").Output()
 	if err != nil {
-		if e := (*exec.ExitError)(nil); errors.As(err, &e) && len(e.Stderr) > 0 {
+		if e, ok := errors.AsType[*exec.ExitError](err); ok && len(e.Stderr) > 0 {
 			err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(e.Stderr)))
 		}
 		return "", fmt.Errorf("journalctl --unit=%s: %w", unit, err)

@@ -155,7 +155,7 @@ func (s *systemd) forget(ctx context.Context, unit string) error {
 	return s.call(ctx, "reset "+unit, func(ctx context.Context, c *dbus.Conn) error {
 		err := c.ResetFailedUnitContext(ctx, unit)
 		// A unit that stopped normally is no longer loaded.
-		if e := (godbus.Error{}); errors.As(err, &e) && e.Name == "org.freedesktop.systemd1.NoSuchUnit" {
+		if e, ok := errors.AsType[godbus.Error](err); ok && e.Name == "org.freedesktop.systemd1.NoSuchUnit" {
 			return nil
 		}
 		return err

@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"devctl/internal/backoff"
 	"devctl/internal/version"
 )
 
@@ -160,7 +161,7 @@ func dialController(ctx context.Context, network, address string, config *tls.Co
 		return nil, err
 	}
 	conn, err := dialTLS(ctx, network, address, config, ControllerName)
-	if unnamed := (x509.HostnameError{}); errors.As(err, &unnamed) {
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
 		return dialTLS(ctx, network, address, config, host)
 	}
 	return conn, err
@@ -211,8 +212,8 @@ func (c *Client) UnknownField(ctx context.Context, d Deployment) string {
 
 // RefusedField returns the unknown field for which a controller has refused a request. For other errors it returns "".
 func RefusedField(err error) string {
-	refusal := &Error{}
-	if !errors.As(err, &refusal) || refusal.Status != http.StatusBadRequest {
+	refusal, ok := errors.AsType[*Error](err)
+	if !ok || refusal.Status != http.StatusBadRequest {
 		return ""
 	}
 	_, field, _ := strings.Cut(refusal.Message, "json: unknown field ")
@@ -368,7 +369,7 @@ func (c *Client) try(ctx context.Context, attempt func(endpoint string) error) e
 			}
 			return noAnswer(ended, failures)
 		}
-		if t := (temporary{}); !errors.As(err, &t) {
+		if _, again := errors.AsType[temporary](err); !again {
 			c.mu.Lock()
 			c.good = n
 			c.mu.Unlock()
@@ -378,10 +379,8 @@ func (c *Client) try(ctx context.Context, attempt func(endpoint string) error) e
 		if (i+1)%len(c.endpoints) != 0 {
 			continue
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, retryPause) != nil {
 			return noAnswer(ctx.Err(), failures)
-		case <-time.After(retryPause):
 		}
 	}
 }
@@ -390,7 +389,7 @@ func (c *Client) try(ctx context.Context, attempt func(endpoint string) error) e
 func noAnswer(ended error, failures []error) error {
 	var said []error
 	for _, f := range failures {
-		if e := (*Error)(nil); errors.As(f, &e) {
+		if e, ok := errors.AsType[*Error](f); ok {
 			return fmt.Errorf("%w (%w)", e, ended)
 		}
 		if f != nil {
@@ -429,11 +428,11 @@ func (c *Client) stream(ctx context.Context, endpoint, method, path, kind string
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		if untrusted := (*tls.CertificateVerificationError)(nil); errors.As(err, &untrusted) {
+		if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 			return nil, fmt.Errorf("%s is not a controller of this stack, or the stack has a new CA: %w", endpoint, err)
 		}
 		// crypto/tls does not export the type for an alert from the other side.
-		if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {
+		if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
 			return nil, fmt.Errorf("%s does not accept this certificate: %w", endpoint, err)
 		}
 		return nil, temporary{fmt.Errorf("ask %s: %w", endpoint, err)}

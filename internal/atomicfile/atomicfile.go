@@ -15,13 +15,25 @@ type Owner struct{ UID, GID int }
 // Write replaces the file at path with data. The permission bits of mode apply from the start, whatever the umask is.
 // So other users can never read a secret in between. The folder must exist.
 func Write(path string, data []byte, mode fs.FileMode) error {
-	return write(path, filepath.Dir(path), data, mode, nil, os.Rename)
+	return Fill(path, mode, with(data))
+}
+
+// Fill is like Write for content that fill writes. If fill fails, the old file stays.
+func Fill(path string, mode fs.FileMode, fill func(*os.File) error) error {
+	return write(path, filepath.Dir(path), fill, mode, nil, os.Rename)
+}
+
+func with(data []byte) func(*os.File) error {
+	return func(f *os.File) error {
+		_, err := f.Write(data)
+		return err
+	}
 }
 
 // Create is like Write, but fails with fs.ErrExist if the file exists. If two processes create it at once, one of them
 // succeeds. A killed process leaves its incomplete file in the folder aside, which must be on the same disk.
 func Create(path, aside string, data []byte, mode fs.FileMode) error {
-	return write(path, aside, data, mode, nil, func(from, to string) error {
+	return write(path, aside, with(data), mode, nil, func(from, to string) error {
 		if err := os.Link(from, to); err != nil {
 			return err
 		}
@@ -31,11 +43,11 @@ func Create(path, aside string, data []byte, mode fs.FileMode) error {
 
 // WriteOwned is like Write, for a file with another owner.
 func WriteOwned(path string, data []byte, mode fs.FileMode, owner Owner) error {
-	return write(path, filepath.Dir(path), data, mode, &owner, os.Rename)
+	return write(path, filepath.Dir(path), with(data), mode, &owner, os.Rename)
 }
 
 // write writes the complete file in the folder aside. Then put moves it to its place.
-func write(path, aside string, data []byte, mode fs.FileMode, owner *Owner, put func(from, to string) error) (err error) {
+func write(path, aside string, fill func(*os.File) error, mode fs.FileMode, owner *Owner, put func(from, to string) error) (err error) {
 	f, err := os.CreateTemp(aside, "."+filepath.Base(path)+".*") // 0600 until it is complete
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -47,7 +59,7 @@ func write(path, aside string, data []byte, mode fs.FileMode, owner *Owner, put 
 			_ = os.Remove(f.Name())
 		}
 	}()
-	if _, err = f.Write(data); err != nil {
+	if err = fill(f); err != nil {
 		return err
 	}
 	if owner != nil {

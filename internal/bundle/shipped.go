@@ -8,26 +8,18 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+
+	"devctl/internal/layers"
 )
-
-// ManifestFile is the file in an image archive that lists its images.
-const ManifestFile = "manifest.json"
-
-// Manifest describes one image in an archive from `docker save`. Config and Layers are names of files in the archive.
-type Manifest struct {
-	Config   string
-	RepoTags []string
-	Layers   []string
-}
 
 // Shipped returns the images in a folder of an installed devctl. The folder has the same files as an archive with all
 // images, so that they share their layers. Without the folder, there are no images.
-func Shipped(folder fs.FS) ([]Manifest, error) {
-	text, err := fs.ReadFile(folder, ManifestFile)
+func Shipped(folder fs.FS) ([]layers.Manifest, error) {
+	text, err := fs.ReadFile(folder, layers.ManifestFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	var all []Manifest
+	var all []layers.Manifest
 	if err == nil {
 		err = json.Unmarshal(text, &all)
 	}
@@ -40,7 +32,7 @@ func Shipped(folder fs.FS) ([]Manifest, error) {
 // CopyShipped writes the archive of a shipped image. It reports whether the folder has the image.
 func CopyShipped(folder fs.FS, image string, w io.Writer) (found bool, err error) {
 	all, err := Shipped(folder)
-	i := slices.IndexFunc(all, func(m Manifest) bool { return slices.Contains(m.RepoTags, image) })
+	i := slices.IndexFunc(all, func(m layers.Manifest) bool { return slices.Contains(m.RepoTags, image) })
 	if err != nil || i < 0 {
 		return false, err
 	}
@@ -49,7 +41,7 @@ func CopyShipped(folder fs.FS, image string, w io.Writer) (found bool, err error
 	if err != nil {
 		return true, err
 	}
-	if err := archive.WriteHeader(&tar.Header{Name: ManifestFile, Mode: 0o644, Size: int64(len(text))}); err != nil {
+	if err := archive.WriteHeader(&tar.Header{Name: layers.ManifestFile, Mode: 0o644, Size: int64(len(text))}); err != nil {
 		return true, err
 	}
 	if _, err := archive.Write(text); err != nil {

@@ -151,9 +151,6 @@ type backupView struct {
 	saved bool // on this machine
 }
 
-// savedKeep is how many backups of a stack devctl's data folder keeps.
-const savedKeep = 28
-
 func savedBackups(d *deps, stack string) (backup.Dir, error) {
 	home, err := dataDir(d.getenv)
 	if err != nil {
@@ -282,21 +279,10 @@ func runBackupSave(ctx context.Context, d *deps, timeout time.Duration) error {
 	defer c.Close()
 	show := d.display()
 	defer show.Close()
-	title := "Saving a backup of stack " + spec.Stack
-	show.Start(title)
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	info, err := backup.Take(limited, ops.Shards{API: c}, dir, backup.Name(d.now()), func(done int64) error {
-		show.Wait(keyCount(done) + " so far")
-		return nil
-	})
-	if err == nil {
-		err = dir.Prune(backup.Rule{Keep: savedKeep}, info.Name)
-	}
+	info, err := d.stack(c).SaveBackup(ctx, dir, d.now(), timeout, func(keys int64) { show.Wait(keyCount(keys) + " so far") })
 	if err != nil {
-		return ops.WithNext(fmt.Errorf("save a backup: %w", err), d.command("status")+" shows the state of Redis")
+		return err
 	}
-	show.Done(title)
 	d.say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, keyCount(info.Keys()), dir)
 	if len(info.Missing) > 0 {
 		return ops.WithNext(errors.New(info.Lacks()), d.command("redis list")+" shows the state of the servers")
@@ -313,22 +299,13 @@ func runBackupRestore(ctx context.Context, d *deps, name string, servers []strin
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(b backupView) bool {
-		lacks := func(server string) bool { one, _ := b.Server(server); return one.Keys == 0 }
-		return (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks)
-	})
-	filled := slices.IndexFunc(all, func(b backupView) bool { return b.Cluster().Keys() > 0 })
-	switch {
-	case len(all) == 0:
-		return ops.WithNext(fmt.Errorf("there is no backup of stack %q", spec.Stack), d.command("backup save")+" takes one")
-	case i < 0 && len(servers) > 0:
-		return ops.WithNext(fmt.Errorf("there is no %s with keys of %s", strings.TrimSpace("backup "+name), strings.Join(servers, " and ")),
-			d.command("backup list -o json")+" shows the servers in each backup")
-	case i < 0:
-		return ops.WithNext(fmt.Errorf("there is no backup %q of stack %q", name, spec.Stack), d.command("backup list")+" shows the names")
-	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
-		return ops.WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
-			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
+	var infos []backup.Info
+	for _, b := range all {
+		infos = append(infos, b.Info)
+	}
+	i, err := ops.ChooseBackup(spec.Stack, infos, name, servers)
+	if err != nil {
+		return err
 	}
 	c, _, err := d.reach(ctx, spec.Stack)
 	if err != nil {

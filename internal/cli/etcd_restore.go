@@ -175,7 +175,7 @@ func restore(ctx context.Context, d *deps, spec *stacks.Spec, out *stacks.Output
 		}
 		summary, err := env.Up(ctx, each)
 		summary.Op = restoreOp + " " + quoted(chosen.Name)
-		if failed := (*engine.FailedError)(nil); errors.As(err, &failed) {
+		if failed, ok := errors.AsType[*engine.FailedError](err); ok {
 			failed.Op = restoreOp
 		}
 		return summary, err

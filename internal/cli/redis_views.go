@@ -89,7 +89,7 @@ func shardCount(st api.Status) string { return fmt.Sprintf("%d Redis shards", le
 
 // withCopies says how Redis gets more copies, if an operation failed because of the only one.
 func withCopies(d *deps, err error) error {
-	if only := (*rediscluster.OnlyCopyError)(nil); errors.As(err, &only) {
+	if _, ok := errors.AsType[*rediscluster.OnlyCopyError](err); ok {
 		return fmt.Errorf("%w: set devctl:redis.replicas above 0, run %q, then try again", err, d.command("deploy"))
 	}
 	return err

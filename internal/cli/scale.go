@@ -110,16 +110,7 @@ func scaleData(cmd *cobra.Command, d *deps, asked string, timeout time.Duration)
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
 	}
 	d.say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
-	opts := upOptions{timeout: timeout, confirmed: d.global.yes}
-	for _, node := range spec.Group(api.RoleData)[min(count, spec.Nodes.Data.Count):] {
-		if out.Nodes[node.Name] != "" {
-			opts.allowReplace = append(opts.allowReplace, node.Name)
-		}
-		if out.Disks[node.Name].ID != "" { // up still refuses if it has volumes
-			opts.allowReplace = append(opts.allowReplace, api.DiskPrefix+node.Name)
-		}
-	}
-	return runUp(cmd.Context(), d, opts)
+	return runUp(cmd.Context(), d, upOptions{timeout: timeout, confirmed: d.global.yes, allowReplace: ops.Surplus(spec, out, count)})
 }
 
 // scalable returns the asked number of workers, or an error if this command cannot change it.

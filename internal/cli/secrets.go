@@ -144,12 +144,7 @@ func secretViews(ctx context.Context, d *deps, spec *stacks.Spec, state stateSto
 }
 
 func (d *deps) inEnvironment(secret stacks.Secret) bool {
-	for _, name := range secret.Env {
-		if d.getenv(name) != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(secret.Env, func(name string) bool { return d.getenv(name) != "" })
 }
 
 // missingSecrets returns an error that names each secret that is missing but required for changes.

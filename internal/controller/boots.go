@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 )
 
@@ -38,16 +39,9 @@ type boots struct {
 // those that hang in their first boot. It reports one at a time, with growing pauses: if no machine can join, replacing
 // them does not help.
 func (l *leader) reportHung(ctx context.Context) error {
-	tick := time.NewTicker(bootsLook)
-	defer tick.Stop()
 	since := map[string]time.Time{}
 	var failure string // the last error, so that a lasting one is logged once
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range backoff.Ticks(ctx, bootsLook) {
 		err := l.reportHungOnce(ctx, since, l.now())
 		switch {
 		case err == nil:
@@ -57,6 +51,7 @@ func (l *leader) reportHung(ctx context.Context) error {
 			l.log.Warn("cannot replace machines that do not join, retrying", "error", err)
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // reportHungOnce checks once. since contains when earlier checks first found each machine missing.

@@ -25,12 +25,9 @@ func (s state) drained() []string {
 // putDrain starts or ends the drain of a worker.
 func (c *controller) putDrain(w http.ResponseWriter, r *http.Request) error {
 	var req api.DrainRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
-	s, err := c.read(r.Context())
+	s, err := c.request(r, &req)
 	if err != nil {
-		return c.unavailable(r.Context(), err)
+		return err
 	}
 	n, live := s.node(req.Node)
 	if !live || n.Role != api.RoleWorker || s.deployment == nil {

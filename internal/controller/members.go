@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 const (
@@ -32,19 +33,13 @@ func (m member) grace() int {
 // reapMembers removes the etcd members of main nodes that the stack no longer has, until ctx ends. They would still
 // count for every quorum. A member that is replaced is removed by its replacement.
 func (l *leader) reapMembers(ctx context.Context) error {
-	tick := time.NewTicker(membersLook)
-	defer tick.Stop()
 	absences := map[member]int{}
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range backoff.Ticks(ctx, membersLook) {
 		if err := l.reapMembersOnce(ctx, absences); err != nil && ctx.Err() == nil {
 			l.log.Warn("cannot remove the etcd members of deleted main nodes, retrying", "error", err)
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // reapMembersOnce checks once. absences counts in how many earlier checks each member was gone.

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 	"devctl/internal/plan"
 )
@@ -243,10 +244,8 @@ func (l *leader) watchPrefix(ctx context.Context, prefix string) error {
 				}
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(unsettled):
+		if err := backoff.Sleep(ctx, unsettled); err != nil {
+			return err
 		}
 	}
 }

@@ -364,12 +364,9 @@ func (r *runs) place(s state) {
 // postRun lets a service run once, now. It responds with the run.
 func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 	var req api.RunRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
-	s, err := c.read(r.Context())
+	s, err := c.request(r, &req)
 	if err != nil {
-		return c.unavailable(r.Context(), err)
+		return err
 	}
 	if service := s.deployment.Service(req.Service); service == nil || service.Trigger == nil {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
@@ -385,7 +382,7 @@ func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 		run = all.Due[len(all.Due)-1]
 		return nil
 	})
-	if refusal := (*api.Error)(nil); errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	} else if err != nil {
 		return c.unavailable(r.Context(), err)
@@ -398,12 +395,9 @@ func (c *controller) postRun(w http.ResponseWriter, r *http.Request) error {
 // putMark sets the state of a service that its watchers get.
 func (c *controller) putMark(w http.ResponseWriter, r *http.Request) error {
 	var req api.MarkRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
-	s, err := c.read(r.Context())
+	s, err := c.request(r, &req)
 	if err != nil {
-		return c.unavailable(r.Context(), err)
+		return err
 	}
 	switch service := s.deployment.Service(req.Service); {
 	case service == nil || service.Trigger != nil:

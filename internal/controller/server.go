@@ -162,6 +162,18 @@ func (c *controller) dispatch(w http.ResponseWriter, r *http.Request) error {
 	return rt.Handle(w, r)
 }
 
+// request decodes the body of a request into v, and returns the state to which it applies.
+func (c *controller) request(r *http.Request, v any) (state, error) {
+	if err := httpbody.ReadJSON(r, v); err != nil {
+		return state{}, err
+	}
+	s, err := c.read(r.Context())
+	if err != nil {
+		return state{}, c.unavailable(r.Context(), err)
+	}
+	return s, nil
+}
+
 // holderOf returns who the client is, according to its certificate. TLS has verified the certificate.
 func holderOf(r *http.Request) (commonName, organization string) {
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {

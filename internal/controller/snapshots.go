@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 	"devctl/internal/httpbody"
 	"devctl/internal/kinds/kind"
@@ -42,23 +43,15 @@ func (l *leader) keepSnapshots(ctx context.Context) error {
 	if l.snapshots == nil {
 		return nil // no place outlives this machine
 	}
-	select { // snapshots are named by time, and the latest one counts: first find out whether this clock is right
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(clocksKnown):
+	// Snapshots are named by time, and the latest one counts. So first find out whether this clock is right.
+	if err := backoff.Sleep(ctx, clocksKnown); err != nil {
+		return err
 	}
-	tick := time.NewTicker(snapshotLook)
-	defer tick.Stop()
 	var taken int64    // revision of this leader's last snapshot
 	last := time.Now() // time of the last snapshot, or at first of the election
 	var failure string // the last error, so that a lasting one is logged once
 	noted := false     // whether the status has the last result, and not an older one
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range backoff.Ticks(ctx, snapshotLook) {
 		revision, err := l.snapshotIfDue(ctx, taken, last)
 		switch {
 		case ctx.Err() != nil:
@@ -81,6 +74,7 @@ func (l *leader) keepSnapshots(ctx context.Context) error {
 			}) == nil
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // restorable is a place for snapshots from which devctl can restore etcd.

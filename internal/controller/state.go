@@ -63,86 +63,61 @@ type state struct {
 func (c *controller) read(ctx context.Context) (state, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
+	s := state{planned: &c.planned, volumes: map[string]string{}}
+	documents := map[string]any{ // the keys with JSON, and where it goes
+		discovery.DeploymentKey: &s.deployment, discovery.ToldKey: &s.told, discovery.ServicesKey: &s.worked, discovery.RunsKey: &s.runs,
+		discovery.PlacementKey: &s.placement, discovery.PasswordsKey: &s.passwords, discovery.RevokedKey: &s.revoked,
+		discovery.DrainedKey: &s.drains, discovery.SparesKey: &s.spares, discovery.JoinedKey: &s.joined,
+	}
+	endpointKey := discovery.SecretKey(api.SecretEndpoint)
 	own := []clientv3.Op{
-		clientv3.OpGet(discovery.DeploymentKey),
 		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.ToldKey),
 		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
-		clientv3.OpGet(discovery.ServicesKey),
-		clientv3.OpGet(discovery.RunsKey),
-		clientv3.OpGet(discovery.PlacementKey),
 		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
-		clientv3.OpGet(discovery.PasswordsKey),
-		clientv3.OpGet(discovery.RevokedKey),
-		clientv3.OpGet(discovery.SecretKey(api.SecretEndpoint)),
-		clientv3.OpGet(discovery.DrainedKey),
-		clientv3.OpGet(discovery.SparesKey),
-		clientv3.OpGet(discovery.JoinedKey),
+		clientv3.OpGet(endpointKey),
+	}
+	for key := range documents {
+		own = append(own, clientv3.OpGet(key))
 	}
 	resp, err := c.etcd.Txn(ctx).Then(append(own, c.keeperReads()...)...).Commit()
 	if err != nil {
 		return state{}, fmt.Errorf("read the cluster's state: %w", err)
 	}
-	kvs := func(i int) []*mvccpb.KeyValue { return resp.Responses[i].GetResponseRange().Kvs }
-
-	s := state{revision: resp.Header.Revision, planned: &c.planned}
-	if err := decodeOne(kvs(0), &s.deployment); err != nil {
-		return state{}, err
+	found := map[string][]*mvccpb.KeyValue{} // by key or prefix
+	for i, op := range own {
+		found[string(op.KeyBytes())] = resp.Responses[i].GetResponseRange().Kvs
 	}
-	if s.deployment != nil {
-		s.deployed, s.stored = revisionOf(kvs(0)[0].Value), kvs(0)[0].ModRevision
+	for key, into := range documents {
+		if err := decodeOne(found[key], into); err != nil {
+			return state{}, err
+		}
+	}
+	s.revision, s.changes = resp.Header.Revision, found[discovery.ChangesPrefix]
+	for _, kv := range found[discovery.DeploymentKey] {
+		s.deployed, s.stored = revisionOf(kv.Value), kv.ModRevision
+	}
+	for _, kv := range found[discovery.PasswordsKey] {
+		s.replacing = kv.ModRevision
+	}
+	for _, kv := range found[endpointKey] {
+		s.endpoint.Cert = string(kv.Value) // followed by its key
+	}
+	for _, kv := range found[discovery.VolumesPrefix] {
+		s.volumes[strings.TrimPrefix(string(kv.Key), discovery.VolumesPrefix)] = string(kv.Value)
 	}
 	records := map[string][]byte{}
-	for _, kv := range kvs(1) {
-		records[string(kv.Key[len(discovery.NodesPrefix):])] = kv.Value
+	for _, kv := range found[discovery.NodesPrefix] {
+		records[strings.TrimPrefix(string(kv.Key), discovery.NodesPrefix)] = kv.Value
 	}
 	s.nodes = discovery.ParseNodes(records)
-	assigned, err := c.readAssignments(ctx, kvs(2), s.revision)
+	assigned, err := c.readAssignments(ctx, found[discovery.AssignmentsPrefix], s.revision)
 	if err != nil {
 		return state{}, err
 	}
 	s.units = unitsOf(s.nodes, assigned)
 	for _, a := range assigned {
 		s.assignments = append(s.assignments, a.Assignment)
-	}
-	if err := decodeOne(kvs(3), &s.told); err != nil {
-		return state{}, err
-	}
-	s.changes = kvs(8)
-	s.volumes = map[string]string{}
-	for _, kv := range kvs(4) {
-		s.volumes[strings.TrimPrefix(string(kv.Key), discovery.VolumesPrefix)] = string(kv.Value)
-	}
-	if err := decodeOne(kvs(5), &s.worked); err != nil {
-		return state{}, err
-	}
-	if err := decodeOne(kvs(6), &s.runs); err != nil {
-		return state{}, err
-	}
-	if err := decodeOne(kvs(7), &s.placement); err != nil {
-		return state{}, err
-	}
-	if err := decodeOne(kvs(9), &s.passwords); err != nil {
-		return state{}, err
-	}
-	if len(kvs(9)) > 0 {
-		s.replacing = kvs(9)[0].ModRevision
-	}
-	if err := decodeOne(kvs(10), &s.revoked); err != nil {
-		return state{}, err
-	}
-	if len(kvs(11)) > 0 {
-		s.endpoint.Cert = string(kvs(11)[0].Value) // followed by its key
-	}
-	if err := decodeOne(kvs(12), &s.drains); err != nil {
-		return state{}, err
-	}
-	if err := decodeOne(kvs(13), &s.spares); err != nil {
-		return state{}, err
-	}
-	if err := decodeOne(kvs(14), &s.joined); err != nil {
-		return state{}, err
 	}
 	if err := c.decodeKept(&s, resp.Responses[len(own):]); err != nil {
 		return state{}, err

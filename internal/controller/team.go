@@ -26,13 +26,10 @@ var archiveSecret = regexp.MustCompile(`-image-[0-9a-f]{12}$`)
 // send.
 func (c *controller) putServices(w http.ResponseWriter, r *http.Request) error {
 	var req api.ServicesRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
-	s, err := c.read(r.Context())
+	s, err := c.request(r, &req)
 	switch {
 	case err != nil:
-		return c.unavailable(r.Context(), err)
+		return err
 	case s.deployment == nil:
 		return errNotDeployed
 	case req.Base == "":

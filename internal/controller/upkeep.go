@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 )
 
@@ -34,16 +35,9 @@ const (
 // machine of etcd's leader does the work. An election among controllers would need a write, which a full database
 // rejects.
 func (c *controller) keepEtcd(ctx context.Context) error {
-	tick := time.NewTicker(upkeepLook)
-	defer tick.Stop()
 	var unused map[clientv3.LeaseID]bool
 	var failure string // the last error, so that a lasting one is logged once
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range backoff.Ticks(ctx, upkeepLook) {
 		leads, err := c.makeRoom(ctx)
 		if leads && err == nil {
 			unused, err = c.revokeUnused(ctx, unused)
@@ -58,6 +52,7 @@ func (c *controller) keepEtcd(ctx context.Context) error {
 			c.log.Warn("cannot free space in etcd's database, retrying", "error", err)
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // makeRoom compacts and defragments until every database has free space. Then it clears the alarm that etcd raised when

@@ -57,19 +57,13 @@ func (c *controller) enrollOnce(ctx context.Context) error {
 //
 // A node that was only silent gets its user back, because an agent that etcd rejects joins again.
 func (l *leader) keepUsers(ctx context.Context) error {
-	tick := time.NewTicker(usersLook)
-	defer tick.Stop()
 	absences := map[string]int{}
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range backoff.Ticks(ctx, usersLook) {
 		if err := l.keepUsersOnce(ctx, absences); err != nil && ctx.Err() == nil {
 			l.log.Warn("cannot update the etcd users of nodes, retrying", "error", err)
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // keepUsersOnce checks once. absences counts in how many earlier checks each user's node was gone.

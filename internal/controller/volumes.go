@@ -18,12 +18,9 @@ import (
 // putVolume stores that a node has a volume, or that no node has it any longer.
 func (c *controller) putVolume(w http.ResponseWriter, r *http.Request) error {
 	var req api.VolumeRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
-	s, err := c.read(r.Context())
+	s, err := c.request(r, &req)
 	if err != nil {
-		return c.unavailable(r.Context(), err)
+		return err
 	}
 	if node, _ := api.SplitLocation(s.volumes[req.Name]); node != "" && node == req.Node { // the answer to an earlier attempt was lost
 		httpbody.WriteJSON(w, http.StatusOK, struct{}{})

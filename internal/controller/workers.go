@@ -32,18 +32,15 @@ const parallelEnds = 8
 // know what they do.
 func (c *controller) putWorkers(w http.ResponseWriter, r *http.Request) error {
 	var req api.WorkersRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
-	s, err := c.read(r.Context())
+	s, err := c.request(r, &req)
 	if err != nil {
-		return c.unavailable(r.Context(), err)
+		return err
 	}
 	if err := c.scalable(s, req.Count); err != nil {
 		return err
 	}
 	answer, err := c.scale(r.Context(), s, req.Count)
-	if refusal := (*api.Error)(nil); errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	} else if err != nil {
 		return &api.Error{Status: http.StatusBadGateway, Message: "the cloud refused the request: " + err.Error(), Hint: "Changes made so far are kept. Fix the cause, then try again."}

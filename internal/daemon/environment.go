@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"strings"
 	"time"
@@ -55,9 +56,7 @@ func environment() (getter, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("read the node's environment: %w", err)
 		}
-		for key, value := range units.ParseEnv(string(text)) {
-			values[key] = value
-		}
+		maps.Copy(values, units.ParseEnv(string(text)))
 	}
 	return func(key string) string {
 		if value, ok := os.LookupEnv(key); ok {

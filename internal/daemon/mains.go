@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
+	"devctl/internal/backoff"
 	"devctl/units"
 )
 
@@ -71,14 +72,7 @@ func waitFor(ctx context.Context, moved func() (bool, error)) error {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}
-	tick := time.NewTicker(mainsInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	for range backoff.Ticks(ctx, mainsInterval) {
 		yes, err := moved()
 		if err != nil {
 			return err
@@ -87,6 +81,7 @@ func waitFor(ctx context.Context, moved func() (bool, error)) error {
 			return errMainsMoved
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // replaceSetting changes one line of an environment file.

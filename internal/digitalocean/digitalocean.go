@@ -50,7 +50,7 @@ func Open(ctx context.Context, object string) (*http.Response, error) {
 	if err == nil {
 		resp, err = http.DefaultClient.Do(req)
 	}
-	if about := (*url.Error)(nil); errors.As(err, &about) {
+	if about, ok := errors.AsType[*url.Error](err); ok {
 		err = about.Err
 	}
 	if err == nil && resp.StatusCode != http.StatusOK {

@@ -120,10 +120,7 @@ func (g *Gate) pass(ctx context.Context, from *net.TCPConn) {
 	for {
 		n, err := from.Read(piece)
 		if wait := g.charge(c, &own, n, time.Now()); wait > 0 {
-			select {
-			case <-ctx.Done():
-			case <-time.After(wait):
-			}
+			_ = backoff.Sleep(ctx, wait) // the connection closes when ctx ends
 		}
 		if _, failed := to.Write(piece[:n]); err != nil || failed != nil {
 			return

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 // Listener is a port of a service, with the instances that serve it.
@@ -174,10 +175,8 @@ func loaded(ctx context.Context, sock, config string) error {
 		if err == nil && (!busy || time.Since(since) > drainTime) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
 			return errors.Join(fmt.Errorf("HAProxy has not loaded its new configuration: %w", context.Cause(ctx)), err)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

@@ -25,7 +25,7 @@ func ReadJSON(r *http.Request, v any) error {
 		}
 		err = errors.New("unexpected data after the JSON value")
 	}
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &api.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("the request has more than %d bytes", tooLarge.Limit)}
 	}
 	return &api.Error{Status: http.StatusBadRequest, Message: "cannot read the request: " + err.Error()}

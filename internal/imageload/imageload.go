@@ -161,7 +161,7 @@ func (l Loader) join(ctx context.Context, index layers.Index, stored map[string]
 
 func (l Loader) has(ctx context.Context, image string) (bool, error) {
 	_, err := l.podman(ctx, "image", "exists", image)
-	if failed := (*exec.ExitError)(nil); errors.As(err, &failed) && failed.ExitCode() == 1 {
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok && failed.ExitCode() == 1 {
 		return false, nil
 	}
 	return err == nil, err

@@ -56,11 +56,11 @@ func ReadIndex(r io.Reader) (*Index, error) {
 	return &index, nil
 }
 
-// manifestFile lists the images of an archive, as entries.
-const manifestFile = "manifest.json"
+// ManifestFile is the file in an image archive that lists its images.
+const ManifestFile = "manifest.json"
 
-// entry names an image and its files.
-type entry struct {
+// Manifest describes one image in an archive from `docker save`. Config and Layers are names of files in the archive.
+type Manifest struct {
 	Config   string
 	RepoTags []string
 	Layers   []string
@@ -119,8 +119,8 @@ func (a *Archive) read() error {
 		text, err := io.ReadAll(rewound(files[name]))
 		return text, cmp.Or(err, json.Unmarshal(text, into))
 	}
-	var manifest []entry
-	if _, err := decode(manifestFile, &manifest); err != nil {
+	var manifest []Manifest
+	if _, err := decode(ManifestFile, &manifest); err != nil {
 		return err
 	}
 	if len(manifest) == 0 {
@@ -187,10 +187,10 @@ func Join(w io.Writer, images []Image, stored map[string]bool, open func(digest 
 		_, err := io.Copy(out, content)
 		return err
 	}
-	var manifest []entry
+	var manifest []Manifest
 	added := map[string]bool{}
 	for i, image := range images {
-		e := entry{Config: fmt.Sprintf("config-%d.json", i), RepoTags: image.Names, Layers: image.Layers}
+		e := Manifest{Config: fmt.Sprintf("config-%d.json", i), RepoTags: image.Names, Layers: image.Layers}
 		manifest = append(manifest, e)
 		err := add(e.Config, bytes.NewReader(image.Config))
 		if err != nil {
@@ -213,7 +213,7 @@ func Join(w io.Writer, images []Image, stored map[string]bool, open func(digest 
 		}
 	}
 	text, _ := json.Marshal(manifest) // it is plain data
-	return cmp.Or(add(manifestFile, bytes.NewReader(text)), out.Close())
+	return cmp.Or(add(ManifestFile, bytes.NewReader(text)), out.Close())
 }
 
 type sized interface {

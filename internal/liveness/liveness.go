@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/backoff"
 )
 
 // A server hangs if it was silent maxMisses times in a row. That takes 90 s, because a restart ends all connections. Counting
@@ -77,19 +79,15 @@ type Watcher struct {
 
 // Run watches until ctx ends, and returns the cause.
 func (w Watcher) Run(ctx context.Context) error {
-	tick := time.NewTicker(pause)
-	defer tick.Stop()
 	var misses map[string]int
-	for round := 1; ; round++ {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-		}
+	round := 0
+	for range backoff.Ticks(ctx, pause) {
+		round++
 		if all := round%calm == 0; all || len(misses) > 0 {
 			misses = w.probe(ctx, misses, all)
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // probe probes all servers, or those that were silent. before and after count for each unit how often it was silent in a row.

@@ -20,6 +20,7 @@ import (
 
 	"devctl/ignition"
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 // Group is the desired state of the machines of one role. The supervisor gets it as JSON.
@@ -427,9 +428,7 @@ func (c *Cloud) RemoveGroup(ctx context.Context, stack string, role api.Role, lo
 		return c.removeMachines(ctx, stack, role, log)
 	}
 	// The main nodes go last, so that an interrupted `destroy` leaves a stack that `up` can complete.
-	select {
-	case <-time.After(gather):
-	case <-ctx.Done():
+	if backoff.Sleep(ctx, gather) != nil {
 		return ctx.Err()
 	}
 	c.leaving.Lock()

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 // NetworkName returns the name of a stack's network.
@@ -81,10 +82,8 @@ func (c *Cloud) EnsureNetwork(ctx context.Context, stack, cidr string) error {
 		if !errdefs.IsPermissionDenied(err) && !errdefs.IsConflict(err) {
 			return err
 		}
-		select {
-		case <-limited.Done():
+		if backoff.Sleep(limited, 50*time.Millisecond) != nil {
 			return err
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

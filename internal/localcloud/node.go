@@ -19,6 +19,7 @@ import (
 
 	"devctl/ignition"
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 const (
@@ -320,10 +321,8 @@ func (c *Cloud) waitUnits(ctx context.Context, id string, units []string) error 
 		if unit == "" {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, delay) != nil {
 			return &unitError{unit: unit, state: state}
-		case <-time.After(delay):
 		}
 	}
 }

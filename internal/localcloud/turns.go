@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 // turns limits how many nodes do the first part of their boot at once. That part only needs the processor, so more
@@ -43,9 +44,7 @@ const gather = 100 * time.Millisecond
 // take waits for the turn of a node.
 func (t *turns) take(ctx context.Context, role api.Role) (*turn, error) {
 	if role != bootOrder[0] {
-		select {
-		case <-time.After(gather):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, gather) != nil {
 			return nil, ctx.Err()
 		}
 	}

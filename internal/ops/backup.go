@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,52 @@ func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTas
 	return task, WithNext(err, "%s tries again", "backup create")
 }
 
+// savedKeep is how many backups of a stack devctl's data folder keeps.
+const savedKeep = 28
+
+// SaveBackup takes a backup, and stores it on this machine. It calls progress with the number of keys so far.
+func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, timeout time.Duration, progress func(keys int64)) (backup.Info, error) {
+	title := "Saving a backup of stack " + s.Name
+	s.Show.Start(title)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	info, err := backup.Take(ctx, shards{API: s.API}, dir, backup.Name(now), func(keys int64) error {
+		progress(keys)
+		return nil
+	})
+	if err == nil {
+		err = dir.Prune(backup.Rule{Keep: savedKeep}, info.Name)
+	}
+	if err != nil {
+		return info, WithNext(fmt.Errorf("save a backup: %w", err), "%s shows the state of Redis", "status")
+	}
+	s.Show.Done(title)
+	return info, nil
+}
+
+// ChooseBackup returns the index of the backup to restore. all start with the latest. Without a name, it chooses the latest backup
+// with keys of the servers.
+func ChooseBackup(stack string, all []backup.Info, name string, servers []string) (int, error) {
+	i := slices.IndexFunc(all, func(b backup.Info) bool {
+		lacks := func(server string) bool { one, _ := b.Server(server); return one.Keys == 0 }
+		return (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks)
+	})
+	filled := slices.IndexFunc(all, func(b backup.Info) bool { return b.Cluster().Keys() > 0 })
+	switch {
+	case len(all) == 0:
+		return 0, WithNext(fmt.Errorf("there is no backup of stack %q", stack), "%s takes one", "backup save")
+	case i < 0 && len(servers) > 0:
+		return 0, WithNext(fmt.Errorf("there is no %s with keys of %s", strings.TrimSpace("backup "+name), strings.Join(servers, " and ")),
+			"%s shows the servers in each backup", "backup list -o json")
+	case i < 0:
+		return 0, WithNext(fmt.Errorf("there is no backup %q of stack %q", name, stack), "%s shows the names", "backup list")
+	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
+		return 0, WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
+			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
+	}
+	return i, nil
+}
+
 // Restore restores a backup, and returns the number of keys. dir is its folder on this machine, or empty if the controllers have it.
 // If servers are named, it only restores these.
 func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, servers []string, timeout time.Duration) (keys int64, err error) {
@@ -43,7 +90,7 @@ func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, se
 		default:
 			err = s.send(limited, dir, info.Cluster())
 		}
-		if next := (*NextError)(nil); errors.As(err, &next) && len(servers) > 0 { // the controllers only restore the cluster
+		if next, ok := errors.AsType[*NextError](err); ok && len(servers) > 0 { // the controllers only restore the cluster
 			next.Next += "; when the Redis Cluster has its keys, %s restores the Redis servers"
 			next.Commands = append(next.Commands, "backup restore "+info.Name+" --server "+strings.Join(servers, " --server "))
 		}
@@ -158,11 +205,11 @@ func (s Stack) send(ctx context.Context, dir backup.Dir, info backup.Info) error
 	return nil
 }
 
-// Shards reads the data of a running stack. It is a backup.Source.
-type Shards struct{ API Controllers }
+// shards reads the data of a running stack. It is a backup.Source.
+type shards struct{ API Controllers }
 
 // Slots returns the slots of each shard.
-func (r Shards) Slots(ctx context.Context) ([]string, error) {
+func (r shards) Slots(ctx context.Context) ([]string, error) {
 	st, err := r.API.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -181,17 +228,17 @@ func (r Shards) Slots(ctx context.Context) ([]string, error) {
 }
 
 // Open returns the data of a shard.
-func (r Shards) Open(ctx context.Context, shard int) (io.ReadCloser, error) {
+func (r shards) Open(ctx context.Context, shard int) (io.ReadCloser, error) {
 	return r.API.Shard(ctx, shard)
 }
 
 // Servers returns the Redis servers that belong into a backup.
-func (r Shards) Servers(ctx context.Context) ([]api.SavedServer, error) {
+func (r shards) Servers(ctx context.Context) ([]api.SavedServer, error) {
 	now, err := r.API.Assignments(ctx)
 	return api.Saved(now.Servers), err
 }
 
 // OpenServer returns the data of one of them.
-func (r Shards) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
+func (r shards) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
 	return r.API.ServerData(ctx, name)
 }

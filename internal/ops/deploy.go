@@ -239,11 +239,11 @@ func (s *settling) poll(ctx context.Context, revision string) error {
 
 // failure returns the error of a deployment that did not settle, with the cluster's own explanation.
 func (s *settling) failure(err error) error {
-	if undone := (undoneError{}); errors.As(err, &undone) {
+	if undone, ok := errors.AsType[undoneError](err); ok {
 		return WithNext(fmt.Errorf("deploy on stack %q: %w, so all of your services run as before:\n    %s", s.Spec.Stack, err,
 			strings.ReplaceAll(undone.Log, "\n", "\n    ")), "correct the service and run %s again", "deploy")
 	}
-	if refusal := (&api.Error{}); errors.As(err, &refusal) && refusal.Status == http.StatusConflict { // it says what to do
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict { // it says what to do
 		return fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, refusal)
 	}
 	if field := api.RefusedField(err); field != "" {

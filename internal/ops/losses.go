@@ -43,6 +43,20 @@ func (l Loss) String() string {
 	return text
 }
 
+// Surplus returns the names of the data nodes and disks that a stack has beyond the given number of data nodes. up still refuses to
+// delete a disk with volumes.
+func Surplus(spec *stacks.Spec, out *stacks.Outputs, count int) (names []string) {
+	for _, node := range spec.Group(api.RoleData)[min(count, spec.Nodes.Data.Count):] {
+		if out.Nodes[node.Name] != "" {
+			names = append(names, node.Name)
+		}
+		if out.Disks[node.Name].ID != "" {
+			names = append(names, api.DiskPrefix+node.Name)
+		}
+	}
+	return names
+}
+
 // Losable returns the names that can be allowed: those in the spec, and those of the losses.
 func Losable(spec *stacks.Spec, losses []Loss) []string {
 	names := []string{LossNetwork}

@@ -183,7 +183,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	}
 	// Only now can a service use it.
 	err = v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node})
-	if refusal := (&api.Error{}); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status < http.StatusInternalServerError {
 		return "", errors.Join(err, v.run(context.WithoutCancel(ctx), node, removeVolume, nil, io.Discard, name))
 	}
 	// Without an answer, the controllers may have the volume. Its data must stay, or a service would start with an empty one.

@@ -113,10 +113,8 @@ func (c ServerCopy) Join(ctx context.Context, sentinels func() ([]string, error)
 		if time.Since(heard) > joinPatience {
 			return fmt.Errorf("the Redis at %s does not respond: %w", c.Address, err)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause):
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

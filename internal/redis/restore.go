@@ -84,7 +84,7 @@ func (r *Restorer) send(ctx context.Context, batch []rdb.Entry) error {
 	last := time.Now()
 	for len(batch) > 0 {
 		left, err := r.try(ctx, batch)
-		if final := (*refused)(nil); errors.As(err, &final) {
+		if _, ok := errors.AsType[*refused](err); ok {
 			return err
 		}
 		if len(left) < len(batch) {

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"devctl/images"
-	"devctl/internal/bundle"
+	"devctl/internal/layers"
 	"devctl/internal/localcloud"
 )
 
@@ -39,7 +39,7 @@ func saveImages(ctx context.Context, dir, bin string, created time.Time) error {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
 		return err
 	}
-	var all []bundle.Manifest
+	var all []layers.Manifest
 	for _, ref := range set.Refs() {
 		var saved bytes.Buffer
 		if err := docker.SaveService(ctx, set, ref, &saved, func(line string) { fmt.Println(line) }); err != nil {
@@ -51,11 +51,11 @@ func saveImages(ctx context.Context, dir, bin string, created time.Time) error {
 		}
 		all = append(all, image)
 	}
-	return writeJSON(filepath.Join(dir, bundle.ManifestFile), all)
+	return writeJSON(filepath.Join(dir, layers.ManifestFile), all)
 }
 
 // packagesOf returns dpkg's list of the packages in an image. Every layer with new packages contains the whole list.
-func packagesOf(folder fs.FS, image bundle.Manifest) (list []byte, err error) {
+func packagesOf(folder fs.FS, image layers.Manifest) (list []byte, err error) {
 	for _, name := range image.Layers {
 		layer, err := fs.ReadFile(folder, name)
 		if err != nil {
@@ -79,7 +79,7 @@ func packagesOf(folder fs.FS, image bundle.Manifest) (list []byte, err error) {
 
 // unpackImage writes the config and the layers of an image from `docker save`. It leaves out what differs between two
 // builds from the same packages.
-func unpackImage(dir string, saved io.Reader, created time.Time) (bundle.Manifest, error) {
+func unpackImage(dir string, saved io.Reader, created time.Time) (layers.Manifest, error) {
 	files := map[string][]byte{}
 	for archive := tar.NewReader(saved); ; {
 		header, err := archive.Next()
@@ -87,15 +87,15 @@ func unpackImage(dir string, saved io.Reader, created time.Time) (bundle.Manifes
 			break
 		}
 		if err != nil {
-			return bundle.Manifest{}, err
+			return layers.Manifest{}, err
 		}
 		if files[header.Name], err = io.ReadAll(archive); err != nil {
-			return bundle.Manifest{}, err
+			return layers.Manifest{}, err
 		}
 	}
-	var manifests []bundle.Manifest
-	if err := json.Unmarshal(files[bundle.ManifestFile], &manifests); err != nil || len(manifests) != 1 {
-		return bundle.Manifest{}, fmt.Errorf("the archive has %d images, want 1: %w", len(manifests), err)
+	var manifests []layers.Manifest
+	if err := json.Unmarshal(files[layers.ManifestFile], &manifests); err != nil || len(manifests) != 1 {
+		return layers.Manifest{}, fmt.Errorf("the archive has %d images, want 1: %w", len(manifests), err)
 	}
 	image := manifests[0]
 	var config struct {
@@ -109,23 +109,23 @@ func unpackImage(dir string, saved io.Reader, created time.Time) (bundle.Manifes
 		} `json:"rootfs"`
 	}
 	if err := json.Unmarshal(files[image.Config], &config); err != nil {
-		return bundle.Manifest{}, fmt.Errorf("read the image's config: %w", err)
+		return layers.Manifest{}, fmt.Errorf("read the image's config: %w", err)
 	}
 	if config.OS+"/"+config.Architecture != cloudPlatform {
-		return bundle.Manifest{}, fmt.Errorf("it is for %s/%s, but cloud machines need %s", config.OS, config.Architecture, cloudPlatform)
+		return layers.Manifest{}, fmt.Errorf("it is for %s/%s, but cloud machines need %s", config.OS, config.Architecture, cloudPlatform)
 	}
 	config.Created = created
 	delete(config.Config, "Image") // the parent's ID in this Docker engine
 	for i, name := range image.Layers {
 		layer, err := withoutTimes(files[name], created)
 		if err != nil {
-			return bundle.Manifest{}, fmt.Errorf("read layer %s: %w", name, err)
+			return layers.Manifest{}, fmt.Errorf("read layer %s: %w", name, err)
 		}
 		sum := sha256.Sum256(layer)
 		id := hex.EncodeToString(sum[:])
 		image.Layers[i], config.RootFS.Layers[i] = id+".tar", "sha256:"+id
 		if err := os.WriteFile(filepath.Join(dir, image.Layers[i]), layer, 0o644); err != nil {
-			return bundle.Manifest{}, err
+			return layers.Manifest{}, err
 		}
 	}
 	image.Config = strings.ReplaceAll(path.Base(image.RepoTags[0]), ":", "-") + ".json"

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"devctl/internal/bundle"
+	"devctl/internal/layers"
 )
 
 // TestInstall runs the lines from the README that install devctl, and uses the installed devctl in an empty folder. The
@@ -97,7 +98,7 @@ func TestSameBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 		unpacked, err := unpackImage(images, savedImage(t, image, time.Unix(int64(i+1)*1e9, 0), i == 1), time.Unix(1e9, 0))
-		if err := errors.Join(err, writeJSON(filepath.Join(images, bundle.ManifestFile), []bundle.Manifest{unpacked})); err != nil {
+		if err := errors.Join(err, writeJSON(filepath.Join(images, layers.ManifestFile), []layers.Manifest{unpacked})); err != nil {
 			t.Fatal(err)
 		}
 		if archives[i], err = pack(bin, platform, time.Unix(1e9, 0)); err != nil {
@@ -145,11 +146,11 @@ func savedImage(t *testing.T, ref string, built time.Time, compress bool) io.Rea
 	}
 	config := fmt.Sprintf(`{"os": "linux", "architecture": "amd64", "created": %q, "config": {"Image": "%d", "User": "redis"}, "rootfs": {"type": "layers", "diff_ids": [""]}}`,
 		built.Format(time.RFC3339), built.Unix())
-	manifest, err := json.Marshal([]bundle.Manifest{{Config: "config", RepoTags: []string{ref}, Layers: []string{"layer"}}})
+	manifest, err := json.Marshal([]layers.Manifest{{Config: "config", RepoTags: []string{ref}, Layers: []string{"layer"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return archive("config", config, "layer", layer.String(), bundle.ManifestFile, string(manifest))
+	return archive("config", config, "layer", layer.String(), layers.ManifestFile, string(manifest))
 }
 
 func contentOf(t *testing.T, archive io.Reader, name string) string {

@@ -12,8 +12,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
+
+	"devctl/internal/atomicfile"
 )
 
 // MaxSize is the maximum size of one snapshot, in bytes. A stack with a hundred nodes has a few MB in etcd.
@@ -42,34 +43,18 @@ func (i Info) Begun(t time.Time, revision int64) Info {
 
 // Write writes the snapshot that r contains to the file at path. The file appears only when the snapshot is complete.
 func Write(path string, r io.Reader) (info Info, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // 0600, also at its final path
-	if err != nil {
-		return Info{}, fmt.Errorf("write snapshot: %w", err)
-	}
-	defer func() {
+	err = atomicfile.Fill(path, 0o600, func(f *os.File) error {
+		n, err := io.Copy(f, io.LimitReader(r, MaxSize+1))
 		if err != nil {
-			err = fmt.Errorf("write snapshot %s: %w", path, err)
-			_ = f.Close()
-			_ = os.Remove(f.Name())
+			return err
 		}
-	}()
-	n, err := io.Copy(f, io.LimitReader(r, MaxSize+1))
-	if err != nil {
-		return Info{}, err
-	}
-	if n > MaxSize {
-		return Info{}, fmt.Errorf("it has more than %d MiB", MaxSize>>20)
-	}
-	if info, err = check(f); err != nil {
-		return Info{}, err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return Info{}, err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return Info{}, err
-	}
-	return info, syncDir(filepath.Dir(path))
+		if n > MaxSize {
+			return fmt.Errorf("the snapshot has more than %d MiB", MaxSize>>20)
+		}
+		info, err = check(f)
+		return err
+	})
+	return info, err
 }
 
 // Check verifies that the file at path is a complete snapshot, and returns its size and hash.
@@ -111,13 +96,4 @@ func check(f *os.File) (Info, error) {
 	}
 	_, _ = all.Write(trailer) // writing to a hash never fails
 	return Info{Size: size, SHA256: hex.EncodeToString(all.Sum(nil))}, nil
-}
-
-// syncDir makes a rename in dir survive a power loss.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

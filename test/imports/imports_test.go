@@ -58,7 +58,6 @@ var reach = []struct{ from, never, why string }{
 	{"internal/version", "devctl/...", "the version is a leaf"},
 	{"internal/atomicfile", "devctl/...", "it is a leaf"},
 	{"internal/backoff", "devctl/...", "it is a leaf"},
-	{"internal/liveness", "devctl/...", "it is a leaf"},
 }
 
 // only lists packages that only some others may import directly.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
@@ -138,10 +139,8 @@ func (k keeper) keepBackups(ctx context.Context, elected kind.Leader) error {
 		if err := l.saveOrRestore(ctx); err != nil && ctx.Err() == nil {
 			l.Log.Warn("cannot work on backups, retrying", "error", err)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(backupPause):
+		if err := backoff.Sleep(ctx, backupPause); err != nil {
+			return err
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (k keeper) getShard(w http.ResponseWriter, r *http.Request) error {
 		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("shard=%q is not a number", r.URL.Query().Get("shard"))}
 	}
 	data, err := sourceOf(k.Controller).Open(r.Context(), shard)
-	if refusal := (*api.Error)(nil); errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	} else if err != nil {
 		return &api.Error{Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("cannot copy shard %d: %v", shard+1, err)}

@@ -93,7 +93,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (k keeper) answerTask(w http.ResponseWriter, r *http.Request, what string, task api.BackupTask, err error) error {
-	if refusal := (*api.Error)(nil); errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	} else if err != nil {
 		return k.Unavailable(r.Context(), err)

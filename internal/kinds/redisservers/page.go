@@ -88,7 +88,7 @@ func (v visitors) Request(ctx context.Context, caller string) (getaredis.Server,
 	one.Hash = api.HashOf(one.Password)
 	one.Connections, one.Expires, one.Caller = limits.Connections, one.Created.Add(time.Duration(limits.Seconds)*time.Second), caller
 	err = v.storeServer(ctx, s, &one, api.RedisServerRequest{}, func(all *List, one *server) error { return all.grant(one, *limits) })
-	if refusal := (*api.Error)(nil); errors.As(err, &refusal) && refusal.Status == http.StatusConflict {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict {
 		return getaredis.Server{}, getaredis.ErrNoRoom
 	} else if err != nil {
 		return getaredis.Server{}, err
