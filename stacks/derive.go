@@ -200,6 +200,11 @@ func (s *Spec) ComposeFiles() []string {
 	return paths
 }
 
+// UnreadableComposeFile returns the problem that the i-th of ComposeFiles cannot be read.
+func (s *Spec) UnreadableComposeFile(i int, cause error) Problem {
+	return s.source.problem(fmt.Sprintf("devctl:services[%d]", i), s.Services[i], fmt.Sprintf("must be a Compose file, relative to this file: %s", cause))
+}
+
 // Bucket returns the region and the name of a cloud stack's own bucket.
 func (s *Spec) Bucket() (region, name string) {
 	if s.Provider == ProviderDigitalOcean {

@@ -1,14 +1,19 @@
 package stacks
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"devctl/internal/api"
 )
 
 // TestAnotherDomainKeepsTheBucket checks that a new stack keeps its bucket, with the snapshots in it, when its domain
@@ -100,6 +105,45 @@ func TestCreate(t *testing.T) {
 				t.Errorf("the file was touched: %v", err)
 			}
 		})
+	}
+}
+
+func TestCreateNextToABrokenSpec(t *testing.T) {
+	t.Parallel()
+	p := findProject(t, writeProject(t, map[string]string{"dev": local + "  devctl:network: {cidr: 198.18.0.0/24\n"}))
+	if c, err := p.Create(".", "new", ProviderLocal); err != nil || c.CIDR == "198.18.0.0/24" {
+		t.Errorf("created %+v: %v", c, err)
+	}
+}
+
+// TestNoNewFields checks that the controllers of the last release can read the deployment of an unchanged spec. On clouds, they
+// get it before they can be replaced. Extend the list only after a release.
+func TestNoNewFields(t *testing.T) {
+	t.Parallel()
+	released, err := os.ReadFile("testdata/released-fields.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, provider := range Providers() {
+		p := findProject(t, writeProject(t, nil))
+		if _, err := p.Create(".", "prod", provider); err != nil {
+			t.Fatal(err)
+		}
+		spec, err := p.Load("prod")
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := spec.Deployment(api.ServiceImages{}, nil)
+		d.Services = []api.Service{{Ports: []api.ServicePort{{}}, Volumes: []api.Volume{{}}, Health: &api.HealthCheck{}, Trigger: &api.Trigger{}}}
+		text, err := json.Marshal(api.DeployRequest{Deployment: d})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, field := range regexp.MustCompile(`"(\w+)":`).FindAllStringSubmatch(string(text), -1) {
+			if !slices.Contains(strings.Fields(string(released)), field[1]) {
+				t.Errorf("%s: older controllers do not know the field %s: leave it out unless the spec asks for it", provider, field[1])
+			}
+		}
 	}
 }
 

@@ -142,9 +142,9 @@ func commonKeys() []key {
 			doc:   "Number of shards. Redis Cluster needs three primaries to agree on a failover. With 0, the stack has no Redis and no data nodes.",
 			want:  wantShards,
 			field: func(s *Spec) any { return &s.Redis.Shards }},
-		{path: "devctl:redis.replicas", example: 1, min: 0,
+		{path: "devctl:redis.replicas", example: 1, min: 0, max: 99,
 			doc:   "Replicas of each primary. Each needs its own zone, so there can be at most one fewer than zones.",
-			want:  "a number from 0",
+			want:  "a number from 0 to 99",
 			field: func(s *Spec) any { return &s.Redis.Replicas }},
 		{path: "devctl:redis.maxmemory", example: "64MiB", min: int(minMemory),
 			doc: "Memory for the data of each Redis instance, in KiB, MiB or GiB. At least 8MiB, because an empty Redis uses about 2MiB. " +

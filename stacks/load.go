@@ -73,20 +73,8 @@ func (l *loader) document(data []byte) *yaml.Node {
 		report(second.Line, "is a second YAML document, must be the only one")
 		return nil
 	}
-	report(syntaxError(err))
+	l.problems = append(l.problems, SyntaxProblem(l.spec.source.file, data, err))
 	return nil
-}
-
-var yamlErrorLine = regexp.MustCompile(`^yaml: line (\d+): `)
-
-// syntaxError splits the text of the parser's error. The line number is only in the text, and it is missing for line 1.
-func syntaxError(err error) (line int, message string) {
-	line, reason := 1, strings.TrimPrefix(err.Error(), "yaml: ")
-	if match := yamlErrorLine.FindStringSubmatch(err.Error()); match != nil {
-		line, _ = strconv.Atoi(match[1]) // the pattern only matches digits
-		reason = strings.TrimPrefix(err.Error(), match[0])
-	}
-	return line, "is not valid YAML: " + reason
 }
 
 // file reads the top level of a stack file: Pulumi's own keys and config.
@@ -128,6 +116,8 @@ func (l *loader) config(n *yaml.Node) {
 	l.eachKey(n, "", want, func(name, value *yaml.Node) {
 		space, rest, found := strings.Cut(name.Value, ":")
 		switch _, known := l.keys[name.Value]; {
+		case known && strings.Contains(rest, "."): // it would replace the nested key in silence
+			l.report(name, name.Value, name.Value, "has a dot, must be written as nested keys")
 		case known:
 			l.key(name.Value, name, value)
 		case !found:

@@ -33,6 +33,10 @@ func FindProject(dir string) (*Project, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the project of %s: %w", dir, err)
 	}
+	// Behind a symbolic link, ".." is not the parent in the path. One folder must also be one project, however you reach it.
+	if physical, err := filepath.EvalSymlinks(absolute); err == nil && physical != absolute {
+		absolute, dir = physical, physical
+	}
 	for at, root := absolute, dir; ; at, root = filepath.Dir(at), filepath.Join(root, "..") {
 		data, err := os.ReadFile(filepath.Join(at, projectFile))
 		switch {

@@ -66,6 +66,22 @@ func TestFindProjectUpwards(t *testing.T) {
 	}
 }
 
+// TestFindProjectBehindLinks checks that a folder has one project, whichever path leads to it.
+func TestFindProjectBehindLinks(t *testing.T) {
+	t.Parallel()
+	root, outside := writeProject(t, map[string]string{"dev": local}), t.TempDir()
+	for link, to := range map[string]string{outside + "/root": root, outside + "/envs": root + "/envs", root + "/away": outside} {
+		if err := os.Symlink(to, link); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for dir, want := range map[string]string{outside + "/root": root, outside + "/envs": root, root + "/away": ""} {
+		if got := findProject(t, dir).Root; got != want {
+			t.Errorf("the project of %s is in %q, want %q", dir, got, want)
+		}
+	}
+}
+
 // TestShippedProject checks that this repository is a project. If you start in a subfolder, the paths must still be
 // readable.
 func TestShippedProject(t *testing.T) {

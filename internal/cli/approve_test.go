@@ -164,6 +164,7 @@ func TestPreviewOfWhatCannotBeDeployed(t *testing.T) {
 	w.run("preview", "--save-plan", filepath.Join(w.dir, "plan.json")).want(t, 1, "the number of Redis shards cannot change from 3 to 4")
 	w.write("stacks/Pulumi.local.yaml", strings.Replace(localSpec, "shards", "shrads", 1))
 	w.run("preview", "--detailed-exitcode").want(t, 1, "shrads")
+	w.run("preview", "--ofline", "--detailed-exitcode").want(t, 1, "--ofline")
 }
 
 func TestPlanFilesThatAreNone(t *testing.T) {

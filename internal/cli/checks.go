@@ -14,8 +14,8 @@ import (
 
 // allChecks returns doctor's checks of the project, this machine and the state, in the order of the output.
 func allChecks(d *deps) []check {
-	spec, specErr := d.spec()
-	checks := []check{{"spec", func(context.Context) finding { return checkSpec(d, spec, specErr) }}}
+	spec, _ := d.spec() // the first check says why there is none
+	checks := []check{{"spec", func(context.Context) finding { return checkSpec(d) }}}
 	if spec != nil && spec.Provider == stacks.ProviderLocal {
 		checks = append(checks, check{"docker", func(ctx context.Context) finding { return checkDocker(ctx, d, spec) }})
 	}
@@ -34,14 +34,15 @@ func allChecks(d *deps) []check {
 	if spec != nil && spec.Provider == stacks.ProviderLocal {
 		checks = append(checks, nodeChecks(spec.Size())...)
 	}
-	return append(checks,
-		check{"state", func(ctx context.Context) finding { return checkState(ctx, d) }},
-		check{"self-healing", func(ctx context.Context) finding { return checkSupervised(ctx, d, spec) }},
-		check{"leftovers", func(ctx context.Context) finding { return checkLeftovers(ctx, d) }},
-	)
+	checks = append(checks, check{"state", func(ctx context.Context) finding { return checkState(ctx, d) }})
+	if spec != nil {
+		checks = append(checks, check{"self-healing", func(ctx context.Context) finding { return checkSupervised(ctx, d, spec) }})
+	}
+	return append(checks, check{"leftovers", func(ctx context.Context) finding { return checkLeftovers(ctx, d) }})
 }
 
-func checkSpec(d *deps, spec *stacks.Spec, err error) finding {
+func checkSpec(d *deps) finding {
+	spec, err := wholeSpec(d)
 	var wrong *stacks.SpecError
 	switch {
 	case errors.As(err, &wrong):
@@ -94,7 +95,7 @@ func checkState(ctx context.Context, d *deps) finding {
 
 // checkSupervised checks whether lost machines are replaced automatically.
 func checkSupervised(ctx context.Context, d *deps, spec *stacks.Spec) finding {
-	if spec == nil || spec.Provider != stacks.ProviderLocal {
+	if spec.Provider != stacks.ProviderLocal {
 		return ok("the cloud replaces lost machines")
 	}
 	err := d.supervised(ctx, spec.Stack)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	_ "devctl/internal/cli/background"
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
+	"devctl/internal/version"
 )
 
 // Main is Run on the process's own streams.
@@ -43,7 +45,9 @@ func run(ctx context.Context, d *deps, args []string) int {
 		err = ops.WithNext(err, d.command(asTyped(cmd))+" starts again") // all of these commands can be run again at any time
 	}
 	d.explain(err)
-	if detailed, _ := cmd.Flags().GetBool("detailed-exitcode"); detailed && !errors.As(err, new(*exitError)) && exitCode(err) == exitUsage {
+	detailed, _ := cmd.Flags().GetBool("detailed-exitcode")
+	detailed = detailed || slices.Contains(args, "--detailed-exitcode") || slices.Contains(args, "--detailed-exitcode=true") // parsing ends at a mistake
+	if detailed && !errors.As(err, new(*exitError)) && exitCode(err) == exitUsage {
 		return exitFailed // a script must not take a mistake for changes
 	}
 	return exitCode(err)
@@ -109,6 +113,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
   devctl status --watch      # show its state
   devctl preview             # show what up would change
   devctl destroy             # remove it`,
+		Version:           version.Version,
 		SilenceErrors:     true, // explain prints them
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true}, // completion.go has its own
@@ -130,6 +135,7 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	flags.BoolVar(&d.global.noColor, "no-color", false, "disable colors (env NO_COLOR)")
 	mustRegister(root, "stack", completeStacks(d))
 	root.Flags().BoolP("help", "h", false, "show help")
+	root.Flags().Bool("version", false, "show the version of devctl")
 
 	root.AddGroup(
 		&cobra.Group{ID: groupLife, Title: "Create, change and remove:"},

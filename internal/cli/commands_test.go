@@ -246,6 +246,13 @@ func TestConfigCheck(t *testing.T) {
 	w.write("stacks/Pulumi.cloud.yaml", "config:\n  devctl:provider: aws\n")
 	w.run("config", "check", filepath.Join(w.dir, "stacks/Pulumi.cloud.yaml")).want(t, 2, "DIR/stacks/Pulumi.cloud.yaml:1:1: devctl:aws: is missing")
 	w.run("-s", "gamma", "config", "check").want(t, 2, "gamma", "local")
+	w.write("stacks/Pulumi.twin.yaml", localSpec)
+	w.run("config", "check").want(t, 2, "must not overlap", "devctl config check checks the stack again")
+	w.write("stacks/Pulumi.twin.yaml", "config:\n  devctl:provider: local\n  devctl:network: {cidr: 198.18.9.0/24}\n  devctl:services: [nope.yaml]\n")
+	w.run("-s", "twin", "config", "check").want(t, 2, "Pulumi.twin.yaml:4:21: devctl:services[0]: must be a Compose file")
+	if found := checkSpec(w.deps); found.Verdict != verdictFail {
+		t.Errorf("doctor finds %+v", found)
+	}
 }
 
 func TestConfigSchema(t *testing.T) {

@@ -60,14 +60,20 @@ value and what is valid. If there are problems, the exit code is 2.`,
 }
 
 func checkStack(d *deps) error {
-	spec, err := d.checkedSpec()
+	spec, err := wholeSpec(d)
 	if err != nil {
 		return err
 	}
-	if _, err := d.services().Load(spec, &compose.Vault{}); err != nil {
-		return err
-	}
 	return checked(d, "the spec of stack "+spec.Stack, spec)
+}
+
+// wholeSpec is checkedSpec, and also checks the Compose files.
+func wholeSpec(d *deps) (*stacks.Spec, error) {
+	spec, err := d.checkedSpec()
+	if err == nil {
+		_, err = d.services().Load(spec, &compose.Vault{})
+	}
+	return spec, err
 }
 
 func checkFile(d *deps, file string) error {
@@ -80,6 +86,7 @@ func checkFile(d *deps, file string) error {
 		return err
 	}
 	if len(spec.Services) > 0 {
+		d.global.stack = spec.Stack
 		d.say("This does not check its Compose files: %s does.", d.command("config check"))
 	}
 	return checked(d, name, spec)

@@ -135,7 +135,7 @@ func (d *deps) checkedSpec() (*stacks.Spec, error) {
 		return nil, err
 	}
 	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
-		return nil, &stacks.SpecError{Problems: overlaps}
+		return nil, &stacks.SpecError{Problems: overlaps, Next: "change one of the ranges; " + d.command("config check") + " checks the stack again"}
 	}
 	return spec, nil
 }

@@ -72,6 +72,9 @@ func checkHome(home string) finding {
 	info, err := os.Stat(home)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		if parent := existing(home); unix.Access(parent, unix.W_OK|unix.X_OK) != nil {
+			return fail(fmt.Sprintf("this user cannot create %s in %s", home, parent), "set DEVCTL_HOME to another folder")
+		}
 		return ok(home + " (created by the first `devctl up`)")
 	case err != nil:
 		return fail(err.Error(), "make it readable, or set DEVCTL_HOME to another folder")
@@ -88,19 +91,20 @@ func checkHome(home string) finding {
 }
 
 func checkDisk(home string) finding {
-	dir := home
-	for { // the folder may not exist yet, so check its future disk
-		var st unix.Statfs_t
-		err := unix.Statfs(dir, &st)
-		if err == nil {
-			return judgeDisk(dir, st.Bavail*uint64(st.Bsize))
-		}
-		parent := filepath.Dir(dir)
-		if parent == dir {
-			return fail(fmt.Sprintf("read the free space of %s: %s", home, err), "set DEVCTL_HOME to a folder on a local disk")
-		}
-		dir = parent
+	dir := existing(home)
+	var st unix.Statfs_t
+	if err := unix.Statfs(dir, &st); err != nil {
+		return fail(fmt.Sprintf("read the free space of %s: %s", home, err), "set DEVCTL_HOME to a folder on a local disk")
 	}
+	return judgeDisk(dir, st.Bavail*uint64(st.Bsize))
+}
+
+// existing returns a folder, or the nearest parent that exists.
+func existing(dir string) string {
+	if _, err := os.Stat(dir); err != nil && filepath.Dir(dir) != dir {
+		return existing(filepath.Dir(dir))
+	}
+	return dir
 }
 
 func judgeDisk(dir string, free uint64) finding {

@@ -125,8 +125,10 @@ func (d *deps) bind(cmd *cobra.Command) error {
 		return err
 	}
 	// Otherwise, the search for a project would find the one of a parent folder, or the built-in one.
-	if _, err := os.Stat(d.global.dir); err != nil && d.running != "devctl stack init" {
-		return usagef(cmd, "--project-dir needs a folder that exists: %w", err)
+	if _, err := os.Stat(d.global.dir); err != nil {
+		if around, _ := stacks.FindProject(d.global.dir); d.running != "devctl stack init" || around != nil && around.Root != "" {
+			return usagef(cmd, "--project-dir needs a folder that exists: %w", err)
+		}
 	}
 	if d.global.access != "" {
 		return d.bindAccess(cmd)

@@ -25,8 +25,21 @@ func newGroup(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command 
 	return cmd
 }
 
+// habits are the names of commands in other tools, with those that may do the same here.
+var habits = map[string][]string{
+	"apply": {"up"}, "create": {"up", "init"}, "new": {"init", "create"}, "init": {"stack init"}, "plan": {"preview"}, "diff": {"preview"},
+	"down": {"destroy"}, "delete": {"destroy", "rm"}, "remove": {"rm", "delete"}, "rm": {"delete"},
+	"ps": {"status"}, "get": {"status", "show"}, "ls": {"list", "stack ls"}, "list": {"ls", "stack ls"}, "validate": {"config check", "check"},
+}
+
 func unknownCommand(cmd *cobra.Command, name string) error {
-	return usagef(cmd, "unknown command %q for %q%s", name, cmd.CommandPath(), didYouMean(name, subcommandNames(cmd)))
+	hint := didYouMean(name, subcommandNames(cmd))
+	for _, ours := range slices.Backward(habits[name]) {
+		if _, rest, err := cmd.Find(strings.Fields(ours)); err == nil && len(rest) == 0 {
+			hint = didYouMean(ours, []string{ours})
+		}
+	}
+	return usagef(cmd, "unknown command %q for %q%s", name, cmd.CommandPath(), hint)
 }
 
 func subcommandNames(cmd *cobra.Command) []string {

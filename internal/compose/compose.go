@@ -86,10 +86,11 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		return nil, nil
 	}
 	var details types.ConfigDetails
-	for _, name := range files {
+	for i, name := range files {
 		content, err := os.ReadFile(name)
 		if err != nil {
-			return nil, fmt.Errorf("read the Compose file of stack %q: %w", stack, err)
+			l.problems = append(l.problems, spec.UnreadableComposeFile(i, err))
+			return nil, l.err()
 		}
 		path, err := filepath.Abs(name) // Compose's library resolves relative paths more than once
 		if err != nil {

@@ -276,7 +276,7 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 			"team.yaml:2:32: secrets.db.name: is not supported for an external secret: remove it, and devctl generates the secret or runs its x-devctl.command\n"},
 		"no image":       {"services: {web: {command: ls}}", "team.yaml:1:12: services.web: has neither an image nor a build context specified\n"},
 		"an unknown key": {"services:\n  web:\n    image: web\n    prots: [80]\n", "team.yaml:4:5: services.web.prots: is not a key of Compose\n"},
-		"no YAML":        {"services: [", "team.yaml: line 1: did not find expected node content\n"},
+		"no YAML":        {"services: [", "team.yaml:1: is not valid YAML: did not find expected node content\n"},
 		"an empty file":  {"# nothing\n", "team.yaml: is empty, must be a mapping with the key services\n"},
 		"variables": {"services:\n  web:\n    image: ${IMAGE}:${TAG:-1}\n    command: echo $$HOME $NAME\n",
 			"team.yaml:3:12: the variable IMAGE is not set: set it, or write ${IMAGE:-} for an empty text\n" +

@@ -42,7 +42,7 @@ func (l *reader) err() error {
 func (l *reader) read(d document, content []byte) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
-		l.problems = append(l.problems, stacks.Problem{File: d.file, Message: strings.TrimPrefix(err.Error(), "yaml: ")})
+		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, content, err))
 		return
 	}
 	if len(root.Content) == 0 {
