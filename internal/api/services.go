@@ -170,6 +170,9 @@ type Instance struct {
 	Run int64 `json:"run,omitempty"`
 }
 
+// MaxSingletons is how many services may be singletons. Each has a connection to etcd, and all may end up on one node.
+const MaxSingletons = 32
+
 // HealthCheck is a command in a service's container that exits with 0 while the service works.
 type HealthCheck struct {
 	Command     []string      `json:"command"`

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"devctl/internal/api"
 	"devctl/internal/backoff"
 )
 
@@ -26,8 +27,10 @@ const (
 	// gateBurst is how long a node must be quiet to send a full burst. The burst has as many bytes as the rate allows in
 	// that time.
 	gateBurst = 5 * time.Second
-	// gateConnections is how many connections one node may have. It needs one or two.
-	gateConnections = 8
+	// gateConnections is how many connections one node may have. Its agent needs one, and so does each singleton.
+	gateConnections = api.MaxSingletons + gateFirst
+	// gateFirst is how many of them may send gateOwn. More of them together may not send more.
+	gateFirst = 8
 	// gatePiece is how many bytes of one connection pass before the next one of the same node has its turn.
 	gatePiece = 1 << 10
 	// gateMain is how many times higher the limits of a main node are. Its controller does not only write the node's own
@@ -115,7 +118,7 @@ func (g *Gate) pass(ctx context.Context, from *net.TCPConn) {
 		_, _ = io.Copy(from, to)
 	})
 	defer hangUp()
-	own := budget{rate: gateOwn * c.share, spent: time.Now().Add(gateBurst)} // a new connection gets no extra burst
+	own := budget{spent: time.Now().Add(gateBurst)} // a new connection gets no extra burst
 	piece := make([]byte, gatePiece*c.share)
 	for {
 		n, err := from.Read(piece)
@@ -186,12 +189,13 @@ func (g *Gate) leave(c *client) {
 // charge counts n bytes of one connection, and returns how long they have to wait. It uses the connection's own budget
 // first.
 func (g *Gate) charge(c *client, own *budget, n int, now time.Time) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	own.rate = gateOwn * c.share * gateFirst / max(gateFirst, c.connections/c.share)
 	if left, wait := own.spend(n, now); wait == 0 {
 		*own = left
 		return 0
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
 	c.slow = c.slow && c.spent.After(now)
 	left, wait := c.spend(n, now)
 	c.budget = left

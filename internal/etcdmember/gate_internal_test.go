@@ -58,6 +58,25 @@ func TestGateLetsHeartbeatsPass(t *testing.T) {
 	}
 }
 
+// TestGateManyConnections checks that a node with all its connections sends no more than one with a few.
+func TestGateManyConnections(t *testing.T) {
+	t.Parallel()
+	g, now := &Gate{Log: slog.New(slog.DiscardHandler)}, time.Now()
+	var c *client
+	for range gateConnections {
+		c = g.enter(netip.MustParseAddr("198.18.0.101"), now)
+	}
+	sent := 0
+	for range gateConnections {
+		for own := (budget{}); g.charge(c, &own, 10, now) == 0; {
+			sent += 10
+		}
+	}
+	if most := (gateRate + gateFirst*gateOwn) * int(gateBurst/time.Second); sent > most {
+		t.Errorf("it has sent %d bytes at once, want at most %d", sent, most)
+	}
+}
+
 func TestGateConnections(t *testing.T) {
 	t.Parallel()
 	g := &Gate{}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -31,6 +32,11 @@ func TestObstacles(t *testing.T) {
 		"the volume of a future replica": {with(running(2, withVolume(service("db", 1), "shop_redis-2")), func(d *api.Deployment) {
 			d.Servers = []api.RedisServer{{Name: "shop"}}
 		}), nil, []string{"a service uses the volume shop_redis-2, and this name belongs to Redis server shop"}},
+		"too many singletons": {with(base, func(d *api.Deployment) {
+			for i := range api.MaxSingletons + 1 {
+				d.Services = append(d.Services, api.Service{Name: fmt.Sprint("s", i), Singleton: true})
+			}
+		}), nil, []string{"33 services are singletons, must be at most 32"}},
 		"two nodes less": {deployment(2, 1, 3, 1), current, []string{
 			"Redis shard 2 would lose all of its members (on data-2, data-3)",
 		}},

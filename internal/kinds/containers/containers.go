@@ -36,9 +36,12 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 	return out
 }
 
-// obstacles returns the services whose memory or volumes no node of d has.
+// obstacles returns the services whose memory or volumes no node of d has, and too many singletons.
 func obstacles(d api.Deployment, current []api.Assignment) []string {
 	out := tooLarge(d, current)
+	if n := len(slices.DeleteFunc(slices.Clone(d.Services), func(s api.Service) bool { return !s.Singleton })); n > api.MaxSingletons {
+		out = append(out, fmt.Sprintf("%d services are singletons, must be at most %d", n, api.MaxSingletons))
+	}
 	for _, s := range d.Servers {
 		if volume := Borrowed(d.Services, s); volume != "" {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))
