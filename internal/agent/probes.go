@@ -19,7 +19,7 @@ func probesOf(self api.Identity, config *tls.Config, all []kind.Kind, assigned [
 			return liveness.Handshake(net.JoinHostPort(host, strconv.Itoa(port)), config)
 		}
 		out[units.EtcdName] = handshake("127.0.0.1", api.EtcdClientPort)
-		out[units.EtcdGateName] = handshake(self.Address, api.EtcdClientPort) // it restarts too if etcd hangs, which costs nothing then
+		out[units.EtcdGateName] = handshake(self.Address, api.EtcdClientPort) // it is also silent while etcd is, and a restart costs nothing then
 		out[units.ControllerName] = handshake(self.Address, api.ControllerPort)
 	}
 	for _, a := range assigned {

@@ -386,6 +386,7 @@ func (r *reconciler) remove(ctx context.Context, unit string, o applied) error {
 			return err
 		}
 	}
+	delete(r.evidence, unit)
 	return r.systemd.forget(ctx, unit)
 }
 

@@ -1,9 +1,11 @@
 package agent
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -130,13 +132,22 @@ func (s *systemd) restart(ctx context.Context, unit string) error {
 	return s.job(ctx, "restart", unit, (*dbus.Conn).RestartUnitContext)
 }
 
-// revive restarts a unit that runs. One that starts or stops may take long, and systemd limits that time.
-func (s *systemd) revive(ctx context.Context, unit string) error {
+// expectsAnswer reports whether the server of a unit should answer. It need not while it starts or stops: loading data or finding
+// a quorum may take long. Nor need an instance that `devctl volume backup` has paused.
+func (s *systemd) expectsAnswer(ctx context.Context, unit string) bool {
 	now, err := s.units(ctx, []string{unit})
-	if err != nil || active(now[unit]) != "active" && now[unit].Active != "reloading" {
-		return err
+	if state := active(now[unit]); err != nil || state != "active" && state != "reloading" {
+		return false
 	}
-	return s.restart(ctx, unit)
+	var stat []byte
+	err = s.call(ctx, "ask systemd for "+unit, func(ctx context.Context, c *dbus.Conn) error {
+		pid, err := c.GetServicePropertyContext(ctx, unit, "MainPID")
+		if err == nil {
+			stat, err = os.ReadFile(fmt.Sprintf("/proc/%v/stat", pid.Value.Value()))
+		}
+		return err
+	})
+	return err == nil && !(api.IsInstance(unit) && bytes.Contains(stat, []byte(") T ")))
 }
 
 func (s *systemd) refresh(ctx context.Context, unit string) error {

@@ -72,7 +72,9 @@ func (p Probe) Silent(ctx context.Context) bool {
 
 // Watcher restarts the units of servers that hang.
 type Watcher struct {
-	Probes  func() map[string]Probe // by unit
+	Probes func() map[string]Probe // by unit
+	// Runs reports whether a unit is in a state in which its server should answer. Otherwise its silence does not count.
+	Runs    func(ctx context.Context, unit string) bool
 	Restart func(ctx context.Context, unit string) error
 	Log     *slog.Logger
 }
@@ -101,7 +103,7 @@ func (w Watcher) probe(ctx context.Context, before map[string]int, all bool) (af
 			continue
 		}
 		probes.Go(func() error {
-			if probe.Silent(ctx) {
+			if probe.Silent(ctx) && w.Runs(ctx, unit) {
 				mu.Lock()
 				defer mu.Unlock()
 				after[unit] = before[unit] + 1

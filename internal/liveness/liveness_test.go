@@ -82,7 +82,8 @@ func TestWatcher(t *testing.T) {
 				_ = liveness.Watcher{
 					Probes: func() map[string]liveness.Probe {
 						return map[string]liveness.Probe{
-							"other": func(context.Context) error { return io.EOF },
+							"starts": func(context.Context) error { return context.DeadlineExceeded },
+							"other":  func(context.Context) error { return io.EOF },
 							"server": func(ctx context.Context) error {
 								if c.hangs(time.Since(begun)) {
 									<-ctx.Done()
@@ -91,6 +92,7 @@ func TestWatcher(t *testing.T) {
 							},
 						}
 					},
+					Runs: func(_ context.Context, unit string) bool { return unit != "starts" },
 					Restart: func(context.Context, string) error {
 						restarts = append(restarts, time.Since(begun))
 						return nil
