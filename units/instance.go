@@ -26,6 +26,10 @@ const (
 // node. A store that refuses smaller numbers takes no writes from an old instance that was frozen.
 const FenceVariable = "DEVCTL_FENCE"
 
+// removeInstance also removes the volumes without a name, which an image asks for with VOLUME. podman has only 2,048 locks for
+// containers and volumes.
+var removeInstance = Command{Podman, "rm", "--force", "--volumes", "--ignore", "%N"}
+
 // InstanceFile returns the name of an instance's i-th file, in the folder of its unit.
 func InstanceFile(i int) string { return fmt.Sprintf("file-%d", i+1) }
 
@@ -37,7 +41,7 @@ func InstanceName(s api.Service, number int) string {
 		s.Instances, s.DependsOn, s.Patience = 0, nil, 0 // they change no instance
 		text, _ := json.Marshal(s)                       // it is plain data
 		// A new devctl may start the same service in another way.
-		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health))
+		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance)
 		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
@@ -62,6 +66,7 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 	options = append(options, "--stop-timeout="+strconv.Itoa(s.StopGrace))
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(s.Health)...))...)
 	unit := run(options, s.Image, quotedAll(s.Command), s.StopGrace)
+	unit.stopPost = removeInstance
 	unit.Description = fmt.Sprintf("Instance %d of the service %s", number, s.Name)
 	unit.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	// podman prints the container's ID and name.
@@ -327,7 +332,7 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 
 // CancelOnce returns the command that ends the command of Once, also if that has not created its container yet.
 func CancelOnce(unit string, number uint16) []string {
-	return []string{"/bin/sh", "-c", `pkill -f "[-]-name=$0\b"; exec ` + Podman + ` rm --force --ignore "$0"`, onceName(unit, number)}
+	return []string{"/bin/sh", "-c", `pkill -f "[-]-name=$0\b"; exec ` + Podman + ` rm --force --volumes --ignore "$0"`, onceName(unit, number)}
 }
 
 func onceName(unit string, number uint16) string {

@@ -8,11 +8,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	"golang.org/x/sys/unix"
 
+	"devctl/internal/api"
 	"devctl/internal/atomicfile"
 	"devctl/units"
 )
@@ -25,6 +27,8 @@ const (
 	steady = 10 * time.Second
 
 	endedTimeout = 5 * time.Second
+
+	dropIns = "/run/systemd/system"
 )
 
 // restartDelay returns how long systemd has to wait before it restarts a unit that has failed:
@@ -79,13 +83,24 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	if delay == last {
 		return nil
 	}
-	if err := writeRestartDelay(filepath.Join("/run/systemd/system", unit+".d"), delay); err != nil {
+	forgetDelays(dropIns, units.Dir)
+	if err := writeRestartDelay(filepath.Join(dropIns, unit+".d"), delay); err != nil {
 		return err
 	}
 	if err := systemd.ReloadContext(ctx); err != nil {
 		return fmt.Errorf("reload systemd: %w", err)
 	}
 	return nil
+}
+
+// forgetDelays removes the drop-ins of instances whose unit files are gone. Each run of a task has another name.
+func forgetDelays(dropIns, unitDir string) {
+	dirs, _ := filepath.Glob(filepath.Join(dropIns, api.InstancePrefix+"*.service.d")) // only a wrong pattern fails
+	for _, dir := range dirs {
+		if _, err := os.Stat(filepath.Join(unitDir, strings.TrimSuffix(filepath.Base(dir), ".d"))); errors.Is(err, fs.ErrNotExist) {
+			_ = os.RemoveAll(dir) // or the next time
+		}
+	}
 }
 
 // writeRestartDelay writes the delay to a unit's folder of drop-ins. The first delay is set in the unit itself.

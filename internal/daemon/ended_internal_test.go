@@ -60,3 +60,23 @@ func TestWriteRestartDelay(t *testing.T) {
 		t.Errorf("%v, %v are left", err, left)
 	}
 }
+
+func TestForgetDelays(t *testing.T) {
+	t.Parallel()
+	dropIns, unitDir := t.TempDir(), t.TempDir()
+	stays := map[string]bool{"app-web-1.service.d": true, "app-tick-7.service.d": false, "sshd.service.d": true}
+	for dir := range stays {
+		if err := writeRestartDelay(filepath.Join(dropIns, dir), time.Second); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(unitDir, "app-web-1.service"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	forgetDelays(dropIns, unitDir)
+	for dir, want := range stays {
+		if _, err := os.Stat(filepath.Join(dropIns, dir)); (err == nil) != want {
+			t.Errorf("%s must stay: %v, got %v", dir, want, err)
+		}
+	}
+}

@@ -44,6 +44,17 @@ func MendLog(folder string) (int, error) {
 	return len(holes), nil
 }
 
+// RemoveUnfinished removes the files that a killed Redis was writing: a copy of its primary, or a shorter log. Each may be as large
+// as the data, and Redis never uses them again. It must not run.
+func RemoveUnfinished(folder string) {
+	for _, pattern := range []string{"temp-*.rdb", "temp-rewriteaof-*.aof"} {
+		files, _ := filepath.Glob(filepath.Join(folder, pattern)) // only a wrong pattern fails
+		for _, file := range files {
+			_ = os.Remove(file) // it only wastes space
+		}
+	}
+}
+
 // findHoles reads a log. Its last command may be cut off, which Redis can handle.
 func findHoles(log io.Reader) ([]hole, error) {
 	r := &logReader{Reader: bufio.NewReaderSize(log, 1<<16)}

@@ -18,6 +18,23 @@ const (
 	setZero = "*3\r\n$3\r\nSET\r\n$1\r\nz\r\n$4\r\n\x00\x00*\x00\r\n" // a value may have zeros
 )
 
+func TestRemoveUnfinished(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	stays := map[string]bool{"temp-1766779200.7.rdb": false, "temp-rewriteaof-bg-9.aof": false, "dump.rdb": true, "nodes.conf": true}
+	for name := range stays {
+		if err := os.WriteFile(filepath.Join(folder, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	RemoveUnfinished(folder)
+	for name, want := range stays {
+		if _, err := os.Stat(filepath.Join(folder, name)); (err == nil) != want {
+			t.Errorf("%s must stay: %v, got %v", name, want, err)
+		}
+	}
+}
+
 func TestFindHoles(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
