@@ -34,7 +34,11 @@ func FindProject(dir string) (*Project, error) {
 		return nil, fmt.Errorf("find the project of %s: %w", dir, err)
 	}
 	// Behind a symbolic link, ".." is not the parent in the path. One folder must also be one project, however you reach it.
-	if physical, err := filepath.EvalSymlinks(absolute); err == nil && physical != absolute {
+	uncleaned := dir
+	if here, err := os.Getwd(); err == nil && !filepath.IsAbs(dir) {
+		uncleaned = here + string(filepath.Separator) + dir
+	}
+	if physical, err := filepath.EvalSymlinks(uncleaned); err == nil && physical != absolute {
 		absolute, dir = physical, physical
 	}
 	for at, root := absolute, dir; ; at, root = filepath.Dir(at), filepath.Join(root, "..") {

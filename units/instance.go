@@ -161,6 +161,7 @@ func Run(s api.Service, number int64, hold bool) Unit {
 	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", "--hostname=" + s.Name, "--stop-timeout=" + strconv.Itoa(s.StopGrace)}
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(nil)...))...)
 	unit := run(nil, s.Image, nil, s.StopGrace)
+	unit.stopPost = removeInstance
 	unit.Description = fmt.Sprintf("Run %d of the service %s", number, s.Name)
 	unit.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	unit.kind, unit.notifyAccess, unit.remainAfterExit, unit.restart = "oneshot", "", true, "on-failure"
@@ -272,6 +273,9 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 	add("--cap-add", s.CapAdd...)
 	add("--cap-drop", s.CapDrop...)
 	add("--tmpfs", s.Tmpfs...)
+	for _, server := range s.DNS {
+		add("--dns", server.String())
+	}
 	if s.Egress != nil {
 		add("--mac-address", hardwareAddress(s, unit, number))
 	}

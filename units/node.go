@@ -180,6 +180,7 @@ func (a NodeArgs) etcd() Unit {
 			"--peer-cert-allowed-cn=etcd",
 			"--tls-min-version=TLS1.3",
 			"--enable-grpc-gateway=false",
+			fmt.Sprint("--max-txn-ops=", api.EtcdMaxChanges),
 			// The election timeout is half of etcd's default, but still at least 10 round trips within a region. The
 			// first election, and each one after the leader is lost, then takes less than a second.
 			"--heartbeat-interval=100", "--election-timeout=500",

@@ -298,6 +298,23 @@ func TestSSHKeys(t *testing.T) {
 }
 
 // TestFirewalls checks that nothing is open to all addresses, that no role has unnecessary rules, and that DHCP works.
+func TestTooManyPorts(t *testing.T) {
+	t.Parallel()
+	many := access
+	for port := range 50 {
+		many.Published = append(slices.Clip(many.Published), 8000+2*port)
+	}
+	err := pulumi.RunErr(func(ctx *pulumi.Context) error {
+		_, err := New(options()).Network(ctx, components.NetworkArgs{
+			Stack: "prod", ID: pulumi.String("0123456789ab"), CIDR: "10.20.0.0/20", Zones: []components.Zone{{Name: "fra1", CIDR: "10.20.0.0/20"}}, Access: many,
+		})
+		return err
+	}, pulumi.WithMocks("devctl", "prod", &recorder{made: map[string]registered{}}))
+	if err == nil || !strings.Contains(err.Error(), "DigitalOcean allows 50") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestFirewalls(t *testing.T) {
 	t.Parallel()
 	made := run(t, options())

@@ -57,11 +57,15 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 		made = append(made, tag) // a rule can only name existing tags
 	}
 	for _, role := range api.Roles() {
+		in, out := inbound(args.Stack, role, args.Access.Rules()), outbound(args.CIDR)
+		if over := len(in) + len(out) - maxRules; over > 0 {
+			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports", role, maxRules+over, maxRules, over)
+		}
 		firewall, err := register(ctx, "digitalocean:index/firewall:Firewall", string(role), pulumi.Map{
 			"name":          pulumi.String(api.ResourceName(args.Stack, string(role))),
 			"tags":          pulumi.ToStringArray([]string{roleTag(args.Stack, role)}),
-			"inboundRules":  inbound(args.Stack, role, args.Access.Rules()),
-			"outboundRules": outbound(args.CIDR),
+			"inboundRules":  in,
+			"outboundRules": out,
 		}, pulumi.DependsOn(made))
 		if err != nil {
 			return err
@@ -71,8 +75,10 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 	return nil
 }
 
-// inbound returns the incoming rules of a role, one for each port or range of ports. DigitalOcean allows 50 rules per
-// firewall.
+// maxRules is how many rules DigitalOcean allows for a firewall, in both directions together.
+const maxRules = 50
+
+// inbound returns the incoming rules of a role, one for each port or range of ports.
 //
 // VRRP is not included, because the firewall only supports TCP, UDP and ICMP. On DigitalOcean, VRRP does not decide
 // which node has the endpoint's address.

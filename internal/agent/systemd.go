@@ -135,19 +135,14 @@ func (s *systemd) restart(ctx context.Context, unit string) error {
 // expectsAnswer reports whether the server of a unit should answer. It need not while it starts or stops: loading data or finding
 // a quorum may take long. Nor need an instance that `devctl volume backup` has paused.
 func (s *systemd) expectsAnswer(ctx context.Context, unit string) bool {
-	now, err := s.units(ctx, []string{unit})
-	if state := active(now[unit]); err != nil || state != "active" && state != "reloading" {
-		return false
-	}
-	var stat []byte
-	err = s.call(ctx, "ask systemd for "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		pid, err := c.GetServicePropertyContext(ctx, unit, "MainPID")
-		if err == nil {
-			stat, err = os.ReadFile(fmt.Sprintf("/proc/%v/stat", pid.Value.Value()))
-		}
+	var now map[string]any
+	err := s.call(ctx, "ask systemd for "+unit, func(ctx context.Context, c *dbus.Conn) (err error) {
+		now, err = c.GetAllPropertiesContext(ctx, unit)
 		return err
 	})
-	return err == nil && !(api.IsInstance(unit) && bytes.Contains(stat, []byte(") T ")))
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%v/stat", now["MainPID"])) // it may have just ended
+	paused := api.IsInstance(unit) && bytes.Contains(stat, []byte(") T "))
+	return err == nil && !paused && (now["ActiveState"] == "active" || now["ActiveState"] == "reloading")
 }
 
 func (s *systemd) refresh(ctx context.Context, unit string) error {

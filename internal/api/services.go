@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
+	"net/netip"
 	"time"
 )
 
@@ -48,6 +49,7 @@ type Service struct {
 	Ulimits     []string          `json:"ulimits,omitempty"`  // NAME=SOFT:HARD
 	CapAdd      []string          `json:"capAdd,omitempty"`   // in addition to podman's default capabilities
 	CapDrop     []string          `json:"capDrop,omitempty"`
+	DNS         []netip.Addr      `json:"dns,omitempty"` // name servers instead of podman's choice
 	// Disk is the ID of the cloud's disk with its volumes. It is only set for an instance that has its node.
 	Disk string `json:"-"`
 	// Egress are the ranges outside the stack that its containers can connect to. nil: all addresses.

@@ -13,7 +13,7 @@ import (
 const (
 	maxListed    = 8    // instances in a record without a Summary
 	maxExplained = 3    // instances with a message in a record with one
-	maxMessage   = 1500 // bytes of each of these messages
+	maxMessage   = 1500 // bytes of the message of an instance
 )
 
 // Summary stands for the instances that a node's record does not list. Each instance that was assigned to the node at Revision runs
@@ -41,6 +41,12 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 	for a := range maps.Values(assigned) {
 		understood = understood || a.Summaries
 	}
+	units = slices.Clone(units)
+	for i, u := range units {
+		if u.instance() {
+			units[i].Message = Tail(u.Message, maxMessage)
+		}
+	}
 	if len(units)-others <= maxListed || !understood {
 		return units, nil
 	}
@@ -50,7 +56,6 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 		switch {
 		case !u.instance(), u.Ready() && (!wanted || u.Hash == a.Hash):
 		case u.Message != "" && len(listed)-others < maxExplained:
-			u.Message = Tail(u.Message, maxMessage)
 			listed = append(listed, u)
 		default:
 			state := u.Active + " " + u.Sub

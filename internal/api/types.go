@@ -364,6 +364,9 @@ type DeployRequest struct {
 	Base string `json:"-"`
 }
 
+// EtcdMaxChanges is how many keys a stack's etcd changes in one transaction. etcd's own default is 128.
+const EtcdMaxChanges = 600
+
 // KeepPasswords is how long a replaced password stays valid, unless the user says otherwise.
 const KeepPasswords = 24 * time.Hour
 

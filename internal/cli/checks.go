@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/compose"
 	"devctl/internal/engine"
 	"devctl/internal/localcloud"
 	"devctl/stacks"
@@ -42,7 +43,10 @@ func allChecks(d *deps) []check {
 }
 
 func checkSpec(d *deps) finding {
-	spec, err := wholeSpec(d)
+	spec, err := d.checkedSpec()
+	if err == nil {
+		err = compose.Check(spec, d.environ())
+	}
 	var wrong *stacks.SpecError
 	switch {
 	case errors.As(err, &wrong):

@@ -60,20 +60,14 @@ value and what is valid. If there are problems, the exit code is 2.`,
 }
 
 func checkStack(d *deps) error {
-	spec, err := wholeSpec(d)
+	spec, err := d.checkedSpec()
 	if err != nil {
 		return err
 	}
-	return checked(d, "the spec of stack "+spec.Stack, spec)
-}
-
-// wholeSpec is checkedSpec, and also checks the Compose files.
-func wholeSpec(d *deps) (*stacks.Spec, error) {
-	spec, err := d.checkedSpec()
-	if err == nil {
-		_, err = d.services().Load(spec, &compose.Vault{})
+	if _, err := d.services().Load(spec, &compose.Vault{}); err != nil {
+		return err
 	}
-	return spec, err
+	return checked(d, "the spec of stack "+spec.Stack, spec)
 }
 
 func checkFile(d *deps, file string) error {

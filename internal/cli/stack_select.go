@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,6 +70,12 @@ func loadSelections(home string) (selections, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read which stack is selected: %w; remove %s to select none", err, selectionsFile(home))
+	}
+	for path, stack := range maps.Clone(s) { // an older devctl did not follow links, and a project may have moved behind one
+		if physical, err := filepath.EvalSymlinks(path); err == nil && path != "" && physical != path {
+			delete(s, path)
+			s[physical] = stack
+		}
 	}
 	return s, nil
 }

@@ -632,7 +632,7 @@ func TestMistakesInOtherFiles(t *testing.T) {
 		{"include: [sub/b.yml]", "tty: true", "sub/b.yml:4:5: services.b.tty: "},
 		{"include: [{path: [sub/a.yml]}]", "prots: [80]", "sub/b.yml:4:5: services.b.prots: "},
 		{"include: [{path: sub/b.yml}]", "user: $WHO", "sub/b.yml:4:11: the variable WHO"},
-		{"include: [sub/b.yml]", "user: [", "sub/b.yml: line 4: "},
+		{"include: [sub/b.yml]", "user: [", "sub/b.yml:4: "},
 		{extends, "tty: true", "sub/b.yml:4:5: services.web.tty: "},
 		{extends, "prots: [80]", "sub/b.yml:4:5: services.web.prots: "},
 		{"services:\n  a: {image: a, tty: true}\n  b: {extends: a}", "", "team.yaml:2:17: services.b.tty: "},

@@ -18,7 +18,7 @@ var obeyedKeys = []string{
 	"depends_on.*.condition", "depends_on.*.required",
 	"deploy.mode", "deploy.replicas", "deploy.resources.limits.cpus", "deploy.resources.limits.memory",
 	"deploy.update_config.monitor", "deploy.update_config.order",
-	"entrypoint", "env_file.[].format", "env_file.[].path", "env_file.[].required", "environment.*", "expose",
+	"dns", "entrypoint", "env_file.[].format", "env_file.[].path", "env_file.[].required", "environment.*", "expose",
 	"extends.file", "extends.service",
 	"healthcheck.disable", "healthcheck.interval", "healthcheck.retries", "healthcheck.start_period", "healthcheck.test", "healthcheck.timeout",
 	"image", "init", "label_file", "labels.*", "mem_limit", "networks.*.aliases",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,6 +92,13 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	for _, c := range s.Secrets {
 		l.file(&out, path+".secrets", types.FileReferenceConfig(c), types.FileObjectConfig(l.project.Secrets[c.Source]), "/run/secrets/", l.vault.Hide)
+	}
+	for _, server := range s.DNS {
+		address, err := netip.ParseAddr(server)
+		if err != nil || !address.Is4() || address.IsLoopback() {
+			l.report(path+".dns", "has %s, must be an IPv4 address that the nodes reach", server)
+		}
+		out.DNS = append(out.DNS, address)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Ulimits)) {
 		limit := s.Ulimits[name]

@@ -27,6 +27,7 @@ const (
 	busy         = 150 * time.Millisecond // between two passes while a keeper is in a hurry
 	busyFor      = 5 * time.Second        // how long the leader stays busy after that
 	batch        = 32                     // assignments in one transaction
+	batchSize    = 512 << 10              // bytes of these, so that they pass the gate in time
 )
 
 // pass is the result of one reconciliation.
@@ -141,34 +142,41 @@ func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
 	if err := errors.Join(l.keepVolumes(ctx, s, due), l.grantSecrets(ctx, s, due)); err != nil {
 		return nil, err
 	}
-	for some := range slices.Chunk(due, batch) {
-		var writes []clientv3.Op
-		for _, op := range some {
-			a := op.Assignment
-			key := discovery.AssignmentKey(a.Node, a.Unit)
-			if op.Kind == plan.Delete {
-				writes = append(writes, clientv3.OpDelete(key))
-				continue
-			}
-			a.Summaries = true
-			text, err := json.Marshal(a)
-			if err != nil {
-				return news, fmt.Errorf("encode assignment of %s to %s: %w", a.Unit, a.Node, err)
-			}
-			writes = append(writes, clientv3.OpPut(key, string(text)))
-		}
+	for len(due) > 0 {
+		writes := firstWrites(due)
 		if err := l.write(ctx, writes...); err != nil {
 			return news, fmt.Errorf("write assignments: %w", err)
 		}
-		for _, op := range some {
+		for _, op := range due[:len(writes)] {
 			s.apply(op)
 			if op.Kind == plan.Put || !op.Assignment.Once() { // keepRuns reports the end of a run
 				news = append(news, operationEvent(op))
 			}
 			l.log.Info("assignment changed", "kind", op.Kind, "node", op.Assignment.Node, "unit", op.Assignment.Unit, "reason", op.Reason)
 		}
+		due = due[len(writes):]
 	}
 	return news, nil
+}
+
+// firstWrites returns the writes for as many of the first operations as fit into one transaction, and at least one.
+func firstWrites(ops []plan.Operation) (writes []clientv3.Op) {
+	size := 0
+	for _, op := range ops[:min(len(ops), batch)] {
+		a := op.Assignment
+		key := discovery.AssignmentKey(a.Node, a.Unit)
+		if op.Kind == plan.Delete {
+			writes = append(writes, clientv3.OpDelete(key))
+			continue
+		}
+		a.Summaries = true
+		text, _ := json.Marshal(a) // it is plain data
+		if size += len(text); size > batchSize && len(writes) > 0 {
+			break
+		}
+		writes = append(writes, clientv3.OpPut(key, string(text)))
+	}
+	return writes
 }
 
 // keepVolumes stores which nodes will have new volumes. It does so before the first container can write to one: from then

@@ -76,7 +76,7 @@ func (c *Cloud) createHelper(ctx context.Context, spec helperSpec, made string) 
 		}, &container.HostConfig{
 			NetworkMode:   "none",
 			CapDrop:       []string{"ALL"},
-			SecurityOpt:   []string{"no-new-privileges"},
+			SecurityOpt:   []string{"no-new-privileges", "label=disable"}, // SELinux would forbid Docker's socket
 			RestartPolicy: container.RestartPolicy{Name: restartPolicy},
 			Mounts:        spec.Mounts,
 			LogConfig:     container.LogConfig{Type: "json-file", Config: map[string]string{"max-size": "1m", "max-file": "2"}},

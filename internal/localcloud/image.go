@@ -3,6 +3,7 @@ package localcloud
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -167,7 +168,7 @@ func (c *Cloud) ensureImage(ctx context.Context, img images.Image, base string, 
 		arguments["VERSIONS"] = &img.Versions
 	}
 	for _, name := range proxyVariables {
-		if value, set := os.LookupEnv(name); set {
+		if value := cmp.Or(os.Getenv(name), os.Getenv(strings.ToUpper(name))); value != "" { // apt only reads names in lower case
 			arguments[name] = &value
 		}
 	}

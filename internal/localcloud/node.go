@@ -86,8 +86,8 @@ func (c *Cloud) nodeHostConfig() *container.HostConfig {
 	return &container.HostConfig{
 		CapAdd:  []string{"ALL"},
 		CapDrop: c.Dropped,
-		// podman mounts file systems and creates namespaces. Docker's profiles forbid both.
-		SecurityOpt: []string{"seccomp=unconfined", "apparmor=unconfined"},
+		// podman mounts file systems and creates namespaces. Docker's profiles and SELinux forbid both.
+		SecurityOpt: []string{"seccomp=unconfined", "apparmor=unconfined", "label=disable"},
 		// systemd and keepalived write to /proc/sys, and podman hides parts of /proc itself.
 		MaskedPaths:   []string{},
 		ReadonlyPaths: []string{},

@@ -64,6 +64,10 @@ func (c *Cloud) preflight(ctx context.Context, args PreflightArgs) []error {
 	if info.OSType != "linux" {
 		problems = append(problems, fmt.Errorf("the Docker engine runs %s containers: switch it to Linux containers", info.OSType))
 	}
+	if info.OperatingSystem == "Docker Desktop" || slices.Contains(info.SecurityOptions, "name=rootless") {
+		problems = append(problems, errors.New("this machine cannot reach the containers of Docker Desktop or of a rootless Docker; "+
+			"install Docker Engine, and run `docker context use default`"))
+	}
 	if info.MemTotal < minMemory {
 		problems = append(problems, fmt.Errorf("the Docker engine has %d MiB of memory, but a stack needs %d MiB; give its machine more", info.MemTotal>>20, minMemory>>20))
 	}
@@ -191,7 +195,7 @@ func (c *Cloud) takenPrefixes(ctx context.Context, stack string) ([]claim, error
 	return taken, nil
 }
 
-// parseRoutes reads /proc/net/route. It ignores the default route.
+// parseRoutes reads /proc/net/route. It ignores the default route, and the halves of it with which VPNs replace it.
 func parseRoutes(table string) []claim {
 	var routes []claim
 	for line := range strings.Lines(table) {
@@ -204,7 +208,7 @@ func parseRoutes(table string) []claim {
 			continue // the header
 		}
 		mask, err := parseRouteAddress(fields[7])
-		if err != nil || mask == ([4]byte{}) {
+		if err != nil || mask[0] != 0xff {
 			continue
 		}
 		bits := 0

@@ -65,7 +65,7 @@ func (own Services) readRecord(stack string) (r record, err error) {
 // OtherProject returns the folder of another project from which this machine has last deployed the stack, or "".
 func (own Services) OtherProject(stack string) string {
 	last, _ := own.readRecord(stack) // there may be none
-	if _, err := os.Stat(last.Project); err != nil || last.Project == own.Project() {
+	if physical, err := filepath.EvalSymlinks(last.Project); err != nil || physical == own.Project() {
 		return ""
 	}
 	return last.Project

@@ -57,23 +57,36 @@ type ImageStore interface {
 func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
 	services, err := compose.Load(spec, own.Environ(), vault)
 	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker })
+	var plain []api.Service
 	for i := range services {
 		if services[i].Global {
 			services[i].Instances = len(workers)
 		}
+		plain = append(plain, services[i].Service)
 	}
-	secrets := len(vault.Values)
+	secrets, size := len(vault.Values), 0
+	for _, value := range vault.Values {
+		size += len(value)
+	}
 	if facts.Of(spec.Provider).Anonymous {
 		secrets += len(services) // see sign
 	}
-	if secrets > maxServiceSecrets {
-		err = fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: put several into one file", secrets, maxServiceSecrets)
+	switch why := containers.Oversized(plain); {
+	case err != nil:
+	case why != "":
+		err = errors.New(why)
+	case secrets > maxServiceSecrets:
+		err = fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: each line of an env_file counts for each "+
+			"service, so move those that are not secret to environment", secrets, maxServiceSecrets)
+	case size > containers.MaxServicesSize:
+		err = fmt.Errorf("the secrets of the services have %d KiB, must be at most %d KiB: make them smaller, or give them to fewer services",
+			size>>10, containers.MaxServicesSize>>10)
 	}
 	return services, err
 }
 
-// maxServiceSecrets leaves room for devctl's own secrets. etcd accepts 128 changes at a time.
-const maxServiceSecrets = 100
+// maxServiceSecrets leaves room for devctl's own secrets. All of them change in one transaction.
+const maxServiceSecrets = api.EtcdMaxChanges - 100
 
 // Render returns the services as the nodes run them, without asking for images: those that are not built keep their
 // names.

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -37,6 +38,12 @@ func TestObstacles(t *testing.T) {
 				d.Services = append(d.Services, api.Service{Name: fmt.Sprint("s", i), Singleton: true})
 			}
 		}), nil, []string{"33 services are singletons, must be at most 32"}},
+		"a large file": {with(base, func(d *api.Deployment) {
+			d.Services = []api.Service{{Name: "db"}, {Name: "web", Files: []api.File{{Content: strings.Repeat("a", 600<<10)}}}}
+		}), nil, []string{"the services have 600 KiB of settings and files, must be at most 512 KiB: copy large files into the images, first those of web"}},
+		"many copies of a file": {with(base, func(d *api.Deployment) {
+			d.Services = []api.Service{{Name: "web", Instances: 100, Files: []api.File{{Content: strings.Repeat("a", 100<<10-150)}}}}
+		}), nil, []string{"all instances together have 9996 KiB of settings and files, must be at most 8192 KiB: copy large files into the images, first those of web"}},
 		"two nodes less": {deployment(2, 1, 3, 1), current, []string{
 			"Redis shard 2 would lose all of its members (on data-2, data-3)",
 		}},

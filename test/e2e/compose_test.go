@@ -97,6 +97,8 @@ services:
     working_dir: /tmp
     ulimits: {nofile: 1000}
     stop_signal: SIGINT
+    dns: 198.18.71.1
+    env_file: many.env
     secrets: [key]
     configs: [{source: targets, target: /etc/targets}]
     deploy:
@@ -142,8 +144,12 @@ func TestCompose(t *testing.T) {
 
 	s.serve(t, siteFile)
 	s.editSpec(t, "[team.yaml]", "[team.yaml, databases.yaml, monitor.yaml]")
+	var many strings.Builder // more than etcd changes at a time by default
+	for i := range 150 {
+		fmt.Fprintf(&many, "V%d=value-%[1]d\n", i)
+	}
 	for name, content := range map[string]string{
-		"databases.yaml": databasesFile, "monitor.yaml": monitorFile, "changes.yaml": changesFile,
+		"many.env": many.String(), "databases.yaml": databasesFile, "monitor.yaml": monitorFile, "changes.yaml": changesFile,
 		"common.yaml": "services:\n  tool:\n    image: ${REDIS_IMAGE:-redis:7}\n    labels: {team: ops}\n",
 		".env":        "REDIS_IMAGE=" + newestImage(t, "localhost/devctl/redis"),
 		"web.env":     "TOKEN=hidden-variable", "password.txt": "hidden-file", "note.txt": "hello", "web/note": "first",
@@ -190,11 +196,12 @@ func TestCompose(t *testing.T) {
 
 	t.Run("a container has the settings of its service", func(t *testing.T) {
 		const script = "id -u; pwd; ulimit -n; df -k --output=size /dev/shm | tail -1; cat /etc/targets; echo; cat /proc/1/comm; " +
+			"echo $V149; grep nameserver /etc/resolv.conf; " +
 			"touch /tmp/file && echo writable; grep -o ' / [a-z.-]* r[ow]' /proc/mounts | grep -o 'r[ow]$'"
 		got := strings.Fields(s.must(t, "exec", "monitor-1", "--", "sh", "-ec", script).stdout)
 		got = append(got, strings.Fields(docker(t, "exec", home(t, s.complete(t), "app-monitor-1.service").ID,
 			"podman", "inspect", "--format={{.Config.Labels.team}} {{.Config.StopSignal}}", "app-monitor-1"))...)
-		if want := strings.Fields("1000 /tmp 1000 8192 site podman-init writable ro ops 2"); !slices.Equal(got, want) {
+		if want := strings.Fields("1000 /tmp 1000 8192 site podman-init value-149 nameserver 198.18.71.1 writable ro ops 2"); !slices.Equal(got, want) {
 			t.Errorf("they are %q, want %q", got, want)
 		}
 	})

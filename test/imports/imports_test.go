@@ -95,6 +95,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/containers/runs.go", "the same state is the same plan"},
 	{"internal/kinds/containers/servers.go", "the same state is the same plan"},
 	{"internal/kinds/containers/services.go", "the same state is the same plan"},
+	{"internal/kinds/containers/sizes.go", "the same state is the same plan"},
 	{"internal/kinds/containers/spares.go", "the same state is the same plan"},
 	{"internal/kinds/rediscluster/place.go", "the same state is the same plan"},
 	{"internal/kinds/rediscluster/status.go", "the same state is the same status"},

@@ -48,7 +48,7 @@ tags:
 text: |
   one
   two
-on: false
+"on": false
 code: "007"
 `},
 	} {

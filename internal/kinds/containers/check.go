@@ -149,6 +149,7 @@ func unsafe(s api.Service) []string {
 		"volume": slices.ContainsFunc(s.Volumes, func(v api.Volume) bool {
 			return !VolumeName.MatchString(v.Name) || !inFile.MatchString(v.Target)
 		}),
+		"name server": slices.ContainsFunc(s.DNS, func(a netip.Addr) bool { return !a.Is4() }), // the zone of an IPv6 address is any text
 		"file":        slices.ContainsFunc(s.Files, func(f api.File) bool { return !inFile.MatchString(f.Path) || !ownSecrets(f.Content) }),
 		"certificate": s.Certificate != api.EndpointCertificate && !ownSecrets(s.Certificate),
 		"range of addresses": slices.ContainsFunc(s.Egress, func(cidr string) bool {

@@ -27,6 +27,7 @@ func TestRefusals(t *testing.T) {
 	}{
 		{now, `{}`, ""},
 		{now, `{"environment": {"TOKEN": "${secret:app-web-TOKEN-0123}"}}`, ""},
+		{now, `{"dns": ["fe80::1%\nExecStartPre=/bin/sh"]}`, "invalid name server"},
 		{now, `{"capAdd": ["CAP_CHOWN", "setuid", "NET_ADMIN"]}`, ""},
 		{now, `{"ports": [{"target": 80, "published": 8081}]}`, ""},
 		{cloud, `{}`, ""},

@@ -220,14 +220,16 @@ func hosts(all []instance) []api.File {
 	var own []string
 	var services []string
 	for n, i := range all {
-		own = append(own, i.name())
+		own = append(own, loopback+" "+i.name()) // Alpine only reads 512 bytes of a line
 		if n == 0 || all[n-1].service.Name != i.service.Name {
 			services = append(services, strings.Join(append([]string{i.reach.Address, i.service.Name}, i.service.Aliases...), " "))
 		}
 	}
-	content := strings.Join(services, "\n") + "\n127.0.0.1 localhost " + strings.Join(slices.Compact(own), " ") + "\n::1 localhost ip6-localhost ip6-loopback\n"
+	content := strings.Join(slices.Concat(services, []string{loopback + " localhost", "::1 localhost ip6-localhost ip6-loopback"}, slices.Compact(own)), "\n") + "\n"
 	return []api.File{{Path: hostsFile, Mode: 0o444, Content: content, Live: true}}
 }
+
+const loopback = "127.0.0.1"
 
 var hostsFile = path.Join(api.ServicesDir, units.ServicesProxyName, units.HostsFile)
 
@@ -240,7 +242,7 @@ func announced(current []api.Assignment) map[string]string {
 			continue
 		}
 		for line := range strings.Lines(a.Files[at].Content) {
-			if words := strings.Fields(line); len(words) > 1 {
+			if words := strings.Fields(line); len(words) > 1 && words[0] != loopback {
 				out[words[1]] = words[0]
 			}
 		}

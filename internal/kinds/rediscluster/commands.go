@@ -59,6 +59,9 @@ func shardOf(c kind.Call) (int, error) {
 // mend runs after a Redis member of this node has exited. Redis exits with 1 if it cannot read its log, and the next start
 // would fail as well. After a crash there is no need to read the whole log, which would only delay the restart.
 func mend(_ context.Context, c kind.Call) error {
+	if result := c.Getenv("SERVICE_RESULT"); result == "" || result == "success" {
+		return nil
+	}
 	shard, err := shardOf(c)
 	if err != nil {
 		return err

@@ -185,6 +185,7 @@ systemd:
             --peer-cert-allowed-cn=etcd \
             --tls-min-version=TLS1.3 \
             --enable-grpc-gateway=false \
+            --max-txn-ops=600 \
             --heartbeat-interval=100 \
             --election-timeout=500 \
             --auto-compaction-mode=periodic \

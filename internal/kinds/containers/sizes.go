@@ -1,0 +1,36 @@
+package containers
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"devctl/internal/api"
+)
+
+// Limits in bytes. etcd accepts 1.5 MiB at a time: a rollback writes the services twice, and a deployment also has their secrets.
+// Each instance has its own copy of the files, and devctl reads all of them.
+const (
+	MaxServicesSize  = 512 << 10
+	maxInstancesSize = 8 << 20
+)
+
+// Oversized says why services are too large for etcd, or returns "".
+func Oversized(services []api.Service) string {
+	var once, copies, most int
+	var largest string
+	for _, s := range services {
+		text, _ := json.Marshal(s) // it is plain data
+		size := len(text) * max(s.Instances, 1)
+		if once, copies = once+len(text), copies+size; size > most {
+			most, largest = size, s.Name
+		}
+	}
+	const text = "%s have %d KiB of settings and files, must be at most %d KiB: copy large files into the images, first those of %s"
+	switch {
+	case once > MaxServicesSize:
+		return fmt.Sprintf(text, "the services", once>>10, MaxServicesSize>>10, largest)
+	case copies > maxInstancesSize:
+		return fmt.Sprintf(text, "all instances together", copies>>10, maxInstancesSize>>10, largest)
+	}
+	return ""
+}
