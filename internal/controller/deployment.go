@@ -181,7 +181,7 @@ func (c *controller) forgetSecrets(ctx context.Context, deployment string, s sta
 			old = append(old, clientv3.OpDelete(string(kv.Key)))
 		}
 	}
-	for some := range slices.Chunk(old, batch) {
+	for some := range slices.Chunk(old, 128) { // as many as every etcd accepts, because each request contains the deployment
 		latest := clientv3.Compare(clientv3.Value(discovery.DeploymentKey), "=", deployment)
 		if _, err := c.etcd.Txn(ctx).If(latest).Then(some...).Commit(); err != nil {
 			return err
