@@ -58,7 +58,7 @@ const (
 const (
 	podmanFile    = "/etc/containers/containers.conf.d/50-devctl.conf"
 	podmanNetwork = "[containers]\ndefault_sysctls = [\"net.ipv4.ping_group_range=0 0\", \"net.ipv4.ip_unprivileged_port_start=0\"]\n" +
-		"[network]\ndefault_subnet = \"" + units.ContainerNetwork + "\"\n"
+		"pids_limit = 0\n[network]\ndefault_subnet = \"" + units.ContainerNetwork + "\"\n"
 	// All data nodes have it, so that adding disks replaces no machine.
 	podmanVolumes = "[engine]\nvolume_path = \"" + api.VolumesDir + "\"\n"
 )

@@ -108,14 +108,15 @@ func checked(s Service, h api.HealthCheck) Service {
 // podmanStart is the time that podman itself may need for a check on a busy node.
 const podmanStart = 5 * time.Second
 
-// healthScript returns what the timer of a health check runs. podman counts failed checks, but waits forever for one that hangs.
+// healthScript returns what the timer of a health check runs. podman counts failed checks, but podman 4 waits forever for one that hangs.
 // So the script kills the container if as many checks hang in a row. That does not count before the first success, or while a
 // backup has paused the container. The script has no variables, because some versions of systemd-run would replace them.
 func healthScript(h *api.HealthCheck) string {
 	if h == nil {
 		return ""
 	}
-	return fmt.Sprintf(`ends() { timeout %[2]v sh -c "%[1]s healthcheck run %%N || true" || ! systemctl -q is-active %%n || pgrep -r T -f "conmon.* -n %%N "; }; `+
+	return fmt.Sprintf(`paused() { pgrep -r T -f "conmon.* -n %%N "; }; `+
+		`ends() { paused || timeout %[2]v sh -c "%[1]s healthcheck run %%N || true" || ! systemctl -q is-active %%n || paused; }; `+
 		"ends && exit; for try in `seq 2 %[3]d`; do sleep %[4]v; ends && exit; done; %[1]s kill %%N",
 		Podman, (h.Timeout + podmanStart).Seconds(), h.Retries, h.Interval.Seconds())
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"net/netip"
 	"net/url"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +61,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	path := service + "." + extensionKey
 	var e extension
 	if value, found := s.Extensions[extensionKey]; found {
-		if err := decode(value, &e); err != nil || reflect.ValueOf(e).IsZero() {
+		if err := decode(value, &e); err != nil {
 			l.report(path, `must be {schedule: "0 3 * * *"}, {watch: [SERVICE]}, {check: {url: "http://127.0.0.1:PORT/"}} or {egress: [10.0.0.0/8]}`)
 			return
 		}

@@ -60,7 +60,7 @@ func TestEgress(t *testing.T) {
   all: {image: a, x-devctl: {egress: [0.0.0.0/0]}, cap_add: [NET_RAW]}
   job: {image: a, x-devctl: {egress: [203.0.113.7/32]}}
   none: {image: a, x-devctl: {egress: []}}
-  web: {image: a, depends_on: {job: {condition: service_completed_successfully}}}
+  web: {image: a, x-devctl: {singleton: false}, depends_on: {job: {condition: service_completed_successfully}}}
 `
 	for text, want := range map[string][][]string{
 		services: {nil, {"203.0.113.7/32"}, {}, nil},

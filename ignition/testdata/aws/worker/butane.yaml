@@ -52,6 +52,7 @@ storage:
         inline: |
           [containers]
           default_sysctls = ["net.ipv4.ping_group_range=0 0", "net.ipv4.ip_unprivileged_port_start=0"]
+          pids_limit = 0
           [network]
           default_subnet = "198.19.128.0/17"
     - path: /usr/local/bin/devctld
