@@ -27,23 +27,26 @@ func (b *bench) follow() (section, error) {
 	s := section{
 		title: "Services from Compose files: a lost machine",
 		text: fmt.Sprintf("A service has one instance, and its machine fails. A client opens a new connection at the other worker every %s. The time\n"+
-			"starts when systemd has started the new instance. It ends with the answer to the next request that succeeds. %d runs.", followPause, followRuns),
+			"starts when the new instance is ready, and ends with the answer to the next request that succeeds. %d runs.\n"+
+			"\n"+
+			"Without a health check, an instance counts as ready before its program listens. HAProxy then tries again after a second.", followPause, followRuns),
 		head: []string{"fault", "median", "worst", "bound", ""},
 	}
 	if err := b.stand(); err != nil {
 		return s, err
 	}
+	const checked = "healthcheck: {test: [CMD, bash, -c, '</dev/tcp/127.0.0.1/8080']}"
 	for _, c := range []struct {
-		name      string
-		singleton bool
-		cmd       []string
+		name, keys string
+		cmd        []string
 	}{
-		{"the machine is killed", false, killed},
-		{"the machine is removed", false, removed},
-		{"the machine of a singleton hangs, so it moves", true, []string{"pause"}},
+		{"the machine is killed", checked, killed},
+		{"the machine is removed", checked, removed},
+		{"the machine of a singleton hangs, so it moves", checked + ", x-devctl: {singleton: true}", []string{"pause"}},
+		{"the machine is killed, and there is no health check", "", killed},
 	} {
-		err := b.deployServices(fmt.Sprintf("  web: {image: %s, entrypoint: [haproxy, -n, '1000', -f, /web], configs: [web], ports: ['8090:8080'], x-devctl: {singleton: %v}}\n"+
-			"configs: {web: {content: %q}}\n", b.images.Deployed().HAProxy, c.singleton, answering))
+		err := b.deployServices(fmt.Sprintf("  web: {image: %s, entrypoint: [haproxy, -n, '1000', -f, /web], configs: [web], ports: ['8090:8080'], %s}\n"+
+			"configs: {web: {content: %q}}\n", b.images.Deployed().HAProxy, c.keys, answering))
 		if err != nil {
 			return s, err
 		}
@@ -52,7 +55,11 @@ func (b *bench) follow() (section, error) {
 			return s, fmt.Errorf("%s: %w", c.name, err)
 		}
 		worst := slices.Max(all[0])
-		s.rows = append(s.rows, append([]string{c.name, seconds(median(all[0])), seconds(worst)}, bounded("at most "+maxFollow.String(), worst <= maxFollow)...))
+		bound := bounded("at most "+maxFollow.String(), worst <= maxFollow)
+		if c.keys == "" {
+			bound = unbounded()
+		}
+		s.rows = append(s.rows, append([]string{c.name, seconds(median(all[0])), seconds(worst)}, bound...))
 	}
 	return s, errors.Join(b.spec(), b.destroy())
 }
