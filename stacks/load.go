@@ -116,7 +116,7 @@ func (l *loader) config(n *yaml.Node) {
 	l.eachKey(n, "", want, func(name, value *yaml.Node) {
 		space, rest, found := strings.Cut(name.Value, ":")
 		switch _, known := l.keys[name.Value]; {
-		case known && strings.Contains(rest, "."): // it would replace the nested key in silence
+		case known && strings.Contains(rest, "."): // it would replace the nested key silently
 			l.report(name, name.Value, name.Value, "has a dot, must be written as nested keys")
 		case known:
 			l.key(name.Value, name, value)
@@ -214,7 +214,7 @@ func (l *loader) text(k key, n *yaml.Node, path string, field *string) bool {
 		return false
 	}
 	switch {
-	case n.Kind == yaml.ScalarNode && n.Tag != "!!str" && n.Tag != "!!null":
+	case n.Kind == yaml.ScalarNode && n.Tag != "!!str" && n.Tag != "!!null" && len(k.enum) == 0:
 		return wrong(fmt.Sprintf("is %s, must be a string: write it in quotes", describe(n)))
 	case n.Kind != yaml.ScalarNode || n.Tag != "!!str":
 		return wrong(fmt.Sprintf("is %s, must be %s", describe(n), k.want))

@@ -122,6 +122,16 @@ secrets:
 	}
 }
 
+func TestServerThatCountsAsATask(t *testing.T) {
+	t.Parallel()
+	w, store := withServices(t)
+	store.exposed, w.cluster.statuses = []int{6379}, []api.Status{testStatus()}
+	w.write("stacks/team.yaml", `services: {cache: {image: "store:1", restart: on-failure}, job: {image: "store:1", restart: "no", command: ls}}`)
+	if r := w.run("deploy").want(t, 0, "devctl waits until cache ends, but its image exposes port 6379"); strings.Contains(r.err, "until job ends") {
+		t.Errorf("it warns of a task with a command:\n%s", r.err)
+	}
+}
+
 func TestIncompatibleControllers(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"deploy --preview", "up --yes"} {

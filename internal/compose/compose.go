@@ -108,8 +108,11 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
+	var unsupported []loader.UnsupportedAttribute
 	project, err := loader.LoadWithContext(context.Background(), details, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
-		func(o *loader.Options) { o.Interpolate.Substitute = l.substitute }, loader.WithSupportedAttributes(obeyed(), l.refuse))
+		func(o *loader.Options) { o.Interpolate.Substitute = l.substitute },
+		loader.WithSupportedAttributes(obeyed(), func(found []loader.UnsupportedAttribute) { unsupported = append(unsupported, found...) }))
+	l.refuse(unsupported, project)
 	if err == nil {
 		l.written = project.Services
 		l.project, err = project.WithServicesEnvironmentResolved(true)

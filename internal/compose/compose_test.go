@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -247,6 +248,43 @@ func TestMountedFiles(t *testing.T) {
 	}
 }
 
+// TestValuesThatChangeNothing checks that a file can say what devctl does anyway.
+func TestValuesThatChangeNothing(t *testing.T) {
+	t.Parallel()
+	load := func(text string) []Service {
+		services, err := Load(team(files(t, map[string]string{"team.yaml": text})), nil, &Vault{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return services
+	}
+	want := load(`services:
+  db: {image: db, ports: ["80:80"], volumes: ["data:/data"], x-devctl: {singleton: true}}
+  job: {image: job, restart: "no"}
+volumes: {data: }
+`)
+	got := load(`services:
+  db:
+    image: db
+    ports: [{target: 80, published: "80", host_ip: 0.0.0.0, protocol: TCP}]
+    volumes: ["data:/data"]
+    x-devctl: {singleton: "${ALONE:-true}", watch: []}
+    tty: false
+    privileged: false
+    pull_policy: missing
+    sysctls: []
+    deploy: {update_config: {parallelism: 1, failure_action: rollback}}
+  job: {image: job, restart: "no", healthcheck: {test: [NONE]}}
+  debug: {image: debug, profiles: [debug], tty: true}
+volumes: {data: {driver: local}}
+networks: {default: {driver: bridge, internal: false}}
+x-devctl: {}
+`)
+	if !reflect.DeepEqual(want, got) {
+		t.Errorf("got\n%+v\nwant\n%+v", got, want)
+	}
+}
+
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ text, want string }{
@@ -326,7 +364,7 @@ x-devctl: {egress: [10.0.0.1/8]}
 `, `team.yaml:2:28: services.a.x-devctl.egress: has "203.0.113.7", must be an IPv4 range, for example 192.0.2.0/24
 team.yaml:2:28: services.a.x-devctl.egress: has 10.0.0.0/8 and 10.1.0.0/16, which overlap: remove the smaller one
 team.yaml:2:28: services.a.x-devctl.egress: has "fd00::/8", must be an IPv4 range: the network has no IPv6
-team.yaml:3:17: services.b.x-devctl: must be {schedule: "0 3 * * *"}, {watch: [SERVICE]}, {check: {url: "http://127.0.0.1:PORT/"}} or {egress: [10.0.0.0/8]}
+team.yaml:3:28: services.b.x-devctl.egress: has the wrong type, must be like [10.0.0.0/8]
 team.yaml:4:17: services.c.cap_add: has cap_net_raw, which lets a program evade x-devctl.egress: remove one of the two
 team.yaml:5:12: x-devctl.egress: has "10.0.0.1/8", must be 10.0.0.0/8: the bits after the prefix must be zero
 `},
@@ -339,17 +377,28 @@ team.yaml:5:12: x-devctl.egress: has "10.0.0.1/8", must be 10.0.0.0/8: the bits 
   e: {image: e, x-devctl: {wach: [a]}}
   f: {image: f, x-devctl: {watch: [b, x], timeout: soon}}
   g: {image: g, x-devctl: {schedule: "TZ=Europe/Berlin 0 3 * * *"}}
-`, `team.yaml:2:17: services.a.depends_on.b: must have the condition service_completed_successfully, and b no schedule or watch: it ends by itself
-team.yaml:2:17: services.a.depends_on.c: must have the condition service_completed_successfully, and c no schedule or watch: it ends by itself
+`, `team.yaml:2:17: services.a.depends_on.b: has a schedule or watch, so nothing can wait for it: remove it from depends_on
+team.yaml:2:17: services.a.depends_on.c: ends by itself, so it needs the condition service_completed_successfully. If it is a server, give it restart: always
 team.yaml:3:17: services.b.restart: is always, must be "no", on-failure or on-failure:TIMES for a service that ends by itself
 team.yaml:3:34: services.b.ports: has no meaning for a service that ends by itself: remove it
-team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week, in UTC, for example "30 3 * * *"
+team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
 team.yaml:5:17: services.d.x-devctl: has a schedule and watch, must have only one of them
-team.yaml:6:17: services.e.x-devctl: must be {schedule: "0 3 * * *"}, {watch: [SERVICE]}, {check: {url: "http://127.0.0.1:PORT/"}} or {egress: [10.0.0.0/8]}
+team.yaml:6:17: services.e.x-devctl: must only have the keys certificate, check.expect, check.interval, check.tolerance, check.url, egress, login, schedule, singleton, timeout, watch
 team.yaml:7:28: services.f.x-devctl.watch: has "b", must be services that run all the time
 team.yaml:7:28: services.f.x-devctl.watch: has "x", must be services that run all the time
 team.yaml:7:43: services.f.x-devctl.timeout: is "soon", must be a time of 1s or more, for example 5m
-team.yaml:8:28: services.g.x-devctl.schedule: is "TZ=Europe/Berlin 0 3 * * *", must be minute, hour, day of the month, month and day of the week, in UTC, for example "30 3 * * *"
+team.yaml:8:28: services.g.x-devctl.schedule: is "TZ=Europe/Berlin 0 3 * * *", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
+`},
+		"what would be misread": {`services:
+  a: {image: a, x-devctl: {schedule: "${CRON:-}"}}
+  b: {image: b, healthcheck: {test: [CMD-SHELL, pg_isready, -U, me]}}
+  c: {image: c, x-devctl: {singleton: maybe}}
+  d: {build: "https://example.com/d.git", volumes: [{type: tmpfs, target: /t}]}
+`, `team.yaml:2:28: services.a.x-devctl.schedule: is "", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
+team.yaml:3:31: services.b.healthcheck.test: has several words after CMD-SHELL: write the command as one text, or use CMD
+team.yaml:4:28: services.c.x-devctl.singleton: has the wrong type, must be like true
+team.yaml:5:7: services.d.build: is a URL, must be a folder: clone the repository first
+team.yaml:5:43: services.d.volumes: has a tmpfs: write tmpfs: [/t] instead
 `},
 		"a check": {`services:
   a: {image: a, x-devctl: {check: {url: "http://127.0.0.1/"}}}
@@ -358,7 +407,7 @@ team.yaml:8:28: services.g.x-devctl.schedule: is "TZ=Europe/Berlin 0 3 * * *", m
   d: {image: d, expose: [80], healthcheck: {test: ls}, x-devctl: {check: {url: "http://localhost/", interval: 5ms, tolerance: -1}, timeout: 5s}}
 `, `team.yaml:2:36: services.a.x-devctl.check.url: is "http://127.0.0.1/", must be http://127.0.0.1:PORT/PATH, with a port that the service has under ports or expose
 team.yaml:3:50: services.b.x-devctl.check.url: is "http://example.com/", must be http://127.0.0.1:PORT/PATH, with a port that the service has under ports or expose
-team.yaml:4:56: services.c.x-devctl: must be {schedule: "0 3 * * *"}, {watch: [SERVICE]}, {check: {url: "http://127.0.0.1:PORT/"}} or {egress: [10.0.0.0/8]}
+team.yaml:4:101: services.c.x-devctl.check.interval: has the wrong type, must be like 5s
 team.yaml:5:67: services.d.x-devctl.check: only works for a service that runs all the time and has no healthcheck
 team.yaml:5:101: services.d.x-devctl.check.interval: is "5ms", must be a time of 1s or more, for example 5m
 team.yaml:5:116: services.d.x-devctl.check.tolerance: is -1, must be 1 or more

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
+	"maps"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -24,16 +26,33 @@ const extensionKey = "x-devctl"
 
 // extension is its value.
 type extension struct {
-	Check     *check   `json:"check"`
-	Schedule  string   `json:"schedule"`
-	Watch     []string `json:"watch"`
-	Timeout   string   `json:"timeout"`
-	Singleton bool     `json:"singleton"`
-	Egress    []string `json:"egress"`
+	Check     *check      `json:"check"`
+	Schedule  *string     `json:"schedule"`
+	Watch     []string    `json:"watch"`
+	Timeout   string      `json:"timeout"`
+	Singleton loose[bool] `json:"singleton"`
+	Egress    []string    `json:"egress"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
 	// Login is the name of a secret for the registry of the image.
 	Login string `json:"login"`
+}
+
+// examples are valid values of all keys of an extension.
+var examples = map[string]string{
+	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
+	"timeout": "5m", "watch": "[SERVICE]",
+	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
+}
+
+// loose is a number or a boolean that may be in quotes, as the value of a variable is.
+type loose[T bool | int] struct{ value T }
+
+func (l *loose[T]) UnmarshalJSON(text []byte) error {
+	if json.Unmarshal(bytes.Trim(text, `"`), &l.value) != nil {
+		return json.Unmarshal(text, &l.value) // this error is about the type
+	}
+	return nil
 }
 
 // stackCertificate means the stack's own certificate, unless a secret has this name.
@@ -41,10 +60,10 @@ const stackCertificate = "stack"
 
 // check is a URL that answers while the service works.
 type check struct {
-	URL       string `json:"url"`
-	Expect    string `json:"expect"`
-	Interval  string `json:"interval"`
-	Tolerance int    `json:"tolerance"`
+	URL       string     `json:"url"`
+	Expect    string     `json:"expect"`
+	Interval  string     `json:"interval"`
+	Tolerance loose[int] `json:"tolerance"`
 }
 
 // Defaults of extensions.
@@ -60,11 +79,13 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	service := "services." + s.Name
 	path := service + "." + extensionKey
 	var e extension
-	if value, found := s.Extensions[extensionKey]; found {
-		if err := decode(value, &e); err != nil {
-			l.report(path, `must be {schedule: "0 3 * * *"}, {watch: [SERVICE]}, {check: {url: "http://127.0.0.1:PORT/"}} or {egress: [10.0.0.0/8]}`)
-			return
+	if err := decode(s.Extensions[extensionKey], &e); err != nil {
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && examples[wrong.Field] != "" {
+			l.report(path+"."+wrong.Field, "has the wrong type, must be like %s", examples[wrong.Field])
+		} else {
+			l.report(path, "must only have the keys %s", strings.Join(slices.Sorted(maps.Keys(examples)), ", "))
 		}
+		return
 	}
 	if e.Check != nil {
 		out.Check = l.check(path+".check", *out, *e.Check)
@@ -72,7 +93,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 			l.report(path+".check", "only works for a service that runs all the time and has no healthcheck")
 		}
 	}
-	out.Singleton = e.Singleton
+	out.Singleton = e.Singleton.value
 	if e.Certificate != "" {
 		out.Certificate = l.certificate(path+".certificate", *out, e.Certificate)
 	}
@@ -143,7 +164,7 @@ func (l *reader) stackEgress() []string {
 	var e struct {
 		Egress []string `json:"egress"`
 	}
-	if err := decode(value, &e); err != nil || e.Egress == nil {
+	if err := decode(value, &e); err != nil {
 		l.report(extensionKey, "must be {egress: [10.0.0.0/8]}")
 	}
 	return l.ranges(extensionKey+".egress", e.Egress)
@@ -186,14 +207,15 @@ func decode(value, into any) error {
 
 // triggered reports whether a service has a schedule or watches others.
 func (l *reader) triggered(name string) bool {
-	e, _ := l.project.Services[name].Extensions[extensionKey].(map[string]any)
-	return e["schedule"] != nil || e["watch"] != nil
+	var e extension
+	_ = decode(l.project.Services[name].Extensions[extensionKey], &e) // extend reports it
+	return e.Schedule != nil || len(e.Watch) > 0
 }
 
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.
 func (l *reader) ends(name string) bool {
 	s := l.project.Services[name]
-	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || s.HealthCheck != nil && !s.HealthCheck.Disable
+	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck)
 	if l.triggered(name) || mayEnd(s.Restart) && !serves {
 		return true
 	}
@@ -216,16 +238,17 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 	path := service + "." + extensionKey
 	for key, set := range map[string]bool{
 		"deploy": s.Deploy != nil && (s.Deploy.Replicas != nil || s.Deploy.Mode != "" || s.Deploy.UpdateConfig != nil),
-		"expose": len(s.Expose) > 0, "healthcheck": s.HealthCheck != nil, "ports": len(s.Ports) > 0, "scale": s.Scale != nil,
+		"expose": len(s.Expose) > 0, "healthcheck": checks(s.HealthCheck), "ports": len(s.Ports) > 0, "scale": s.Scale != nil,
 	} {
 		if set {
 			l.report(service+"."+key, "has no meaning for a service that ends by itself: remove it")
 		}
 	}
-	if _, err := containers.ParseSchedule(e.Schedule); e.Schedule != "" && err != nil {
-		l.report(path+".schedule", `is %q, must be minute, hour, day of the month, month and day of the week, in UTC, for example "30 3 * * *"`, e.Schedule)
+	schedule := *cmp.Or(e.Schedule, new(""))
+	if _, err := containers.ParseSchedule(schedule); e.Schedule != nil && err != nil {
+		l.report(path+".schedule", `is %q, must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"`, schedule)
 	}
-	if e.Schedule != "" && len(e.Watch) > 0 {
+	if e.Schedule != nil && len(e.Watch) > 0 {
 		l.report(path, "has a schedule and watch, must have only one of them")
 	}
 	for _, name := range e.Watch {
@@ -234,7 +257,7 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 		}
 	}
 	return &api.Trigger{
-		Schedule: e.Schedule, Watches: e.Watch, Attempts: l.attempts(service, s.Restart),
+		Schedule: schedule, Watches: e.Watch, Attempts: l.attempts(service, s.Restart),
 		Timeout: int(l.period(path+".timeout", e.Timeout, defaultTimeout).Seconds()),
 	}
 }
@@ -263,12 +286,12 @@ func (l *reader) check(path string, s Service, c check) *api.URLCheck {
 		l.report(path+".url", "is %q, must be http://127.0.0.1:PORT/PATH, with a port that the service has under ports or expose", c.URL)
 		return nil
 	}
-	if c.Tolerance < 0 {
-		l.report(path+".tolerance", "is %d, must be 1 or more", c.Tolerance)
+	if c.Tolerance.value < 0 {
+		l.report(path+".tolerance", "is %d, must be 1 or more", c.Tolerance.value)
 	}
 	return &api.URLCheck{
 		Port: port, Path: u.RequestURI(), Expect: c.Expect, Interval: l.period(path+".interval", c.Interval, defaultCheck),
-		Tolerance: cmp.Or(c.Tolerance, defaultTolerance),
+		Tolerance: cmp.Or(c.Tolerance.value, defaultTolerance),
 	}
 }
 

@@ -29,6 +29,27 @@ var obeyedKeys = []string{
 	"volumes.[].read_only", "volumes.[].source", "volumes.[].target", "volumes.[].type", "volumes.[].volume", "working_dir",
 }
 
+// usual are the values of other keys that say what devctl does anyway.
+var usual = map[tree.Path][]string{
+	"services.*.build.no_cache": {"false"}, "services.*.build.pull": {"false"}, "services.*.depends_on.*.restart": {"false"},
+	"services.*.deploy.update_config.failure_action": {"rollback"}, "services.*.deploy.update_config.parallelism": {"1"},
+	"services.*.privileged": {"false"}, "services.*.pull_policy": {"missing", "if_not_present"},
+	"services.*.stdin_open": {"false"}, "services.*.tty": {"false"}, "services.*.volumes.[].bind.selinux": {"z", "Z"},
+	"networks.*.driver": {"bridge"}, "networks.*.external": {"false"}, "networks.*.internal": {"false"},
+	"volumes.*.driver": {"local"}, "volumes.*.external": {"false"},
+}
+
+// changesNothing reports whether a key that devctl does not obey is empty, or has a usual value.
+func changesNothing(path tree.Path, value any) bool {
+	text := fmt.Sprint(value)
+	for pattern, values := range usual {
+		if path.Matches(pattern) && slices.Contains(values, text) {
+			return true
+		}
+	}
+	return text == "[]" || text == "map[]"
+}
+
 // obeyed returns the paths of all keys that devctl obeys.
 func obeyed() []tree.Path {
 	paths := []tree.Path{

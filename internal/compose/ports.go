@@ -18,13 +18,14 @@ import (
 func (l *reader) ports(out *Service, s types.ServiceConfig) {
 	path := "services." + s.Name + ".ports"
 	for _, p := range s.Ports {
+		p.Protocol, p.AppProtocol = strings.ToLower(p.Protocol), strings.ToLower(p.AppProtocol)
 		if p.Protocol != "" && p.Protocol != "tcp" {
 			l.report(path, "has a port for %s, must be tcp", p.Protocol)
 		}
 		if p.Mode == "host" {
 			l.report(path, "has the mode host, must be ingress: ports are published at the stack's endpoint")
 		}
-		if p.HostIP != "" {
+		if p.HostIP != "" && p.HostIP != "0.0.0.0" {
 			l.report(path, "has the address %s: leave it out, because ports are published at the stack's endpoint. For a port that only other services use, write expose", p.HostIP)
 		}
 		published, err := strconv.Atoi(cmp.Or(p.Published, "0"))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/loader"
+	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/stacks"
@@ -150,10 +151,14 @@ func eachScalar(n *yaml.Node, visit func(*yaml.Node)) {
 	}
 }
 
-// refuse reports the keys that devctl does not obey.
-func (l *reader) refuse(found []loader.UnsupportedAttribute) {
+// refuse reports the keys that devctl does not obey, except in the services that a profile has turned off. project may be nil.
+func (l *reader) refuse(found []loader.UnsupportedAttribute, project *types.Project) {
 	for _, f := range found {
-		l.report(string(f.Path), "%s", instead(string(f.Path)))
+		keys := f.Path.Parts()
+		off := project != nil && len(keys) > 1 && keys[0] == "services" && slices.Contains(project.DisabledServiceNames(), keys[1])
+		if !off && !changesNothing(f.Path, f.Value) {
+			l.report(string(f.Path), "%s", instead(string(f.Path)))
+		}
 	}
 }
 

@@ -69,11 +69,14 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		}
 	}
 	for _, v := range s.Volumes {
-		if info, err := os.Stat(v.Source); err == nil && v.Type == types.VolumeTypeBind && v.ReadOnly && info.Mode().IsRegular() {
+		switch info, err := os.Stat(v.Source); {
+		case v.Type == types.VolumeTypeBind && v.ReadOnly && err != nil:
+			l.report(path+".volumes", "has a file that cannot be read: %s", err)
+		case v.Type == types.VolumeTypeBind && v.ReadOnly && info.Mode().IsRegular():
 			l.mountedFile(&out, path+".volumes", v, info.Mode())
 			continue
-		}
-		switch {
+		case v.Type == types.VolumeTypeTmpfs:
+			l.report(path+".volumes", "has a tmpfs: write tmpfs: [%s] instead", v.Target)
 		case v.Type != types.VolumeTypeVolume:
 			l.report(path+".volumes", "has a %s of %s, must be a named volume, or a read-only file (FILE:%s:ro): copy other files into the image", v.Type, v.Source, v.Target)
 		case v.Source == "":
@@ -107,8 +110,11 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	for _, name := range slices.Sorted(maps.Keys(s.DependsOn)) {
 		condition, other := s.DependsOn[name].Condition, l.project.Services[name]
 		d := api.Dependency{Service: name, Healthy: condition == types.ServiceConditionHealthy, Ended: condition == types.ServiceConditionCompletedSuccessfully}
-		if l.ends(name) && (!d.Ended || l.triggered(name)) {
-			l.report(path+".depends_on."+name, "must have the condition %s, and %s no schedule or watch: it ends by itself", types.ServiceConditionCompletedSuccessfully, name)
+		switch {
+		case l.triggered(name):
+			l.report(path+".depends_on."+name, "has a schedule or watch, so nothing can wait for it: remove it from depends_on")
+		case l.ends(name) && !d.Ended:
+			l.report(path+".depends_on."+name, "ends by itself, so it needs the condition %s. If it is a server, give it restart: always", types.ServiceConditionCompletedSuccessfully)
 		}
 		if other.GetScale() > 0 && other.Name != "" {
 			out.DependsOn = append(out.DependsOn, d)
@@ -279,7 +285,9 @@ func (l *reader) image(out *Service, s types.ServiceConfig) {
 		return
 	}
 	b := &images.Build{Context: s.Build.Context, Inline: s.Build.DockerfileInline, Target: s.Build.Target, Args: map[string]string{}}
-	if b.Inline == "" {
+	if strings.Contains(b.Context, "://") || strings.HasPrefix(b.Context, "git@") {
+		l.report("services."+s.Name+".build", "is a URL, must be a folder: clone the repository first")
+	} else if b.Inline == "" {
 		b.Dockerfile = cmp.Or(s.Build.Dockerfile, "Dockerfile")
 		if !filepath.IsAbs(b.Dockerfile) {
 			b.Dockerfile = filepath.Join(b.Context, b.Dockerfile)
@@ -301,9 +309,14 @@ func (l *reader) image(out *Service, s types.ServiceConfig) {
 	out.Source.Build = b
 }
 
+// checks reports whether a health check is on.
+func checks(h *types.HealthCheckConfig) bool {
+	return h != nil && !h.Disable && (len(h.Test) == 0 || h.Test[0] != "NONE")
+}
+
 // health translates a health check. Without one, an instance is healthy while it runs.
 func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthCheck {
-	if h == nil || h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE" {
+	if !checks(h) {
 		return nil
 	}
 	if len(h.Test) < 2 {
@@ -315,6 +328,9 @@ func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthChec
 		Retries: defaultRetries, StartPeriod: duration(h.StartPeriod, 0),
 	}
 	if h.Test[0] == "CMD-SHELL" {
+		if len(h.Test) > 2 {
+			l.report(path+".test", "has several words after CMD-SHELL: write the command as one text, or use CMD")
+		}
 		out.Command = []string{"/bin/sh", "-c", h.Test[1]}
 	}
 	if h.Retries != nil {

@@ -71,10 +71,8 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 	if facts.Of(spec.Provider).Anonymous {
 		secrets += len(services) // see sign
 	}
-	switch why := containers.Oversized(plain); {
+	switch err = cmp.Or(err, containers.CheckLimits(plain)); {
 	case err != nil:
-	case why != "":
-		err = errors.New(why)
 	case secrets > maxServiceSecrets:
 		err = fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: each line of an env_file counts for each "+
 			"service, so move those that are not secret to environment", secrets, maxServiceSecrets)
@@ -184,6 +182,7 @@ func (d Deploy) provide(ctx context.Context, now api.Assigned, vault *compose.Va
 	if err != nil {
 		return nil, nil, err
 	}
+	warnOfServers(ctx, store, services, sources, log)
 	var wanted []images.Service
 	for _, s := range sources {
 		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
@@ -400,6 +399,18 @@ func expose(ctx context.Context, store ImageStore, services []api.Service, sourc
 		}
 	}
 	return nil
+}
+
+// warnOfServers names the tasks that look like servers. A deployment would wait for their end.
+func warnOfServers(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, log func(string)) {
+	for i, s := range services {
+		if !s.Trigger.Once() || s.Command != nil || s.Entrypoint != nil {
+			continue
+		}
+		if ports, _ := store.ImagePorts(ctx, cmp.Or(sources[i].From, sources[i].Ref)); len(ports) > 0 { // it may not be built yet
+			log(fmt.Sprintf("warning: devctl waits until %s ends, but its image exposes port %d. If it is a server, give it restart: always.", s.Name, ports[0]))
+		}
+	}
 }
 
 // keepPorts assumes that a service's image exposes the unpublished ports of the running version. It reports whether this version

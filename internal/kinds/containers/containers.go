@@ -39,11 +39,8 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
 func obstacles(d api.Deployment, current []api.Assignment) []string {
 	out := tooLarge(d, current)
-	if why := Oversized(d.Services); why != "" {
-		out = append(out, why)
-	}
-	if n := len(slices.DeleteFunc(slices.Clone(d.Services), func(s api.Service) bool { return !s.Singleton })); n > api.MaxSingletons {
-		out = append(out, fmt.Sprintf("%d services are singletons, must be at most %d", n, api.MaxSingletons))
+	if err := CheckLimits(d.Services); err != nil {
+		out = append(out, err.Error())
 	}
 	for _, s := range d.Servers {
 		if volume := Borrowed(d.Services, s); volume != "" {

@@ -14,11 +14,12 @@ const (
 	maxInstancesSize = 8 << 20
 )
 
-// Oversized says why services are too large for etcd, or returns "".
-func Oversized(services []api.Service) string {
-	var once, copies, most int
+// CheckLimits returns an error if services need more of etcd than it has: space, or connections.
+func CheckLimits(services []api.Service) error {
+	var once, copies, most, singletons int
 	var largest string
 	for _, s := range services {
+		singletons += bit(s.Singleton)
 		text, _ := json.Marshal(s) // it is plain data
 		size := len(text) * max(s.Instances, 1)
 		if once, copies = once+len(text), copies+size; size > most {
@@ -28,9 +29,11 @@ func Oversized(services []api.Service) string {
 	const text = "%s have %d KiB of settings and files, must be at most %d KiB: copy large files into the images, first those of %s"
 	switch {
 	case once > MaxServicesSize:
-		return fmt.Sprintf(text, "the services", once>>10, MaxServicesSize>>10, largest)
+		return fmt.Errorf(text, "the services", once>>10, MaxServicesSize>>10, largest)
 	case copies > maxInstancesSize:
-		return fmt.Sprintf(text, "all instances together", copies>>10, maxInstancesSize>>10, largest)
+		return fmt.Errorf(text, "all instances together", copies>>10, maxInstancesSize>>10, largest)
+	case singletons > api.MaxSingletons:
+		return fmt.Errorf("%d services are singletons, must be at most %d", singletons, api.MaxSingletons)
 	}
-	return ""
+	return nil
 }
