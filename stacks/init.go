@@ -164,8 +164,8 @@ func (s source) replace(lines []string, path, old, value string) {
 	lines[place.line-1] = line[:place.column-1] + strings.Replace(line[place.column-1:], old, value, 1)
 }
 
-// rangeText matches a range of IPv4 addresses.
-var rangeText = regexp.MustCompile(`[0-9.]+/[0-9]+`)
+// cidrKey matches the network in the text of a spec.
+var cidrKey = regexp.MustCompile(`\bcidr: *"?([0-9./]+)`)
 
 // freeNetwork returns the example's network, or the next range of the same size that no other stack of the project uses.
 func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error) {
@@ -177,11 +177,10 @@ func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error)
 	for _, name := range names {
 		if other, err := p.Load(name); err == nil && name != stack {
 			taken = append(taken, other.plan().Prefix)
-		} else if text, err := fs.ReadFile(p.files, fileName(name)); err == nil && name != stack { // somebody is editing it
-			for _, cidr := range rangeText.FindAllString(string(text), -1) {
-				if prefix, err := netip.ParsePrefix(cidr); err == nil && prefix.Bits() > 8 {
-					taken = append(taken, prefix)
-				}
+		} else if text, err := fs.ReadFile(p.files, fileName(name)); err == nil && name != stack { // the spec is invalid
+			if found := cidrKey.FindSubmatch(text); found != nil {
+				prefix, _ := netip.ParsePrefix(string(found[1])) // an invalid one overlaps nothing
+				taken = append(taken, prefix)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func TestFindProjectUpwards(t *testing.T) {
 	}
 }
 
-// TestFindProjectBehindLinks checks that a folder has one project, whichever path leads to it.
+// TestFindProjectBehindLinks checks that a folder has the same project on every path to it.
 func TestFindProjectBehindLinks(t *testing.T) {
 	t.Parallel()
 	root, outside := writeProject(t, map[string]string{"dev": local}), t.TempDir()

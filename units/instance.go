@@ -135,7 +135,7 @@ func fenced(s Service) Service {
 	limit := fmt.Sprint(FenceTimeout.Seconds())
 	s.Start = slices.Concat(Command{api.Daemon, "fence", "%n"}, s.Start[:2], Command{"--env=" + FenceVariable, "--conmon-pidfile=" + MonitorFile("%N")}, s.Start[2:])
 	s.killMode, s.StartTimeout, s.stopTimeout = "control-group", limit, limit
-	// Nothing runs any longer then. On a busy node, podman needs more time, or the container would stay in its lists and port rules.
+	// The container has stopped by then, so a longer limit is safe. On a busy node, podman needs it to remove the container.
 	s.stopPost = Command{"/bin/sh", "-c", "'systemd-notify EXTEND_TIMEOUT_USEC=60000000; exec " + strings.Join(s.stopPost, " ") + "'"}
 	s.hardening = append(s.hardening, setting{"WatchdogSec", limit}, setting{"WatchdogSignal", "SIGKILL"},
 		setting{"TimeoutStartFailureMode", "kill"}, setting{"TimeoutStopFailureMode", "kill"})

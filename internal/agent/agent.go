@@ -115,8 +115,10 @@ func Run(outer context.Context, c Config) error {
 		})
 	})
 	g.Go(func() error {
-		probes := func() map[string]liveness.Probe { return probesOf(c.Identity, tls, kinds.All, board.known()) }
-		return liveness.Watcher{Probes: probes, Runs: sd.expectsAnswer, Restart: sd.restart, Log: c.Log}.Run(ctx)
+		probes := func() map[string]liveness.Probe {
+			return probesOf(c.Identity, tls, kinds.All, board.desiredOrApplied())
+		}
+		return liveness.Watcher{Probes: probes, ExpectsAnswer: sd.expectsAnswer, Restart: sd.restart, Log: c.Log}.Run(ctx)
 	})
 	g.Go(func() error {
 		r := &reconciler{

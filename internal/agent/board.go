@@ -73,8 +73,8 @@ func (b *board) setDesired(desired map[string]api.Assignment) {
 	})
 }
 
-// known returns the node's assignments. Until etcd has answered, these are the result of assigned.
-func (b *board) known() []api.Assignment {
+// desiredOrApplied returns the node's assignments. Until etcd has answered, these are the result of assigned.
+func (b *board) desiredOrApplied() []api.Assignment {
 	b.mu.Lock()
 	desired := b.desired
 	b.mu.Unlock()

@@ -133,7 +133,7 @@ func (s *systemd) restart(ctx context.Context, unit string) error {
 }
 
 // expectsAnswer reports whether the server of a unit should answer. It need not while it starts or stops: loading data or finding
-// a quorum may take long. Nor need an instance that `devctl volume backup` has paused.
+// a quorum may take long. An instance that `devctl volume backup` has paused does not answer either.
 func (s *systemd) expectsAnswer(ctx context.Context, unit string) bool {
 	var now map[string]any
 	err := s.call(ctx, "ask systemd for "+unit, func(ctx context.Context, c *dbus.Conn) (err error) {

@@ -3,6 +3,7 @@
 package atomicfile
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -15,12 +16,16 @@ type Owner struct{ UID, GID int }
 // Write replaces the file at path with data. The permission bits of mode apply from the start, whatever the umask is.
 // So other users can never read a secret in between. The folder must exist.
 func Write(path string, data []byte, mode fs.FileMode) error {
-	return Fill(path, mode, with(data))
+	return write(path, filepath.Dir(path), with(data), mode, nil, os.Rename)
 }
 
-// Fill is like Write for content that fill writes. If fill fails, the old file stays.
-func Fill(path string, mode fs.FileMode, fill func(*os.File) error) error {
-	return write(path, filepath.Dir(path), fill, mode, nil, os.Rename)
+// Fill is like Write for content that fill writes. If fill fails, Fill returns its error unchanged, and the old file stays.
+func Fill(path string, mode fs.FileMode, fill func(*os.File) error) (failed error) {
+	err := write(path, filepath.Dir(path), func(f *os.File) error {
+		failed = fill(f)
+		return failed
+	}, mode, nil, os.Rename)
+	return cmp.Or(failed, err)
 }
 
 func with(data []byte) func(*os.File) error {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/atomicfile"
 	"devctl/internal/clouds/facts"
 )
 
@@ -96,30 +97,14 @@ func (s *Store) archive(ctx context.Context, image string, log func(string)) (fi
 	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
 		return "", err
 	}
-	half, err := os.CreateTemp(s.Dir, name+".*")
-	if err != nil {
-		return "", err
-	}
-	defer func() {
+	return file, atomicfile.Fill(file, 0o600, func(f *os.File) error {
+		// BestSpeed takes little time and leaves a third of the size. Much better compression takes long.
+		packed, err := gzip.NewWriterLevel(f, gzip.BestSpeed)
 		if err != nil {
-			err = errors.Join(err, half.Close(), os.Remove(half.Name()))
+			return err
 		}
-	}()
-	// BestSpeed takes little time and leaves a third of the size. Much better compression takes long.
-	packed, err := gzip.NewWriterLevel(half, gzip.BestSpeed)
-	if err != nil {
-		return "", err
-	}
-	if err := errors.Join(s.Save(ctx, image, packed, log), packed.Close()); err != nil {
-		return "", err
-	}
-	if err := half.Sync(); err != nil {
-		return "", err
-	}
-	if err := os.Rename(half.Name(), file); err != nil {
-		return "", err
-	}
-	return file, half.Close()
+		return errors.Join(s.Save(ctx, image, packed, log), packed.Close())
+	})
 }
 
 func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log func(string)) error {

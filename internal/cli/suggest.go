@@ -25,8 +25,8 @@ func newGroup(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command 
 	return cmd
 }
 
-// habits are the names of commands in other tools, with those that may do the same here.
-var habits = map[string][]string{
+// synonyms are the names of commands in other tools, with those that may do the same here.
+var synonyms = map[string][]string{
 	"apply": {"up"}, "create": {"up", "init"}, "new": {"init", "create"}, "init": {"stack init"}, "plan": {"preview"}, "diff": {"preview"},
 	"down": {"destroy"}, "delete": {"destroy", "rm"}, "remove": {"rm", "delete"}, "rm": {"delete"},
 	"ps": {"status"}, "get": {"status", "show"}, "ls": {"list", "stack ls"}, "list": {"ls", "stack ls"}, "validate": {"config check", "check"},
@@ -34,9 +34,10 @@ var habits = map[string][]string{
 
 func unknownCommand(cmd *cobra.Command, name string) error {
 	hint := didYouMean(name, subcommandNames(cmd))
-	for _, ours := range slices.Backward(habits[name]) {
+	for _, ours := range synonyms[name] {
 		if _, rest, err := cmd.Find(strings.Fields(ours)); err == nil && len(rest) == 0 {
-			hint = didYouMean(ours, []string{ours})
+			hint = fmt.Sprintf("; did you mean %q?", ours)
+			break
 		}
 	}
 	return usagef(cmd, "unknown command %q for %q%s", name, cmd.CommandPath(), hint)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 	"devctl/internal/httpbody"
 	"devctl/internal/pki"
@@ -70,14 +71,7 @@ func (c *controller) issuer() string { return pki.Bundle(c.authority.Cert).Signe
 func (c *controller) whileAllowed(r *http.Request) (*http.Request, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(r.Context())
 	go func() {
-		tick := time.NewTicker(accessCheck)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
+		for range backoff.Ticks(ctx, accessCheck) {
 			if _, err := c.accessOf(r); err != nil {
 				cancel()
 				return

@@ -158,6 +158,9 @@ func (c *controller) store(ctx context.Context, deployment []byte, secrets map[s
 	return false, errors.New("store deployment: too many concurrent changes")
 }
 
+// etcdDefaultChanges is how many keys the etcd of an older main node changes in one transaction.
+const etcdDefaultChanges = 128
+
 // forgetSecrets deletes the secrets of services that neither the deployment nor a current assignment uses, nor the services
 // that worked last. It deletes none if there is another deployment by now.
 func (c *controller) forgetSecrets(ctx context.Context, deployment string, s state) error {
@@ -181,7 +184,7 @@ func (c *controller) forgetSecrets(ctx context.Context, deployment string, s sta
 			old = append(old, clientv3.OpDelete(string(kv.Key)))
 		}
 	}
-	for some := range slices.Chunk(old, 128) { // as many as every etcd accepts, because each request contains the deployment
+	for some := range slices.Chunk(old, etcdDefaultChanges) { // each request contains the deployment, so few are better
 		latest := clientv3.Compare(clientv3.Value(discovery.DeploymentKey), "=", deployment)
 		if _, err := c.etcd.Txn(ctx).If(latest).Then(some...).Commit(); err != nil {
 			return err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/internal/backoff"
 )
 
 const (
@@ -25,17 +27,11 @@ const (
 // Leases are too slow for this: a new etcd leader restarts them all, which can keep a dead node listed for over 12 s.
 // Reap measures how long a record stays unchanged while etcd accepts writes. It does not compare clocks.
 func Reap(ctx context.Context, cli *clientv3.Client, log *slog.Logger) error {
-	tick := time.NewTicker(reapInterval)
-	defer tick.Stop()
 	r := reaper{etcd: cli, log: log}
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-tick.C:
-			r.look(ctx, time.Now())
-		}
+	for range backoff.Ticks(ctx, reapInterval) {
+		r.look(ctx, time.Now())
 	}
+	return context.Cause(ctx)
 }
 
 // reaper is what Reap remembers between two checks.

@@ -21,16 +21,16 @@ const (
 	// gateRate is how many bytes per second one node may send to this member. A heartbeat is a few KB every 3 s, to any
 	// member. A small write takes about 50 bytes.
 	gateRate = 8 << 10
-	// gateOwn is how many bytes per second each connection may send in addition. So the node's other traffic does not
+	// gateOwn is how many bytes per second a connection may send in addition. So the node's other traffic does not
 	// delay a heartbeat.
 	gateOwn = gateRate / 8
 	// gateBurst is how long a node must be quiet to send a full burst. The burst has as many bytes as the rate allows in
 	// that time.
 	gateBurst = 5 * time.Second
-	// gateConnections is how many connections one node may have. Its agent needs one, and so does each singleton.
-	gateConnections = api.MaxSingletons + gateFirst
-	// gateFirst is how many of them may send gateOwn. More of them together may not send more.
-	gateFirst = 8
+	// gateFullRate is how many connections of a node each get gateOwn. More connections share that total.
+	gateFullRate = 8
+	// gateConnections is how many connections one node may have: one for each singleton, and some for its agent and for reconnects.
+	gateConnections = api.MaxSingletons + 8
 	// gatePiece is how many bytes of one connection pass before the next one of the same node has its turn.
 	gatePiece = 1 << 10
 	// gateMain is how many times higher the limits of a main node are. Its controller does not only write the node's own
@@ -191,7 +191,7 @@ func (g *Gate) leave(c *client) {
 func (g *Gate) charge(c *client, own *budget, n int, now time.Time) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	own.rate = gateOwn * c.share * gateFirst / max(gateFirst, c.connections/c.share)
+	own.rate = gateOwn * c.share * gateFullRate / max(gateFullRate, c.connections/c.share)
 	if left, wait := own.spend(n, now); wait == 0 {
 		*own = left
 		return 0

@@ -72,7 +72,7 @@ func TestGateManyConnections(t *testing.T) {
 			sent += 10
 		}
 	}
-	if most := (gateRate + gateFirst*gateOwn) * int(gateBurst/time.Second); sent > most {
+	if most := (gateRate + gateFullRate*gateOwn) * int(gateBurst/time.Second); sent > most {
 		t.Errorf("it has sent %d bytes at once, want at most %d", sent, most)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"devctl/internal/backoff"
 )
 
-// A server hangs if it was silent maxMisses times in a row. That takes 90 s, because a restart ends all connections. Counting
-// probes instead of time spares a machine that was frozen.
+// A server hangs if it was silent maxMisses times in a row. The limit is long, 90 s, because a restart closes all connections.
+// Counting probes instead of time spares a machine that was frozen.
 const (
 	pause     = 5 * time.Second
 	timeout   = 4 * time.Second
@@ -73,10 +73,10 @@ func (p Probe) Silent(ctx context.Context) bool {
 // Watcher restarts the units of servers that hang.
 type Watcher struct {
 	Probes func() map[string]Probe // by unit
-	// Runs reports whether a unit is in a state in which its server should answer. Otherwise its silence does not count.
-	Runs    func(ctx context.Context, unit string) bool
-	Restart func(ctx context.Context, unit string) error
-	Log     *slog.Logger
+	// ExpectsAnswer reports whether the server of a unit should answer now. Otherwise its silence does not count.
+	ExpectsAnswer func(ctx context.Context, unit string) bool
+	Restart       func(ctx context.Context, unit string) error
+	Log           *slog.Logger
 }
 
 // Run watches until ctx ends, and returns the cause.
@@ -103,7 +103,7 @@ func (w Watcher) probe(ctx context.Context, before map[string]int, all bool) (af
 			continue
 		}
 		probes.Go(func() error {
-			if probe.Silent(ctx) && w.Runs(ctx, unit) {
+			if probe.Silent(ctx) && w.ExpectsAnswer(ctx, unit) {
 				mu.Lock()
 				defer mu.Unlock()
 				after[unit] = before[unit] + 1

@@ -92,7 +92,7 @@ func TestWatcher(t *testing.T) {
 							},
 						}
 					},
-					Runs: func(_ context.Context, unit string) bool { return unit != "starts" },
+					ExpectsAnswer: func(_ context.Context, unit string) bool { return unit != "starts" },
 					Restart: func(context.Context, string) error {
 						restarts = append(restarts, time.Since(begun))
 						return nil

@@ -10,11 +10,11 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/atomicfile"
 	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 	"devctl/units"
@@ -113,19 +113,15 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 	if err != nil {
 		return err
 	}
-	part, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+"-*") // has mode 0600
-	if err != nil {
-		return fmt.Errorf("back up volume %s: %w", volume.Name, err)
-	}
-	defer os.Remove(part.Name())
-	err = v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, part, append([]string{volume.Name}, volume.units...)...)
-	if err = errors.Join(err, part.Sync(), part.Close()); err != nil {
-		return WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
-	}
-	if after, err := v.lastRun(ctx, volume); err != nil || after != before {
-		return cmp.Or(err, volume.errWritten())
-	}
-	return os.Rename(part.Name(), file)
+	return atomicfile.Fill(file, 0o600, func(f *os.File) error {
+		if err := v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, f, append([]string{volume.Name}, volume.units...)...); err != nil {
+			return WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
+		}
+		if after, err := v.lastRun(ctx, volume); err != nil || after != before {
+			return cmp.Or(err, volume.errWritten())
+		}
+		return nil
+	})
 }
 
 // lastRun returns the number of the last run of the volume's tasks. It fails while one of them runs.

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+
+	"devctl/internal/atomicfile"
 )
 
 // Redis 7.0 leaves holes in its log when the disk is full. It cuts off the part of a command that it could write. Later
@@ -45,7 +47,7 @@ func MendLog(folder string) (int, error) {
 }
 
 // RemoveUnfinished removes the files that a killed Redis was writing: a copy of its primary, or a shorter log. Each may be as large
-// as the data, and Redis never uses them again. It must not run.
+// as the data, and Redis never uses them again. Call it only while Redis is stopped.
 func RemoveUnfinished(folder string) {
 	for _, pattern := range []string{"temp-*.rdb", "temp-rewriteaof-*.aof"} {
 		files, _ := filepath.Glob(filepath.Join(folder, pattern)) // only a wrong pattern fails
@@ -143,34 +145,20 @@ func (r *logReader) skip(n int64) error {
 }
 
 // copyWithout replaces the log with a copy that has no holes. The copy has the same mode and owner.
-func copyWithout(log *os.File, holes []hole, path string) (err error) {
+func copyWithout(log *os.File, holes []hole, path string) error {
 	info, err := log.Stat()
 	if err != nil {
 		return err
 	}
-	mended, err := os.CreateTemp(filepath.Dir(path), "mended-")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		err = errors.Join(err, mended.Close())
-		if err == nil {
-			err = os.Rename(mended.Name(), path)
+	return atomicfile.Fill(path, info.Mode(), func(mended *os.File) error {
+		from := int64(0)
+		for _, h := range append(holes, hole{from: info.Size()}) {
+			if _, err := io.Copy(mended, io.NewSectionReader(log, from, h.from-from)); err != nil {
+				return err
+			}
+			from = h.to
 		}
-		if err != nil {
-			_ = os.Remove(mended.Name())
-		}
-	}()
-	owner := info.Sys().(*syscall.Stat_t)
-	if err := errors.Join(mended.Chmod(info.Mode()), mended.Chown(int(owner.Uid), int(owner.Gid))); err != nil {
-		return err
-	}
-	from := int64(0)
-	for _, h := range append(holes, hole{from: info.Size()}) {
-		if _, err := io.Copy(mended, io.NewSectionReader(log, from, h.from-from)); err != nil {
-			return err
-		}
-		from = h.to
-	}
-	return mended.Sync()
+		owner := info.Sys().(*syscall.Stat_t)
+		return mended.Chown(int(owner.Uid), int(owner.Gid))
+	})
 }

@@ -49,12 +49,15 @@ func Write(path string, r io.Reader) (info Info, err error) {
 			return err
 		}
 		if n > MaxSize {
-			return fmt.Errorf("the snapshot has more than %d MiB", MaxSize>>20)
+			return fmt.Errorf("it has more than %d MiB", MaxSize>>20)
 		}
 		info, err = check(f)
 		return err
 	})
-	return info, err
+	if err != nil {
+		return Info{}, fmt.Errorf("write snapshot %s: %w", path, err)
+	}
+	return info, nil
 }
 
 // Check verifies that the file at path is a complete snapshot, and returns its size and hash.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/internal/api"
+	"devctl/internal/backoff"
 )
 
 const (
@@ -129,7 +130,7 @@ type newcomers struct {
 	requests []*request // in the order of their start
 }
 
-// request has the times of monotonic.
+// request has its start and its end on the monotonic clock.
 type request struct {
 	begun, ended time.Duration
 	failed       bool
@@ -137,9 +138,7 @@ type request struct {
 
 func (n *newcomers) run(ctx context.Context, url string) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: healTime}
-	tick := time.NewTicker(followPause)
-	defer tick.Stop()
-	for ; ctx.Err() == nil; <-tick.C {
+	for range backoff.Ticks(ctx, followPause) {
 		r := &request{begun: monotonic()}
 		n.mu.Lock()
 		n.requests = append(n.requests, r)

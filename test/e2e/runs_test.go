@@ -105,7 +105,7 @@ func loseMajority(t *testing.T, s *stack) {
 	awaitRun(t, workers[1:], "alert", "store "+store.Address+" down", resumed)
 	docker(t, "unpause", store.ID)
 	var ticks []run
-	poll.Until(t, "the schedule goes on", func() error {
+	poll.Until(t, "the schedule continues", func() error {
 		ticks = slices.Concat(runsOn(store, "tick", resumed), runsOn(other, "tick", resumed))
 		if !slices.ContainsFunc(ticks, func(r run) bool { return r.due.After(resumed) }) {
 			return fmt.Errorf("its runs are %v", ticks)

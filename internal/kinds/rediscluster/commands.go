@@ -56,7 +56,7 @@ func shardOf(c kind.Call) (int, error) {
 	return shard, nil
 }
 
-// mend runs after a Redis member of this node has exited. Redis exits with 1 if it cannot read its log, and the next start
+// mend cleans up after a Redis member of this node has failed. Redis exits with 1 if it cannot read its log, and the next start
 // would fail as well. After a crash there is no need to read the whole log, which would only delay the restart.
 func mend(_ context.Context, c kind.Call) error {
 	if result := c.Getenv("SERVICE_RESULT"); result == "" || result == "success" {
@@ -66,10 +66,12 @@ func mend(_ context.Context, c kind.Call) error {
 	if err != nil {
 		return err
 	}
-	if redis.RemoveUnfinished(redis.DataFolder(shard)); c.Getenv("EXIT_STATUS") != "1" {
+	folder := redis.DataFolder(shard)
+	redis.RemoveUnfinished(folder)
+	if c.Getenv("EXIT_STATUS") != "1" {
 		return nil
 	}
-	holes, err := redis.MendLog(redis.DataFolder(shard))
+	holes, err := redis.MendLog(folder)
 	if holes > 0 && err == nil {
 		c.Log.Info("repaired Redis' log, which had holes from a full disk", "holes", holes)
 	}
