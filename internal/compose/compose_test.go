@@ -268,7 +268,7 @@ volumes: {data: }
     image: db
     ports: [{target: 80, published: "80", host_ip: 0.0.0.0, protocol: TCP}]
     volumes: ["data:/data"]
-    x-devctl: {singleton: "${ALONE:-true}", watch: []}
+    x-devctl: {singleton: "${ALONE:-true}"}
     tty: false
     privileged: false
     pull_policy: missing
@@ -394,11 +394,15 @@ team.yaml:8:28: services.g.x-devctl.schedule: is "TZ=Europe/Berlin 0 3 * * *", m
   b: {image: b, healthcheck: {test: [CMD-SHELL, pg_isready, -U, me]}}
   c: {image: c, x-devctl: {singleton: maybe}}
   d: {build: "https://example.com/d.git", volumes: [{type: tmpfs, target: /t}]}
+  e: {image: e, x-devctl: {watch: []}}
+x-devctl: {egress: }
 `, `team.yaml:2:28: services.a.x-devctl.schedule: is "", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
 team.yaml:3:31: services.b.healthcheck.test: has several words after CMD-SHELL: write the command as one text, or use CMD
 team.yaml:4:28: services.c.x-devctl.singleton: has the wrong type, must be like true
 team.yaml:5:7: services.d.build: is a URL, must be a folder: clone the repository first
 team.yaml:5:43: services.d.volumes: has a tmpfs: write tmpfs: [/t] instead
+team.yaml:6:28: services.e.x-devctl.watch: is empty: name a service, or turn this one off with profiles
+team.yaml:7:1: x-devctl: must be {egress: [10.0.0.0/8]}
 `},
 		"a check": {`services:
   a: {image: a, x-devctl: {check: {url: "http://127.0.0.1/"}}}

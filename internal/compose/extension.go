@@ -87,6 +87,9 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		}
 		return
 	}
+	if e.Watch != nil && len(e.Watch) == 0 {
+		l.report(path+".watch", "is empty: name a service, or turn this one off with profiles")
+	}
 	if e.Check != nil {
 		out.Check = l.check(path+".check", *out, *e.Check)
 		if l.ends(s.Name) || out.Health != nil {
@@ -164,7 +167,7 @@ func (l *reader) stackEgress() []string {
 	var e struct {
 		Egress []string `json:"egress"`
 	}
-	if err := decode(value, &e); err != nil {
+	if keys, _ := value.(map[string]any); decode(value, &e) != nil || len(keys) > 0 && e.Egress == nil {
 		l.report(extensionKey, "must be {egress: [10.0.0.0/8]}")
 	}
 	return l.ranges(extensionKey+".egress", e.Egress)
@@ -209,7 +212,7 @@ func decode(value, into any) error {
 func (l *reader) triggered(name string) bool {
 	var e extension
 	_ = decode(l.project.Services[name].Extensions[extensionKey], &e) // extend reports it
-	return e.Schedule != nil || len(e.Watch) > 0
+	return e.Schedule != nil || e.Watch != nil
 }
 
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.

@@ -113,7 +113,7 @@ func TestMendLog(t *testing.T) {
 	if n, err := s.as(adminCreds).DBSize(t.Context()).Result(); n != 2 || err != nil {
 		t.Errorf("it has %d keys, %v, want 2", n, err)
 	}
-	if left, err := filepath.Glob(filepath.Join(filepath.Dir(log), "mended-*")); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Join(filepath.Dir(log), ".*")); err != nil || len(left) > 0 {
 		t.Errorf("it left %v, %v", left, err)
 	}
 }
