@@ -122,6 +122,16 @@ secrets:
 	}
 }
 
+// TestDeployWithOtherImages checks that no Redis restarts with an image that its node lacks.
+func TestDeployWithOtherImages(t *testing.T) {
+	t.Parallel()
+	w, _ := withServices(t)
+	w.deployFile(`services: {web: {image: "store:1"}}`)
+	w.cluster.desired.Images.Redis += "-older"
+	w.run("deploy").want(t, 1, "nothing was changed", "the nodes need new images", "next: devctl up")
+	w.run("up", "--yes").want(t, 0)
+}
+
 func TestServerThatCountsAsATask(t *testing.T) {
 	t.Parallel()
 	w, store := withServices(t)

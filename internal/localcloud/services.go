@@ -141,6 +141,9 @@ func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
 // ProvideServices makes the images available on the stack's workers. It builds and sends only what is missing, and removes
 // images that are neither wanted nor in use. set contains the node image.
 func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used []string, log func(string)) error {
+	if err := c.ensureNodeImage(ctx, set, log); err != nil {
+		return err
+	}
 	var index []struct{ Names []string }
 	isNew := func(image images.Service) bool {
 		return !slices.ContainsFunc(index, func(i struct{ Names []string }) bool { return slices.Contains(i.Names, image.Ref) })
@@ -183,6 +186,19 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	defer cancel()
 	err = c.withStore(loading, stack, set, used, func(helper string) error { return c.sendLayers(loading, helper, missing, stored, log) })
 	return c.explain(ctx, "send images to the workers", err)
+}
+
+// ensureNodeImage builds the image for withStore. A new devctl may have another one than the stack's machines.
+func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(string)) error {
+	if exists, err := c.imageExists(ctx, set.Node.Ref); err != nil || exists {
+		return err
+	}
+	unlock, err := c.lockCache(ctx, log)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return c.ensureImages(ctx, set.Base, []images.Image{set.Node}, log)
 }
 
 // sendLayers loads images into the helper's store, without the layers that are stored there.

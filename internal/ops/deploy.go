@@ -64,15 +64,19 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	return last, changed, nil
 }
 
-// RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines.
+// RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines or images.
 func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, err error) {
 	now, err := d.running(ctx, d.Stack.API.Assignments)
 	if err != nil {
 		return last, false, err
 	}
 	if now.Deployment != nil {
-		known := slices.Concat(now.Deployment.Nodes, now.Live)
-		for _, n := range d.Spec.Deployment(d.Images.Deployed(), d.Outputs).Nodes {
+		want, known := d.Spec.Deployment(d.Images.Deployed(), d.Outputs), slices.Concat(now.Deployment.Nodes, now.Live)
+		if want.Images != now.Deployment.Images {
+			return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl or the stack's packages have changed, so the nodes need new images", d.Spec.Stack),
+				"%s sends them", "up")
+		}
+		for _, n := range want.Nodes {
 			if !slices.ContainsFunc(known, func(k api.Identity) bool { return k.Name == n.Name && k.Address == n.Address }) {
 				return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: the spec has %s at %s, but no such machine runs", d.Spec.Stack, n.Name, n.Address),
 					"%s also changes the machines", "up")
