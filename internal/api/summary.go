@@ -16,8 +16,8 @@ const (
 	maxMessage   = 1500 // bytes of the message of an instance
 )
 
-// Summary stands for the instances that a node's record does not list. Each instance that was assigned to the node at Revision runs
-// as assigned, unless it is an exception.
+// Summary stands for the instances and auxiliary units that a node's record does not list. Each one that was assigned to the node at
+// Revision runs as assigned, unless it is an exception.
 type Summary struct {
 	Revision int64 `json:"revision"` // of etcd
 	Count    int   `json:"count"`    // of all instances on the node, also those that are no longer assigned
@@ -36,25 +36,29 @@ func (u UnitStatus) instance() bool { return IsInstance(u.Name) }
 // Summarize returns what a record contains about the units. assigned are the node's assignments by unit, as of the revision. While
 // they are unknown, it leaves out many instances.
 func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int64) (listed []UnitStatus, rest *Summary) {
-	listed = slices.DeleteFunc(slices.Clone(units), UnitStatus.instance)
-	others, understood := len(listed), assigned == nil
+	covered := func(u UnitStatus) bool { return u.instance() || assigned[u.Name].Auxiliary }
+	listed = slices.DeleteFunc(slices.Clone(units), covered)
+	others, instances, understood := len(listed), 0, assigned == nil
 	for a := range maps.Values(assigned) {
 		understood = understood || a.Summaries
 	}
 	units = slices.Clone(units)
 	for i, u := range units {
-		if u.instance() {
+		if covered(u) {
 			units[i].Message = Tail(u.Message, maxMessage)
+		}
+		if u.instance() {
+			instances++
 		}
 	}
 	if len(units)-others <= maxListed || !understood {
 		return units, nil
 	}
-	rest = &Summary{Revision: revision, Count: len(units) - others, Exceptions: map[string][]byte{}}
+	rest = &Summary{Revision: revision, Count: instances, Exceptions: map[string][]byte{}}
 	for _, u := range failedFirst(units) {
 		a, wanted := assigned[u.Name]
 		switch {
-		case !u.instance(), u.Ready() && (!wanted || u.Hash == a.Hash):
+		case !covered(u), u.Ready() && (!wanted || u.Hash == a.Hash):
 		case u.Message != "" && len(listed)-others < maxExplained:
 			listed = append(listed, u)
 		default:
@@ -80,11 +84,11 @@ func checksum(unit string) []byte {
 	return binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE([]byte(unit)))
 }
 
-// Unit returns the state of an instance that is assigned to the node, and that its record does not list. created and changed are
-// etcd's revisions of the assignment.
+// Unit returns the state of a unit that is assigned to the node, and that its record does not list. created and changed are etcd's
+// revisions of the assignment.
 func (s *Summary) Unit(a Assignment, created, changed int64) (u UnitStatus, known bool) {
 	u = UnitStatus{Name: a.Unit, Active: "active", Sub: "running", Hash: a.Hash}
-	if s == nil || !u.instance() || created > s.Revision {
+	if s == nil || !u.instance() && !a.Auxiliary || created > s.Revision {
 		return UnitStatus{}, false
 	}
 	if changed > s.Revision {

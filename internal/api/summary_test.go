@@ -45,6 +45,32 @@ func TestHeartbeatDoesNotGrow(t *testing.T) {
 	}
 }
 
+// On clouds, each service has a unit that downloads its image.
+func TestAuxiliaryUnits(t *testing.T) {
+	t.Parallel()
+	units, assigned := running(50)
+	for i := range 50 {
+		a := api.Assignment{Unit: fmt.Sprintf("devctl-image-%d.service", i), Hash: "a", Summaries: true, Auxiliary: i > 0}
+		assigned[a.Unit] = a
+		units = append(units, api.UnitStatus{Name: a.Unit, Active: "active", Sub: "exited", Hash: a.Hash})
+	}
+	older, loaded, loading := units[51], units[52], &units[53]
+	loading.Active, loading.Sub = "activating", "start"
+	listed, rest := api.Summarize(units, assigned, 7)
+	if want := []api.UnitStatus{units[50], older}; !slices.Equal(listed, want) || rest.Count != 50 {
+		t.Errorf("got %v and %d instances, want %v and 50", listed, rest.Count, want)
+	}
+	if u, known := rest.Unit(assigned[loaded.Name], 7, 7); !known || !u.Ready() || u.Hash != loaded.Hash {
+		t.Errorf("a loaded image is %+v", u)
+	}
+	if u, _ := rest.Unit(assigned[loading.Name], 7, 7); u != *loading {
+		t.Errorf("got %+v, want %+v", u, *loading)
+	}
+	if u, known := rest.Unit(assigned[older.Name], 7, 7); known {
+		t.Errorf("a unit that the record has to list is %+v", u)
+	}
+}
+
 func TestSummary(t *testing.T) {
 	t.Parallel()
 	units, assigned := running(20)

@@ -316,6 +316,8 @@ type Assignment struct {
 	Reloads bool `json:"reloads,omitempty"`
 	// Summaries is set if the controller that wrote the assignment can read a Summary.
 	Summaries bool `json:"summaries,omitempty"`
+	// Auxiliary is set if the unit only exists for instances. A Summary then stands for it too.
+	Auxiliary bool `json:"auxiliary,omitempty"`
 	// Hash is the hash of what the agent applies. UnitStatus.Hash reports it when the unit runs.
 	Hash string `json:"hash"`
 }

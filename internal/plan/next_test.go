@@ -174,6 +174,23 @@ func TestImageFirst(t *testing.T) {
 	}
 }
 
+// Heartbeats must not grow with the number of services, although each has its own image.
+func TestImagesOfServicesAreAuxiliary(t *testing.T) {
+	t.Parallel()
+	var found []string
+	for _, op := range Assignments(with(running(1, web(1)), fromBucket), nil) {
+		if a := op.Assignment; a.Auxiliary {
+			found = append(found, a.Unit)
+			if a.Auxiliary = false; sealed(a).Hash != a.Hash {
+				t.Errorf("an older controller gives %s another hash", a.Unit)
+			}
+		}
+	}
+	if len(found) != 1 || !strings.HasPrefix(found[0], "devctl-image-web-") {
+		t.Errorf("the auxiliary units are %q", found)
+	}
+}
+
 // TestRolloutEnds changes everything step by step. It checks that two nodes of the same shard or of the endpoint never
 // change at the same time, and that the rollout finishes.
 func TestRolloutEnds(t *testing.T) {

@@ -139,7 +139,7 @@ func imageOf(u kind.Unit, d api.Deployment) api.Assignment {
 		source, archive = "", s.Archive
 	}
 	unit := units.Image(name, u.Image, source)
-	a := api.Assignment{Node: u.Node, Unit: unit.Name, Text: unit.Text, Needs: u.Needs}
+	a := api.Assignment{Node: u.Node, Unit: unit.Name, Text: unit.Text, Needs: u.Needs, Auxiliary: u.Instance != nil}
 	if archive != "" {
 		folder := path.Join(api.ServicesDir, unit.Name)
 		a.Dirs = []api.File{{Path: folder, Mode: 0o700}}
@@ -165,7 +165,7 @@ func Obstacles(d api.Deployment, current []api.Assignment) []string {
 // leaves out what only the controllers need, and a new devctl gives the same assignment the same hash.
 func sealed(a api.Assignment) api.Assignment {
 	applied := a
-	applied.Hash, applied.Service, applied.After, applied.Instance, applied.Reloads = "", "", nil, nil, false
+	applied.Hash, applied.Service, applied.After, applied.Instance, applied.Reloads, applied.Auxiliary = "", "", nil, nil, false, false
 	text, err := json.Marshal(applied)
 	if err != nil {
 		panic("plan: an assignment is plain data: " + err.Error())
