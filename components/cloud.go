@@ -27,11 +27,12 @@ type Cloud interface {
 
 // NetworkArgs describes a network.
 type NetworkArgs struct {
-	Stack  string
-	ID     pulumi.StringInput // see StackID
-	CIDR   string
-	Zones  []Zone
-	Access Access
+	Stack string
+	ID    pulumi.StringInput // see StackID
+	CIDR  string
+	Zones []Zone
+	Rules []Rule // of the firewall
+	Disks bool   // data nodes attach disks for volumes
 }
 
 // Zone is a failure zone.

@@ -1,4 +1,4 @@
-package components
+package stacks
 
 import (
 	"fmt"
@@ -10,12 +10,12 @@ import (
 	"devctl/internal/api"
 )
 
-// TestRules compares the rules with a readable list.
-func TestRules(t *testing.T) {
+// TestFirewall compares the rules with a readable list.
+func TestFirewall(t *testing.T) {
 	t.Parallel()
-	access := Access{
-		AdminCIDRs: []string{"192.0.2.0/24"}, ClientCIDRs: []string{"203.0.113.0/24", "198.51.100.7/32", "203.0.113.0/24"},
-		EndpointPort: 7010, StatsPort: 7020, Shards: 3, Instances: true, Published: []int{80, 8080},
+	spec := Spec{
+		AdminCIDRs: []string{"192.0.2.0/24"}, Redis: Redis{Shards: 3}, Published: []int{80, 8080},
+		Endpoint: Endpoint{Port: 7010, StatsPort: 7020, ClientCIDRs: []string{"203.0.113.0/24", "198.51.100.7/32", "203.0.113.0/24"}},
 	}
 	want := `main: 2379-2379/tcp from main
 main: 2379-2379/tcp from worker
@@ -48,7 +48,7 @@ data: 22-22/tcp from main
 `
 	var got strings.Builder
 	names := map[string]bool{}
-	for _, r := range access.Rules() {
+	for _, r := range spec.Firewall() {
 		from := string(r.From)
 		if from == "" {
 			from = fmt.Sprint(r.CIDRs)
@@ -68,11 +68,12 @@ data: 22-22/tcp from main
 // TestNobodyOutsideUnlessAsked checks that everything is closed that the spec does not open.
 func TestNobodyOutsideUnlessAsked(t *testing.T) {
 	t.Parallel()
-	for _, r := range (Access{EndpointPort: 7010, StatsPort: 7020, Shards: 3, Published: []int{8080}}).Rules() {
+	spec := Spec{Endpoint: Endpoint{Port: 7010, StatsPort: 7020}, Redis: Redis{Shards: 3}, Published: []int{8080}}
+	for _, r := range spec.Firewall() {
 		if r.From == "" || len(r.CIDRs) > 0 {
 			t.Errorf("%s of %s lets somebody in from outside: %v", r.Name, r.Role, r.CIDRs)
 		}
-		if r.Role == api.RoleWorker && r.First == 7010 {
+		if r.First == 7010 && r.From != api.RoleWorker { // services run on workers
 			t.Errorf("the endpoint is open to %s", r.From)
 		}
 	}

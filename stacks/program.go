@@ -42,7 +42,9 @@ func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outpu
 			return err
 		}
 		id := authority.CACert.ApplyT(components.StackID).(pulumi.StringOutput)
-		network, err := cloud.Network(ctx, components.NetworkArgs{Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Access: s.access()})
+		network, err := cloud.Network(ctx, components.NetworkArgs{
+			Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Rules: s.Firewall(), Disks: s.Nodes.Data.Disk > 0,
+		})
 		if err != nil {
 			return fmt.Errorf("network of stack %q: %w", s.Stack, err)
 		}
@@ -127,15 +129,6 @@ func (s *Spec) machine(role api.Role) string {
 		return fmt.Sprintf("type %s\nimage %s\n", s.machineType(role), cmp.Or(s.DigitalOcean.CoreOS.URL, s.DigitalOcean.CoreOS.ImageID))
 	}
 	return ""
-}
-
-func (s *Spec) access() components.Access {
-	return components.Access{
-		AdminCIDRs: s.AdminCIDRs, ClientCIDRs: s.Endpoint.ClientCIDRs,
-		EndpointPort: s.Endpoint.Port, StatsPort: s.Endpoint.StatsPort, Shards: s.ShardPorts(),
-		Instances: s.cloud(), Disks: s.Nodes.Data.Disk > 0, Published: s.Published,
-		PagePort: s.Page.Port, MrRedisPort: s.MrRedis.Port,
-	}
 }
 
 // RoleConfig returns the input for the Ignition config of a role. boot contains the settings of a cloud.

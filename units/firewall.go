@@ -20,7 +20,9 @@ const nft = "/usr/sbin/nft"
 //
 // All containers of a node share one table. Loading a file replaces the rules, which are the same in all files. It adds the
 // addresses that the unit's own containers can reach.
-func Firewall(s api.Service, unit, network string) string {
+//
+// bus is a range of ports that only data nodes may use among each other. The cloud's firewall cannot keep their containers from it.
+func Firewall(s api.Service, unit, network, bus string) string {
 	const refuse = "reject with icmpx host-unreachable"
 	text := fmt.Sprintf(`# What containers of this node can reach. Rendered by devctl.
 table inet devctl
@@ -44,11 +46,11 @@ table inet devctl {
 	}
 }
 `, refuse, network, ContainerNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
-	if s.Disk != "" { // on a data node, the cloud's firewall does not keep containers from the Redis Cluster bus
+	if s.Disk != "" { // it runs on a data node
 		for _, hook := range []string{"input", "forward"} {
 			text += fmt.Sprintf(`add chain inet devctl bus_%[1]s { type filter hook %[1]s priority filter; }
-add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]d-%[4]d %[5]s
-`, hook, network, api.RedisBusPort(1), api.RedisBusPort(api.MaxShards), refuse)
+add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]s %[4]s
+`, hook, network, bus, refuse)
 		}
 	}
 	if s.Egress == nil {

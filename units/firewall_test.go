@@ -175,7 +175,7 @@ ip -6 route add default via fd00:1::1`, mac, i, i+2, i+2), node)
 		c.listen(t, 8080)
 		containers[container.name] = c
 		file := filepath.Join(t.TempDir(), FirewallFile)
-		write(t, file, Firewall(container.service, container.unit, "198.18.0.0/24"))
+		write(t, file, Firewall(container.service, container.unit, "198.18.0.0/24", ""))
 		files = append(files, file)
 	}
 	if err := containers["free"].connect(t, "169.254.169.254:80"); err != nil {
@@ -216,7 +216,7 @@ ip -6 route add default via fd00:1::1`, mac, i, i+2, i+2), node)
 	world.listen(t, ports...)
 	node.listen(t, ports...)
 	free.Disk = "vol-1"
-	write(t, files[0], Firewall(free, "app-free-1.service", "198.18.0.0/24"))
+	write(t, files[0], Firewall(free, "app-free-1.service", "198.18.0.0/24", fmt.Sprint(ports[1], "-", ports[2])))
 	for range 2 {
 		node.run(t, "nft", "-f", files[0])
 	}

@@ -40,7 +40,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err := c.firewall(ctx, args); err != nil {
 		return components.Network{}, err
 	}
-	if err := c.privateEC2(ctx, args.Stack, args.Access.Disks); err != nil {
+	if err := c.privateEC2(ctx, args.Stack, args.Disks); err != nil {
 		return components.Network{}, err
 	}
 	return components.Network{ID: c.vpc.ToStringOutput()}, nil
@@ -148,7 +148,7 @@ func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error
 			return err
 		}
 	}
-	for _, r := range args.Access.Rules() {
+	for _, r := range args.Rules {
 		in := pulumi.Map{
 			"type":     pulumi.String("ingress"),
 			"protocol": pulumi.String(protocols[r.Protocol]),

@@ -10,7 +10,7 @@ import (
 
 // TestWayOut checks the outgoing rules. Machines reach each other and the bucket. Only roles that use other AWS
 // services reach other addresses, and only by HTTPS. TestInputs checks the incoming rules, which come from
-// components.Access.
+// the spec.
 func TestWayOut(t *testing.T) {
 	t.Parallel()
 	r, _ := register(t, loadSpec(t, nil))

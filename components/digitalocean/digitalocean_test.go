@@ -22,6 +22,7 @@ import (
 	"devctl/ignition"
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
+	"devctl/stacks"
 )
 
 var update = flag.Bool("update", false, "write golden files")
@@ -129,9 +130,13 @@ func visible(inputs resource.PropertyMap) map[string]any {
 	return hide(resource.NewObjectProperty(inputs)).ObjectValue().Mappable()
 }
 
-var access = components.Access{
-	AdminCIDRs: []string{"192.0.2.0/24"}, ClientCIDRs: []string{"198.51.100.0/24"}, EndpointPort: 7010, StatsPort: 7020, Shards: 3,
-	Instances: true, Published: []int{8080},
+// firewall returns the rules of a stack whose services publish these ports.
+func firewall(published ...int) []components.Rule {
+	spec := stacks.Spec{
+		AdminCIDRs: []string{"192.0.2.0/24"}, Redis: stacks.Redis{Shards: 3}, Published: published,
+		Endpoint: stacks.Endpoint{Port: 7010, StatsPort: 7020, ClientCIDRs: []string{"198.51.100.0/24"}},
+	}
+	return spec.Firewall()
 }
 
 func slots(role api.Role, count int) []api.Identity {
@@ -161,7 +166,7 @@ func run(t *testing.T, o Options) map[string]registered {
 	err := pulumi.RunErr(func(ctx *pulumi.Context) error {
 		cloud := New(o)
 		network, err := cloud.Network(ctx, components.NetworkArgs{
-			Stack: "prod", ID: pulumi.String("0123456789ab"), CIDR: "10.20.0.0/20", Zones: []components.Zone{{Name: "fra1", CIDR: "10.20.0.0/20"}}, Access: access,
+			Stack: "prod", ID: pulumi.String("0123456789ab"), CIDR: "10.20.0.0/20", Zones: []components.Zone{{Name: "fra1", CIDR: "10.20.0.0/20"}}, Rules: firewall(8080),
 		})
 		if err != nil {
 			return err
@@ -297,16 +302,15 @@ func TestSSHKeys(t *testing.T) {
 	}
 }
 
-// TestFirewalls checks that nothing is open to all addresses, that no role has unnecessary rules, and that DHCP works.
 func TestTooManyPorts(t *testing.T) {
 	t.Parallel()
-	many := access
+	var many []int
 	for port := range 50 {
-		many.Published = append(slices.Clip(many.Published), 8000+2*port)
+		many = append(many, 8000+2*port)
 	}
 	err := pulumi.RunErr(func(ctx *pulumi.Context) error {
 		_, err := New(options()).Network(ctx, components.NetworkArgs{
-			Stack: "prod", ID: pulumi.String("0123456789ab"), CIDR: "10.20.0.0/20", Zones: []components.Zone{{Name: "fra1", CIDR: "10.20.0.0/20"}}, Access: many,
+			Stack: "prod", ID: pulumi.String("0123456789ab"), CIDR: "10.20.0.0/20", Zones: []components.Zone{{Name: "fra1", CIDR: "10.20.0.0/20"}}, Rules: firewall(many...),
 		})
 		return err
 	}, pulumi.WithMocks("devctl", "prod", &recorder{made: map[string]registered{}}))
@@ -315,6 +319,7 @@ func TestTooManyPorts(t *testing.T) {
 	}
 }
 
+// TestFirewalls checks that nothing is open to all addresses, that no role has unnecessary rules, and that DHCP works.
 func TestFirewalls(t *testing.T) {
 	t.Parallel()
 	made := run(t, options())

@@ -57,7 +57,7 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 		made = append(made, tag) // a rule can only name existing tags
 	}
 	for _, role := range api.Roles() {
-		in, out := inbound(args.Stack, role, args.Access.Rules()), outbound(args.CIDR)
+		in, out := inbound(args.Stack, role, args.Rules), outbound(args.CIDR)
 		if over := len(in) + len(out) - maxRules; over > 0 {
 			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports", role, maxRules+over, maxRules, over)
 		}

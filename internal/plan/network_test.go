@@ -28,6 +28,17 @@ func TestFirewall(t *testing.T) {
 	}
 }
 
+// TestBusIsClosed checks that containers on data nodes cannot talk to the Redis Cluster as its members do.
+func TestBusIsClosed(t *testing.T) {
+	t.Parallel()
+	ops := Assignments(withDisks(), nil)
+	at := slices.IndexFunc(ops, func(op Operation) bool { return op.Assignment.Unit == "app-db-1.service" })
+	files := ops[at].Assignment.Files
+	if !slices.ContainsFunc(files, func(f api.File) bool { return strings.Contains(f.Content, "dport 17101-17164 reject") }) {
+		t.Errorf("the files do not close the ports:\n%+v", files)
+	}
+}
+
 // TestEndpointFromServices checks that services on clouds reach the Redis Cluster at its public address.
 func TestEndpointFromServices(t *testing.T) {
 	t.Parallel()

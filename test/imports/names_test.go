@@ -29,7 +29,6 @@ var names = []struct {
 		},
 		exceptions: []string{
 			"internal/api/types.go", "internal/api/status.go", // older versions read the kinds' fields in these messages
-			"components/access.go", "units/firewall.go", // each firewall is one list, so that you can review it
 			"internal/cli/cli.go",     // lists the command "redis"
 			"internal/cli/offline.go", // names one key of the spec
 		},

@@ -262,8 +262,9 @@ func files(d api.Deployment, i instance, unit string) []api.File {
 	for _, key := range slices.Sorted(maps.Keys(i.service.Environment)) {
 		fmt.Fprintf(&b, "%s=%s\n", key, i.service.Environment[key])
 	}
+	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
 	out := []api.File{
-		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.service, unit, network(d))},
+		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.service, unit, network(d), bus)},
 		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},
 	}
 	for n, f := range i.service.Files {

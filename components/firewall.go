@@ -1,0 +1,24 @@
+package components
+
+import "devctl/internal/api"
+
+// Protocol is the protocol of a rule.
+type Protocol string
+
+// The protocols that nodes speak.
+const (
+	TCP  Protocol = "tcp"
+	VRRP Protocol = "vrrp" // IP protocol 112: it has no ports
+)
+
+// Rule allows connections to the nodes of a role. Everything else is blocked.
+type Rule struct {
+	Name string // unique among the rules of its role, for example etcd-from-data
+	Role api.Role
+	// From is the role of the allowed nodes. If it is empty, CIDRs are the allowed networks.
+	From     api.Role
+	CIDRs    []string
+	Protocol Protocol
+	// First and Last are the first and the last port, or zero if the protocol has no ports.
+	First, Last int
+}
