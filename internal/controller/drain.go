@@ -62,7 +62,7 @@ func (c *controller) drain(ctx context.Context, s *state, n api.NodeRecord) erro
 	return nil
 }
 
-// left returns the services that are still on a node.
+// left returns the services that are still on a node, also those that are stopping.
 func (s state) left(node string) (out api.DrainResponse) {
 	ops := s.operations()
 	for _, a := range s.assignments {
@@ -77,8 +77,18 @@ func (s state) left(node string) (out api.DrainResponse) {
 			out.Staying = append(out.Staying, a.Service)
 		}
 	}
+	if n, live := s.node(node); live && len(out.Moving) == 0 && s.stopping(n) {
+		out.Moving = []string{"services that are stopping"}
+	}
 	out.Moving, out.Staying = slices.Compact(out.Moving), slices.Compact(out.Staying)
 	return out
+}
+
+// stopping reports whether a node still has an instance that is no longer assigned to it.
+func (s state) stopping(n api.NodeRecord) bool {
+	return n.Instances.Lingers(s.units[n.Name]) || slices.ContainsFunc(n.Units, func(u api.UnitStatus) bool {
+		return api.IsInstance(u.Name) && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Node == n.Name && a.Unit == u.Name })
+	})
 }
 
 // vacate drains the machines that are about to end. While instances move, it returns an error after which clients try again.

@@ -90,7 +90,7 @@ func (c *controller) scale(ctx context.Context, s state, count int) (api.Workers
 	if err != nil {
 		return api.WorkersResponse{}, err
 	}
-	surplus := plan.Surplus(machines, s.nodes, s.assignments, max(0, min(wanted, len(machines))-count))
+	surplus := plan.Surplus(machines, s.nodes, s.drained(), s.assignments, max(0, min(wanted, len(machines))-count))
 	if err := c.vacate(ctx, s, surplus); err != nil {
 		return api.WorkersResponse{}, err
 	}

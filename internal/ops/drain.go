@@ -50,10 +50,23 @@ func (s Stack) vacate(ctx context.Context, node api.Identity) (api.Status, error
 	if err != nil || node.Role != api.RoleWorker || len(st.Services) == 0 || !ready(st, node.Name) {
 		return st, err
 	}
+	if err := s.checkRoom(ctx, st, node); err != nil {
+		return st, err
+	}
 	if _, err := s.DrainWorker(ctx, node.Name, healTimeout); err != nil && ctx.Err() == nil {
 		s.Say("%s stops with its instances: %v", node.Name, err)
 	}
 	return s.WaitReplaceable(ctx, node)
+}
+
+// checkRoom refuses to stop a worker while all others are drained. Its instances could not move.
+func (s Stack) checkRoom(ctx context.Context, st api.Status, node api.Identity) error {
+	now, _ := ask(ctx, s.API.Assignments) // without an answer, the drain reports more
+	others := namesOf(st.Nodes, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker && n.Name != node.Name })
+	if len(others) == 0 || slices.ContainsFunc(others, func(name string) bool { return !slices.Contains(now.Drained, name) }) {
+		return nil
+	}
+	return fmt.Errorf("the services of %s cannot move, because all other workers are drained: run `devctl drain %s --undo`, then try again", node.Name, others[0])
 }
 
 // deployWithout removes nodes from the current deployment. It returns the new revision, or "" if nothing was ever deployed.

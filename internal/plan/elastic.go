@@ -56,21 +56,23 @@ func OnEachWorker(services []api.Service, nodes []api.Identity) []api.Service {
 }
 
 // Surplus returns the n machines (IDs) to remove from a group of elastic workers. It first chooses machines that have
-// not joined, then those without a load balancer, from the zones with the most machines. live are the nodes that send
-// heartbeats.
-func Surplus(machines []string, live []api.NodeRecord, current []api.Assignment, n int) []string {
+// not joined, then drained ones, then those without a load balancer, from the zones with the most machines. live are the nodes that
+// send heartbeats.
+func Surplus(machines []string, live []api.NodeRecord, drained []string, current []api.Assignment, n int) []string {
 	type machine struct {
 		id, node, zone string
-		use            int // 0: it has not joined; 1: no load balancer; 2: it has one
+		use            int // 0: it has not joined; 1: drained; 2: no load balancer; 3: it has one
 	}
 	var all []machine
 	inZone := map[string]int{}
 	for _, id := range machines {
 		m := machine{id: id}
 		if i := slices.IndexFunc(live, func(r api.NodeRecord) bool { return r.Role == api.RoleWorker && r.ID == id }); i >= 0 {
-			m.node, m.zone, m.use = live[i].Name, live[i].Zone, 1
-			if holdsBalancer(m.node, current) {
-				m.use = 2
+			m.node, m.zone, m.use = live[i].Name, live[i].Zone, 2
+			if slices.Contains(drained, m.node) {
+				m.use = 1
+			} else if holdsBalancer(m.node, current) {
+				m.use = 3
 			}
 			inZone[m.zone]++
 		}

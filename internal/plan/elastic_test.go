@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -188,9 +189,13 @@ func TestSurplus(t *testing.T) {
 		{[]string{"1", "3"}, 1, "1"},
 		{nil, 1, ""},
 	} {
-		if got := strings.Join(Surplus(tc.machines, live, balancers, tc.n), " "); got != tc.want {
+		if got := strings.Join(Surplus(tc.machines, live, nil, balancers, tc.n), " "); got != tc.want {
 			t.Errorf("%d of %v: %q, want %q", tc.n, tc.machines, got, tc.want)
 		}
+	}
+	// Otherwise the instances of worker-2 could not move.
+	if got := Surplus([]string{"1", "2"}, live, []string{"worker-1"}, balancers, 1); !slices.Equal(got, []string{"1"}) {
+		t.Errorf("%q goes instead of the drained worker", got)
 	}
 }
 

@@ -112,28 +112,18 @@ func (o Operation) reloads(ops []Operation, current []api.Assignment) bool {
 func waits(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
 	if op.Kind == Delete {
 		return slices.ContainsFunc(current, func(a api.Assignment) bool { return (ref{a.Node, a.Needs}) == refOf(op.Assignment) }) ||
-			op.Assignment.Instance != nil && unfenced(op.Assignment.Service, ops, current, now)
+			op.Assignment.Instance != nil && unfenced(op.Assignment.Service, ops, current, now) ||
+			op.alone() && now.Done(op.Assignment) && slices.ContainsFunc(ops, func(o Operation) bool { // its successor needs an image first
+				return op.continued(o) && unprepared(o, ops, current, now)
+			})
 	}
 	if op.alone() && slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == op.Assignment.Service && refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once()
 	}) {
 		return true
 	}
-	if slices.ContainsFunc(ops, op.displaces) {
+	if slices.ContainsFunc(ops, op.displaces) || unprepared(op, ops, current, now) {
 		return true
-	}
-	if needs := (ref{op.Assignment.Node, op.Assignment.Needs}); needs.unit != "" {
-		changes := slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && refOf(o.Assignment) == needs })
-		serves := func(a api.Assignment) bool {
-			if a.Reloads { // a change does not interrupt it
-				u := now.Units[a.Node][a.Unit]
-				return now.Live[a.Node] && (u.Ready() || u.Active == "reloading")
-			}
-			return !changes && now.Done(a)
-		}
-		if !slices.ContainsFunc(current, func(a api.Assignment) bool { return refOf(a) == needs && serves(a) }) {
-			return true
-		}
 	}
 	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
 		if op.Assignment.Once() && op.Creates() && d.Healthy && updating(d.Service, ops, current, now) {
@@ -144,6 +134,23 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		}
 		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == d.Service && (now.Done(a) || !d.Healthy) })
 	})
+}
+
+// unprepared reports whether the unit that the operation needs on its node is not ready yet.
+func unprepared(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
+	needs := ref{op.Assignment.Node, op.Assignment.Needs}
+	if needs.unit == "" {
+		return false
+	}
+	changes := slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && refOf(o.Assignment) == needs })
+	serves := func(a api.Assignment) bool {
+		if a.Reloads { // a change does not interrupt it
+			u := now.Units[a.Node][a.Unit]
+			return now.Live[a.Node] && (u.Ready() || u.Active == "reloading")
+		}
+		return !changes && now.Done(a)
+	}
+	return !slices.ContainsFunc(current, func(a api.Assignment) bool { return refOf(a) == needs && serves(a) })
 }
 
 // unfenced reports whether a service becomes a singleton while an ordinary instance may still run on a silent node of the stack.

@@ -621,6 +621,34 @@ func TestSingletonMoves(t *testing.T) {
 	}
 }
 
+// TestSingletonRunsWhileItsImageTravels drains the worker of a singleton on a cloud.
+func TestSingletonRunsWhileItsImageTravels(t *testing.T) {
+	t.Parallel()
+	s := web(1, 80)
+	s.Singleton = true
+	from := with(running(2, s), fromBucket)
+	to := with(from, func(d *api.Deployment) { d.Drained = []string{"worker-1"} })
+	current := apply(nil, Assignments(from, nil))
+	on := func(loaded bool) (nodes []string) {
+		for range 10 {
+			now := healthy(current)
+			for _, a := range current {
+				if a.Auxiliary && a.Node == "worker-2" && !loaded {
+					set(now, a.Node, a.Unit, "activating", a.Hash)
+				}
+			}
+			current = apply(current, Next(Assignments(to, current), current, now))
+		}
+		for _, a := range apart(current, "") {
+			nodes = append(nodes, a.Node)
+		}
+		return nodes
+	}
+	if before, after := on(false), on(true); !slices.Equal(before, []string{"worker-1"}) || !slices.Equal(after, []string{"worker-2"}) {
+		t.Errorf("it runs on %v during the download, and then on %v", before, after)
+	}
+}
+
 // TestSingletonKeepsItsAddress moves a singleton while a lower address is free. Clients may have looked up its name only once.
 func TestSingletonKeepsItsAddress(t *testing.T) {
 	t.Parallel()
