@@ -377,6 +377,7 @@ team.yaml:5:12: x-devctl.egress: has "10.0.0.1/8", must be 10.0.0.0/8: the bits 
   e: {image: e, x-devctl: {wach: [a]}}
   f: {image: f, x-devctl: {watch: [b, x], timeout: soon}}
   g: {image: g, x-devctl: {schedule: "TZ=Europe/Berlin 0 3 * * *"}}
+  h: {image: h, x-devctl: {schedule: "0 3 31 4 *"}}
 `, `team.yaml:2:17: services.a.depends_on.b: has a schedule or watch, so nothing can wait for it: remove it from depends_on
 team.yaml:2:17: services.a.depends_on.c: ends by itself, so it needs the condition service_completed_successfully. If it is a server, give it restart: always
 team.yaml:3:17: services.b.restart: is always, must be "no", on-failure or on-failure:TIMES for a service that ends by itself
@@ -388,6 +389,7 @@ team.yaml:7:28: services.f.x-devctl.watch: has "b", must be services that run al
 team.yaml:7:28: services.f.x-devctl.watch: has "x", must be services that run all the time
 team.yaml:7:43: services.f.x-devctl.timeout: is "soon", must be a time of 1s or more, for example 5m
 team.yaml:8:28: services.g.x-devctl.schedule: is "TZ=Europe/Berlin 0 3 * * *", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
+team.yaml:9:28: services.h.x-devctl.schedule: is "0 3 31 4 *", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
 `},
 		"what would be misread": {`services:
   a: {image: a, x-devctl: {schedule: "${CRON:-}"}}

@@ -65,6 +65,7 @@ func FromPicoRed(settings []byte, folder string) (string, error) {
 	const handler = "handler"
 	out := composeFile{Services: map[string]composeService{}}
 	var names, renamed []string
+	notes := "# From the settings of PicoRed. Put your own images here.\n"
 	for _, name := range slices.Sorted(maps.Keys(p.Applications)) {
 		app := p.Applications[name]
 		u, err := url.Parse(app.CheckURL)
@@ -74,6 +75,9 @@ func FromPicoRed(settings []byte, folder string) (string, error) {
 		}
 		if err != nil || u.Scheme != "http" {
 			return "", fmt.Errorf("application %s has the CheckURL %q, must be http://…", name, app.CheckURL)
+		}
+		if u.User != nil {
+			return "", fmt.Errorf("application %s has a password in its CheckURL: remove it, and give the service a healthcheck that sends it", name)
 		}
 		host := strings.Trim(noHost.ReplaceAllString(strings.ToLower(name), "-"), "-")
 		if _, taken := out.Services[host]; taken || !containers.ServiceName.MatchString(host) || host == handler {
@@ -85,6 +89,8 @@ func FromPicoRed(settings []byte, folder string) (string, error) {
 			check["interval"] = (time.Duration(cmp.Or(app.CheckInterval, 1)) * time.Second).String()
 			if app.ExpectedReply != "" {
 				check["expect"] = literal(app.ExpectedReply)
+			} else {
+				notes += fmt.Sprintf("# The check of %s needs the status 200. PicoRed needed an empty reply with any status.\n", host)
 			}
 			s.Extension = map[string]any{"check": check}
 		}
@@ -112,7 +118,7 @@ func FromPicoRed(settings []byte, folder string) (string, error) {
 		out.Configs = map[string]composeConfig{handler: {literal(script)}}
 	}
 	text, err := yaml.Marshal(out)
-	return "# From the settings of PicoRed. Put your own images here.\n" + string(text), err
+	return notes + string(text), err
 }
 
 // literal returns a text in which Compose finds no variables.

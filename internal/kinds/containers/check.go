@@ -35,12 +35,17 @@ var harmless = []string{
 	"CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "NET_BIND_SERVICE", "SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT",
 }
 
-// ParseSchedule accepts only what means the same on every node. The library reads a time zone before an equals sign.
+// ParseSchedule accepts only what means the same on every node. The library reads a time zone before an equals sign. It also
+// accepts days that do not exist.
 func ParseSchedule(text string) (cron.Schedule, error) {
 	if strings.Contains(text, "=") {
 		return nil, strconv.ErrSyntax
 	}
-	return cron.ParseStandard(text)
+	times, err := cron.ParseStandard(text)
+	if err == nil && times.Next(time.Unix(0, 0).UTC()).IsZero() {
+		return nil, strconv.ErrRange
+	}
+	return times, err
 }
 
 const sshPort = 22
