@@ -44,8 +44,16 @@ type Loader struct {
 }
 
 // Load ensures that podman has the image. If podman already has it, Load sends no requests. url is the URL of its archive
-// or index, which may be a secret. If Load fails, everything is as before, and you can try again.
+// or index, which may be a secret. If Load fails, you can try again. If the disk is full, it makes room for that.
 func (l Loader) Load(ctx context.Context, image, url string) error {
+	err := l.ensure(ctx, image, url)
+	if err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()) { // podman reports it as text
+		return errors.Join(err, l.prune(ctx, image, path.Dir(image)+"/*", 0))
+	}
+	return err
+}
+
+func (l Loader) ensure(ctx context.Context, image, url string) error {
 	found, err := l.has(ctx, image)
 	if err != nil || found {
 		return err
@@ -88,7 +96,7 @@ func (l Loader) Load(ctx context.Context, image, url string) error {
 		return err
 	}
 	l.Log.Info("loaded", "image", image, "took", time.Since(started).Round(time.Second))
-	return l.prune(ctx, image)
+	return l.prune(ctx, image, image[:strings.LastIndex(image, ":")], kept)
 }
 
 func (l Loader) load(ctx context.Context, file string) error {
@@ -232,11 +240,10 @@ type writer func(p []byte) (int, error)
 
 func (w writer) Write(p []byte) (int, error) { return w(p) }
 
-// prune removes the oldest images of the service. It keeps the wanted one, the newest other one, and those that are in use or that
-// another unit has loaded.
-func (l Loader) prune(ctx context.Context, image string) error {
-	repository := image[:strings.LastIndex(image, ":")]
-	list, err := l.podman(ctx, "image", "ls", "--sort=created", "--filter=reference="+repository, "--format={{.Repository}}:{{.Tag}}")
+// prune removes the oldest images of the repositories that match a pattern, until keep are left with the wanted one. It also keeps
+// those that are in use or that another unit has loaded.
+func (l Loader) prune(ctx context.Context, image, repositories string, keep int) error {
+	list, err := l.podman(ctx, "image", "ls", "--sort=created", "--filter=reference="+repositories, "--format={{.Repository}}:{{.Tag}}")
 	if err != nil {
 		return err
 	}
@@ -249,10 +256,10 @@ func (l Loader) prune(ctx context.Context, image string) error {
 	stay := 1
 	for _, old := range strings.Fields(list) { // newest first
 		// podman also lists the other names of these images.
-		if old == image || !strings.HasPrefix(old, repository+":") || bytes.Contains(wanted, []byte(old)) {
+		if matches, _ := path.Match(repositories+":*", old); old == image || !matches || bytes.Contains(wanted, []byte(old)) {
 			continue
 		}
-		if stay++; stay <= kept {
+		if stay++; stay <= keep {
 			continue
 		}
 		if _, err := l.podman(ctx, "image", "rm", old); err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -28,7 +29,7 @@ const fake = `#!/bin/sh
 cd "$(dirname "$0")" && mkdir -p store && echo "$*" >>calls
 case "$1 $2" in
 "image exists") test -e "store/$(basename "$3")" ;;
-"load --quiet") grep -a '^localhost' "${3#--input=}" | while read -r ref; do : >"store/$(basename "$ref")"; done ;;
+"load --quiet") if [ -e store/large:1 ]; then echo "no space left on device" >&2; exit 125; fi; grep -a '^localhost' "${3#--input=}" | while read -r ref; do : >"store/$(basename "$ref")"; done ;;
 "image ls") for tag in $(ls -r store); do echo "localhost/devctl/$tag"; done ;;
 "image rm") if [ "$(basename "$3")" = redis:0 ]; then echo "image is in use by a container" >&2; exit 2; fi; rm "store/$(basename "$3")" ;;
 *) echo "unknown command" >&2; exit 125 ;;
@@ -193,6 +194,27 @@ func TestOldImagesGo(t *testing.T) {
 	}
 	if !strings.Contains(b.told.String(), "in use by a container") {
 		t.Errorf("it does not report the image that stays:\n%s", b.told.String())
+	}
+}
+
+// TestFullDisk has images of services that no longer run on the node.
+func TestFullDisk(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.loader.Units = filepath.Join(b.dir, "*.service")
+	if err := errors.Join(os.Mkdir(filepath.Join(b.dir, "store"), 0o700),
+		os.WriteFile(filepath.Join(b.dir, "store", "large:1"), nil, 0o600), os.WriteFile(filepath.Join(b.dir, "store", "needed:1"), nil, 0o600),
+		os.WriteFile(filepath.Join(b.dir, "other.service"), []byte("DEVCTL_IMAGE=localhost/devctl/needed:1"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.loader.Load(t.Context(), image, b.url); err == nil || !strings.Contains(err.Error(), "no space") {
+		t.Fatalf("the first attempt: %v", err)
+	}
+	if err := b.loader.Load(t.Context(), image, b.url); err != nil {
+		t.Errorf("the second attempt: %v", err)
+	}
+	if _, err := os.Stat(filepath.Join(b.dir, "store", "needed:1")); err != nil {
+		t.Error(err)
 	}
 }
 
