@@ -44,6 +44,13 @@ func ServiceRef(name, content string) string {
 	return ServicesRepository + strings.ToLower(name) + ":" + strings.TrimPrefix(content, "sha256:")[:12]
 }
 
+// Stale reports whether the sources of a built image are no longer those that gave it its name.
+func (s Service) Stale() bool {
+	content, err := s.Build.Hash()
+	_, version, _ := strings.Cut(s.Ref, ":")
+	return err != nil || !strings.HasPrefix(content, version)
+}
+
 // Hash returns a hash of everything that the image is built from, except its parent. Files that .dockerignore names do
 // not count.
 func (b Build) Hash() (string, error) {

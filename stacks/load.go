@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"devctl/internal/suggest"
+
 	"github.com/agext/levenshtein"
 	"go.yaml.in/yaml/v3"
 )
@@ -273,21 +275,10 @@ func (l *loader) children(mapping string) []string {
 
 // hint returns the end of a message about an unknown name.
 func hint(name string, valid []string) string {
-	if near := closest(name, valid); near != "" {
+	if near := suggest.Nearest(name, valid); near != "" {
 		return fmt.Sprintf(": did you mean %s?", near)
 	}
 	return "; valid: " + strings.Join(valid, ", ")
-}
-
-// closest returns the valid name that is most similar, or "" if none is.
-func closest(name string, valid []string) string {
-	best, distance := "", 1+max(2, len(name)/4)
-	for _, v := range valid {
-		if d := levenshtein.Distance(strings.ToLower(name), strings.ToLower(v), nil); d < distance {
-			best, distance = v, d
-		}
-	}
-	return best
 }
 
 // resolve returns the target of an alias, and any other node unchanged.

@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
+	"devctl/internal/suggest"
 )
 
 // SecretNamespace is the namespace of imported passwords in Pulumi's configuration.
@@ -138,7 +139,7 @@ func (s *Spec) FindSecret(key string) (Secret, error) {
 			return Secret{}, fmt.Errorf("%s is for stacks on %s; %q is on %s", key, strings.Join(secret.Providers, ", "), s.Stack, s.Provider)
 		}
 	}
-	if closest(key, keys) == "" { // it may be a value, in the wrong place
+	if suggest.Nearest(key, keys) == "" { // it may be a value, in the wrong place
 		return Secret{}, fmt.Errorf("unknown secret%s", hint(key, keys))
 	}
 	return Secret{}, fmt.Errorf("unknown secret %q%s", key, hint(key, keys))

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,10 +13,9 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/backup"
 	"devctl/internal/cli/output"
-	"devctl/internal/clouds"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
-	"devctl/stacks"
 )
 
 // localBackups are the backups in Docker volumes.
@@ -141,76 +138,28 @@ If a restore fails or is interrupted, run it again with the same backup. It then
 	return cmd
 }
 
-// backupView is one backup in `devctl backup list`.
-type backupView struct {
-	backup.Info
-	Keys  int64  `json:"keys"`
-	Size  int64  `json:"size"`  // bytes
-	Where string `json:"where"` // a Docker volume, or a folder
-
-	saved bool // on this machine
-}
-
-func savedBackups(d *deps, stack string) (backup.Dir, error) {
-	home, err := dataDir(d.getenv)
+// backupsOf returns the backups of the selected stack.
+func (d *deps) backupsOf() (ops.Catalog, error) {
+	spec, err := d.spec()
 	if err != nil {
-		return "", err
+		return ops.Catalog{}, err
 	}
-	return backup.Dir(filepath.Join(home, "backups", stack)), nil
-}
-
-// keptIn returns where the controllers store backups.
-func keptIn(spec *stacks.Spec) string {
-	if spec.Provider != stacks.ProviderLocal {
-		return spec.BackupFolder()
-	}
-	return "volume " + localcloud.BackupVolume(spec.Stack)
-}
-
-// allBackups lists the stack's backups from all places, the latest first.
-func allBackups(ctx context.Context, d *deps, spec *stacks.Spec) ([]backupView, error) {
-	all := []backupView{}
-	add := func(found []backup.Info, where string, saved bool) {
-		for _, b := range found {
-			all = append(all, backupView{Info: b, Keys: b.Keys(), Size: b.Size(), Where: where, saved: saved})
-		}
-	}
-	dir, err := savedBackups(d, spec.Stack)
-	if err != nil {
-		return nil, err
-	}
-	saved, err := dir.List()
-	if err != nil {
-		return nil, err
-	}
-	add(saved, string(dir), true)
-	var kept []backup.Info
-	switch list := clouds.Driver(spec.Provider).Backups; {
-	case spec.Provider == stacks.ProviderLocal:
-		kept, err = d.backups.List(ctx, spec.Stack)
-	case list != nil:
-		kept, err = list(ctx, spec)
-	}
-	if err != nil {
-		return nil, err
-	}
-	add(kept, keptIn(spec), false)
-	slices.SortStableFunc(all, func(a, b backupView) int { return strings.Compare(b.Name, a.Name) })
-	return all, nil
+	home, err := host.DataDir(d.getenv)
+	return ops.Catalog{Spec: spec, Home: home, Local: d.backups, Volume: localcloud.BackupVolume(spec.Stack)}, err
 }
 
 func runBackupList(ctx context.Context, d *deps, format output.Format) error {
-	spec, err := d.spec()
+	backups, err := d.backupsOf()
 	if err != nil {
 		return err
 	}
-	all, err := allBackups(ctx, d, spec)
+	all, err := backups.List(ctx)
 	if err != nil {
 		return err
 	}
 	return output.Write(d.streams.Out, format, all, func(w io.Writer) error {
 		if len(all) == 0 {
-			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", spec.Stack)
+			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", backups.Spec.Stack)
 			return err
 		}
 		g := output.NewGrid("NAME", "AGE", "SHARDS", "SERVERS", "KEYS", "SIZE", "WHERE")
@@ -237,10 +186,11 @@ func age(d time.Duration) string {
 }
 
 func runBackupCreate(ctx context.Context, d *deps, timeout time.Duration) error {
-	spec, err := d.spec()
+	backups, err := d.backupsOf()
 	if err != nil {
 		return err
 	}
+	spec := backups.Spec
 	c, _, err := d.reach(ctx, spec.Stack)
 	if err != nil {
 		return err
@@ -257,21 +207,18 @@ func runBackupCreate(ctx context.Context, d *deps, timeout time.Duration) error 
 		d.say("Stack %s has no keys, so there is nothing to back up.", spec.Stack)
 		return nil
 	}
-	d.say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, keyCount(done.Keys), keptIn(spec))
+	d.say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, keyCount(done.Keys), backups.KeptIn())
 	return nil
 }
 
-func keyCount(n int64) string { return count(int(n), "key", "keys") }
+func keyCount(n int64) string { return ops.Count(int(n), "key", "keys") }
 
 func runBackupSave(ctx context.Context, d *deps, timeout time.Duration) error {
-	spec, err := d.spec()
+	backups, err := d.backupsOf()
 	if err != nil {
 		return err
 	}
-	dir, err := savedBackups(d, spec.Stack)
-	if err != nil {
-		return err
-	}
+	spec, dir := backups.Spec, backups.Dir()
 	c, _, err := d.reach(ctx, spec.Stack)
 	if err != nil {
 		return err
@@ -291,19 +238,12 @@ func runBackupSave(ctx context.Context, d *deps, timeout time.Duration) error {
 }
 
 func runBackupRestore(ctx context.Context, d *deps, name string, servers []string, timeout time.Duration) error {
-	spec, err := d.spec()
+	backups, err := d.backupsOf()
 	if err != nil {
 		return err
 	}
-	all, err := allBackups(ctx, d, spec)
-	if err != nil {
-		return err
-	}
-	var infos []backup.Info
-	for _, b := range all {
-		infos = append(infos, b.Info)
-	}
-	i, err := ops.ChooseBackup(spec.Stack, infos, name, servers)
+	spec := backups.Spec
+	info, err := backups.Choose(ctx, name, servers)
 	if err != nil {
 		return err
 	}
@@ -314,11 +254,7 @@ func runBackupRestore(ctx context.Context, d *deps, name string, servers []strin
 	defer c.Close()
 	show := d.display()
 	defer show.Close()
-	info, dir := all[i].Info, backup.Dir("")
-	if all[i].saved {
-		dir = backup.Dir(all[i].Where)
-	}
-	keys, err := d.stack(c).Restore(ctx, dir, info, servers, timeout)
+	keys, err := d.stack(c).Restore(ctx, info, servers, timeout)
 	if err != nil {
 		return err
 	}
@@ -337,7 +273,7 @@ func runBackupRestore(ctx context.Context, d *deps, name string, servers []strin
 func backupsLeft(d *deps, stack string, all []backup.Info) string {
 	return fmt.Sprintf("Its Redis data is in %s in %s, the latest %s old with %s.\n"+
 		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
-		count(len(all), "backup", "backups"), d.backups.Where(stack), age(d.now().Sub(all[0].Time)), keyCount(all[0].Keys()),
+		ops.Count(len(all), "backup", "backups"), d.backups.Where(stack), age(d.now().Sub(all[0].Time)), keyCount(all[0].Keys()),
 		d.command("up"), d.command("backup restore --latest"), localcloud.BackupVolume(stack))
 }
 

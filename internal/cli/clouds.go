@@ -8,10 +8,10 @@ import (
 
 	"devctl/components"
 	"devctl/images"
-	"devctl/internal/cli/planview"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/host"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -19,12 +19,12 @@ import (
 // cloudOf returns the cloud of a spec. allowed are the names given with --allow-replace. Where devctl cannot replace
 // machines one by one, up replaces only these.
 func (d *deps) cloudOf(spec *stacks.Spec, set *images.Set, allowed []string) components.Cloud {
-	return clouds.Of(spec, set, nodeDir(binDir(d.getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
+	return clouds.Of(spec, set, host.NodeDir(host.BinDir(d.getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
 }
 
 // leftoversOf returns what handles the resources of a cloud stack that are not in its state.
 func (d *deps) leftoversOf(stack string, spec *stacks.Spec, state ops.State) ops.Leftovers {
-	left := ops.Leftovers{Stack: stack, Spec: spec, State: state, Account: d.account, Sweeper: d.sweeper, Say: d.say, Noun: planview.Noun}
+	left := ops.Leftovers{Stack: stack, Spec: spec, State: state, Account: d.account, Sweeper: d.sweeper, Say: d.say}
 	if spec != nil {
 		left.Token = d.getenv(clouds.Driver(spec.Provider).Token.Env)
 	}

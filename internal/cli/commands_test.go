@@ -18,6 +18,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/engine"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 )
 
@@ -250,7 +251,7 @@ func TestConfigCheck(t *testing.T) {
 	w.run("config", "check").want(t, 2, "must not overlap", "devctl config check checks the stack again")
 	w.write("stacks/Pulumi.twin.yaml", "config:\n  devctl:provider: local\n  devctl:network: {cidr: 198.18.9.0/24}\n  devctl:services: [nope.yaml]\n")
 	w.run("-s", "twin", "config", "check").want(t, 2, "Pulumi.twin.yaml:4:21: devctl:services[0]: must be a Compose file")
-	if found := checkSpec(w.deps); found.Verdict != verdictFail {
+	if found := checkSpec(w.deps); found.Verdict != host.VerdictFail {
 		t.Errorf("doctor finds %+v", found)
 	}
 }
@@ -267,20 +268,20 @@ func TestConfigSchema(t *testing.T) {
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	findings := []finding{ok("all there"), warn("5.0 GiB free", "free some space"), fail("no Docker engine answers", "systemctl start docker")}
-	w.deps.checks = func() []check {
-		var all []check
+	findings := []host.Finding{host.OK("all there"), host.Warn("5.0 GiB free", "free some space"), host.Fail("no Docker engine answers", "systemctl start docker")}
+	w.deps.checks = func() []host.Check {
+		var all []host.Check
 		for i, name := range []string{"binaries", "disk", "docker"} {
-			all = append(all, check{name, func(context.Context) finding { return findings[i] }})
+			all = append(all, host.Check{Name: name, Run: func(context.Context) host.Finding { return findings[i] }})
 		}
 		return all
 	}
 	golden(t, "doctor.txt", w.run("doctor").want(t, 1).out)
-	var got []finding
+	var got []host.Finding
 	if err := json.Unmarshal([]byte(w.run("doctor", "-o", "json").want(t, 1).out), &got); err != nil || len(got) != 3 || got[2].Check != "docker" {
 		t.Errorf("findings %+v, %v", got, err)
 	}
-	findings[2] = ok("Docker answers")
+	findings[2] = host.OK("Docker answers")
 	w.run("doctor").want(t, 0)
 }
 
@@ -290,14 +291,14 @@ func TestChecksOfACloud(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).onDigitalOcean()
 	w.deps.global = globalOptions{stack: "prod", dir: w.dir}
-	found := map[string]finding{}
+	found := map[string]host.Finding{}
 	for _, c := range allChecks(w.deps) {
-		if c.name == "spec" || c.name == "credentials" || c.name == "memory" {
-			found[c.name] = c.run(t.Context())
+		if c.Name == "spec" || c.Name == "credentials" || c.Name == "memory" {
+			found[c.Name] = c.Run(t.Context())
 		}
 	}
 	c := found["credentials"]
-	if len(found) != 2 || c.Verdict != verdictFail || !strings.HasPrefix(c.Detail, "4 secrets are missing; ") || strings.Contains(c.Detail, "\n") {
+	if len(found) != 2 || c.Verdict != host.VerdictFail || !strings.HasPrefix(c.Detail, "4 secrets are missing; ") || strings.Contains(c.Detail, "\n") {
 		t.Errorf("found %+v", found)
 	}
 }
@@ -316,16 +317,16 @@ func TestSupervision(t *testing.T) {
 	for _, tc := range []struct {
 		err    error
 		exists bool
-		want   finding
+		want   host.Finding
 		code   int
 		said   string // by `up`
 	}{
-		{nil, true, ok("lost nodes of stack local are replaced"), 0, ""},
-		{off, true, warn("self-healing of machines is off: Docker is elsewhere", "to replace lost machines automatically, set DOCKER_HOST to the unix socket of a Docker engine on this machine"),
+		{nil, true, host.OK("lost nodes of stack local are replaced"), 0, ""},
+		{off, true, host.Warn("self-healing of machines is off: Docker is elsewhere", "to replace lost machines automatically, set DOCKER_HOST to the unix socket of a Docker engine on this machine"),
 			0, "warning: self-healing of machines is off: Docker is elsewhere.\n"},
-		{unknown, true, warn("create the supervisor: no space left: lost nodes are not replaced", w.deps.command("up")+" starts it"),
+		{unknown, true, host.Warn("create the supervisor: no space left: lost nodes are not replaced", w.deps.command("up")+" starts it"),
 			1, "error: start the supervisor and the backup store of stack \"local\": create the supervisor: no space left\nnext: devctl up tries again\n"},
-		{unknown, false, ok("stack local is not up"), 1, ""},
+		{unknown, false, host.OK("stack local is not up"), 1, ""},
 	} {
 		w.env.exists, w.env.unsupervised = tc.exists, tc.err
 		w.deps.supervised = func(context.Context, string) error { return tc.err }
@@ -344,11 +345,11 @@ func TestLeftoversAreCounted(t *testing.T) {
 	w.env.leftover = []string{"container devctl-alpha-data-1", "network devctl-alpha", "container devctl-alpha-data-2"}
 	w.deps.global = globalOptions{stack: "local", dir: w.dir}
 	found := checkLeftovers(t.Context(), w.deps)
-	if want := warn("stack alpha has 2 containers, 1 network, but no state", "`devctl destroy -s alpha` removes them, unless another user or DEVCTL_HOME owns them"); found != want {
+	if want := host.Warn("stack alpha has 2 containers, 1 network, but no state", "`devctl destroy -s alpha` removes them, unless another user or DEVCTL_HOME owns them"); found != want {
 		t.Errorf("got %+v", found)
 	}
 	w.deps.list = func(context.Context) ([]engine.StackInfo, error) { return nil, errors.New("no engine") }
-	if found := checkLeftovers(t.Context(), w.deps); found.Verdict != verdictWarn || strings.Contains(found.Fix, "destroy") {
+	if found := checkLeftovers(t.Context(), w.deps); found.Verdict != host.VerdictWarn || strings.Contains(found.Fix, "destroy") {
 		t.Errorf("without the state: got %+v", found)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/compose"
+	"devctl/internal/ops"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 
@@ -91,7 +93,7 @@ func completeLogs(d *deps) cobra.CompletionFunc {
 	return completeSpec(d, func(spec *stacks.Spec, args []string) []string {
 		var offers []string
 		if len(args) == 0 {
-			offers = nodeNames(spec)
+			offers = ops.NodeNames(spec)
 		}
 		services, _ := d.services().Load(spec, &compose.Vault{})
 		for _, unit := range append(serviceNames(services), unitNames(spec)...) {
@@ -145,7 +147,7 @@ only reads the spec, and does not contact the cluster.`,
 				return err
 			}
 			if !slices.Contains(shells, args[0]) {
-				return usagef(cmd, "there is no completion for %q%s (shells: bash, zsh, fish, powershell)", args[0], didYouMean(args[0], shells))
+				return usagef(cmd, "there is no completion for %q%s (shells: bash, zsh, fish, powershell)", args[0], suggest.Hint(args[0], shells))
 			}
 			return nil
 		},

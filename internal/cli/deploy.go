@@ -113,12 +113,18 @@ func deployable(ctx context.Context, d *deps) (spec *stacks.Spec, out *stacks.Ou
 		_, spec, err = d.files()
 		return spec, d.access.outputs(), func() {}, err
 	}
-	if spec, out, err = d.standing(ctx); err != nil {
+	if spec, err = d.spec(); err != nil {
+		return nil, nil, nil, err
+	}
+	if release, err = d.hold(spec.Stack, "deploy"); err != nil {
+		return nil, nil, nil, err
+	}
+	if out, err = d.outputs(ctx, spec.Stack); err != nil {
+		release()
 		return nil, nil, nil, err
 	}
 	d.warnOfOtherProject(spec.Stack)
-	release, err = d.hold(spec.Stack, "deploy")
-	return spec, out, release, err
+	return spec, out, release, nil
 }
 
 func runDeployPreview(ctx context.Context, d *deps, format previewFormat) error {

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/remote"
@@ -50,10 +51,10 @@ type deps struct {
 	open func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (environment, error)
 	// revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed
 	// archive of a node's etcd folder.
-	revive func(ctx context.Context, spec *stacks.Spec, data etcdData) (environment, error)
+	revive func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (environment, error)
 	// rotate prepares a stack for changes to the resources of one type, and nothing else.
 	rotate    func(ctx context.Context, spec *stacks.Spec, resourceType string) (environment, error)
-	snapshots snapshots
+	snapshots ops.LocalSnapshots
 	backups   ops.Backups
 	// read returns the outputs of a stack: engine.ErrNoStack when there is none, empty when it has no resources.
 	read   func(ctx context.Context, stack string) (map[string]engine.Output, error)
@@ -81,25 +82,15 @@ type deps struct {
 	purge       func(ctx context.Context) error
 	// supervised returns nil if the stack's groups keep their size automatically.
 	supervised func(ctx context.Context, stack string) error
-	checks     func() []check
+	checks     func() []host.Check
 }
 
 // environment is one stack as the engine sees it.
 type environment interface {
-	Exists() bool
-	previewer
-	// Adopt adds resources to the state that exist, but are not in it.
-	Adopt(ctx context.Context, found []engine.Existing) error
-	DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-	Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-	// Made sends the outputs of an update as soon as they are known, while the update still runs.
-	Made() <-chan *stacks.Outputs
-	// Supervise makes groups of running machines keep their size automatically. Only local stacks need devctl for this.
-	// It returns localcloud.ErrNoSocket where this is not possible.
-	Supervise(ctx context.Context) error
+	ops.Previewable
+	ops.Updatable
+	ops.Destroyable
 	Refresh(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-	Destroy(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-	Remove(ctx context.Context) error
 	Close()
 }
 
@@ -219,6 +210,11 @@ func (d *deps) stack(c cluster) ops.Stack {
 func (d *deps) connected(out *stacks.Outputs) (ops.Stack, error) {
 	c, err := d.dial(out)
 	return d.stack(c), err
+}
+
+// last returns a stack as its last update has left it.
+func (d *deps) last(stack string) ops.Last {
+	return ops.Last{Outputs: func(ctx context.Context) (*stacks.Outputs, error) { return readOutputs(ctx, d, stack) }, Connect: d.connected}
 }
 
 // services returns the stack's own services, for operations on them.

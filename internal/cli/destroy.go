@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -46,7 +47,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		return err
 	}
 	work := ops.Destroy{
-		Stack: stack, Local: spec == nil || spec.Provider == stacks.ProviderLocal,
+		Stack: stack, Services: d.services(), Local: spec == nil || spec.Provider == stacks.ProviderLocal,
 		Leftovers: d.leftovers, Sweep: d.sweep, Backups: d.backups, Say: d.say,
 	}
 	if err := work.Check(ctx); err != nil {
@@ -55,7 +56,7 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 	d.warnOfOtherProject(stack)
 	what := "everything that is left of it"
 	if spec != nil {
-		what = count(spec.Size(), "node", "nodes") + " on " + spec.Provider
+		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 	}
 	if spec != nil && len(spec.Services) > 0 {
 		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.command("volume backup") + " saves one"
@@ -74,47 +75,27 @@ func runDestroy(ctx context.Context, d *deps, opts destroyOptions) error {
 		return err
 	}
 	defer env.Close()
-	var tags, unchecked, unmarked []string // what stays
-	var own ops.Tags
-	if env.Exists() {
-		left := d.leftoversOf(stack, spec, env)
-		if unmarked, err = left.Adopt(ctx, true); err != nil {
-			return err
-		}
-		destroy, _, err := left.Sweeping(ctx, env.Destroy, nil)
-		if err != nil {
-			return err
-		}
-		own = left.Tags(ctx)
-		work.Forget = env.Remove
-		work.Resources = func(ctx context.Context) error {
-			show := d.display()
-			defer show.Close()
-			_, err := runOperation(ctx, d, show, destroy, "Destroying stack "+stack, "Destroyed stack "+stack)
-			if err == nil {
-				tags, unchecked, err = own.Remove(ctx)
-			}
-			return err
-		}
-	}
-	found, kept, err := work.Run(ctx)
-	if err == nil {
-		err = d.services().Forget(stack)
-	}
+	left, err := work.Run(ctx, env, d.leftoversOf(stack, spec, env), func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+		show := d.display()
+		defer show.Close()
+		return runOperation(ctx, d, show, op, title, done)
+	})
 	if err != nil {
 		return err
 	}
 	switch {
-	case len(kept) > 0:
-		d.say("Removed stack %s. %s", stack, backupsLeft(d, stack, kept))
-	case len(tags) > 0:
-		d.say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(tags, ", "))
-	case len(unchecked) > 0:
+	case len(left.Backups) > 0:
+		d.say("Removed stack %s. %s", stack, backupsLeft(d, stack, left.Backups))
+	case len(left.UsedTags) > 0:
+		d.say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(left.UsedTags, ", "))
+	case len(left.UncheckedTags) > 0:
 		d.say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
-			stack, strings.Join(unchecked, ", "), own.Console)
-	case len(unmarked) > 0:
-		d.say("Removed stack %s. These resources stay, because their owner is not known: %s.", stack, strings.Join(unmarked, ", "))
-	case found:
+			stack, strings.Join(left.UncheckedTags, ", "), left.Console)
+	case len(left.Unmarked) > 0:
+		d.say("Removed stack %s. These resources stay, because their owner is not known: %s.", stack, strings.Join(left.Unmarked, ", "))
+	case left.Unsearched:
+		d.say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
+	case left.Found:
 		d.say("Removed stack %s completely.", stack)
 	default:
 		d.say("Nothing to destroy: stack %s is not up.", stack)

@@ -7,31 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
+	"devctl/internal/host"
 )
-
-// Verdicts of a check.
-const (
-	verdictOK   = "ok"
-	verdictWarn = "warn"
-	verdictFail = "fail"
-)
-
-type finding struct {
-	Check   string `json:"check"`
-	Verdict string `json:"verdict"` // ok | warn | fail
-	Detail  string `json:"detail"`
-	Fix     string `json:"fix,omitempty"` // what to do about it; required if the verdict is fail
-}
-
-// check checks one thing that devctl needs. It changes nothing.
-type check struct {
-	name string
-	run  func(context.Context) finding
-}
-
-func ok(detail string) finding        { return finding{Verdict: verdictOK, Detail: detail} }
-func warn(detail, fix string) finding { return finding{Verdict: verdictWarn, Detail: detail, Fix: fix} }
-func fail(detail, fix string) finding { return finding{Verdict: verdictFail, Detail: detail, Fix: fix} }
 
 type doctorOptions struct {
 	format output.Format
@@ -55,14 +32,14 @@ warnings.`,
 }
 
 func runDoctor(ctx context.Context, d *deps, opts doctorOptions) error {
-	findings, failed := []finding{}, false
+	findings, failed := []host.Finding{}, false
 	for _, c := range d.checks() {
-		f := c.run(ctx)
+		f := c.Run(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		f.Check = c.name
-		failed = failed || f.Verdict == verdictFail
+		f.Check = c.Name
+		failed = failed || f.Verdict == host.VerdictFail
 		findings = append(findings, f)
 	}
 	err := output.Write(d.streams.Out, opts.format, findings, func(w io.Writer) error { return findingGrid(findings, d.outStyle()).Write(w) })
@@ -72,10 +49,10 @@ func runDoctor(ctx context.Context, d *deps, opts doctorOptions) error {
 	return err
 }
 
-func findingGrid(findings []finding, s output.Style) *output.Grid {
+func findingGrid(findings []host.Finding, s output.Style) *output.Grid {
 	g := output.NewGrid()
 	for _, f := range findings {
-		paint := map[string]func(string) string{verdictOK: s.Good, verdictWarn: s.Warn, verdictFail: s.Bad}[f.Verdict]
+		paint := map[string]func(string) string{host.VerdictOK: s.Good, host.VerdictWarn: s.Warn, host.VerdictFail: s.Bad}[f.Verdict]
 		g.Row(paint(f.Verdict), f.Check, f.Detail)
 		if f.Fix != "" {
 			g.Row(" ", " ", "fix: "+f.Fix)

@@ -52,6 +52,7 @@ func exitCode(err error) int {
 		exit      *exitError
 		cancelled *cancelledError
 		usage     *usageError
+		input     *ops.InputError
 		spec      *stacks.SpecError
 		missing   *stacks.NotFoundError
 	)
@@ -62,7 +63,7 @@ func exitCode(err error) int {
 		return exit.code
 	case errors.As(err, &cancelled), errors.Is(err, context.Canceled):
 		return exitCancelled
-	case errors.As(err, &usage), errors.As(err, &spec), errors.As(err, &missing):
+	case errors.As(err, &usage), errors.As(err, &input), errors.As(err, &spec), errors.As(err, &missing):
 		return exitUsage
 	default:
 		return exitFailed
@@ -78,11 +79,14 @@ func (d *deps) explain(err error) {
 		next  *ops.NextError
 		spec  *stacks.SpecError
 	)
+	if errors.As(err, new(*ops.InputError)) {
+		err = &usageError{command: d.running, err: err}
+	}
 	switch {
 	case err == nil, errors.As(err, &exit):
 		return
 	case errors.As(err, &spec):
-		fmt.Fprintf(w, "%s%s, nothing was changed:\n", style.Bad("error: "), count(len(spec.Problems), "problem in the spec", "problems in the spec"))
+		fmt.Fprintf(w, "%s%s, nothing was changed:\n", style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
 		for _, problem := range spec.Problems {
 			fmt.Fprintf(w, "  %s\n", problem)
 		}
@@ -109,12 +113,4 @@ func cancelReason(err error) string {
 		return "interrupted"
 	}
 	return err.Error()
-}
-
-// count formats a number of things: 1 node, 3 nodes.
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

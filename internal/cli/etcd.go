@@ -4,29 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
-	"devctl/internal/clouds"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/snapshot"
 	"devctl/stacks"
 )
-
-// snapshots gives access to the snapshots that a stack's controllers took, and to the main nodes that can use them.
-type snapshots interface {
-	ops.MainNodes
-	List(ctx context.Context, stack string) ([]snapshot.Info, error)
-	Read(ctx context.Context, stack, name string, use func(io.Reader) error) error
-	Latest(ctx context.Context, stack string) (*snapshot.Latest, error)
-	RemoveMainNodes(ctx context.Context, stack string) error
-}
 
 type localSnapshots struct{}
 
@@ -110,57 +98,10 @@ It works without a running main node.`,
 	return cmd
 }
 
-// snapshotView is one snapshot in `devctl etcd snapshot list`.
-type snapshotView struct {
-	snapshot.Info
-	Where string `json:"where"` // a Docker volume, or a file
-
-	file string // "" if it is in a volume
-}
-
-func savedSnapshots(d *deps, stack string) (snapshot.Dir, error) {
-	home, err := dataDir(d.getenv)
-	if err != nil {
-		return "", err
-	}
-	return snapshot.Dir(filepath.Join(home, "snapshots", stack)), nil
-}
-
-// allSnapshots lists the stack's snapshots from all places, the latest first.
-func allSnapshots(ctx context.Context, d *deps, spec *stacks.Spec) ([]snapshotView, error) {
-	dir, err := savedSnapshots(d, spec.Stack)
-	if err != nil {
-		return nil, err
-	}
-	saved, err := dir.List()
-	if err != nil {
-		return nil, err
-	}
-	all := []snapshotView{}
-	for _, s := range saved {
-		file := filepath.Join(string(dir), snapshot.Data(s.Name))
-		all = append(all, snapshotView{Info: s, Where: file, file: file})
-	}
-	switch list := clouds.Driver(spec.Provider).Snapshots; {
-	case spec.Provider == stacks.ProviderLocal:
-		kept, err := d.snapshots.List(ctx, spec.Stack)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range kept {
-			all = append(all, snapshotView{Info: s, Where: "volume " + localcloud.SnapshotVolume(spec.Stack)})
-		}
-	case list != nil:
-		kept, err := list(ctx, spec)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range kept {
-			all = append(all, snapshotView{Info: s, Where: spec.SnapshotFolder() + "/" + s.Object()})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b snapshotView) int { return strings.Compare(b.Name, a.Name) })
-	return all, nil
+// snapshotsOf returns the snapshots of a stack.
+func (d *deps) snapshotsOf(spec *stacks.Spec) (ops.Snapshots, error) {
+	home, err := host.DataDir(d.getenv)
+	return ops.Snapshots{Spec: spec, Home: home, Local: d.snapshots, Volume: localcloud.SnapshotVolume(spec.Stack)}, err
 }
 
 func runSnapshotList(ctx context.Context, d *deps, format output.Format) error {
@@ -168,7 +109,11 @@ func runSnapshotList(ctx context.Context, d *deps, format output.Format) error {
 	if err != nil {
 		return err
 	}
-	all, err := allSnapshots(ctx, d, spec)
+	snapshots, err := d.snapshotsOf(spec)
+	if err != nil {
+		return err
+	}
+	all, err := snapshots.List(ctx)
 	if err != nil {
 		return err
 	}
@@ -195,13 +140,11 @@ func runSnapshotSave(ctx context.Context, d *deps, file string) error {
 		return err
 	}
 	defer c.Close()
-	var dir snapshot.Dir
-	if file == "" {
-		if dir, err = savedSnapshots(d, spec.Stack); err != nil {
-			return err
-		}
+	snapshots, err := d.snapshotsOf(spec)
+	if err != nil {
+		return err
 	}
-	file, revision, err := d.stack(c).SaveSnapshot(ctx, dir, file, d.now())
+	file, revision, err := d.stack(c).SaveSnapshot(ctx, snapshots.Dir(), file, d.now())
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"devctl/internal/api"
+	"devctl/internal/ops"
 	"devctl/internal/snapshot"
 	"devctl/stacks"
 )
@@ -77,7 +78,7 @@ mkdir -p "$dir/member" && cp "$3" "$dir/member/db" && echo "$@" >"$dir/args"
 		t.Fatal(err)
 	}
 	handed := map[string]string{}
-	w.deps.revive = func(ctx context.Context, spec *stacks.Spec, data etcdData) (environment, error) {
+	w.deps.revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (environment, error) {
 		w.env.calls = append(w.env.calls, "revive")
 		w.env.onRun = func(ctx context.Context) {
 			for _, m := range spec.Mains() {
@@ -274,7 +275,7 @@ func TestInterruptedRestore(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	revive := w.deps.revive
-	w.deps.revive = func(c context.Context, spec *stacks.Spec, data etcdData) (environment, error) {
+	w.deps.revive = func(c context.Context, spec *stacks.Spec, data ops.EtcdData) (environment, error) {
 		env, err := revive(c, spec, data)
 		w.env.onRun = func(context.Context) { cancel() }
 		return env, err

@@ -19,6 +19,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 	"devctl/stacks"
 )
@@ -118,7 +119,7 @@ func newWorld(t *testing.T) *world {
 		preflight:   func(context.Context, localcloud.PreflightArgs) []error { return nil },
 		credentials: func(context.Context, *stacks.Spec) error { return nil },
 		leftovers:   func(context.Context, string) ([]string, error) { return nil, nil },
-		checks:      func() []check { return nil },
+		checks:      func() []host.Check { return nil },
 	}
 	w.wire()
 	spec, err := stacks.Parse("Pulumi.local.yaml", []byte(localSpec), "local")
@@ -207,6 +208,7 @@ type fakeCluster struct {
 	deploys  []api.DeployRequest
 	own      []api.ServicesRequest
 	refuse   error // error of Deploy
+	viewer   bool  // the user may not read the services
 	servers  []api.RedisServerStatus
 	// serverPort is the port of new Redis servers.
 	serverPort int

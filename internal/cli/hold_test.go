@@ -13,7 +13,7 @@ import (
 // TestHeldStack checks that commands neither change a locked stack nor ask questions about it.
 func TestHeldStack(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"up", "deploy", "refresh", "destroy", "etcd snapshot restore --latest"} {
+	for _, args := range []string{"up", "deploy", "refresh", "destroy", "etcd snapshot restore --latest", "stack rm local"} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
@@ -24,7 +24,7 @@ func TestHeldStack(t *testing.T) {
 			}
 			w.run(append(strings.Fields(args), "--yes")...).want(t, 1,
 				`error: stack "local" is being changed by process 42 of alice on here since 2026-11-21T12:00:00Z (devctl up); wait for it, or end it with Ctrl-C`)
-			command, _, _ := strings.Cut(args, " --")
+			command, _, _ := strings.Cut(strings.TrimSuffix(args, " local"), " --")
 			if d := cmp.Diff([]string{"local", command}, asked); d != "" {
 				t.Error(d)
 			}

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/compose"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 	"devctl/units"
 )
@@ -90,7 +91,7 @@ func runLogs(ctx context.Context, d *deps, opts logsOptions, args []string) erro
 	}
 	unit, names := args[at], from.names()
 	return &usageError{command: "devctl logs", err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
-		from.stack, unit, didYouMean(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
+		from.stack, unit, suggest.Hint(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
 }
 
 // names returns the names of the services, and then those of the units.
@@ -112,7 +113,7 @@ func openJournals(ctx context.Context, d *deps) (from journals, mistakes, err er
 			return from, nil, err
 		}
 		if spec.Provider == stacks.ProviderLocal {
-			from = journals{stack: spec.Stack, nodes: nodeNames(spec), units: shortUnits(spec)}
+			from = journals{stack: spec.Stack, nodes: ops.NodeNames(spec), units: shortUnits(spec)}
 			for _, spare := range spec.Spares() { // only those that run; logs must work without controllers
 				if _, err := d.exec(ctx, spec.Stack, spare.Name, localcloud.ExecOptions{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
 					from.nodes = slices.DeleteFunc(from.nodes, func(name string) bool { return name == spare.Name })
@@ -170,7 +171,7 @@ func nodeLogs(ctx context.Context, d *deps, opts logsOptions, from journals, nod
 	hint := ""
 	for _, unit := range units {
 		if !slices.Contains(from.units, strings.TrimSuffix(unit, ".service")) {
-			hint += didYouMean(unit, from.units)
+			hint += suggest.Hint(unit, from.units)
 		}
 	}
 	return ops.WithNext(fmt.Errorf("%s has no log of %s%s", node, strings.Join(units, ", "), hint),

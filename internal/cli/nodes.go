@@ -1,27 +1,21 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"math"
-	"math/rand/v2"
-	"net"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
 	"devctl/internal/compose"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/remote"
 	"devctl/stacks"
-	"devctl/units"
 )
 
 func newExecCommand(d *deps) *cobra.Command {
@@ -69,7 +63,12 @@ On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 				}
 				return runOnNode(cmd.Context(), d, name, argv)
 			}
-			found, _, err := instanceOf(cmd, d, spec, strings.TrimPrefix(name, "service/"), nodes)
+			c, _, err := d.reach(cmd.Context(), spec.Stack)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			found, _, err := d.stack(c).Instance(cmd.Context(), strings.TrimPrefix(name, "service/"), nodes)
 			if err != nil {
 				return err
 			}
@@ -121,50 +120,24 @@ until it has ended.`,
 			if err != nil {
 				return err
 			}
-			return runOnce(cmd, d, spec, args[0], argv)
+			return runOnce(cmd.Context(), d, spec, args[0], argv)
 		},
 	}
 	cmd.Flags().SetInterspersed(false)
 	return cmd
 }
 
-// cancelTimeout is how long a node has to end the container of an interrupted command.
-const cancelTimeout = time.Minute
-
 // runOnce runs argv in a new container of a service.
-func runOnce(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, argv []string) error {
-	ctx := cmd.Context()
-	found, service, err := instanceOf(cmd, d, spec, name, nil)
-	if service.Trigger != nil {
-		found, err = hold(ctx, d, service.Name)
-	}
+func runOnce(ctx context.Context, d *deps, spec *stacks.Spec, service string, argv []string) error {
+	c, _, err := d.reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
-	service.Disk = found.Instance.Disk
-	number := 1 + rand.N[uint16](math.MaxUint16)
-	argv = units.Once(service, found.Unit, number, d.streams.terminal(), argv)
-	if service.Trigger != nil {
-		argv = units.Held(found.Unit, argv)
-	}
-	err = runOnNode(ctx, d, found.Node, argv)
-	if ctx.Err() != nil { // the end of the connection does not end the container
-		ctx, cancel := context.WithTimeout(d.hard, cancelTimeout)
-		defer cancel()
-		if code, failed := d.execOn(spec)(ctx, found.Node, units.CancelOnce(found.Unit, number), nil, io.Discard, io.Discard); failed != nil || code != 0 {
-			return ops.WithNext(err, "the command may still run: %s", "exec node/"+found.Node+" -- podman ps")
-		}
-	}
-	return err
-}
-
-func hold(ctx context.Context, d *deps, service string) (api.Assignment, error) {
-	c, err := d.connect(ctx)
-	if err != nil {
-		return api.Assignment{}, err
-	}
 	defer c.Close()
-	return d.stack(c).Hold(ctx, service)
+	return ops.Once{
+		Stack: d.stack(c), Terminal: d.streams.terminal(), Exec: d.execOn(spec), Hard: d.hard,
+		Attach: func(ctx context.Context, node string, argv []string) error { return runOnNode(ctx, d, node, argv) },
+	}.Run(ctx, service, argv)
 }
 
 // execOn returns how commands without a terminal run on the nodes of a stack.
@@ -216,8 +189,8 @@ func runOnNode(ctx context.Context, d *deps, node string, argv []string, env ...
 	if spec.Provider != stacks.ProviderLocal {
 		return runOnMachine(ctx, d, spec, node, argv, env)
 	}
-	if err := knownNode(spec, node, nodeNames(spec)); err != nil {
-		return ops.WithNext(&usageError{err: err}, d.command("status")+" shows the nodes")
+	if err := ops.CheckNode(spec.Stack, node, ops.NodeNames(spec)); err != nil {
+		return ops.WithNext(err, "%s shows the nodes", "status")
 	}
 	s := d.streams
 	o := localcloud.ExecOptions{Argv: argv, Stdin: s.In, Stdout: s.Out, Stderr: s.Err, Env: env}
@@ -268,104 +241,26 @@ func runOnMachine(ctx context.Context, d *deps, spec *stacks.Spec, node string, 
 	return ended(ctx, node, argv, code, err, next)
 }
 
-// sessionOn returns how SSH reaches a node on a cloud. Only main nodes have public addresses, and one of them leads to the others.
-func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (remote.Session, error) {
+// sessionOn returns how SSH reaches a node on a cloud.
+func sessionOn(ctx context.Context, d *deps, spec *stacks.Spec, node string) (s remote.Session, err error) {
+	home, err := host.DataDir(d.getenv)
+	if err != nil {
+		return s, err
+	}
 	c, out, err := d.reach(ctx, spec.Stack)
 	if err != nil {
-		return remote.Session{}, err
+		return s, err
 	}
 	defer c.Close()
-	st, err := c.Status(ctx)
-	if err != nil {
-		return remote.Session{}, ops.WithNext(fmt.Errorf("find the machine of %s: %w", node, err), "ssh core@ADDRESS, to a main node's address in `devctl outputs`")
-	}
-	public := map[string]string{} // addresses by node
-	for i, controller := range out.Controllers {
-		public[stacks.NodeName(api.RoleMain, i)], _, _ = net.SplitHostPort(controller) // the spec may have fewer now
-	}
-	var names []string
-	var to, via remote.Machine
-	for _, n := range append(st.Nodes, st.Missing...) { // the agent may fail on a machine that runs
-		names = append(names, n.Name)
-		m := remote.Machine{ID: cmp.Or(n.ID, n.Name), Address: cmp.Or(public[n.Name], n.Address)}
-		if n.Name == node {
-			to = m
-		}
-		if via.ID == "" && public[n.Name] != "" {
-			via = m
-		}
-	}
-	if err := knownNode(spec, node, names); err != nil {
-		return remote.Session{}, ops.WithNext(&usageError{err: err}, d.command("status")+" shows the nodes")
-	}
-	if public[node] != "" {
-		via = remote.Machine{}
-	}
-	home, err := dataDir(d.getenv)
-	if err != nil {
-		return remote.Session{}, err
-	}
-	return remote.Session{Machine: to, Via: via, KnownHosts: filepath.Join(home, "known_hosts")}, nil
-}
-
-// instanceOf returns the named instance, or the first one of a service on a node that responds. others are names that the
-// command takes too. It also returns a service that has no instance, with an error.
-func instanceOf(cmd *cobra.Command, d *deps, spec *stacks.Spec, name string, others []string) (found api.Assignment, service api.Service, err error) {
-	c, _, err := d.reach(cmd.Context(), spec.Stack)
-	if err != nil {
-		return found, service, err
-	}
-	defer c.Close()
-	now, err := c.Assignments(cmd.Context())
-	if err != nil {
-		return found, service, ops.WithNext(fmt.Errorf("find service %s: %w", name, err), d.command("status")+" shows more")
-	}
-	if now.Deployment == nil {
-		now.Deployment = &api.Deployment{}
-	}
-	rank := func(a api.Assignment) int {
-		if slices.ContainsFunc(now.Live, func(n api.Identity) bool { return n.Name == a.Node }) {
-			return a.Instance.Number
-		}
-		return a.Instance.Number + len(now.Assignments)
-	}
-	for _, s := range now.Deployment.Services {
-		others = append(others, s.Name)
-		for _, a := range now.Assignments {
-			named := s.Name == name || a.Instance != nil && fmt.Sprintf("%s-%d", s.Name, a.Instance.Number) == name
-			if a.Service == s.Name && named && (found.Instance == nil || rank(a) < rank(found)) {
-				found, service = a, s
-			}
-		}
-	}
-	switch {
-	case len(others) == 0:
-		return found, service, ops.WithNext(fmt.Errorf("stack %q runs no services of its own", spec.Stack), "name a Compose file as devctl:services in the spec, and run "+d.command("deploy"))
-	case found.Instance == nil && now.Deployment.Service(name) != nil:
-		err := fmt.Errorf("service %s has no container now, so there is none to enter or to copy", name)
-		if service = *now.Deployment.Service(name); service.Trigger != nil {
-			return found, service, ops.WithNext(err, "it ends by itself: %s runs a command in a new one", "run "+name+" -- COMMAND")
-		}
-		return found, service, ops.WithNext(err, "%s shows its instances", "service show "+name)
-	case found.Instance == nil:
-		return found, service, usagef(cmd, "stack %q has no %q%s (%s)", spec.Stack, name, didYouMean(name, others), strings.Join(others, ", "))
-	}
-	return found, service, nil
-}
-
-// knownNode refuses a name that is not a node of the stack.
-func knownNode(spec *stacks.Spec, name string, names []string) error {
-	if slices.Contains(names, name) {
-		return nil
-	}
-	return fmt.Errorf("stack %q has no node %q%s (nodes: %s)", spec.Stack, name, didYouMean(name, names), strings.Join(names, ", "))
+	s.KnownHosts = filepath.Join(home, "known_hosts")
+	s.Machine, s.Via, err = d.stack(c).Route(ctx, out, node)
+	return s, err
 }
 
 // nodeNames returns the names of all nodes. On clouds, only the controllers know the workers.
 func (d *deps) nodeNames(ctx context.Context, spec *stacks.Spec) ([]string, error) {
-	names := nodeNames(spec)
 	if spec.Provider == stacks.ProviderLocal {
-		return names, nil
+		return ops.NodeNames(spec), nil
 	}
 	c, _, err := d.reach(ctx, spec.Stack)
 	if err != nil {
@@ -373,18 +268,5 @@ func (d *deps) nodeNames(ctx context.Context, spec *stacks.Spec) ([]string, erro
 	}
 	defer c.Close()
 	st, err := c.Status(ctx)
-	for _, n := range st.Nodes {
-		if n.Role == api.RoleWorker {
-			names = append(names, n.Name)
-		}
-	}
-	return names, err
-}
-
-func nodeNames(spec *stacks.Spec) []string {
-	var names []string
-	for _, id := range spec.AllNodes() {
-		names = append(names, id.Name)
-	}
-	return names
+	return ops.NodeNames(spec, slices.Concat(st.Nodes, st.Missing)...), err
 }

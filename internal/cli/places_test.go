@@ -38,12 +38,13 @@ func TestAnotherZone(t *testing.T) {
 			"update LaunchTemplate data-3", "update LaunchTemplate main-3", "update LaunchTemplate worker",
 		}},
 	} {
-		s, err := w.deps.openOffline(t.Context(), w.spec(stacks.ProviderAWS), base.spec(stacks.ProviderAWS), "the old spec", tc.allowed)
+		spec := w.spec(stacks.ProviderAWS)
+		s, err := w.deps.openOffline(t.Context(), spec, base.spec(stacks.ProviderAWS), "the old spec", tc.allowed)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		shown := strings.Join(planview.New(s.input).Lines(w.deps.outStyle()), "\n")
+		shown := strings.Join(planview.New(offlineInput(spec, s)).Lines(w.deps.outStyle()), "\n")
 		for _, node := range []string{"main-3", "data-3"} {
 			if strings.Contains(shown, node+" must be replaced") == slices.Contains(tc.allowed, node) {
 				t.Errorf("allowed %v: the preview is wrong about %s:\n%s", tc.allowed, node, shown)

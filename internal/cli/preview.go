@@ -2,18 +2,21 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
+	"devctl/components"
+	"devctl/images"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/compose"
 	"devctl/internal/engine"
+	"devctl/internal/offline"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -118,11 +121,15 @@ func runPreview(ctx context.Context, d *deps, opts previewOptions) error {
 		return err
 	}
 	defer env.Close()
-	found, err := preview(ctx, d, env, spec)
+	previewer, err := d.previewer(spec, env)
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, env, spec, found, opts)
+	found, err := previewer.Run(ctx)
+	if err != nil {
+		return err
+	}
+	return showPlan(ctx, d, previewer, found, planOf(inputOf(spec), found), opts)
 }
 
 // runOfflinePreview is runPreview without the cloud and the controllers.
@@ -134,7 +141,7 @@ func runOfflinePreview(ctx context.Context, d *deps, opts previewOptions) error 
 	if err := compose.Check(spec, d.environ()); err != nil {
 		return err
 	}
-	base, err := baseSpec(opts.against, spec.Stack)
+	base, err := offline.Base(opts.against, spec.Stack)
 	if err != nil {
 		return err
 	}
@@ -143,40 +150,74 @@ func runOfflinePreview(ctx context.Context, d *deps, opts previewOptions) error 
 		return err
 	}
 	defer env.Close()
-	found, err := planOf(ctx, d, env, env.input, env.unknowns, func(context.Context) ops.Redeployment { return env.deployment })
+	previewer, err := d.previewer(spec, env)
 	if err != nil {
-		env.keep = true // the error names the log in it
 		return err
 	}
-	found.offline, found.placeholders = true, env.placeholders()
-	return showPlan(ctx, d, env, spec, found, opts)
+	found, err := env.Compare(ctx, previewer)
+	if err != nil {
+		return err
+	}
+	return showPlan(ctx, d, previewer, found, planOf(offlineInput(spec, env), found), opts)
+}
+
+// openOffline prepares a stack for an offline preview, see offline.Options.
+func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against string, allowed []string) (*offline.Stack, error) {
+	o, err := d.engineOptions(engine.Options{Stack: spec.Stack, Kill: d.hard.Done(), Backend: spec.State.Backend, SecretsProvider: spec.State.Secrets})
+	if err != nil {
+		return nil, err
+	}
+	set, err := d.images()
+	if err != nil {
+		return nil, err
+	}
+	return offline.Open(ctx, offline.Options{
+		Spec: spec, Base: base, Against: against, Allowed: allowed, Engine: o, Images: set, Services: d.services(), Hard: d.hard,
+		Cloud:   func(spec *stacks.Spec, set *images.Set) components.Cloud { return d.cloudOf(spec, set, allowed) },
+		Outputs: func() (*stacks.Outputs, error) { return d.outputs(ctx, spec.Stack) },
+	})
 }
 
 // showPlan prints the plan and saves it. With --detailed-exitcode it also sets the exit code.
-func showPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, found previewed, opts previewOptions) error {
-	if err := checkAllowed("devctl preview", spec, found.plan.Losses, opts.allowReplace); err != nil {
+func showPlan(ctx context.Context, d *deps, p ops.Previewer, found ops.Preview, plan planview.Plan, opts previewOptions) error {
+	if err := ops.CheckAllowed(p.Spec, plan.Losses, opts.allowReplace); err != nil {
 		return err
 	}
-	if err := printPlan(d, opts.format, found.plan, "preview"); err != nil {
+	if err := printPlan(d, opts.format, plan, "preview"); err != nil {
 		return err
 	}
-	if err := found.deployment.Check(); err != nil {
+	if err := found.Deployment.Check(); err != nil {
 		return err
 	}
 	if opts.savePlan != "" {
-		if err := savePlan(ctx, d, env, spec, found, opts); err != nil {
+		if err := savePlan(ctx, d, p, found, opts); err != nil {
 			return err
 		}
 	}
 	switch {
 	case !opts.detailedExitCode:
 		return nil
-	case !found.plan.Empty():
+	case !plan.Empty():
 		return &exitError{code: exitChanges}
-	case found.deployment.Unknown != "" && !found.offline: // there may be changes
-		return unknown(d, spec.Stack, found.deployment)
+	case found.Deployment.Unknown != "" && !found.Offline: // there may be changes
+		return unknown(d, p.Spec.Stack, found.Deployment)
 	}
 	return nil
+}
+
+func savePlan(ctx context.Context, d *deps, p ops.Previewer, found ops.Preview, opts previewOptions) error {
+	err := p.Save(ctx, found, opts.allowReplace, opts.savePlan)
+	if refusal, ok := errors.AsType[*ops.NextError](err); ok {
+		for i, command := range refusal.Commands {
+			if flags, isUp := strings.CutPrefix(command, "up "); isUp {
+				refusal.Commands[i] = "preview --save-plan " + quoted(opts.savePlan) + " " + flags
+			}
+		}
+	}
+	if err == nil {
+		d.say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.command("up --plan "+quoted(opts.savePlan)))
+	}
+	return err
 }
 
 // printPlan writes the plan to stdout. command is the command that shows it again.
@@ -188,21 +229,44 @@ func printPlan(d *deps, f previewFormat, plan planview.Plan, command string) err
 	return output.Write(d.streams.Out, output.Format(f), plan, func(w io.Writer) error { return writePlan(w, plan, d.outStyle()) })
 }
 
-type previewed struct {
-	plan         planview.Plan
-	events       []engine.Event
-	deployment   ops.Redeployment
-	idle         bool // the engine has nothing to do
-	offline      bool
-	placeholders []string // they replace values that are not known yet
+// previewer returns what compares a stack with its spec, and shows that it works.
+func (d *deps) previewer(spec *stacks.Spec, env ops.Previewable) (ops.Previewer, error) {
+	project, err := stacks.FindProject(d.global.dir)
+	if err != nil {
+		return ops.Previewer{}, err
+	}
+	set, err := d.images()
+	return ops.Previewer{
+		Spec: spec, Engine: env, Project: project.Name, Images: set, Services: d.services(), Now: d.now,
+		Deployment: func(ctx context.Context) ops.Redeployment { return previewDeployment(ctx, d, spec) },
+		Step: func(compare func() (engine.Summary, error)) error {
+			show := d.display()
+			defer show.Close()
+			show.Start("Comparing stack " + spec.Stack + " with its spec")
+			show.Wait("the engine")
+			summary, err := compare()
+			return operationError(d, summary, nil, err)
+		},
+	}, err
 }
 
-// approval returns the approval of everything in the preview.
-func (p previewed) approval() approval { return approval{losses: p.plan.Losses, idle: p.idle} }
+// inputOf returns what a plan takes from the spec.
+func inputOf(spec *stacks.Spec) planview.Input {
+	return planview.Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas, Displaced: spec.Displaced()}
+}
 
-// preview asks the engine for the changes of an update and the controllers for those of a deployment.
-func preview(ctx context.Context, d *deps, env environment, spec *stacks.Spec) (previewed, error) {
-	return planOf(ctx, d, env, inputOf(spec), func() []string { return nil }, func(ctx context.Context) ops.Redeployment { return previewDeployment(ctx, d, spec) })
+// offlineInput is inputOf for an offline preview that has run.
+func offlineInput(spec *stacks.Spec, s *offline.Stack) planview.Input {
+	in := inputOf(spec)
+	in.Against, in.Unknowns = s.Against, s.Unknowns()
+	return in
+}
+
+// planOf returns a preview as users see it.
+func planOf(in planview.Input, found ops.Preview) planview.Plan {
+	in.Events, in.Secrets, in.Deployment = found.Events, found.Secrets, (*planview.Deployment)(&found.Deployment)
+	in.Outdated, in.Packages = found.Deployment.Outdated, found.Deployment.Packages
+	return planview.New(in)
 }
 
 // previewDeployment returns how deploying the spec would change what the nodes run. It never fails.
@@ -224,66 +288,6 @@ func previewDeployment(ctx context.Context, d *deps, spec *stacks.Spec) ops.Rede
 		return ops.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
 	}
 	return d.services().Redeploy(ctx, spec, set.Deployed(), out, d.connected)
-}
-
-// previewer is a stack that can be previewed.
-type previewer interface {
-	Preview(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
-	// SecretValues returns all secrets of the stack, to hide them in the output.
-	SecretValues(ctx context.Context) ([]string, error)
-	// Basis reads the state for comparing it. keyOutput names the output that is the key for digests of secrets.
-	Basis(ctx context.Context, keyOutput string) (engine.Basis, error)
-}
-
-// planOf runs a preview and creates a plan from it. Afterwards it calls unknowns, which returns what the preview could
-// not find out.
-func planOf(ctx context.Context, d *deps, env previewer, in planview.Input, unknowns func() []string,
-	deployment func(context.Context) ops.Redeployment) (previewed, error) {
-	show := d.display()
-	defer show.Close()
-	show.Start("Comparing stack " + in.Stack + " with its spec")
-	show.Wait("the engine")
-	// While the engine works, read the secrets from the state and ask the controllers.
-	var summary engine.Summary
-	var found previewed
-	all, ctx := errgroup.WithContext(ctx)
-	all.Go(func() (err error) {
-		in.Secrets, err = env.SecretValues(ctx)
-		return err
-	})
-	all.Go(func() error {
-		found.deployment = deployment(ctx)
-		return nil
-	})
-	all.Go(func() (err error) {
-		summary, err = env.Preview(ctx, func(e engine.Event) { found.events = append(found.events, e) })
-		return err
-	})
-	if err := all.Wait(); err != nil {
-		show.Close()
-		return found, operationError(d, summary, nil, err)
-	}
-	found.idle = !summary.Changed()
-	in.Events, in.Deployment, in.Outdated = found.events, (*planview.Deployment)(&found.deployment), found.deployment.Outdated
-	in.Packages = found.deployment.Packages
-	in.Unknowns = append(in.Unknowns, unknowns()...)
-	found.plan = planview.New(in)
-	return found, nil
-}
-
-// previewQuietly asks the engine what an update would change and does not print it.
-func previewQuietly(ctx context.Context, d *deps, env environment, spec *stacks.Spec) (approval, error) {
-	show := d.display()
-	defer show.Close()
-	show.Start("Comparing stack " + spec.Stack + " with its spec")
-	show.Wait("the engine")
-	in := inputOf(spec)
-	summary, err := env.Preview(ctx, func(e engine.Event) { in.Events = append(in.Events, e) })
-	if err != nil {
-		show.Close()
-		return approval{}, operationError(d, summary, nil, err)
-	}
-	return approval{losses: planview.New(in).Losses, idle: !summary.Changed()}, nil
 }
 
 func writePlan(w io.Writer, plan planview.Plan, s output.Style) error {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"io/fs"
@@ -17,7 +16,6 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -173,7 +171,7 @@ func upOnPaper(t *testing.T, provider, text string) (home string) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	copyTree(t, s.home, home)
+	copyTree(t, s.Home, home)
 	return home
 }
 
@@ -211,16 +209,21 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 			t.Fatal(err)
 		}
 	}
-	s, err := w.deps.openOffline(t.Context(), w.spec(provider), nil, "", c.replaces)
+	spec := w.spec(provider)
+	s, err := w.deps.openOffline(t.Context(), spec, nil, "", c.replaces)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	found, err := planOf(t.Context(), w.deps, s, s.input, s.unknowns, func(context.Context) ops.Redeployment { return s.deployment })
+	previewer, err := w.deps.previewer(spec, s)
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := found.plan
+	found, err := s.Compare(t.Context(), previewer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := planOf(offlineInput(spec, s), found)
 	compareFormats(t, filepath.Join("previews", provider, c.name), plan)
 	if plan.Empty() != (c.name == "nothing") {
 		t.Errorf("empty is %v", plan.Empty())

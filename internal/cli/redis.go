@@ -15,6 +15,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 
@@ -39,7 +40,7 @@ Redis client can use it. It keeps its data if its process or its machine is repl
 			return unknown(cmd, args)
 		}
 		return usagef(cmd, "unknown command %q for %q; to send it to Redis: %s%s", args[0], cmd.CommandPath(), d.command("redis send "+args[0]),
-			didYouMean(args[0], subcommandNames(cmd)))
+			suggest.Hint(args[0], subcommandNames(cmd)))
 	}
 	return cmd
 }

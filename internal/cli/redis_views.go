@@ -9,6 +9,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -42,7 +43,7 @@ func introduceKinds(d *deps, spec *stacks.Spec, out *stacks.Outputs, st api.Stat
 // redisText describes the Redis cluster in one line. state is its formatted state.
 func redisText(r api.RedisStatus, state string) string {
 	return fmt.Sprintf("%s, %d of 16384 slots, %s, %s in sync", state, r.SlotsAssigned,
-		count(r.Primaries, "primary", "primaries"), count(r.Replicas, "replica", "replicas"))
+		ops.Count(r.Primaries, "primary", "primaries"), ops.Count(r.Replicas, "replica", "replicas"))
 }
 
 func shardGrid(shards []api.ShardStatus, s output.Style) *output.Grid {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/resources"
 )
 
 func newRefreshCommand(d *deps) *cobra.Command {
@@ -68,7 +68,7 @@ func runRefresh(ctx context.Context, d *deps) error {
 	show.Close()
 	for _, e := range drift {
 		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
-		d.say("%s: %s", planview.Noun(e.Type, e.Name), found)
+		d.say("%s: %s", resources.Noun(e.Type, e.Name), found)
 	}
 	if len(drift) == 0 {
 		d.say("No changes: the state of stack %s is up to date.", spec.Stack)

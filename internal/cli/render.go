@@ -18,7 +18,9 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
 	"devctl/internal/compose"
+	"devctl/internal/ops"
 	"devctl/internal/plan"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 	"devctl/units"
 )
@@ -106,7 +108,7 @@ func (o *renderOptions) complete(cmd *cobra.Command, spec *stacks.Spec) error {
 	if o.node == "" {
 		return nil
 	}
-	if err := knownNode(spec, o.node, nodeNames(spec)); err != nil {
+	if err := ops.CheckNode(spec.Stack, o.node, ops.NodeNames(spec)); err != nil {
 		return &usageError{command: cmd.CommandPath(), err: err}
 	}
 	role := roleOf(spec, o.node)
@@ -270,7 +272,7 @@ func writeRendered(d *deps, dir string, files []rendered) error {
 			return fmt.Errorf("write %s: %w", path, err)
 		}
 	}
-	fmt.Fprintf(d.streams.Err, "%s written to %s\n", count(len(files), "file", "files"), dir)
+	fmt.Fprintf(d.streams.Err, "%s written to %s\n", ops.Count(len(files), "file", "files"), dir)
 	return nil
 }
 
@@ -298,7 +300,7 @@ func (r *roleFlag) Type() string   { return "role" }
 
 func (r *roleFlag) Set(name string) error {
 	if !slices.Contains(roleNames(), name) {
-		return fmt.Errorf("use %s%s", strings.Join(roleNames(), ", "), didYouMean(name, roleNames()))
+		return fmt.Errorf("use %s%s", strings.Join(roleNames(), ", "), suggest.Hint(name, roleNames()))
 	}
 	*r = roleFlag(name)
 	return nil

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/ops"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 
@@ -111,7 +112,7 @@ func runRoll(ctx context.Context, d *deps, opts rollOptions) error {
 	for _, line := range rollPlan(spec, nodes, d.errStyle()) {
 		d.say("%s", line)
 	}
-	if err := confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
+	if err := confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
 		return err
 	}
 	return rollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
@@ -126,7 +127,7 @@ func rollNodes(ctx context.Context, d *deps, spec *stacks.Spec, machines driver.
 		return err
 	}
 	defer stack.API.Close()
-	what := count(len(nodes), "node", "nodes") + " of stack " + stack.Name
+	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
 	show.Start("Rolling " + what)
 	began := d.now()
 	roll := ops.Roll{
@@ -161,7 +162,7 @@ func rollable(spec *stacks.Spec, names []string) error {
 			}
 			return &usageError{command: "devctl roll", err: fmt.Errorf("%s is a worker: %s", name, how)}
 		default:
-			return &usageError{command: "devctl roll", err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, didYouMean(name, known), strings.Join(known, ", "))}
+			return &usageError{command: "devctl roll", err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
 		}
 	}
 	return ops.CheckRoll(spec, names)

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/resources"
 	"devctl/stacks"
 )
 
@@ -42,6 +42,13 @@ func runOperation(ctx context.Context, d *deps, show *progress.Display, op ops.O
 		show.Skip()
 	}
 	return summary, nil
+}
+
+// operate returns runOperation for operations of package ops.
+func (d *deps) operate(show *progress.Display) ops.Operate {
+	return func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+		return runOperation(ctx, d, show, op, title, done)
+	}
 }
 
 // updateOnly updates the resources of one type, and nothing else. title and done are as for runOperation.
@@ -114,7 +121,7 @@ func failuresText(failed *engine.FailedError) string {
 	for _, f := range failed.Failures {
 		what := ""
 		if f.Name != "" {
-			what = fmt.Sprintf("%s %s: ", f.Op, planview.Noun(f.Type, f.Name))
+			what = fmt.Sprintf("%s %s: ", f.Op, resources.Noun(f.Type, f.Name))
 		}
 		b.WriteString("\n  " + what + strings.ReplaceAll(strings.TrimSpace(f.Message), "\n", "\n    "))
 	}
@@ -127,7 +134,7 @@ func stoppedText(done string, failed *engine.FailedError, busy []string) string 
 	half := slices.Clone(busy)
 	if failed != nil {
 		for _, f := range failed.Failures {
-			half = append(half, verbs[f.Op][0]+" "+planview.Noun(f.Type, f.Name))
+			half = append(half, verbs[f.Op][0]+" "+resources.Noun(f.Type, f.Name))
 		}
 	}
 	if len(half) == 0 {
@@ -173,7 +180,7 @@ type runView struct {
 
 func (v *runView) event(e engine.Event) {
 	verb, changes := verbs[e.Op]
-	what := planview.Noun(e.Type, e.Name)
+	what := resources.Noun(e.Type, e.Name)
 	switch e.Kind {
 	case engine.KindStarted:
 		if !changes {
@@ -210,7 +217,7 @@ func (v *runView) busyWith() []string {
 	var all []string
 	for _, urn := range sortedKeys(v.busy) {
 		e := v.busy[urn]
-		all = append(all, verbs[e.Op][0]+" "+planview.Noun(e.Type, e.Name))
+		all = append(all, verbs[e.Op][0]+" "+resources.Noun(e.Type, e.Name))
 	}
 	return all
 }
@@ -224,7 +231,7 @@ func (v *runView) update() {
 	var rows []progress.Row
 	var names []string
 	for _, e := range busy {
-		what := planview.Noun(e.Type, e.Name)
+		what := resources.Noun(e.Type, e.Name)
 		names = append(names, what)
 		rows = append(rows, progress.Row{Key: e.URN, Cells: []string{verbs[e.Op][0], what}, Line: verbs[e.Op][0] + " " + what, Since: e.Time})
 	}
@@ -234,24 +241,11 @@ func (v *runView) update() {
 
 // gate returns a function that waits for a node of a roll.
 func gate(d *deps, outputs func() (*stacks.Outputs, error), wait func(ops.Stack, context.Context, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
+	last := ops.Last{Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() }, Connect: d.connected}
 	return func(ctx context.Context, node api.Identity) error {
-		return onStack(d, outputs, func(s ops.Stack, _ *stacks.Outputs) error {
+		return withCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 			_, err := wait(s, ctx, node)
 			return err
-		})
+		}))
 	}
-}
-
-// onStack calls use with a running stack. Without outputs the stack was never complete, so there is nothing to do.
-func onStack(d *deps, outputs func() (*stacks.Outputs, error), use func(ops.Stack, *stacks.Outputs) error) error {
-	out, err := outputs()
-	if err != nil || out == nil {
-		return err
-	}
-	s, err := d.connected(out)
-	if err != nil {
-		return err
-	}
-	defer s.API.Close()
-	return withCopies(d, use(s, out))
 }

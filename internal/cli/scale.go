@@ -13,6 +13,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/ops"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 
@@ -36,7 +37,7 @@ Once they have left, AWS continues without devctl.
 
 On DigitalOcean, "scale data" adds or removes room for Redis servers. It writes devctl:nodes.data.count to the spec
 and runs "up", which shows the plan and asks. It does not remove a node that has volumes. If it stops early, the spec
-keeps the new number, and "up" continues.
+keeps the new number: run the command again.
 
 To change other numbers of nodes, edit the spec.`,
 		Example: `  devctl scale worker 4
@@ -101,8 +102,7 @@ func scaleData(cmd *cobra.Command, d *deps, asked string, timeout time.Duration)
 	if err != nil {
 		return err
 	}
-	out, err := d.outputs(cmd.Context(), spec.Stack)
-	if err != nil {
+	if _, err := d.outputs(cmd.Context(), spec.Stack); err != nil {
 		return err
 	}
 	file, err := project.SetDataCount(spec.Stack, count)
@@ -110,7 +110,11 @@ func scaleData(cmd *cobra.Command, d *deps, asked string, timeout time.Duration)
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
 	}
 	d.say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
-	return runUp(cmd.Context(), d, upOptions{timeout: timeout, confirmed: d.global.yes, allowReplace: ops.Surplus(spec, out, count)})
+	opts := upOptions{confirmed: d.global.yes, shrinks: true}
+	if cmd.Flags().Changed("timeout") {
+		opts.timeout = timeout
+	}
+	return runUp(cmd.Context(), d, opts)
 }
 
 // scalable returns the asked number of workers, or an error if this command cannot change it.
@@ -119,17 +123,11 @@ func scalable(spec *stacks.Spec, role, asked string) (int, error) {
 		return 0, &usageError{command: "devctl scale", err: fmt.Errorf(format, args...)}
 	}
 	if !slices.Contains(api.Roles(), api.Role(role)) {
-		return refuse("there are no nodes of role %q%s (use worker)", role, didYouMean(role, []string{string(api.RoleWorker)}))
+		return refuse("there are no nodes of role %q%s (use worker)", role, suggest.Hint(role, []string{string(api.RoleWorker)}))
 	}
 	n, err := strconv.Atoi(asked)
 	if err != nil && api.Role(role) == api.RoleWorker {
 		return refuse("%q is not a number of workers", asked)
 	}
-	if err := ops.CheckScale(spec, api.Role(role)); err != nil {
-		return 0, err
-	}
-	if group := spec.Nodes.Worker; n < group.Min || n > group.Max {
-		return refuse("stack %q may have %d to %d workers, not %d (devctl:nodes.worker.min and max)", spec.Stack, group.Min, group.Max, n)
-	}
-	return n, nil
+	return n, ops.CheckScale(spec, api.Role(role), n)
 }

@@ -82,5 +82,9 @@ func TestScaleDataOnDigitalOcean(t *testing.T) {
 	w.env.outputs["disks"] = engine.Output{Value: map[string]any{"data-5": map[string]any{"id": "five"}}}
 	w.env.preview = []engine.Event{planned(engine.OpDelete, "index:Droplet", "data-5"), planned(engine.OpDelete, "index:Volume", "disk-data-5")}
 	w.cluster.volumes = map[string]string{"cache_redis": "data-5/five"}
-	w.run("scale", "data", "4", "--yes").want(t, 1, "delete disk-data-5, nothing was changed: it contains volume cache_redis")
+	for range 2 { // the second time, the spec already has the number
+		w.run("scale", "data", "4", "--yes").want(t, 1, "delete disk-data-5, nothing was changed: it contains volume cache_redis")
+	}
+	w.env.preview = append(w.env.preview, planned(engine.OpDelete, "index:Volume", "disk-data-4"))
+	w.run("scale", "data", "4", "--yes").want(t, 1, "cannot be restored, nothing was changed:\n  disk-data-4 is deleted\n")
 }

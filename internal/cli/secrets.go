@@ -2,40 +2,19 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
-	"devctl/internal/engine"
+	"devctl/internal/host"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
-
-// Sources of a secret's value.
-const (
-	fromGenerated   = "generated"   // devctl generates it
-	fromImported    = "imported"    // by import or set, on this machine or another one
-	fromEnvironment = "environment" // the provider reads it from an environment variable
-	fromNowhere     = "missing"
-)
-
-// passwordType is the resource that keeps a password.
-const passwordType = "devctl:pki:Password"
-
-// secretView is one secret in `devctl secrets ls`. It never contains the value.
-type secretView struct {
-	Key  string     `json:"key"`
-	From string     `json:"from"` // generated | imported | environment | missing
-	Set  *time.Time `json:"set"`  // null if it is not set or the time is unknown
-	Doc  string     `json:"doc"`
-}
 
 func newSecretsCommand(d *deps) *cobra.Command {
 	return newGroup(&cobra.Command{
@@ -72,15 +51,16 @@ func runSecretsList(ctx context.Context, d *deps, format output.Format) error {
 	if err != nil {
 		return err
 	}
-	state, err := d.state(ctx, spec.Stack, false)
-	if err != nil {
-		return err
-	}
-	return writeSecrets(ctx, d, spec, state, format)
+	return writeSecrets(ctx, d, spec, format)
 }
 
-func writeSecrets(ctx context.Context, d *deps, spec *stacks.Spec, state stateStore, format output.Format) error {
-	views, err := secretViews(ctx, d, spec, state)
+// secretsOf returns the secrets of a stack.
+func (d *deps) secretsOf(spec *stacks.Spec) ops.Secrets {
+	return ops.Secrets{Spec: spec, Getenv: d.getenv, State: func(ctx context.Context) (ops.SecretStore, error) { return d.state(ctx, spec.Stack, false) }}
+}
+
+func writeSecrets(ctx context.Context, d *deps, spec *stacks.Spec, format output.Format) error {
+	views, err := d.secretsOf(spec).List(ctx)
 	if err != nil {
 		return err
 	}
@@ -93,7 +73,7 @@ func writeSecrets(ctx context.Context, d *deps, spec *stacks.Spec, state stateSt
 				set = v.Set.Local().Format(time.DateTime)
 			}
 			from := v.From
-			if from == fromNowhere {
+			if from == ops.FromNowhere {
 				from = s.Bad(from)
 			}
 			g.Row(v.Key, from, set, s.Faint(v.Doc))
@@ -102,75 +82,17 @@ func writeSecrets(ctx context.Context, d *deps, spec *stacks.Spec, state stateSt
 	})
 }
 
-func secretViews(ctx context.Context, d *deps, spec *stacks.Spec, state stateStore) ([]secretView, error) {
-	set, err := state.Secrets()
-	if err != nil {
-		return nil, err
-	}
-	resources, err := state.Resources(ctx)
-	if err != nil && !errors.Is(err, engine.ErrNoStack) {
-		return nil, err
-	}
-	passwords := map[string]engine.Resource{}
-	for _, r := range resources {
-		if r.Type == passwordType {
-			passwords[r.Name] = r
-		}
-	}
-	views := []secretView{}
-	for _, secret := range spec.Secrets() {
-		v := secretView{Key: secret.Key, Doc: secret.Doc, From: fromNowhere}
-		when := time.Time{}
-		imported, isImported := set[secret.Config]
-		password, isMade := passwords[secret.Key]
-		_, wasGiven := password.Inputs["value"]
-		switch {
-		case isImported:
-			v.From, when = fromImported, imported
-		case isMade && wasGiven:
-			v.From, when = fromImported, password.Modified
-		case secret.Generated:
-			v.From, when = fromGenerated, password.Created
-		case d.inEnvironment(secret):
-			v.From = fromEnvironment
-		}
-		if !when.IsZero() {
-			when = when.UTC()
-			v.Set = &when
-		}
-		views = append(views, v)
-	}
-	return views, nil
-}
-
-func (d *deps) inEnvironment(secret stacks.Secret) bool {
-	return slices.ContainsFunc(secret.Env, func(name string) bool { return d.getenv(name) != "" })
-}
-
 // missingSecrets returns an error that names each secret that is missing but required for changes.
 func missingSecrets(ctx context.Context, d *deps, spec *stacks.Spec) error {
-	all := slices.DeleteFunc(spec.Secrets(), func(secret stacks.Secret) bool { return secret.Generated || d.inEnvironment(secret) })
-	if len(all) == 0 {
-		return nil // without reading the state
-	}
-	state, err := d.state(ctx, spec.Stack, false)
-	if err != nil {
-		return err
-	}
-	views, err := secretViews(ctx, d, spec, state)
-	if err != nil {
+	missing, err := d.secretsOf(spec).Missing(ctx)
+	if err != nil || len(missing) == 0 {
 		return err
 	}
 	var lines []string
-	for _, v := range views {
-		if v.From == fromNowhere {
-			lines = append(lines, fmt.Sprintf("\n%s: %s", v.Key, v.Doc))
-		}
+	for _, v := range missing {
+		lines = append(lines, fmt.Sprintf("\n%s: %s", v.Key, v.Doc))
 	}
-	if len(lines) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%s missing; set each with `%s`, or all with `%s`:%s", count(len(lines), "secret is", "secrets are"),
+	return fmt.Errorf("%s missing; set each with `%s`, or all with `%s`:%s", ops.Count(len(lines), "secret is", "secrets are"),
 		d.command("secrets set KEY"), d.command("secrets import FILE"), strings.Join(lines, ""))
 }
 
@@ -209,7 +131,7 @@ func runSecretsImport(cmd *cobra.Command, d *deps, file string, format output.Fo
 	name := file
 	if file == "-" {
 		name = "stdin"
-	} else if info, err := os.Stat(file); err == nil && info.Mode().Perm()&nobodyElse != 0 {
+	} else if info, err := os.Stat(file); err == nil && info.Mode().Perm()&host.NobodyElse != 0 {
 		d.say("%sothers can read %s (mode %04o): chmod 600 it, or remove it.", d.errStyle().Warn("warning: "), file, info.Mode().Perm())
 	}
 	values, err := spec.ParseSecrets(name, data)
@@ -227,11 +149,11 @@ func setSecrets(ctx context.Context, d *deps, spec *stacks.Spec, values []stacks
 	}
 	for i, value := range values {
 		if err := state.SetSecret(ctx, value.Secret.Config, value.Value, d.now()); err != nil {
-			return ops.WithNext(fmt.Errorf("%s set; then: %w", count(i, "secret was", "secrets were"), err), "run the command again")
+			return ops.WithNext(fmt.Errorf("%s set; then: %w", ops.Count(i, "secret was", "secrets were"), err), "run the command again")
 		}
 	}
-	d.say("Set %s of stack %s. %s applies the change.", count(len(values), "secret", "secrets"), spec.Stack, d.command("up"))
-	return writeSecrets(ctx, d, spec, state, format)
+	d.say("Set %s of stack %s. %s applies the change.", ops.Count(len(values), "secret", "secrets"), spec.Stack, d.command("up"))
+	return writeSecrets(ctx, d, spec, format)
 }
 
 func newSecretsSetCommand(d *deps) *cobra.Command {
@@ -331,7 +253,7 @@ func runSecretsRemove(cmd *cobra.Command, d *deps, key string, format output.For
 	} else {
 		d.say("%s was not imported for stack %s on this machine.", key, spec.Stack)
 	}
-	return writeSecrets(ctx, d, spec, state, format)
+	return writeSecrets(ctx, d, spec, format)
 }
 
 func newSecretsExampleCommand(d *deps) *cobra.Command {

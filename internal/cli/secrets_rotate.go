@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/ops"
-	"devctl/stacks"
 )
 
 type rotateOptions struct {
@@ -43,7 +41,7 @@ If the command fails or is interrupted, run it again.`,
 			if err := mayAsk(cmd, d); err != nil {
 				return err
 			}
-			return runSecretsRotate(cmd, d, opts)
+			return runSecretsRotate(cmd.Context(), d, opts)
 		},
 	}
 	addTimeout(cmd, &opts.timeout, deployTimeout, "time limit for the nodes to accept the new passwords")
@@ -51,41 +49,16 @@ If the command fails or is interrupted, run it again.`,
 	return cmd
 }
 
-// passwordsOf returns the passwords of the stack with the given keys, or all.
-func passwordsOf(spec *stacks.Spec, keys []string) ([]stacks.Secret, error) {
-	var out []stacks.Secret
-	for _, key := range keys {
-		secret, err := spec.FindSecret(key)
-		if err == nil && !secret.Generated {
-			err = fmt.Errorf("devctl cannot replace %s, because it did not create it: create another one, and set it with `devctl secrets set %s`", key, key)
-		}
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, secret)
-	}
-	if len(keys) > 0 {
-		return out, nil
-	}
-	for _, secret := range spec.Secrets() {
-		if secret.Generated {
-			out = append(out, secret)
-		}
-	}
-	return out, nil
-}
-
-func runSecretsRotate(cmd *cobra.Command, d *deps, opts rotateOptions) error {
-	ctx := cmd.Context()
+func runSecretsRotate(ctx context.Context, d *deps, opts rotateOptions) error {
 	spec, _, err := d.standing(ctx)
 	if err != nil {
 		return err
 	}
-	secrets, err := passwordsOf(spec, opts.keys)
+	secrets, err := d.secretsOf(spec).Passwords(opts.keys)
 	if err != nil {
-		return ops.WithNext(&usageError{command: cmd.CommandPath(), err: err}, d.command("secrets ls")+" lists the keys")
+		return err
 	}
-	what := count(len(secrets), "password", "passwords")
+	what := ops.Count(len(secrets), "password", "passwords")
 	if err := confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
 		return err
 	}
@@ -94,7 +67,10 @@ func runSecretsRotate(cmd *cobra.Command, d *deps, opts rotateOptions) error {
 		return err
 	}
 	defer release()
-	if err := storePasswords(ctx, d, spec, secrets); err != nil {
+	err = d.secretsOf(spec).Renew(ctx, secrets, d.now(), func(ctx context.Context) error {
+		return updateOnly(ctx, d, spec, ops.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
+	})
+	if err != nil {
 		return err
 	}
 	out, err := d.outputs(ctx, spec.Stack)
@@ -113,28 +89,5 @@ func runSecretsRotate(cmd *cobra.Command, d *deps, opts rotateOptions) error {
 	}
 	show.Close()
 	d.say("Replaced %s of stack %s. %s shows the new ones. The old ones end after %s.", what, spec.Stack, d.command("outputs --show-secrets"), opts.keep)
-	return nil
-}
-
-// storePasswords stores new random passwords in the stack's state. Until the state has them, they are imported secrets, so any later
-// update continues.
-func storePasswords(ctx context.Context, d *deps, spec *stacks.Spec, secrets []stacks.Secret) error {
-	state, err := d.state(ctx, spec.Stack, false)
-	if err != nil {
-		return err
-	}
-	for _, secret := range secrets {
-		if err := state.SetSecret(ctx, secret.Config, rand.Text(), d.now()); err != nil {
-			return err
-		}
-	}
-	if err := updateOnly(ctx, d, spec, passwordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack); err != nil {
-		return err
-	}
-	for _, secret := range secrets { // otherwise this machine would set them again after a change by another one
-		if err := state.RemoveSecret(ctx, secret.Config); err != nil {
-			return err
-		}
-	}
 	return nil
 }

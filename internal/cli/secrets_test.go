@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -42,8 +43,8 @@ func TestSecretsList(t *testing.T) {
 	w.environ["TZ"] = "UTC"
 	w.state.exists = true
 	w.state.resources = []engine.Resource{
-		{Type: passwordType, Name: "redis-admin", Created: testTime.Add(-time.Hour), Modified: testTime},
-		{Type: passwordType, Name: "redis-check", Created: testTime.Add(-time.Hour), Modified: testTime, Inputs: map[string]any{"value": "[encrypted]"}},
+		{Type: ops.PasswordType, Name: "redis-admin", Created: testTime.Add(-time.Hour), Modified: testTime},
+		{Type: ops.PasswordType, Name: "redis-check", Created: testTime.Add(-time.Hour), Modified: testTime, Inputs: map[string]any{"value": "[encrypted]"}},
 		{Type: "devctl:local:Network", Name: "redis-app", Created: testTime},
 	}
 	w.state.secrets["digitalocean:token"] = testTime
@@ -143,7 +144,7 @@ func TestMissingSecrets(t *testing.T) {
 	w.state.secrets["digitalocean:spacesAccessId"] = testTime
 	// If someone else has imported it, it is in the shared state.
 	w.state.exists = true
-	w.state.resources = []engine.Resource{{Type: passwordType, Name: "digitalocean-token", Inputs: map[string]any{"value": "[encrypted]"}}}
+	w.state.resources = []engine.Resource{{Type: ops.PasswordType, Name: "digitalocean-token", Inputs: map[string]any{"value": "[encrypted]"}}}
 	if err := missingSecrets(t.Context(), w.deps, spec); err != nil {
 		t.Error(err)
 	}

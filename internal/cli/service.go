@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +18,7 @@ import (
 	"devctl/internal/compose"
 	"devctl/internal/ops"
 	"devctl/internal/plan"
+	"devctl/internal/suggest"
 )
 
 func newServiceCommand(d *deps) *cobra.Command {
@@ -155,7 +158,7 @@ func withService(ctx context.Context, d *deps, name string, use func(cluster, ap
 			}
 			names = append(names, s.Name)
 		}
-		return ops.WithNext(fmt.Errorf("stack %q has no service %q%s", st.Stack, name, didYouMean(name, names)), d.command("service list")+" shows the services")
+		return ops.WithNext(fmt.Errorf("stack %q has no service %q%s", st.Stack, name, suggest.Hint(name, names)), d.command("service list")+" shows the services")
 	})
 }
 
@@ -177,8 +180,10 @@ type serviceView struct {
 
 func runServiceShow(ctx context.Context, d *deps, name string, format output.Format) error {
 	return withService(ctx, d, name, func(c cluster, st api.Status, s api.ServiceStatus) error {
-		now, err := c.Assignments(ctx)
-		if err != nil {
+		now, err := c.Services(ctx)
+		if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusForbidden {
+			d.say("Only operators and admins see the instances.")
+		} else if err != nil {
 			return ops.WithNext(err, d.command("status")+" shows more")
 		}
 		v := serviceView{ServiceStatus: s, Endpoint: published(st.Endpoint.Address, s), Inside: []string{}, Where: []instanceView{}}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -97,7 +98,7 @@ func (f *fakeImages) SaveImage(_ context.Context, image images.Service, w io.Wri
 	return layers.Join(w, []layers.Image{{Names: []string{image.Ref}, Config: config}}, nil, nil)
 }
 
-func (f *fakeImages) ProvideServices(_ context.Context, _ string, _ *images.Set, wanted []images.Service, _ []string, _ func(string)) error {
+func (f *fakeImages) ProvideServices(_ context.Context, _ string, _ *images.Set, wanted []images.Service, _ func() ([]string, error), _ func(string)) error {
 	f.provided = wanted
 	return nil
 }
@@ -244,6 +245,9 @@ func TestServicesOnClouds(t *testing.T) {
 }
 
 func (c *fakeCluster) Services(ctx context.Context) (api.Assigned, error) {
+	if c.viewer {
+		return api.Assigned{}, &api.Error{Status: http.StatusForbidden}
+	}
 	now, err := c.Assignments(ctx)
 	now.Assignments = slices.DeleteFunc(slices.Clone(now.Assignments), func(a api.Assignment) bool { return a.Shard > 0 })
 	return now, err
@@ -282,7 +286,7 @@ func TestOperatorDeploys(t *testing.T) {
 		return nil, errors.New("the state was read")
 	}
 	w.deps.hold = func(string, string) (func(), error) { return nil, errors.New("the state was locked") }
-	w.run("deploy").want(t, 1, "the state was read")
+	w.run("deploy").want(t, 1, "the state was locked") // before it is read
 
 	store.provided = nil
 	w.run("--access", operator, "deploy").want(t, 0)
@@ -435,6 +439,8 @@ func TestServiceCommands(t *testing.T) {
 	prints([]string{"web      1/2", "failed 1h0m ago"}, "service", "list")
 	prints([]string{"1 of 2 instances are ready", "198.18.0.10:8080", "web:80", "web-1     " + st.Nodes[0].Name + "  active", "unknown"}, "service", "show", "web")
 	prints([]string{"0 3 * * * (UTC)", "The last run failed on worker-2:\nno disk"}, "service", "show", "clean")
+	w.cluster.viewer = true
+	w.run("service", "show", "web").want(t, 0, "Only operators and admins see the instances.")
 	w.run("service", "show", "wbe").want(t, 1, `stack "local" has no service "wbe"; did you mean "web"?`, "devctl service list")
 	w.run("service", "mark", "web", "off").want(t, 2, `"off" is not a state`)
 	w.run("service", "mark", "web", "down").want(t, 0, "Service web is marked down.")

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -56,7 +55,17 @@ func runStackRemove(ctx context.Context, d *deps, stack string, opts stackRemove
 	if !hasSpec && !state.Exists() {
 		return &stacks.NotFoundError{Stack: stack, Project: project, Existing: names}
 	}
-	if err := d.mustBeEmpty(ctx, project, state, stack); err != nil {
+	release, err := d.hold(stack, "stack rm")
+	if err != nil {
+		return err
+	}
+	defer release()
+	leftovers := d.leftovers
+	if spec, err := project.Load(stack); err == nil && spec.Provider != stacks.ProviderLocal {
+		leftovers = nil
+	}
+	if err := ops.CheckEmpty(ctx, stack, state, leftovers); err != nil {
+		d.global.stack = stack // for the commands in the error
 		return err
 	}
 	removesSpec := hasSpec && !opts.keepSpec && project.Root != ""
@@ -89,32 +98,5 @@ func runStackRemove(ctx context.Context, d *deps, stack string, opts stackRemove
 		d.say("Commands in this project use stack %s again.", defaultStack)
 	}
 	d.say("Removed stack %s.", stack)
-	return nil
-}
-
-// mustBeEmpty fails if the stack still has resources in its state or on this machine.
-func (d *deps) mustBeEmpty(ctx context.Context, project *stacks.Project, state stateStore, stack string) error {
-	on := *d
-	on.global.stack = stack
-	next := on.command("destroy") + " removes them"
-	if state.Exists() {
-		resources, err := state.Resources(ctx)
-		if err != nil {
-			return err
-		}
-		if len(resources) > 0 {
-			return ops.WithNext(fmt.Errorf("stack %q has %s, nothing was removed", stack, count(len(resources), "resource", "resources")), next)
-		}
-	}
-	if spec, err := project.Load(stack); err == nil && spec.Provider != stacks.ProviderLocal {
-		return nil
-	}
-	left, err := d.leftovers(ctx, stack)
-	if err != nil {
-		return ops.WithNext(fmt.Errorf("look for resources of stack %q on this machine, nothing was removed: %w", stack, err), d.command("doctor"))
-	}
-	if len(left) > 0 {
-		return ops.WithNext(errors.New("stack "+stack+" still has "+countLeftovers(left)+", nothing was removed"), next)
-	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/atomicfile"
+	"devctl/internal/host"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -96,7 +97,7 @@ func projectKey(p *stacks.Project) (string, error) {
 
 // remember selects a stack for a project. It does not store the default stack.
 func (d *deps) remember(p *stacks.Project, stack string) error {
-	home, err := dataDir(d.getenv)
+	home, err := host.DataDir(d.getenv)
 	if err != nil {
 		return err
 	}
@@ -140,7 +141,7 @@ func (d *deps) bind(cmd *cobra.Command) error {
 	if d.global.access != "" {
 		return d.bindAccess(cmd)
 	}
-	home, err := dataDir(d.getenv)
+	home, err := host.DataDir(d.getenv)
 	if err != nil {
 		return nil // the code that needs the folder reports the error
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -95,28 +94,21 @@ func runStackImport(cmd *cobra.Command, d *deps, file string, opts stackImportOp
 	if err != nil {
 		return &usageError{command: cmd.CommandPath(), err: fmt.Errorf("read state: %w", err)}
 	}
+	release, err := d.hold(stack, "stack import")
+	if err != nil {
+		return err
+	}
+	defer release()
 	state, err := d.state(ctx, stack, true)
 	if err != nil {
 		return err
 	}
-	resources, err := state.CheckState(data)
-	var foreign *engine.ForeignStateError
-	switch {
-	case errors.As(err, &foreign) && opts.force:
-		d.say("%s%s; the next %s removes everything in it.", d.errStyle().Warn("warning: "), err, d.command("up"))
-	case errors.As(err, &foreign):
-		return ops.WithNext(fmt.Errorf("import into stack %q: %w; nothing was changed", stack, err), "choose the stack with -s, or use --force to import it anyway")
-	case err != nil:
-		return fmt.Errorf("import into stack %q: %w; nothing was changed", stack, err)
-	case resources == 0 && !opts.force:
-		known, err := state.Resources(ctx)
-		if err != nil && !errors.Is(err, engine.ErrNoStack) {
-			return err
-		}
-		if len(known) > 0 {
-			return ops.WithNext(fmt.Errorf("import into stack %q: the new state has no resources, but the current one has %d; nothing was changed", stack, len(known)),
-				d.command("destroy")+" removes the resources, --force only removes them from the state")
-		}
+	resources, foreign, err := ops.CheckImport(ctx, stack, state, data, opts.force)
+	if err != nil {
+		return err
+	}
+	if foreign != nil {
+		d.say("%s%s; the next %s removes everything in it.", d.errStyle().Warn("warning: "), foreign, d.command("up"))
 	}
 	question := fmt.Sprintf("Replace the state of stack %s with %s?", stack, file)
 	if !state.Exists() {

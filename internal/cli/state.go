@@ -3,26 +3,22 @@ package cli
 import (
 	"context"
 	"slices"
-	"time"
 
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
 // stateStore is what the engine stores about a stack: its state and imported secrets. Its methods do not change
 // machines.
 type stateStore interface {
-	Exists() bool
-	Resources(ctx context.Context) ([]engine.Resource, error)
+	ops.Saved
+	ops.SecretStore
 	Export(ctx context.Context) ([]byte, error)
-	CheckState(data []byte) (resources int, err error)
 	Import(ctx context.Context, data []byte, force bool) error
 	Remove(ctx context.Context) error
 	Forget() error
 	Unlock(ctx context.Context) error
-	SetSecret(ctx context.Context, key, value string, now time.Time) error
-	RemoveSecret(ctx context.Context, key string) error
-	Secrets() (map[string]time.Time, error)
 }
 
 // openState implements deps.state.

@@ -205,8 +205,9 @@ func TestTagsWithoutASpec(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ resource, token, says string }{
 		{"digitalocean:index/tag:Tag", "", "no imported token: devctl-local-main, devctl-local-worker, devctl-local-data."},
-		{"digitalocean:index/tag:Tag", "t0ken", "Removed stack local completely."},
-		{"aws:ec2/vpc:Vpc", "", "Removed stack local completely."},
+		{"digitalocean:index/tag:Tag", "t0ken", "Removed stack local. Without a valid spec, devctl could not look"},
+		{"aws:ec2/vpc:Vpc", "", "Removed stack local. Without a valid spec, devctl could not look"},
+		{"devctl:local:Network", "", "Removed stack local completely."},
 	} {
 		w := newWorld(t)
 		w.write("stacks/Pulumi.local.yaml", "config: [")

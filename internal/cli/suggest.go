@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/agext/levenshtein"
+	"devctl/internal/suggest"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -33,7 +34,7 @@ var synonyms = map[string][]string{
 }
 
 func unknownCommand(cmd *cobra.Command, name string) error {
-	hint := didYouMean(name, subcommandNames(cmd))
+	hint := suggest.Hint(name, subcommandNames(cmd))
 	for _, ours := range synonyms[name] {
 		if _, rest, err := cmd.Find(strings.Fields(ours)); err == nil && len(rest) == 0 {
 			hint = fmt.Sprintf("; did you mean %q?", ours)
@@ -72,7 +73,7 @@ func flagError(cmd *cobra.Command, err error) error {
 			return usagef(cmd, "unknown flag -%s of %q", e.GetSpecifiedName(), cmd.CommandPath())
 		}
 		name := "--" + e.GetSpecifiedName()
-		return usagef(cmd, "unknown flag %s of %q%s", name, cmd.CommandPath(), didYouMean(name, names))
+		return usagef(cmd, "unknown flag %s of %q%s", name, cmd.CommandPath(), suggest.Hint(name, names))
 	case *pflag.InvalidValueError:
 		return usagef(cmd, "--%s does not take %q: %w", e.GetFlag().Name, e.GetValue(), valid(e))
 	case *pflag.ValueRequiredError:
@@ -108,29 +109,6 @@ func exactly(names ...string) cobra.PositionalArgs {
 		}
 		return nil
 	}
-}
-
-// didYouMean returns a suggestion for an unknown name, or "" if no known name is similar.
-func didYouMean(name string, known []string) string {
-	if near := nearest(name, known); near != "" {
-		return fmt.Sprintf("; did you mean %q?", near)
-	}
-	return ""
-}
-
-// nearest returns the known name with the fewest typing mistakes, or "" if all have too many.
-func nearest(name string, known []string) string {
-	best, bestDistance := "", max(2, len(name)/3)+1
-	for _, candidate := range known {
-		distance := levenshtein.Distance(strings.ToLower(name), strings.ToLower(candidate), nil)
-		if strings.HasPrefix(candidate, name) && len(name) > 1 {
-			distance = 0
-		}
-		if distance < bestDistance && distance < len(candidate) {
-			best, bestDistance = candidate, distance
-		}
-	}
-	return best
 }
 
 // refuseEmptyFlags refuses flags with an empty value, such as from an unset variable. Most of them would fall back to a default:

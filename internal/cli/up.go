@@ -14,12 +14,8 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
-	"devctl/internal/cli/planview"
-	"devctl/internal/cli/progress"
-	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
-	"devctl/internal/engine"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/planfile"
@@ -30,6 +26,7 @@ type upOptions struct {
 	timeout      time.Duration // 0: see limit
 	plan         string        // file of an approved plan
 	allowReplace []string      // names that may be deleted or replaced although they hold data
+	shrinks      bool          // see ops.Approval
 	confirmed    bool          // do not ask
 }
 
@@ -98,6 +95,34 @@ stops at once.`,
 	return cmd
 }
 
+func addAllowReplace(d *deps, cmd *cobra.Command, allowed *[]string) {
+	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, a disk or the network; repeatable")
+	mustRegister(cmd, "allow-replace", completeLosses(d))
+}
+
+// completeLosses completes what --allow-replace takes.
+func completeLosses(d *deps) cobra.CompletionFunc {
+	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		spec, err := d.spec()
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return ops.Losable(spec, nil), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// readPlan reads the plan of `up --plan`. It returns nil without one.
+func readPlan(d *deps, path string) (*planfile.File, error) {
+	if path == "" {
+		return nil, nil
+	}
+	f, err := planfile.Read(path)
+	if err != nil {
+		return nil, ops.WithNext(fmt.Errorf("nothing was changed: %w", err), d.command("preview --save-plan FILE")+" creates a plan")
+	}
+	return &f, nil
+}
+
 func runUp(ctx context.Context, d *deps, opts upOptions) error {
 	approved, err := readPlan(d, opts.plan)
 	if err != nil {
@@ -121,59 +146,42 @@ func runUp(ctx context.Context, d *deps, opts upOptions) error {
 	return writeUp(d.streams.Out, d, spec, now.Outputs, now.Status, now.Changed)
 }
 
-// bringUp updates a stack that the caller has locked. approved is a saved plan, or nil.
-func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile.File, opts upOptions) (now ops.Running, err error) {
-	allowed := opts.allowReplace
-	if approved != nil {
-		allowed = slices.Concat(allowed, approved.AllowReplace)
+// bringUp updates a stack that the caller has locked. saved is an approved plan, or nil.
+func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, saved *planfile.File, opts upOptions) (now ops.Running, err error) {
+	approval := ops.Approval{
+		Saved: saved, Confirmed: opts.confirmed, Allowed: opts.allowReplace, Shrinks: opts.shrinks,
+		Show: func(found ops.Preview) (bool, error) {
+			plan := planOf(inputOf(spec), found)
+			if plan.Empty() && found.Deployment.Unknown == "" {
+				return false, nil
+			}
+			return true, writePlan(d.streams.Err, plan, d.errStyle())
+		},
+		Ask: func(ctx context.Context) error {
+			return confirm(ctx, d, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
+		},
 	}
-	env, err := d.open(ctx, spec.Stack, spec, allowed)
+	env, err := d.open(ctx, spec.Stack, spec, approval.Allows())
 	if err != nil {
 		return now, err
 	}
 	defer env.Close()
-	isNew := !env.Exists() // the preview creates an empty stack
-	left := d.leftoversOf(spec.Stack, spec, env)
-	if _, err := left.Adopt(ctx, false); err != nil {
-		return now, err
-	}
-	may, err := approve(ctx, d, env, spec, approved, allowed, opts.confirmed)
+	previewer, err := d.previewer(spec, env)
 	if err != nil {
 		return now, err
 	}
-	update, strays, err := left.Sweeping(ctx, env.Up, func(found []driver.Stray) error {
-		// Without outputs, the stack was never up, so no client knows its passwords.
-		return onStack(d, func() (*stacks.Outputs, error) { return readOutputs(ctx, d, spec.Stack) },
-			func(s ops.Stack, _ *stacks.Outputs) error { return s.CheckUnused(ctx, found) })
-	})
+	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.leftoversOf(spec.Stack, spec, env), Last: d.last(spec.Stack), Hard: d.hard}
+	update, err := up.Approve(ctx, approval)
 	if err != nil {
-		return now, err
-	}
-	err = makeWay(ctx, d, spec.Stack, may.losses, func(s ops.Stack, last *stacks.Outputs) error {
-		return s.Spare(ctx, spec, last.Configs, may.losses)
-	})
-	if err != nil {
-		return now, err
+		return now, withCopies(d, err)
 	}
 	show := d.display()
 	defer show.Close()
-	err = makeWay(ctx, d, spec.Stack, may.losses, func(s ops.Stack, _ *stacks.Outputs) error { return s.Drain(ctx, may.losses) })
-	if err != nil {
-		return now, err
-	}
 	work, err := deployment(d, show, spec, opts.limit(spec.Provider))
 	if err != nil {
 		return now, err
 	}
-	now, err = ops.Up{
-		New: isNew, Idle: may.idle && !strays, Made: env.Made(), Deploy: work, Supervise: env.Supervise, Hard: d.hard,
-		Provision: func(ctx context.Context, begun func()) (bool, error) {
-			return provision(ctx, d, show, update, spec, again(may.losses), begun)
-		},
-		Outputs: func(ctx context.Context) (*stacks.Outputs, error) { return d.outputs(ctx, spec.Stack) },
-		Connect: d.connected,
-	}.Run(ctx)
-	if err != nil {
+	if now, err = update.Run(ctx, d.operate(show), work); err != nil {
 		return now, err
 	}
 	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, localcloud.ErrNoSocket) {
@@ -185,40 +193,6 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, approved *planfile
 		d.say("%s%s.", d.errStyle().Warn("warning: "), now.Unsupervised)
 	}
 	return now, nil
-}
-
-// again returns the command that continues an update. It must allow the same replacements again. What the update was to
-// delete may be gone, and then its name is unknown.
-func again(losses []ops.Loss) string {
-	var names []string
-	for _, l := range losses {
-		if l.Action == engine.OpReplace {
-			names = append(names, l.Name)
-		}
-	}
-	if len(names) == 0 {
-		return "up"
-	}
-	return "up --allow-replace " + strings.Join(names, ",")
-}
-
-// provision creates or updates the network and the machines. command continues it after a failure. See ops.Up for begun.
-func provision(ctx context.Context, d *deps, show *progress.Display, update ops.Operation, spec *stacks.Spec, command string, begun func()) (changed bool, err error) {
-	up := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := update(ctx, func(e engine.Event) {
-			if planview.BeginsMachine(e, api.RoleMain) {
-				begun()
-			}
-			each(e)
-		})
-		summary.Op = command
-		return summary, err
-	}
-	summary, err := runOperation(ctx, d, show, up, "Bringing up stack "+spec.Stack, "Brought up stack "+spec.Stack)
-	if err == nil && ctx.Err() != nil {
-		err = ops.WithNext(ctx.Err(), d.command(command)+" continues where it stopped")
-	}
-	return summary.Changed(), err
 }
 
 // preflight loads the spec and checks everything that it can check before the first change. It reports all problems at
@@ -286,7 +260,7 @@ func writeUp(w io.Writer, d *deps, spec *stacks.Spec, out *stacks.Outputs, st ap
 		}
 	}
 	if names := ops.Displaced(spec, st.Nodes); len(names) > 0 {
-		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
+		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
 			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.command("up --allow-replace "+names[0]), d.command("status")))
 	}
 	lines = append(lines, "", "Try:")

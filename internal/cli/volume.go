@@ -11,6 +11,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/compose"
 	"devctl/internal/ops"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 
@@ -120,7 +121,7 @@ func withVolume(ctx context.Context, d *deps, name string, use func(volumes ops.
 			}
 			names = append(names, v.Name)
 		}
-		return ops.WithNext(fmt.Errorf("stack %q has no volume %q%s", spec.Stack, name, didYouMean(name, names)), d.command("volume list")+" shows the volumes")
+		return ops.WithNext(fmt.Errorf("stack %q has no volume %q%s", spec.Stack, name, suggest.Hint(name, names)), d.command("volume list")+" shows the volumes")
 	})
 }
 

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -19,9 +18,9 @@ import (
 	"devctl/internal/bundle"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
 	"devctl/internal/engine"
+	"devctl/internal/host"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/pki"
@@ -44,11 +43,11 @@ func realDeps(s Streams) *deps {
 		if err != nil {
 			return nil, err
 		}
-		if err := checkPlatform(spec.Provider); err != nil {
+		if err := host.CheckPlatform(spec.Provider); err != nil {
 			return nil, err
 		}
-		bin := binDir(d.getenv)
-		dir := nodeDir(bin, spec.Provider)
+		bin := host.BinDir(d.getenv)
+		dir := host.NodeDir(bin, spec.Provider)
 		set, err := images.Load(os.DirFS(dir), spec.Packages)
 		if err != nil {
 			return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, engine.Reinstall(bin))
@@ -66,7 +65,7 @@ func realDeps(s Streams) *deps {
 	d.open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (environment, error) {
 		return d.openStack(ctx, stack, spec, allowed, "", nil)
 	}
-	d.revive = func(ctx context.Context, spec *stacks.Spec, data etcdData) (environment, error) {
+	d.revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (environment, error) {
 		return d.openStack(ctx, spec.Stack, spec, nil, "**NodeGroup::"+string(api.RoleMain), data)
 	}
 	d.rotate = func(ctx context.Context, spec *stacks.Spec, resourceType string) (environment, error) {
@@ -111,7 +110,7 @@ func realDeps(s Streams) *deps {
 	}
 	d.newest = updates.Public()
 	d.list, d.state = d.listStacks, d.openState
-	d.checks = func() []check { return allChecks(d) }
+	d.checks = func() []host.Check { return allChecks(d) }
 	return d
 }
 
@@ -123,71 +122,19 @@ func programName(args []string) string {
 	return "devctl"
 }
 
-// binDir returns the folder of the programs that devctl starts or installs on nodes. By default it is devctl's own
-// folder.
-func binDir(getenv func(string) string) string {
-	if dir := getenv("DEVCTL_BIN_DIR"); dir != "" {
-		return dir
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return "bin"
-	}
-	if target, err := filepath.EvalSymlinks(self); err == nil {
-		self = target
-	}
-	return filepath.Dir(self)
-}
-
-// checkPlatform returns an error if this system cannot run the nodes of a local stack.
-func checkPlatform(provider string) error {
-	if provider == stacks.ProviderLocal && runtime.GOOS != "linux" {
-		return fmt.Errorf("local stacks need Linux; create a stack on a cloud with `devctl stack init NAME --from %s`", facts.Names()[0])
-	}
-	return nil
-}
-
-// nodeDir returns the folder in bin with the programs for a stack's nodes. An installed devctl has separate programs for
-// cloud machines, because it may run on another platform.
-func nodeDir(bin, provider string) string {
-	dir := filepath.Join(bin, "cloud")
-	if info, err := os.Stat(dir); err == nil && info.IsDir() && provider != stacks.ProviderLocal {
-		return dir
-	}
-	return bin
-}
-
-func dataDir(getenv func(string) string) (string, error) {
-	if dir := getenv("DEVCTL_HOME"); dir != "" {
-		return dir, nil
-	}
-	if dir := getenv("XDG_DATA_HOME"); dir != "" {
-		return filepath.Join(dir, "devctl"), nil
-	}
-	home := getenv("HOME")
-	if home == "" { // CI jobs and timers may have no HOME, but the account has one
-		account, err := user.Current()
-		if err != nil || account.HomeDir == "" {
-			return "", errors.New("find the data folder: this user has no home; set DEVCTL_HOME")
-		}
-		home = account.HomeDir
-	}
-	return filepath.Join(home, ".local", "share", "devctl"), nil
-}
-
 // record returns the file with the last deployment of a stack from this machine.
 func (d *deps) record(stack string) (string, error) {
 	project, err := stacks.FindProject(d.global.dir)
 	if err != nil {
 		return "", err
 	}
-	home, err := dataDir(d.getenv)
+	home, err := host.DataDir(d.getenv)
 	return filepath.Join(home, "deployments", project.Name, stack+".json"), err
 }
 
 // bundles returns the folder for images on their way to a bucket.
 func (d *deps) bundles() (string, error) {
-	home, err := dataDir(d.getenv)
+	home, err := host.DataDir(d.getenv)
 	return filepath.Join(home, "bundles"), err
 }
 
@@ -197,14 +144,14 @@ func (d *deps) engineOptions(o engine.Options) (engine.Options, error) {
 	if err != nil {
 		return o, err
 	}
-	home, err := dataDir(d.getenv)
+	home, err := host.DataDir(d.getenv)
 	if err != nil {
 		return o, err
 	}
-	if found := checkHome(home); found.Verdict == verdictFail {
+	if found := host.CheckHome(home); found.Verdict == host.VerdictFail {
 		return o, ops.WithNext(fmt.Errorf("use the data folder: %s", found.Detail), found.Fix)
 	}
-	o.Project, o.Description, o.Home, o.BinDir = project.Name, project.Description, home, binDir(d.getenv)
+	o.Project, o.Description, o.Home, o.BinDir = project.Name, project.Description, home, host.BinDir(d.getenv)
 	return backendOf(project, o)
 }
 
@@ -236,12 +183,9 @@ func (s *openedStack) Close() { s.close() }
 // closeGrace is how long a stopped provider has to clean up.
 const closeGrace = 10 * time.Second
 
-// etcdData returns the etcd folder of a main node, see deps.revive.
-type etcdData = func(context.Context, api.Identity) (io.ReadCloser, error)
-
 // openStack implements deps.open, deps.revive and deps.rotate. The last two only change the resources that match only, see
 // engine.Options. data is for deps.revive.
-func (d *deps) openStack(ctx context.Context, stack string, spec *stacks.Spec, allowed []string, only string, data etcdData) (_ environment, err error) {
+func (d *deps) openStack(ctx context.Context, stack string, spec *stacks.Spec, allowed []string, only string, data ops.EtcdData) (_ environment, err error) {
 	cloud, err := localcloud.Connect()
 	if err != nil {
 		return nil, err
@@ -286,14 +230,14 @@ func (d *deps) openStack(ctx context.Context, stack string, spec *stacks.Spec, a
 			return nil, err
 		}
 		if spec.Provider == stacks.ProviderLocal {
-			bin := binDir(d.getenv)
+			bin := host.BinDir(d.getenv)
 			if cloud.Supervisor, err = os.ReadFile(filepath.Join(bin, localcloud.SupervisorBinary)); err != nil {
 				return nil, ops.WithNext(fmt.Errorf("read the supervisor of local machines: %w", err), engine.Reinstall(bin))
 			}
 		}
 		bundles.Images = work.Images.Refs()
 		bundles.Save = func(ctx context.Context, image string, w io.Writer, log func(string)) error {
-			shipped := os.DirFS(filepath.Join(nodeDir(binDir(d.getenv), spec.Provider), "images"))
+			shipped := os.DirFS(filepath.Join(host.NodeDir(host.BinDir(d.getenv), spec.Provider), "images"))
 			if found, err := bundle.CopyShipped(shipped, image, w); err != nil || found {
 				return err
 			}

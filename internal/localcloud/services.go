@@ -139,8 +139,8 @@ func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
 }
 
 // ProvideServices makes the images available on the stack's workers. It builds and sends only what is missing, and removes
-// images that are neither wanted nor in use. set contains the node image.
-func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used []string, log func(string)) error {
+// images that are neither wanted nor in use. It asks for those as late as it can. set contains the node image.
+func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used func() ([]string, error), log func(string)) error {
 	if err := c.ensureNodeImage(ctx, set, log); err != nil {
 		return err
 	}
@@ -164,9 +164,9 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	if err != nil && !errors.Is(err, errNotInVolume) {
 		return err
 	}
-	var missing []string
+	var missing, keep []string
 	for _, image := range wanted {
-		used = append(used, image.Ref)
+		keep = append(keep, image.Ref)
 		if !isNew(image) {
 			continue
 		}
@@ -178,13 +178,17 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	if len(missing) == 0 {
 		return nil
 	}
+	running, err := used()
+	if err != nil {
+		return err
+	}
 	stored := map[string]bool{}
 	for _, layer := range known {
 		stored[layer.Digest] = !layer.Flags.Incomplete
 	}
 	loading, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	err = c.withStore(loading, stack, set, used, func(helper string) error { return c.sendLayers(loading, helper, missing, stored, log) })
+	err = c.withStore(loading, stack, set, append(keep, running...), func(helper string) error { return c.sendLayers(loading, helper, missing, stored, log) })
 	return c.explain(ctx, "send images to the workers", err)
 }
 
@@ -238,6 +242,10 @@ func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(st
 		started := time.Now()
 		if err := c.buildImage(ctx, image.Ref, *image.Build); err != nil {
 			return fmt.Errorf("build the image of %s: %w", image.Build.Context, err)
+		}
+		if image.Stale() { // later deployments of the old sources would take this image
+			return errors.Join(fmt.Errorf("build the image of %s: its files have changed meanwhile; try again, and add files that keep changing to .dockerignore",
+				image.Build.Context), c.removeTag(ctx, image.Ref))
 		}
 		log(fmt.Sprintf("image of %s: built in %s", image.Build.Context, seconds(started)))
 	}

@@ -40,8 +40,9 @@ func TestProvideServices(t *testing.T) {
 	}
 	version := func(file string) []images.Service {
 		build := &images.Build{Context: dir, Inline: "FROM scratch\nCOPY a /\nCOPY " + file + " /a\nCOPY a /\n"} // one layer is there twice
-		return []images.Service{{Stack: stack, Ref: images.ServiceRef(stack, strings.Repeat(file, 12)), Build: build}}
+		return []images.Service{named(t, stack, stack, build)}
 	}
+	none := func() ([]string, error) { return nil, nil }
 
 	first := version("b")[0]
 	archive, err := layers.Split(func(w io.Writer) error { return c.SaveImage(ctx, first, w, log) })
@@ -57,14 +58,37 @@ func TestProvideServices(t *testing.T) {
 		}
 	}
 
-	must(c.ProvideServices(ctx, stack, set, version("b"), nil, log))
+	must(c.ProvideServices(ctx, stack, set, version("b"), none, log))
 	for _, file := range []string{"c", "b"} { // each removes the other
 		last = ""
-		must(c.ProvideServices(ctx, stack, set, version(file), nil, log))
+		must(c.ProvideServices(ctx, stack, set, version(file), none, log))
 		if !strings.Contains(last, "new layers: 1,") {
 			t.Errorf("version %s: %q", file, last)
 		}
 	}
+
+	must(c.ProvideServices(ctx, stack, set, version("c"), func() ([]string, error) { return []string{first.Ref}, nil }, log))
+	last = ""
+	if must(c.ProvideServices(ctx, stack, set, version("b"), none, log)); last != "" {
+		t.Errorf("an image that is in use was removed: %q", last)
+	}
+
+	edited := version("a")[0]
+	must(os.WriteFile(filepath.Join(dir, "a"), []byte("saved during a deployment"), 0o644))
+	err = c.MakeImage(ctx, edited, log)
+	if exists, _ := c.imageExists(ctx, edited.Ref); exists || err == nil || !strings.Contains(err.Error(), "its files have changed") {
+		t.Errorf("the name of the old sources exists: %v, and the error is %v", exists, err)
+	}
+}
+
+// named returns the image that a stack builds for a service.
+func named(t *testing.T, stack, service string, build *images.Build) images.Service {
+	t.Helper()
+	content, err := build.Hash()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return images.Service{Stack: stack, Ref: images.ServiceRef(service, content), Build: build}
 }
 
 // TestStacksKeepTheirImages has two stacks whose services have the same name.
@@ -76,16 +100,17 @@ func TestStacksKeepTheirImages(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	ref := func(version string) string { return images.ServiceRef(service, strings.Repeat(version, 12)) }
+	image := func(stack, version string) images.Service {
+		return named(t, stack, service, &images.Build{Context: dir, Inline: "FROM scratch\nENV VERSION=" + version})
+	}
 	for _, step := range []struct{ stack, version, left string }{
 		{"one", "a", "a"}, {"one", "a", "a"}, {"two", "a", "a"}, {"one", "b", "ab"}, {"one", "c", "ac"}, {"two", "c", "c"},
 	} {
-		build := &images.Build{Context: dir, Inline: "FROM scratch\nENV VERSION=" + step.version}
-		if err := c.MakeImage(t.Context(), images.Service{Stack: step.stack, Ref: ref(step.version), Build: build}, func(string) {}); err != nil {
+		if err := c.MakeImage(t.Context(), image(step.stack, step.version), func(string) {}); err != nil {
 			t.Fatal(err)
 		}
 		for _, version := range []string{"a", "b", "c"} {
-			if exists, err := c.imageExists(t.Context(), ref(version)); err != nil || exists != strings.Contains(step.left, version) {
+			if exists, err := c.imageExists(t.Context(), image(step.stack, version).Ref); err != nil || exists != strings.Contains(step.left, version) {
 				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
 			}
 		}

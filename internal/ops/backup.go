@@ -6,13 +6,97 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
+	"devctl/internal/clouds"
+	"devctl/stacks"
 )
+
+// Catalog knows where the backups of a stack are.
+type Catalog struct {
+	Spec *stacks.Spec
+	Home string // devctl's data folder
+	// Local has the backups of a local stack, in the Docker volume with the name Volume.
+	Local  Backups
+	Volume string
+}
+
+// Stored is a backup and its place.
+type Stored struct {
+	backup.Info
+	Keys  int64  `json:"keys"`
+	Size  int64  `json:"size"`  // bytes
+	Where string `json:"where"` // a Docker volume, or a folder
+
+	dir backup.Dir // "" if the controllers have it
+}
+
+// Dir returns the folder with the backups on this machine.
+func (c Catalog) Dir() backup.Dir { return backup.Dir(filepath.Join(c.Home, "backups", c.Spec.Stack)) }
+
+// KeptIn returns where the controllers store backups.
+func (c Catalog) KeptIn() string {
+	if c.Spec.Provider != stacks.ProviderLocal {
+		return c.Spec.BackupFolder()
+	}
+	return "volume " + c.Volume
+}
+
+// List returns the backups from all places, the latest first.
+func (c Catalog) List(ctx context.Context) ([]Stored, error) {
+	all := []Stored{}
+	add := func(found []backup.Info, where string, dir backup.Dir) {
+		for _, b := range found {
+			all = append(all, Stored{Info: b, Keys: b.Keys(), Size: b.Size(), Where: where, dir: dir})
+		}
+	}
+	saved, err := c.Dir().List()
+	if err != nil {
+		return nil, err
+	}
+	add(saved, string(c.Dir()), c.Dir())
+	var kept []backup.Info
+	switch list := clouds.Driver(c.Spec.Provider).Backups; {
+	case c.Spec.Provider == stacks.ProviderLocal:
+		kept, err = c.Local.List(ctx, c.Spec.Stack)
+	case list != nil:
+		kept, err = list(ctx, c.Spec)
+	}
+	add(kept, c.KeptIn(), "")
+	slices.SortStableFunc(all, func(a, b Stored) int { return strings.Compare(b.Name, a.Name) })
+	return all, err
+}
+
+// Choose returns the backup to restore. Without a name, it chooses the latest backup with keys of the servers.
+func (c Catalog) Choose(ctx context.Context, name string, servers []string) (none Stored, err error) {
+	all, err := c.List(ctx)
+	if err != nil {
+		return none, err
+	}
+	i := slices.IndexFunc(all, func(b Stored) bool {
+		lacks := func(server string) bool { one, _ := b.Server(server); return one.Keys == 0 }
+		return (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks)
+	})
+	filled := slices.IndexFunc(all, func(b Stored) bool { return b.Cluster().Keys() > 0 })
+	switch {
+	case len(all) == 0:
+		return none, WithNext(fmt.Errorf("there is no backup of stack %q", c.Spec.Stack), "%s takes one", "backup save")
+	case i < 0 && len(servers) > 0:
+		return none, WithNext(fmt.Errorf("there is no %s with keys of %s", strings.TrimSpace("backup "+name), strings.Join(servers, " and ")),
+			"%s shows the servers in each backup", "backup list -o json")
+	case i < 0:
+		return none, WithNext(fmt.Errorf("there is no backup %q of stack %q", name, c.Spec.Stack), "%s shows the names", "backup list")
+	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
+		return none, WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
+			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
+	}
+	return all[i], nil
+}
 
 // Backup takes a backup and waits until it is complete.
 func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTask, error) {
@@ -50,32 +134,9 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 	return info, nil
 }
 
-// ChooseBackup returns the index of the backup to restore. all start with the latest. Without a name, it chooses the latest backup
-// with keys of the servers.
-func ChooseBackup(stack string, all []backup.Info, name string, servers []string) (int, error) {
-	i := slices.IndexFunc(all, func(b backup.Info) bool {
-		lacks := func(server string) bool { one, _ := b.Server(server); return one.Keys == 0 }
-		return (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks)
-	})
-	filled := slices.IndexFunc(all, func(b backup.Info) bool { return b.Cluster().Keys() > 0 })
-	switch {
-	case len(all) == 0:
-		return 0, WithNext(fmt.Errorf("there is no backup of stack %q", stack), "%s takes one", "backup save")
-	case i < 0 && len(servers) > 0:
-		return 0, WithNext(fmt.Errorf("there is no %s with keys of %s", strings.TrimSpace("backup "+name), strings.Join(servers, " and ")),
-			"%s shows the servers in each backup", "backup list -o json")
-	case i < 0:
-		return 0, WithNext(fmt.Errorf("there is no backup %q of stack %q", name, stack), "%s shows the names", "backup list")
-	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
-		return 0, WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
-			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
-	}
-	return i, nil
-}
-
-// Restore restores a backup, and returns the number of keys. dir is its folder on this machine, or empty if the controllers have it.
-// If servers are named, it only restores these.
-func (s Stack) Restore(ctx context.Context, dir backup.Dir, info backup.Info, servers []string, timeout time.Duration) (keys int64, err error) {
+// Restore restores a backup, and returns the number of keys. If servers are named, it only restores these.
+func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeout time.Duration) (keys int64, err error) {
+	info, dir := from.Info, from.dir
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	whole := len(servers) == 0

@@ -48,7 +48,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 			}
 			return sign(services, d.Spec, d.Outputs, vault)
 		}
-		if req.Deployment.Services, sources, err = d.provide(ctx, now, vault, check); err != nil {
+		if req.Deployment.Services, sources, err = d.provide(ctx, d.Stack.API.Assignments, vault, check); err != nil {
 			return last, false, err
 		}
 		maps.Copy(req.Secrets, vault.Values)
@@ -97,7 +97,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return last, false, err
 	}
 	vault := remoteVault(ctx, d.Stack)
-	services, _, err := d.provide(ctx, now, vault, func(services []api.Service) error {
+	services, _, err := d.provide(ctx, d.Stack.API.Services, vault, func(services []api.Service) error {
 		keepArchives(now, services)
 		if refusals := refusals(now, services); len(refusals) > 0 {
 			return fmt.Errorf("an operator cannot deploy this on stack %q:\n  %s", d.Spec.Stack, strings.Join(refusals, "\n  "))
@@ -105,7 +105,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		return nil
 	})
 	if errors.Is(err, errUpload) && ctx.Err() == nil {
-		err = WithNext(err, "an admin can deploy this image, or let you write to the folder "+api.BucketServices+" of the stack's bucket")
+		err = WithNext(err, "an admin can deploy this image, or let you list the stack's bucket, and read and write its folder "+api.BucketServices)
 	}
 	if err != nil {
 		return last, false, err

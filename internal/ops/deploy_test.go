@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,8 @@ func (c *deployers) Events(ctx context.Context, _ int64, _ func(api.Event) error
 type store struct {
 	ops.ImageStore // nil: a test that needs more methods fails
 	provided       int
+	building       func()
+	kept           []string
 }
 
 func (*store) Close() error                                              { return nil }
@@ -48,9 +51,11 @@ func (*store) ImageID(context.Context, string) (string, error)           { retur
 func (*store) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
 
 func (*store) ImagePorts(context.Context, string) ([]int, error) { return nil, nil }
-func (s *store) ProvideServices(context.Context, string, *images.Set, []images.Service, []string, func(string)) error {
+func (s *store) ProvideServices(_ context.Context, _ string, _ *images.Set, _ []images.Service, used func() ([]string, error), _ func(string)) (err error) {
 	s.provided++
-	return nil
+	s.building()
+	s.kept, err = used()
+	return err
 }
 
 // TestRunServices deploys services for an operator. What the controllers would refuse is refused before any image is sent.
@@ -61,7 +66,8 @@ func TestRunServices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, s := &deployers{}, &store{}
+	c := &deployers{}
+	s := &store{building: func() { c.assigned.Worked = []api.Service{{Image: "of another user"}} }}
 	c.statuses = []api.Status{{Stack: "local", Deployed: "new", Settled: true, Healthy: true}}
 	c.assigned = api.Assigned{Deployed: "old", Deployment: &api.Deployment{}}
 	stack, _ := stackOf(&c.controllers)
@@ -83,6 +89,9 @@ func TestRunServices(t *testing.T) {
 	}
 	if err := deploy("services: {web: {image: web, environment: {A: b}}}"); err != nil || s.provided != 1 {
 		t.Errorf("images were sent %d times, and the error is %v", s.provided, err)
+	}
+	if !slices.Contains(s.kept, "of another user") {
+		t.Errorf("an image that was deployed during the build is not among %q", s.kept)
 	}
 	if len(c.got) != 1 || c.got[0].Base != "old" || c.got[0].Services[0].Image != "localhost/devctl-services/web:0123456789ab" {
 		t.Errorf("the controllers got %+v", c.got)

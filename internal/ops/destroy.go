@@ -10,19 +10,39 @@ import (
 	"syscall"
 
 	"devctl/internal/backup"
+	"devctl/internal/engine"
 )
 
 // Destroy removes a stack.
 type Destroy struct {
-	Stack string
-	// Resources destroys the resources in the stack's state, and Forget removes the state. Both are nil without a state.
-	Resources, Forget func(context.Context) error
+	Stack    string
+	Services Services
 	// Local is set if the stack is or may be on this machine. Only then is the rest used.
 	Local     bool
 	Leftovers func(ctx context.Context, stack string) ([]string, error)
 	Sweep     func(ctx context.Context, stack string) error // removes the leftovers
 	Backups   Backups
 	Say       func(format string, args ...any)
+}
+
+// Destroyable is a stack whose resources can be destroyed, see engine.Stack.
+type Destroyable interface {
+	State
+	Destroy(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
+	// Remove removes the state.
+	Remove(ctx context.Context) error
+}
+
+// Destroyed says what is left of a stack.
+type Destroyed struct {
+	Found   bool          // there was something to remove
+	Backups []backup.Info // on this machine
+	// UsedTags are tags that other resources have. UncheckedTags may be such tags; users can delete them in Console.
+	UsedTags, UncheckedTags []string
+	Console                 string
+	Unmarked                []string // resources whose owner is not known
+	// Unsearched is set if an interrupted update may have left resources on a cloud, and devctl could not look for them.
+	Unsearched bool
 }
 
 // Backups are a stack's backups on this machine. The stack may be deleted.
@@ -46,43 +66,65 @@ func (x Destroy) Check(ctx context.Context) error {
 	return nil
 }
 
-// Run returns whether there was anything to remove, and the backups, which it keeps. It can be repeated after an error.
-func (x Destroy) Run(ctx context.Context) (found bool, kept []backup.Info, err error) {
-	if x.Resources != nil {
-		found = true
-		err := x.Resources(ctx)
-		if x.Local && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
-			if _, err = x.sweep(ctx); err == nil {
-				err = x.Resources(ctx)
-			}
-		}
-		if err != nil {
-			return found, nil, err
+// Run removes a stack that the caller has locked. It keeps the backups, and can be repeated after an error.
+func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, operate Operate) (done Destroyed, err error) {
+	exists := state.Exists()
+	if exists {
+		if done, err = x.resources(ctx, state, left, operate); err != nil {
+			return done, err
 		}
 	}
 	if x.Local {
 		swept, err := x.sweep(ctx)
 		if err != nil {
-			return found, nil, WithNext(fmt.Errorf("remove what is left of stack %q: %w", x.Stack, err), "%s tries again", "destroy")
+			return done, WithNext(fmt.Errorf("remove what is left of stack %q: %w", x.Stack, err), "%s tries again", "destroy")
 		}
-		found = found || swept
+		done.Found = done.Found || swept
 	}
-	if x.Forget != nil { // not earlier: without a state, nobody would look for the rest
-		if err := x.Forget(ctx); err != nil {
-			return found, nil, WithNext(err, "%s tries again", "destroy")
+	if exists { // not earlier: without a state, nobody would look for the rest
+		if err := state.Remove(ctx); err != nil {
+			return done, WithNext(err, "%s tries again", "destroy")
 		}
 	}
-	if !x.Local {
-		return found, nil, nil
+	if err := x.Services.forget(x.Stack); err != nil || !x.Local {
+		return done, err
 	}
-	kept, err = x.Backups.List(ctx, x.Stack)
+	done.Backups, err = x.Backups.List(ctx, x.Stack)
 	switch {
 	case err != nil:
 		err = WithNext(fmt.Errorf("the stack is destroyed, but backups may be in %s: %w", x.Backups.Where(x.Stack), err), "%s shows them", "backup list")
-	case len(kept) == 0:
+	case len(done.Backups) == 0:
 		err = x.Backups.Remove(ctx, x.Stack)
 	}
-	return found, kept, err
+	return done, err
+}
+
+// resources destroys the resources in the stack's state, and those on a cloud that are missing there.
+func (x Destroy) resources(ctx context.Context, state Destroyable, left Leftovers, operate Operate) (done Destroyed, err error) {
+	done.Found, done.Unsearched = true, left.unsearchable(ctx)
+	if done.Unmarked, err = left.Adopt(ctx, true); err != nil {
+		return done, err
+	}
+	op, _, err := left.Sweeping(ctx, state.Destroy, nil)
+	if err != nil {
+		return done, err
+	}
+	tags := left.Tags(ctx)
+	destroy := func() error {
+		_, err := operate(ctx, op, "Destroying stack "+x.Stack, "Destroyed stack "+x.Stack)
+		return err
+	}
+	if err = destroy(); x.Local && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
+		if _, err = x.sweep(ctx); err == nil {
+			err = destroy()
+		}
+	}
+	if err != nil {
+		return done, err
+	}
+	done.Console = tags.Console
+	done.UsedTags, done.UncheckedTags, err = tags.Remove(ctx)
+	return done, err
 }
 
 // sweep removes what is left of a stack after its state is empty. A killed run may have created resources that it could

@@ -3,11 +3,13 @@ package ops_test
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
 
 	"devctl/internal/backup"
+	"devctl/internal/engine"
 	"devctl/internal/ops"
 )
 
@@ -21,6 +23,29 @@ type backups struct {
 func (b backups) List(context.Context, string) ([]backup.Info, error) { return b.all, b.deaf }
 func (b backups) Remove(context.Context, string) error                { b.say("backups"); return nil }
 func (b backups) Where(string) string                                 { return "a folder" }
+
+// state is the state of a stack on this machine.
+type state struct {
+	ops.State
+	exists  bool
+	destroy func() error
+	*log
+}
+
+func (s state) Exists() bool                                        { return s.exists }
+func (s state) Basis(context.Context, string) (engine.Basis, error) { return engine.Basis{}, nil }
+func (s state) Remove(context.Context) error                        { s.say("forget"); return nil }
+func (s state) Destroy(context.Context, func(engine.Event)) (engine.Summary, error) {
+	return engine.Summary{}, s.destroy()
+}
+
+// destroy runs x on the state.
+func destroy(t *testing.T, x ops.Destroy, s state) (ops.Destroyed, error) {
+	x.Services.Record = func(string) (string, error) { return filepath.Join(t.TempDir(), "record"), nil }
+	return x.Run(t.Context(), s, ops.Leftovers{State: s}, func(ctx context.Context, op ops.Operation, _, _ string) (engine.Summary, error) {
+		return op(ctx, nil)
+	})
+}
 
 func TestDestroy(t *testing.T) {
 	t.Parallel()
@@ -45,20 +70,15 @@ func TestDestroy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var did log
-			step := func(name string) func(context.Context) error {
-				return func(context.Context) error { did.say("%s", name); return nil }
-			}
 			test.backups.log = &did
 			x := ops.Destroy{Stack: "local", Local: !test.cloud, Backups: test.backups, Say: func(string, ...any) {}}
-			x.Sweep = func(ctx context.Context, _ string) error { return step("sweep")(ctx) }
+			x.Sweep = func(context.Context, string) error { did.say("sweep"); return nil }
 			x.Leftovers = func(context.Context, string) ([]string, error) {
 				test.left--
 				return []string{"network a"}[:min(1, max(0, test.left+1))], nil
 			}
-			if test.state {
-				x.Resources, x.Forget = step("destroy"), step("forget")
-			}
-			found, kept, err := x.Run(t.Context())
+			done, err := destroy(t, x, state{exists: test.state, log: &did, destroy: func() error { did.say("destroy"); return nil }})
+			found, kept := done.Found, done.Backups
 			if got := explained(err); !found || len(kept) != len(test.backups.all) || got != test.err || !slices.Equal(did, test.did) {
 				t.Errorf("did %q, want %q; found %v, %d backups, error %s", did, test.did, found, len(kept), got)
 			}
@@ -72,13 +92,13 @@ func TestDestroyOnAFullDisk(t *testing.T) {
 	x := ops.Destroy{Stack: "local", Local: true, Backups: backups{log: &log{}}, Say: func(string, ...any) {}}
 	x.Sweep = func(context.Context, string) error { left = nil; return nil }
 	x.Leftovers = func(context.Context, string) ([]string, error) { return left, nil }
-	x.Resources = func(context.Context) error {
+	full := func() error {
 		if len(left) > 0 {
 			return syscall.ENOSPC
 		}
 		return nil
 	}
-	if _, _, err := x.Run(t.Context()); err != nil {
+	if _, err := destroy(t, x, state{exists: true, log: &log{}, destroy: full}); err != nil {
 		t.Error(err)
 	}
 }

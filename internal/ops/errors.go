@@ -36,3 +36,19 @@ func WithNext(err error, next string, commands ...string) error {
 	}
 	return &NextError{Err: err, Next: next, Commands: commands}
 }
+
+// InputError means that a name or a value from the user is wrong. Nothing was changed.
+type InputError struct{ Err error }
+
+func (e *InputError) Error() string { return e.Err.Error() }
+func (e *InputError) Unwrap() error { return e.Err }
+
+func inputf(format string, args ...any) error { return &InputError{fmt.Errorf(format, args...)} }
+
+// Count formats a number of things: 1 node, 3 nodes.
+func Count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
+	"devctl/internal/resources"
 	"devctl/stacks"
 )
 
@@ -38,7 +39,6 @@ type Leftovers struct {
 	Account func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
 	Sweeper func(cloud, token string) driver.Sweeper
 	Say     func(format string, args ...any)
-	Noun    func(resourceType, name string) string // names a resource in messages
 }
 
 // saved is what the state says about a stack's cloud.
@@ -50,6 +50,11 @@ type saved struct {
 
 // token returns the imported token for a cloud's API, if there is one.
 func (s saved) token(cloud string) string { return s.secrets[clouds.Driver(cloud).Token.Config] }
+
+// uses reports whether the stack has resources on a cloud.
+func (s saved) uses(cloud string) bool {
+	return slices.ContainsFunc(s.resources, func(r driver.Resource) bool { return strings.HasPrefix(r.Type, cloud+":") })
+}
 
 // resourceOf returns a resource of the state as drivers read it.
 func resourceOf(r engine.BasisResource) driver.Resource {
@@ -110,13 +115,22 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 			r.Name = engine.Extra(r.Name, r.ID)
 		}
 		existing = append(existing, engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID})
-		names = append(names, l.Noun(r.Type, r.Name))
+		names = append(names, resources.Noun(r.Type, r.Name))
 	}
 	if len(existing) == 0 {
 		return unmarked, nil
 	}
 	l.Say("Found what an interrupted update has left behind: %s.", strings.Join(names, ", "))
 	return unmarked, WithNext(l.State.Adopt(ctx, existing), "try again; if this fails again, delete these resources in the cloud's console")
+}
+
+// unsearchable reports whether the stack is on a cloud where Adopt cannot look, because it has no spec.
+func (l Leftovers) unsearchable(ctx context.Context) bool {
+	if l.Spec != nil {
+		return false
+	}
+	state, _ := l.read(ctx) // the engine reports a state that it cannot read
+	return slices.ContainsFunc(facts.Names(), state.uses)
 }
 
 // extrasFirst returns an operation that deletes the extras in the state, and then runs op. See engine.Extra.
@@ -157,7 +171,7 @@ func (l Leftovers) Tags(ctx context.Context) (t Tags) {
 		state, _ := l.read(ctx) // the engine reports a state that it cannot read
 		if token := state.token(c.Name); l.Spec != nil || token != "" {
 			t.cloud = l.Sweeper(c.Name, cmp.Or(token, l.Token))
-		} else if !slices.ContainsFunc(state.resources, func(r driver.Resource) bool { return strings.HasPrefix(r.Type, c.Name+":") }) {
+		} else if !state.uses(c.Name) {
 			continue
 		}
 		t.Console = c.Console

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,11 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
+	"devctl/internal/resources"
+	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 
@@ -43,18 +47,85 @@ func (l Loss) String() string {
 	return text
 }
 
-// Surplus returns the names of the data nodes and disks that a stack has beyond the given number of data nodes. up still refuses to
-// delete a disk with volumes.
-func Surplus(spec *stacks.Spec, out *stacks.Outputs, count int) (names []string) {
-	for _, node := range spec.Group(api.RoleData)[min(count, spec.Nodes.Data.Count):] {
-		if out.Nodes[node.Name] != "" {
-			names = append(names, node.Name)
-		}
-		if out.Disks[node.Name].ID != "" {
-			names = append(names, api.DiskPrefix+node.Name)
+// precious are the parts of a stack whose data is lost with them, and the names of the losses. "" stands for the node that the
+// resource belongs to.
+var precious = map[driver.Part]string{
+	driver.PartNetwork: LossNetwork, driver.PartBucket: LossBucket,
+	driver.PartScalingGroup: "", driver.PartMachine: "", driver.PartInterface: "", driver.PartDisk: "",
+}
+
+// Losses lists what the events of a preview delete or replace: first the network, then main and data nodes by number, then their
+// disks and the bucket.
+func Losses(events []engine.Event) []Loss {
+	found := map[string]Loss{}
+	for _, e := range events {
+		for _, l := range lossesOf(e) {
+			was, known := found[l.Name]
+			if known && was.Action == engine.OpDelete {
+				continue
+			}
+			if known && l.Action == was.Action {
+				l.Why, l.Together = slices.Compact(slices.Sorted(slices.Values(append(was.Why, l.Why...)))), l.Together || was.Together
+			}
+			found[l.Name] = l
 		}
 	}
-	return names
+	rank := func(l Loss) int {
+		order := []string{LossNetwork, string(api.RoleMain), string(api.RoleData), api.DiskPrefix, LossBucket}
+		return slices.IndexFunc(order, func(prefix string) bool { return strings.HasPrefix(l.Name, prefix) })
+	}
+	return slices.SortedFunc(maps.Values(found), func(a, b Loss) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), resources.ByNumber(a.Name, b.Name))
+	})
+}
+
+// lossesOf returns what the change of one resource loses.
+func lossesOf(e engine.Event) []Loss {
+	part := resources.TypeOf(e.Type).Part
+	name, isPrecious := precious[part]
+	role, node := resources.Owner(e)
+	switch {
+	case e.Kind != engine.KindPlanned:
+		return nil
+	case part == driver.PartLocalNodes:
+		return localLosses(e)
+	case !isPrecious, e.Op != engine.OpDelete && e.Op != engine.OpReplace, name == "" && role != api.RoleMain && role != api.RoleData:
+		return nil
+	case engine.IsExtra(e.Name) && (part == driver.PartNetwork || part == driver.PartInterface):
+		return nil // they have no data, and the cloud refuses to delete one that a machine uses
+	case part == driver.PartDisk: // allowing a node's machine must not allow its disk
+		name = e.Name
+	}
+	machine := part == driver.PartMachine || part == driver.PartScalingGroup // each node has its own group
+	return []Loss{{Name: cmp.Or(name, node, e.Name), Action: e.Op, Why: forcing(e), Together: e.Op == engine.OpReplace && machine}}
+}
+
+// localLosses returns the main or data nodes of a local group that are deleted, or all replaced at once.
+func localLosses(e engine.Event) (all []Loss) {
+	changes := slices.Contains([]engine.Op{engine.OpUpdate, engine.OpReplace, engine.OpDelete}, e.Op)
+	if role := api.Role(e.Name); !changes || role != api.RoleMain && role != api.RoleData {
+		return nil
+	}
+	after := resources.Nodes(e.New["nodes"])
+	for _, node := range resources.Nodes(e.Old["nodes"]) {
+		switch {
+		case e.Op == engine.OpDelete, !slices.Contains(after, node):
+			all = append(all, Loss{Name: node, Action: engine.OpDelete})
+		case e.Op == engine.OpReplace:
+			all = append(all, Loss{Name: node, Action: engine.OpReplace, Why: forcing(e)})
+		}
+	}
+	return all
+}
+
+// forcing returns the properties that force a replacement.
+func forcing(e engine.Event) (why []string) {
+	for _, p := range e.Diff {
+		if e.Op == engine.OpReplace && p.Replaces {
+			why = append(why, p.Path)
+		}
+	}
+	return why
 }
 
 // Losable returns the names that can be allowed: those in the spec, and those of the losses.
@@ -74,8 +145,26 @@ func Losable(spec *stacks.Spec, losses []Loss) []string {
 	return names
 }
 
+// CheckAllowed refuses allowed names that are not Losable.
+func CheckAllowed(spec *stacks.Spec, losses []Loss, allowed []string) error {
+	known := Losable(spec, losses)
+	for _, name := range allowed {
+		switch {
+		case slices.Contains(known, name):
+		case strings.HasPrefix(name, string(api.RoleWorker)):
+			return inputf("--allow-replace does not take %q: workers hold no data, and need no permission", name)
+		default:
+			return inputf("--allow-replace does not take %q: stack %q has no such node%s (use %s)", name, spec.Stack, suggest.Hint(name, known), strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
 // Guard refuses an update with a loss that is not allowed. It also refuses allowed ones that would stop the stack.
 func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
+	if err := CheckAllowed(spec, losses, allowed); err != nil {
+		return err
+	}
 	missing := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return slices.Contains(allowed, l.Name) })
 	switch {
 	case MovesBucket(losses):

@@ -71,8 +71,8 @@ func (own Services) OtherProject(stack string) string {
 	return last.Project
 }
 
-// Forget deletes the record of a stack's last deployment, if there is one.
-func (own Services) Forget(stack string) error {
+// forget deletes the record of a stack's last deployment, if there is one.
+func (own Services) forget(stack string) error {
 	file, err := own.Record(stack)
 	if err != nil {
 		return err

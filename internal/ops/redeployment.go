@@ -64,8 +64,8 @@ func (r Redeployment) Check() error {
 		"undo the change in the spec, or destroy the stack and create it again")
 }
 
-// CheckConfirmed is Check for an update that was confirmed without a preview. Obstacles only stop it if it can lose data.
-func (r Redeployment) CheckConfirmed(spec *stacks.Spec, losses []Loss) error {
+// checkConfirmed is Check for an update that was confirmed without a preview. Obstacles only stop it if it can lose data.
+func (r Redeployment) checkConfirmed(spec *stacks.Spec, losses []Loss) error {
 	if len(losses) == 0 && spec.Provider != stacks.ProviderLocal { // a local worker is not a loss, but may have volumes
 		return r.Incompatible
 	}

@@ -18,13 +18,15 @@ import (
 const scaleAnswer = 5 * time.Minute
 
 // CheckScale refuses to change a number of nodes that is in the spec.
-func CheckScale(spec *stacks.Spec, role api.Role) error {
+func CheckScale(spec *stacks.Spec, role api.Role, count int) error {
 	var err error
-	switch {
+	switch group := spec.Nodes.Worker; {
 	case role != api.RoleWorker:
 		err = fmt.Errorf("the number of %s nodes is in the spec: devctl:nodes.%[1]s.count", role)
 	case spec.Provider == stacks.ProviderLocal || facts.Of(spec.Provider).Anonymous:
 		err = fmt.Errorf("the number of workers of stack %q is in the spec: devctl:nodes.worker.min", spec.Stack)
+	case count < group.Min || count > group.Max:
+		return inputf("stack %q may have %d to %d workers, not %d (devctl:nodes.worker.min and max)", spec.Stack, group.Min, group.Max, count)
 	}
 	return WithNext(err, "change it there, then %s", "up")
 }
@@ -74,8 +76,8 @@ func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout 
 // holdTimeout is how long a node has to download the image of a service.
 const holdTimeout = 10 * time.Minute
 
-// Hold lets a node get the image and the files of a service that ends by itself, and returns the unit that holds them.
-func (s Stack) Hold(ctx context.Context, name string) (api.Assignment, error) {
+// hold lets a node get the image and the files of a service that ends by itself, and returns the unit that holds them.
+func (s Stack) hold(ctx context.Context, name string) (api.Assignment, error) {
 	run, err := s.API.Run(ctx, api.RunRequest{Service: name, Hold: true})
 	if err != nil {
 		return api.Assignment{}, WithNext(err, "%s shows its runs", "service show "+name)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/engine"
 	"devctl/internal/snapshot"
 	"devctl/internal/snapshot/amend"
 	"devctl/stacks"
@@ -26,39 +27,21 @@ const (
 	pollEvery      = 100 * time.Millisecond
 )
 
-// SaveSnapshot takes a snapshot of etcd and saves it in a file, which only appears when it is complete. Without a file, it
-// adds the snapshot to dir. It returns the file.
-func (s Stack) SaveSnapshot(ctx context.Context, dir snapshot.Dir, file string, now time.Time) (saved string, revision int64, err error) {
-	arrived, err := os.CreateTemp("", "devctl-snapshot-*") // has mode 0600
-	if err != nil {
-		return "", 0, fmt.Errorf("save a snapshot: %w", err)
+// CheckRestore refuses to restore a stack on a cloud. force is the stack whose running main nodes may be deleted, or empty.
+func (s Snapshots) CheckRestore(force string) error {
+	switch {
+	case s.Spec.Provider != stacks.ProviderLocal:
+		return fmt.Errorf("stack %q is on %s: only main nodes on local can be restored from a snapshot", s.Spec.Stack, s.Spec.Provider)
+	case force != "" && force != s.Spec.Stack:
+		return inputf("--force names stack %q, and this is stack %q: nothing was changed", force, s.Spec.Stack)
 	}
-	defer func() { _ = errors.Join(arrived.Close(), os.Remove(arrived.Name())) }()
-	limited, cancel := context.WithTimeout(ctx, saveTimeout)
-	defer cancel()
-	if revision, err = s.API.Snapshot(limited, arrived); err != nil {
-		return "", 0, WithNext(err, "%s shows whether etcd has a quorum", "status")
-	}
-	if _, err := arrived.Seek(0, io.SeekStart); err != nil {
-		return "", 0, fmt.Errorf("save a snapshot: %w", err)
-	}
-	if file != "" {
-		_, err := snapshot.Write(file, arrived)
-		return file, revision, err
-	}
-	info, err := dir.Add(limited, now, revision, arrived)
-	return filepath.Join(string(dir), snapshot.Data(info.Name)), revision, err
-}
-
-// MainNodes are the machines of a stack's main nodes.
-type MainNodes interface {
-	// MainNodes lists the existing main nodes and counts the running ones.
-	MainNodes(ctx context.Context, stack string) (names []string, running int, err error)
+	return nil
 }
 
 // CheckLost refuses to restore etcd while a quorum of main nodes runs or answers.
-func CheckLost(ctx context.Context, spec *stacks.Spec, mains MainNodes, connect func() (Stack, error)) error {
-	names, running, err := mains.MainNodes(ctx, spec.Stack)
+func (s Snapshots) CheckLost(ctx context.Context, connect func() (Stack, error)) error {
+	spec := s.Spec
+	names, running, err := s.Local.MainNodes(ctx, spec.Stack)
 	if err != nil || len(names) == 0 {
 		return err
 	}
@@ -79,6 +62,61 @@ func CheckLost(ctx context.Context, spec *stacks.Spec, mains MainNodes, connect 
 		"%s replaces missing main nodes; --force "+spec.Stack+" deletes the running ones", "up")
 }
 
+// Recovery replaces all main nodes of a local stack, and starts etcd on them from a snapshot. The caller has locked the stack.
+type Recovery struct {
+	Snapshots Snapshots
+	Etcdutl   string // program
+	// Revive opens the stack for replacing its main nodes, and nothing else.
+	Revive  func(context.Context, EtcdData) (Revived, error)
+	Operate Operate
+	Connect func() (Stack, error)
+	Status  func(api.Status) // shows the status while the nodes come back
+}
+
+// EtcdData returns the compressed archive of a main node's etcd folder.
+type EtcdData = func(context.Context, api.Identity) (io.ReadCloser, error)
+
+// Revived is a stack whose next update creates main nodes with data.
+type Revived interface {
+	Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
+	Close()
+}
+
+// Run returns the status when all nodes report again. If it stops early, run it again.
+func (r Recovery) Run(ctx context.Context, chosen Snapshot) (st api.Status, err error) {
+	spec := r.Snapshots.Spec
+	dir := filepath.Join(r.Snapshots.Home, "restore-"+spec.Stack) // for secrets
+	defer func() { _ = os.RemoveAll(dir) }()
+	packed, err := r.pack(ctx, chosen, dir) // everything that can fail comes before the first change
+	if err != nil {
+		return st, err
+	}
+	mains, err := r.Revive(ctx, func(_ context.Context, node api.Identity) (io.ReadCloser, error) { return os.Open(packed[node.Name]) })
+	if err != nil {
+		return st, err
+	}
+	defer mains.Close()
+	replace := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		if err := r.Snapshots.Local.RemoveMainNodes(ctx, spec.Stack); err != nil { // the new cluster must not meet old members
+			return engine.Summary{}, err
+		}
+		return mains.Up(ctx, each)
+	}
+	if _, err := r.Operate(ctx, replace, "Restoring main nodes of stack "+spec.Stack, "Restored main nodes of stack "+spec.Stack); err != nil {
+		return st, err
+	}
+	stack, err := r.Connect()
+	if err != nil {
+		return st, err
+	}
+	defer stack.API.Close()
+	stack.Show.Start("Waiting for the other nodes of stack " + spec.Stack)
+	if st, err = stack.waitRecovered(ctx, len(spec.Mains()), r.Status); err == nil {
+		stack.Show.Done("Found the other nodes of stack " + spec.Stack)
+	}
+	return st, err
+}
+
 // checkOwner refuses the snapshot of another stack. The nodes would obey its assignments.
 func checkOwner(file, stack string) error {
 	text, err := amend.Value(file, api.DeploymentKey)
@@ -95,17 +133,20 @@ func checkOwner(file, stack string) error {
 	return nil
 }
 
-// PackMembers creates the etcd data of each main node from a snapshot. It packs each into an archive in the new folder
-// dir and returns the files by node. read calls its argument with the snapshot. servers are the latest keys of the Redis
-// servers, if they are known.
-func PackMembers(ctx context.Context, spec *stacks.Spec, chosen snapshot.Info, read func(func(io.Reader) error) error, servers *snapshot.Latest,
-	etcdutl, dir string) (map[string]string, error) {
+// pack creates the etcd data of each main node from a snapshot and the latest keys. It packs each into an archive in the new folder
+// dir, and returns the files by node.
+func (r Recovery) pack(ctx context.Context, chosen Snapshot, dir string) (map[string]string, error) {
+	spec := r.Snapshots.Spec
+	latest, err := r.Snapshots.Local.Latest(ctx, spec.Stack)
+	if err != nil {
+		return nil, err
+	}
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil { // the folder of a killed run
 		return nil, fmt.Errorf("prepare to restore: %w", err)
 	}
 	file := filepath.Join(dir, "snapshot.db")
-	err := read(func(r io.Reader) error {
-		got, err := snapshot.Write(file, r)
+	err = r.Snapshots.read(ctx, chosen, func(content io.Reader) error {
+		got, err := snapshot.Write(file, content)
 		if err == nil && got.SHA256 != chosen.SHA256 {
 			err = fmt.Errorf("snapshot %s is damaged: its SHA-256 is %s, not %s", chosen.Name, got.SHA256, chosen.SHA256)
 		}
@@ -114,23 +155,23 @@ func PackMembers(ctx context.Context, spec *stacks.Spec, chosen snapshot.Info, r
 	if err == nil {
 		err = checkOwner(file, spec.Stack)
 	}
-	if err == nil && servers != nil {
-		err = amend.Replace(file, servers.Pattern, servers.Values)
+	if err == nil && latest != nil {
+		err = amend.Replace(file, latest.Pattern, latest.Values)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r := snapshot.Restoration{
-		Etcdutl: etcdutl, File: file,
+	cluster := snapshot.Restoration{
+		Etcdutl: r.Etcdutl, File: file,
 		Token: fmt.Sprintf("devctl-%s-%s", spec.Stack, time.Now().UTC().Format(time.RFC3339Nano)),
 	}
 	for _, m := range spec.Mains() {
-		r.Members = append(r.Members, snapshot.Member{Name: m.Name, Peer: "https://" + net.JoinHostPort(m.Address, strconv.Itoa(api.EtcdPeerPort))})
+		cluster.Members = append(cluster.Members, snapshot.Member{Name: m.Name, Peer: "https://" + net.JoinHostPort(m.Address, strconv.Itoa(api.EtcdPeerPort))})
 	}
 	packed := map[string]string{}
-	for _, m := range r.Members {
+	for _, m := range cluster.Members {
 		data := filepath.Join(dir, m.Name)
-		if err := r.Restore(ctx, m, data); err != nil {
+		if err := cluster.Restore(ctx, m, data); err != nil {
 			return nil, err
 		}
 		packed[m.Name] = data + ".tar.gz"
@@ -152,10 +193,10 @@ func packFile(file, data string) error {
 	return errors.Join(snapshot.Pack(f, data, filepath.Base(api.EtcdDataDir)), f.Close())
 }
 
-// WaitRecovered waits until the stack is healthy after etcd was restored. It only counts new heartbeats, because the
+// waitRecovered waits until the stack is healthy after etcd was restored. It only counts new heartbeats, because the
 // snapshot contains old ones. Heartbeats in the first answer count as old: the clocks of this machine and the nodes may
 // differ. seen receives each status before that.
-func (s Stack) WaitRecovered(ctx context.Context, mains int, seen func(api.Status)) (last api.Status, err error) {
+func (s Stack) waitRecovered(ctx context.Context, mains int, seen func(api.Status)) (last api.Status, err error) {
 	limited, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
 	var old map[string]time.Time // heartbeats by node

@@ -49,7 +49,7 @@ type ImageStore interface {
 	// PackageList returns dpkg's list of the packages in an image.
 	PackageList(ctx context.Context, stack, ref string) ([]byte, error)
 	SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error
-	ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used []string, log func(string)) error
+	ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used func() ([]string, error), log func(string)) error
 	Close() error
 }
 
@@ -133,7 +133,10 @@ func imageRef(ctx context.Context, s compose.Service, store ImageStore, pull boo
 			}
 			return "", WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then %s", "deploy")
 		}
-		id, err = store.ImageID(ctx, s.Source.From)
+		if id, err = store.ImageID(ctx, s.Source.From); err == nil && id == "" {
+			err = WithNext(fmt.Errorf("pull the image of service %s: Docker has %s for another processor than that of the nodes", s.Name, s.Source.From),
+				"remove it with `docker image rm`, or use an image for the nodes' processor; then %s", "deploy")
+		}
 	}
 	if err != nil || id == "" {
 		return s.Source.From, err
@@ -157,8 +160,8 @@ func remoteVault(ctx context.Context, stack Stack) *compose.Vault {
 }
 
 // provide gives the images of the services to the stack's nodes, and keeps those that run now. It returns what render does, and the
-// vault gets the secrets. check refuses services before images are sent.
-func (d Deploy) provide(ctx context.Context, now api.Assigned, vault *compose.Vault, check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+// vault gets the secrets. running asks what runs. check refuses services before images are sent.
+func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.Assigned, error), vault *compose.Vault, check func([]api.Service) error) ([]api.Service, []images.Service, error) {
 	own, stack, spec := d.Services, d.Stack, d.Spec
 	store, err := own.Images(spec.Provider)
 	if err != nil {
@@ -189,25 +192,37 @@ func (d Deploy) provide(ctx context.Context, now api.Assigned, vault *compose.Va
 			wanted = append(wanted, s)
 		}
 	}
-	var used []string
-	for _, a := range now.Assignments {
-		for word := range strings.FieldsSeq(a.Text) {
-			if strings.HasPrefix(word, images.ServicesRepository) {
-				used = append(used, word)
-			}
-		}
-	}
-	for _, s := range now.Worked { // they may have to run again
-		used = append(used, s.Image)
+	used := func() ([]string, error) { // somebody else may deploy while images are built
+		now, err := d.running(ctx, running)
+		return imagesOf(now), err
 	}
 	if spec.Provider == stacks.ProviderLocal {
 		return services, sources, store.ProvideServices(ctx, spec.Stack, d.Images, wanted, used, log)
 	}
 	// An operator may have no rights in the bucket. An admin checks all images: one may be deleted, or have an old signature.
 	if vault.Hash != nil {
-		wanted = slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(used, s.Ref) })
+		refs, err := used()
+		if err != nil {
+			return nil, nil, err
+		}
+		wanted = slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(refs, s.Ref) })
 	}
 	return services, sources, d.upload(ctx, store, wanted, log)
+}
+
+// imagesOf returns the images of the services that run, or that may have to run again.
+func imagesOf(now api.Assigned) (refs []string) {
+	for _, a := range now.Assignments {
+		for word := range strings.FieldsSeq(a.Text) {
+			if strings.HasPrefix(word, images.ServicesRepository) {
+				refs = append(refs, word)
+			}
+		}
+	}
+	for _, s := range now.Worked {
+		refs = append(refs, s.Image)
+	}
+	return refs
 }
 
 // checkWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.

@@ -2,27 +2,97 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"reflect"
+	"strings"
 	"sync"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/internal/resources"
 	"devctl/stacks"
 )
 
-// Up creates a stack, or updates it: first its machines, then what runs on them.
+// Up creates a stack, or updates it: first its machines, then what runs on them. The caller has locked the stack.
 type Up struct {
-	// New is set for a stack without machines. Idle is set if the machines are as the spec says.
-	New, Idle bool
-	// Provision creates or updates the machines. It calls begun when it starts to create main nodes.
-	Provision func(ctx context.Context, begun func()) (changed bool, err error)
-	// Made sends the outputs as soon as they are known, while Provision still runs. Outputs reads those of the last update.
-	Made    <-chan *stacks.Outputs
-	Outputs func(context.Context) (*stacks.Outputs, error)
+	Engine    Updatable
+	Previewer Previewer
+	Leftovers Leftovers
+	Last      Last
+	Hard      context.Context // ends what continues after an interrupt
+}
+
+// Updatable is a stack whose resources can be updated, see engine.Stack.
+type Updatable interface {
+	Exists() bool
+	Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
+	// Made sends the outputs of an update as soon as they are known, while the update still runs.
+	Made() <-chan *stacks.Outputs
+	// Supervise lets the stack replace lost machines by itself. Only local stacks need devctl for this.
+	Supervise(ctx context.Context) error
+}
+
+// Operate runs an operation as a step that users see. title and done name the step while it runs and afterwards.
+type Operate func(ctx context.Context, op Operation, title, done string) (engine.Summary, error)
+
+// Last is a stack as its last update has left it.
+type Last struct {
+	Outputs func(context.Context) (*stacks.Outputs, error) // nil if it was never complete
 	Connect func(*stacks.Outputs) (Stack, error)
-	Deploy  Deploy // without Stack and Outputs
-	// Supervise lets the stack replace lost machines by itself. Only Hard cancels it.
-	Supervise func(context.Context) error
-	Hard      context.Context
+}
+
+// With calls use with the running stack. If the stack was never complete, it has nothing to protect, and use is not called.
+func (l Last) With(ctx context.Context, use func(Stack, *stacks.Outputs) error) error {
+	out, err := l.Outputs(ctx)
+	if err != nil || out == nil {
+		return err
+	}
+	s, err := l.Connect(out)
+	if err != nil {
+		return err
+	}
+	defer s.API.Close()
+	return use(s, out)
+}
+
+// Update is an update that is approved and safe. Only Approve returns one.
+type Update struct {
+	up     Up
+	op     Operation
+	losses []Loss
+	isNew  bool // the stack has no machines
+	idle   bool // the machines are as the spec says
+}
+
+// Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
+func (u Up) Approve(ctx context.Context, approval Approval) (Update, error) {
+	update := Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
+	if _, err := u.Leftovers.Adopt(ctx, false); err != nil {
+		return Update{}, err
+	}
+	found, err := approval.check(ctx, u.Previewer, update.isNew)
+	if err != nil {
+		return Update{}, err
+	}
+	op, strays, err := u.Leftovers.Sweeping(ctx, u.Engine.Up, func(strays []driver.Stray) error {
+		return u.Last.With(ctx, func(s Stack, _ *stacks.Outputs) error { return s.CheckUnused(ctx, strays) })
+	})
+	if err != nil {
+		return Update{}, err
+	}
+	update.op, update.losses, update.idle = op, Losses(found.Events), found.Idle && !strays
+	return update, update.makeWay(ctx, func(s Stack, last *stacks.Outputs) error {
+		return s.Spare(ctx, u.Previewer.Spec, last.Configs, update.losses)
+	})
+}
+
+// makeWay calls a step that protects the other nodes from the losses.
+func (u Update) makeWay(ctx context.Context, step func(Stack, *stacks.Outputs) error) error {
+	if len(u.losses) == 0 {
+		return nil // without reading the outputs
+	}
+	return u.up.Last.With(ctx, step)
 }
 
 // Running is a stack after an update.
@@ -33,30 +103,32 @@ type Running struct {
 	Unsupervised error // why lost machines are not replaced
 }
 
-// Run updates the stack and waits until it is settled.
-func (u Up) Run(ctx context.Context) (now Running, err error) {
-	if u.Idle {
+// Run updates the stack and waits until it is settled. The deployment needs no Stack and no Outputs.
+func (u Update) Run(ctx context.Context, operate Operate, d Deploy) (now Running, err error) {
+	if err := u.makeWay(ctx, func(s Stack, _ *stacks.Outputs) error { return s.Drain(ctx, u.losses) }); err != nil {
+		return now, err
+	}
+	if u.idle {
 		now.Outputs = u.upToDate(ctx)
 	}
 	if now.Outputs == nil {
-		if now.Changed, now.Outputs, err = u.provision(ctx); err != nil {
+		if now.Changed, now.Outputs, err = u.provision(ctx, operate, d); err != nil {
 			return now, err
 		}
 	}
 	// Do not start the supervisor earlier, because it would take processor time from the deployment. It only takes a
 	// moment, and machines must heal even after an interrupt.
 	supervising := make(chan error, 1)
-	supervise := sync.OnceFunc(func() { go func() { supervising <- u.Supervise(u.Hard) }() })
-	deployed, err := u.deploy(ctx, &now, supervise)
+	supervise := sync.OnceFunc(func() { go func() { supervising <- u.up.Engine.Supervise(u.up.Hard) }() })
+	deployed, err := u.deploy(ctx, d, &now, supervise)
 	now.Changed = now.Changed || deployed
 	supervise() // machines must heal even if services do not start
 	now.Unsupervised = <-supervising
 	return now, err
 }
 
-func (u Up) deploy(ctx context.Context, now *Running, started func()) (changed bool, err error) {
-	d := u.Deploy
-	if d.Stack, err = u.Connect(now.Outputs); err != nil {
+func (u Update) deploy(ctx context.Context, d Deploy, now *Running, started func()) (changed bool, err error) {
+	if d.Stack, err = u.up.Last.Connect(now.Outputs); err != nil {
 		return false, err
 	}
 	defer d.Stack.API.Close()
@@ -66,10 +138,10 @@ func (u Up) deploy(ctx context.Context, now *Running, started func()) (changed b
 }
 
 // upToDate returns the outputs if they are the same as after the last update. Otherwise it returns nil.
-func (u Up) upToDate(ctx context.Context) *stacks.Outputs {
+func (u Update) upToDate(ctx context.Context) *stacks.Outputs {
 	select {
-	case now := <-u.Made:
-		if last, err := u.Outputs(ctx); err == nil && reflect.DeepEqual(now, last) {
+	case now := <-u.up.Engine.Made():
+		if last, err := u.up.Last.Outputs(ctx); err == nil && reflect.DeepEqual(now, last) {
 			return last
 		}
 	default:
@@ -78,33 +150,60 @@ func (u Up) upToDate(ctx context.Context) *stacks.Outputs {
 }
 
 // provision creates or updates the machines, and returns the outputs.
-func (u Up) provision(ctx context.Context) (changed bool, out *stacks.Outputs, err error) {
+func (u Update) provision(ctx context.Context, operate Operate, d Deploy) (changed bool, out *stacks.Outputs, err error) {
 	early, stop := context.WithCancel(ctx)
 	begun, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
 		select {
-		case out = <-u.Made:
+		case out = <-u.up.Engine.Made():
 		case <-early.Done():
 			return
 		}
 		select {
 		case <-begun:
-			u.handOver(early, out)
+			u.handOver(early, d, out)
 		case <-early.Done():
 		}
 	}()
-	changed, err = u.Provision(ctx, sync.OnceFunc(func() {
-		if u.New {
-			close(begun)
-		}
-	}))
+	begin := sync.OnceFunc(func() { close(begun) })
+	summary, err := operate(ctx, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		summary, err := u.op(ctx, func(e engine.Event) {
+			if u.isNew && resources.BeginsMachine(e, api.RoleMain) {
+				begin()
+			}
+			each(e)
+		})
+		summary.Op = again(u.losses)
+		return summary, err
+	}, "Bringing up stack "+d.Spec.Stack, "Brought up stack "+d.Spec.Stack)
 	stop()
 	<-done
-	if err == nil && out == nil {
-		out, err = u.Outputs(ctx)
+	if err == nil {
+		err = WithNext(ctx.Err(), "%s continues where it stopped", again(u.losses))
 	}
-	return changed, out, err
+	if err == nil && out == nil {
+		if out, err = u.up.Last.Outputs(ctx); err == nil && out == nil {
+			err = errors.New("the update has left no outputs")
+		}
+		err = WithNext(err, "%s continues where it stopped", "up")
+	}
+	return summary.Changed(), out, err
+}
+
+// again returns the command that continues an update. It must allow the same replacements again. What the update was to
+// delete may be gone, and then its name is unknown.
+func again(losses []Loss) string {
+	var names []string
+	for _, l := range losses {
+		if l.Action == engine.OpReplace {
+			names = append(names, l.Name)
+		}
+	}
+	if len(names) == 0 {
+		return "up"
+	}
+	return "up --allow-replace " + strings.Join(names, ",")
 }
 
 // handOver sends a new stack's deployment to the first controller that answers. Services then start on each machine as
@@ -113,13 +212,13 @@ func (u Up) provision(ctx context.Context) (changed bool, out *stacks.Outputs, e
 //
 // An existing stack is provisioned first, because some machines may need to be replaced before they can run the new
 // deployment.
-func (u Up) handOver(ctx context.Context, out *stacks.Outputs) {
-	s, err := u.Connect(out)
+func (u Update) handOver(ctx context.Context, d Deploy, out *stacks.Outputs) {
+	s, err := u.up.Last.Connect(out)
 	if err != nil {
 		return
 	}
 	defer s.API.Close()
-	ctx, cancel := context.WithTimeout(ctx, u.Deploy.Timeout) // a machine may need minutes to boot
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout) // a machine may need minutes to boot
 	defer cancel()
-	_, _ = s.API.Deploy(ctx, api.DeployRequest{Deployment: u.Deploy.Spec.Deployment(u.Deploy.Images.Deployed(), out), Secrets: out.Secrets})
+	_, _ = s.API.Deploy(ctx, api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), out), Secrets: out.Secrets})
 }

@@ -47,7 +47,6 @@ func (s *stack) leftovers(v setting) ops.Leftovers {
 			return accounts[spec.Provider], nil
 		},
 		Sweeper: func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: sea} },
-		Noun:    func(token, name string) string { return shortType(token) + " " + name },
 	}
 }
 

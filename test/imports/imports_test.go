@@ -44,6 +44,7 @@ var reach = []struct{ from, never, why string }{
 	{"stacks", "devctl/components/digitalocean", "the program knows the Cloud interface, no cloud"},
 	{"components/local", "devctl/internal/localcloud/...", "resources only describe a stack; the engine calls the provider, which creates it"},
 	{"internal/ops", "devctl/internal/cli/...", "a web page or a test can call it, without a terminal"},
+	{"internal/offline", "devctl/internal/cli/...", "a web page or a test can call it, without a terminal"},
 	{"internal/ops", "devctl/internal/localcloud/...", "its callers give it machines, so tests need no Docker"},
 	{"internal/engine", "devctl/stacks", "the engine runs any program"},
 	{"internal/engine", "devctl/internal/localcloud/...", "the engine runs over any provider"},
@@ -58,6 +59,7 @@ var reach = []struct{ from, never, why string }{
 	{"internal/version", "devctl/...", "the version is a leaf"},
 	{"internal/atomicfile", "devctl/...", "it is a leaf"},
 	{"internal/backoff", "devctl/...", "it is a leaf"},
+	{"internal/suggest", "devctl/...", "it is a leaf"},
 }
 
 // only lists packages that only some others may import directly.
@@ -76,7 +78,7 @@ var only = []struct {
 	{"go.etcd.io/...", []string{"internal/discovery/...", "internal/agent", "internal/controller", "internal/etcdmember", "internal/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
 	{"github.com/coreos/butane/...", []string{"ignition"}, "one place knows Butane"},
 	{"devctl/internal/cli/...", []string{"internal/cli/...", "cmd/devctl"}, "the command line is the top"},
-	{"devctl/internal/engine", []string{"internal/cli/...", "internal/ops"}, "operations and the command line alone start runs"},
+	{"devctl/internal/engine", []string{"internal/cli/...", "internal/ops", "internal/offline", "internal/resources", "internal/host"}, "only commands start runs, or read their events"},
 	{"devctl/internal/daemon", []string{"cmd/devctld"}, "the daemon's main is the top"},
 }
 

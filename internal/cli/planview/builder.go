@@ -16,6 +16,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/resources"
 )
 
 const (
@@ -53,20 +54,20 @@ func newBuilder(in Input) *builder {
 		if e.Kind != engine.KindPlanned {
 			continue
 		}
-		if of(e.Type).One == "object" {
+		if resources.TypeOf(e.Type).One == "object" {
 			remember(b.before, e.Old)
 			remember(b.after, e.New)
 		}
-		if of(e.Type).Part == driver.PartMachine && (e.Op == engine.OpSame || e.Op == engine.OpUpdate) {
-			role, node := owner(e)
+		if resources.TypeOf(e.Type).Part == driver.PartMachine && (e.Op == engine.OpSame || e.Op == engine.OpUpdate) {
+			role, node := resources.Owner(e)
 			b.kept[role] = append(b.kept[role], node)
 		}
-		if role, node := owner(e); role == api.RoleMain && node != "" && e.Op != engine.OpCreate {
+		if role, node := resources.Owner(e); role == api.RoleMain && node != "" && e.Op != engine.OpCreate {
 			b.mains[node] = true
 		}
-		b.disks = b.disks || of(e.Type).Part == driver.PartDisk && e.Op != engine.OpCreate
+		b.disks = b.disks || resources.TypeOf(e.Type).Part == driver.PartDisk && e.Op != engine.OpCreate
 		if _, refreshes := e.New["instanceRefresh"]; refreshes {
-			role, _ := owner(e)
+			role, _ := resources.Owner(e)
 			b.refreshed[role] = true
 		}
 	}
@@ -103,13 +104,13 @@ func fetch(objects map[string]string) func(string) (string, bool) {
 
 // change returns the change in one resource's event.
 func (b *builder) change(e engine.Event) Change {
-	role, node := owner(e)
+	role, node := resources.Owner(e)
 	c := Change{Op: e.Op, Type: e.Type, Name: e.Name, URN: e.URN, Role: role, Node: node, Diff: []engine.PropertyChange{}}
 	c.Group = groupOf(e.Type, e.Name, role)
-	known := of(e.Type)
+	known := resources.TypeOf(e.Type)
 	for _, p := range e.Diff {
 		// The machines already show which nodes are added or removed.
-		slots := of(e.Type).Part == driver.PartLocalNodes && p.Path == "nodes" && len(movedNodes(e)) == 0
+		slots := resources.TypeOf(e.Type).Part == driver.PartLocalNodes && p.Path == "nodes" && len(movedNodes(e)) == 0
 		c.follow = append(c.follow, slots || followsOnly(known, p.Path) || p.Path == "key" && known.One == "object" && holdsConfig(e))
 		config, isConfig := b.config(e, c, p)
 		switch {
@@ -118,7 +119,7 @@ func (b *builder) change(e engine.Event) Change {
 			if len(config.Parts) > 0 || config.Unknown {
 				b.configs[c.Group] = append(b.configs[c.Group], config)
 			}
-		case of(e.Type).Part == driver.PartLocalNodes && p.Path == "machines":
+		case resources.TypeOf(e.Type).Part == driver.PartLocalNodes && p.Path == "machines":
 			p.Old, p.New = "", "" // hashes of their inputs
 		case known.One == "object" && p.Path == "source":
 			p.Old, p.New = asset(p.Old, p.New), asset(p.New, p.Old)
@@ -126,7 +127,7 @@ func (b *builder) change(e engine.Event) Change {
 			p.Old, p.New = readable(p.Old), readable(p.New)
 		}
 		if hidesSecret(p) && e.Op != engine.OpCreate && e.Op != engine.OpDelete {
-			b.secrets[c.Group] = append(b.secrets[c.Group], p.Path+" of "+Noun(e.Type, e.Name))
+			b.secrets[c.Group] = append(b.secrets[c.Group], p.Path+" of "+resources.Noun(e.Type, e.Name))
 		}
 		c.Diff = append(c.Diff, p)
 	}
@@ -148,7 +149,7 @@ func hidesSecret(p engine.PropertyChange) bool {
 // config compares the machine configurations in a property. It returns false if the property has none.
 func (b *builder) config(e engine.Event, c Change, p engine.PropertyChange) (Config, bool) {
 	nodes := nodesOr(c)
-	if of(e.Type).Part == driver.PartLocalNodes {
+	if resources.TypeOf(e.Type).Part == driver.PartLocalNodes {
 		nodes = []string{all(api.Role(e.Name))}
 	}
 	before, errBefore := diff.Parse(p.Old, fetch(b.before))
@@ -198,12 +199,12 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 
 // lostDisk reports whether the change deletes or replaces a disk for volumes.
 func lostDisk(c Change) bool {
-	return of(c.Type).Part == driver.PartDisk && (c.Op == engine.OpDelete || c.Op == engine.OpReplace)
+	return resources.TypeOf(c.Type).Part == driver.PartDisk && (c.Op == engine.OpDelete || c.Op == engine.OpReplace)
 }
 
 // replacedNetwork reports whether the change replaces the network of the machines.
 func replacedNetwork(c Change) bool {
-	return c.Op == engine.OpReplace && slices.Contains([]string{"Network", "Vpc", "Subnet"}, kind(c.Type))
+	return c.Op == engine.OpReplace && slices.Contains([]string{"Network", "Vpc", "Subnet"}, resources.Kind(c.Type))
 }
 
 // asset describes a local file that becomes an object. It only shows the hash if the other asset has a different one.

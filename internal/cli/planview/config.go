@@ -8,6 +8,7 @@ import (
 
 	"devctl/ignition/diff"
 	"devctl/internal/api"
+	"devctl/internal/resources"
 )
 
 // Config is a difference in the configuration of some nodes. It is the same on all of them.
@@ -108,7 +109,7 @@ func once(configs []Config) []Config {
 		out[i].Parts = append(out[i].Parts, parts[key])
 	}
 	slices.SortStableFunc(out, func(a, b Config) int {
-		return cmp.Or(cmp.Compare(len(b.Nodes), len(a.Nodes)), byNumber(a.Nodes[0], b.Nodes[0]))
+		return cmp.Or(cmp.Compare(len(b.Nodes), len(a.Nodes)), resources.ByNumber(a.Nodes[0], b.Nodes[0]))
 	})
 	if len(unknown) > 0 {
 		out = append(out, Config{Nodes: sorted(unknown), Parts: []Part{}, Unknown: true})
@@ -119,7 +120,7 @@ func once(configs []Config) []Config {
 // sorted returns the unique names, sorted by number.
 func sorted(names []string) []string {
 	names = slices.Clone(names)
-	slices.SortFunc(names, byNumber)
+	slices.SortFunc(names, resources.ByNumber)
 	return slices.Compact(names)
 }
 

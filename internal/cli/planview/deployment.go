@@ -1,7 +1,6 @@
 package planview
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"devctl/ignition/diff"
 	"devctl/internal/api"
 	"devctl/internal/ops"
+	"devctl/internal/resources"
 	"devctl/units"
 )
 
@@ -32,7 +32,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	before, after := byNode(old, d.After), byNode(d.After, old)
 	names := slices.Collect(maps.Keys(before))
 	names = slices.AppendSeq(names, maps.Keys(after))
-	slices.SortFunc(names, byNumber)
+	slices.SortFunc(names, resources.ByNumber)
 	for _, node := range slices.Compact(names) {
 		changes := diff.Compare(before[node], after[node])
 		g.Configs = append(g.Configs, newConfig([]string{node}, changes, false))
@@ -96,7 +96,7 @@ func (g Group) starting() (words string, others []Config) {
 		}
 		starts = append(starts, [2]string{names[0], strings.Join(names, ", ") + " on " + strings.Join(c.Nodes, ", ")})
 	}
-	slices.SortStableFunc(starts, func(a, b [2]string) int { return byNumber(a[0], b[0]) })
+	slices.SortStableFunc(starts, func(a, b [2]string) int { return resources.ByNumber(a[0], b[0]) })
 	var all []string
 	for _, s := range starts {
 		all = append(all, s[1])
@@ -151,10 +151,4 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 		}
 	}
 	return worst, why
-}
-
-// byNumber sorts names by their numbers: data-2 before data-10.
-func byNumber(a, b string) int {
-	trimmedA, trimmedB := strings.TrimRight(a, "0123456789"), strings.TrimRight(b, "0123456789")
-	return cmp.Or(cmp.Compare(trimmedA, trimmedB), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }

@@ -9,6 +9,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
+	"devctl/internal/resources"
 )
 
 // Action is what happens to machines.
@@ -69,7 +70,7 @@ func (n Notice) worse(than Notice) bool {
 
 // machines returns what a change of one resource does to machines.
 func (b *builder) machines(e engine.Event, c Change) []Machines {
-	switch of(e.Type).Part {
+	switch resources.TypeOf(e.Type).Part {
 	case driver.PartLocalNodes:
 		return localMachines(e)
 	case driver.PartTemplate:
@@ -84,7 +85,7 @@ func (b *builder) machines(e engine.Event, c Change) []Machines {
 		return b.keptMachines(e, c)
 	case driver.PartInterface:
 		if e.Op == engine.OpReplace { // a machine is replaced together with its network interface
-			return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: together, By: of(e.Type).By, Why: []string{"network interface"}})
+			return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: together, By: resources.TypeOf(e.Type).By, Why: []string{"network interface"}})
 		}
 	}
 	return nil
@@ -93,7 +94,7 @@ func (b *builder) machines(e engine.Event, c Change) []Machines {
 // localMachines returns the actions for a local group. New machines boot at the same time. Changed machines are
 // replaced one by one.
 func localMachines(e engine.Event) []Machines {
-	before, after := nodesOf(e.Old["nodes"]), nodesOf(e.New["nodes"])
+	before, after := resources.Nodes(e.Old["nodes"]), resources.Nodes(e.New["nodes"])
 	role := api.Role(e.Name)
 	switch e.Op {
 	case engine.OpCreate:
@@ -141,7 +142,7 @@ func movedNodes(e engine.Event) []string {
 		return all
 	}
 	before, after := where(e.Old), where(e.New)
-	return filter(nodesOf(e.New["nodes"]), func(name string) bool { return before[name] != "" && before[name] != after[name] })
+	return filter(resources.Nodes(e.New["nodes"]), func(name string) bool { return before[name] != "" && before[name] != after[name] })
 }
 
 // replacingTemplate describes the parts of a launch template or a droplet.
@@ -155,7 +156,7 @@ func (b *builder) templateMachines(e engine.Event, c Change) []Machines {
 	why := reasons(c.Diff, replacingTemplate, false)
 	for _, p := range c.Diff { // everything else that defines a machine
 		top := strings.FieldsFunc(p.Path, func(r rune) bool { return r == '.' || r == '[' })[0]
-		if _, named := replacingTemplate[top]; !named && p.New != unknown && top != "tags" && top != "description" && !followsOnly(of(e.Type), p.Path) && !slices.Contains(why, top) {
+		if _, named := replacingTemplate[top]; !named && p.New != unknown && top != "tags" && top != "description" && !followsOnly(resources.TypeOf(e.Type), p.Path) && !slices.Contains(why, top) {
 			why = append(why, top)
 		}
 	}
@@ -164,14 +165,14 @@ func (b *builder) templateMachines(e engine.Event, c Change) []Machines {
 	}
 	m := Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: oneByOne, By: byRoll, Why: why}
 	if b.refreshed[c.Role] {
-		m.Order, m.By = newFirst, of(e.Type).By
+		m.Order, m.By = newFirst, resources.TypeOf(e.Type).By
 	}
 	return some(m)
 }
 
 // scaledMachines returns the action for a group whose size the cloud maintains.
 func scaledMachines(e engine.Event, c Change) []Machines {
-	m := Machines{Nodes: nodesOr(c), Order: together, By: of(e.Type).By}
+	m := Machines{Nodes: nodesOr(c), Order: together, By: resources.TypeOf(e.Type).By}
 	switch e.Op {
 	case engine.OpCreate:
 		if e.New["desiredCapacity"] == 0.0 { // a spare
@@ -193,9 +194,9 @@ func scaledMachines(e engine.Event, c Change) []Machines {
 	default:
 		m.Action, m.grows = ActionResize, true
 		for _, p := range c.Diff {
-			if slices.Contains(of(e.Type).Sizes, p.Path) {
+			if slices.Contains(resources.TypeOf(e.Type).Sizes, p.Path) {
 				m.Why = append(m.Why, fmt.Sprintf("%s %s → %s", p.Path, p.Old, p.New))
-				m.grows = m.grows && byNumber(p.Old, p.New) <= 0
+				m.grows = m.grows && resources.ByNumber(p.Old, p.New) <= 0
 			}
 		}
 		if len(m.Why) == 0 {
@@ -249,7 +250,7 @@ func poolMachines(e engine.Event, c Change) []Machines {
 	}
 	var why []string
 	for _, p := range c.Diff {
-		if rest, inTemplate := strings.CutPrefix(p.Path, of(e.Type).Template+"."); inTemplate && rest != "tags" {
+		if rest, inTemplate := strings.CutPrefix(p.Path, resources.TypeOf(e.Type).Template+"."); inTemplate && rest != "tags" {
 			if word := replacingTemplate[rest]; word != "" {
 				rest = word
 			}
@@ -259,7 +260,7 @@ func poolMachines(e engine.Event, c Change) []Machines {
 	if len(why) == 0 {
 		return nil
 	}
-	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: of(e.Type).By, Why: why})
+	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: resources.TypeOf(e.Type).By, Why: why})
 }
 
 // singleMachine returns the action for a machine that is a resource.

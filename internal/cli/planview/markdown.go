@@ -131,25 +131,25 @@ func (p Plan) sections(g Group) []section {
 		}
 		all = append(all, steps)
 	}
-	resources := section{title: g.Name + ": resources"}
+	listed := section{title: g.Name + ": resources"}
 	rows := p.rows(g)
 	if len(rows) == 1 && len(rows[0].lines) == 0 {
 		return append(titled(g, all), section{title: g.Name + ": " + rows[0].title})
 	}
 	for _, r := range rows {
 		sign := map[engine.Op]string{engine.OpCreate: "+", engine.OpUpdate: "!", engine.OpReplace: "!", engine.OpDelete: "-"}[r.op]
-		resources.lines = append(resources.lines, sign+" "+r.title)
+		listed.lines = append(listed.lines, sign+" "+r.title)
 		for _, line := range r.lines {
 			if line[0] == '@' {
-				resources.lines = append(resources.lines, line)
+				listed.lines = append(listed.lines, line)
 				continue
 			}
-			resources.lines = append(resources.lines, line[:1]+"   "+line[1:])
+			listed.lines = append(listed.lines, line[:1]+"   "+line[1:])
 		}
 	}
 	all = titled(g, all)
-	if len(resources.lines) > 0 {
-		all = append(all, resources)
+	if len(listed.lines) > 0 {
+		all = append(all, listed)
 	}
 	return all
 }

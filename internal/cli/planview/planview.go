@@ -18,6 +18,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/resources"
 )
 
 // Format is the version of a plan's JSON. It increases if a field is removed or changes its meaning, but not for new
@@ -124,11 +125,11 @@ func New(in Input) Plan {
 	slices.SortStableFunc(p.Changes, func(a, b Change) int {
 		return cmp.Or(
 			cmp.Compare(slices.Index(groups, a.Group), slices.Index(groups, b.Group)),
-			cmp.Compare(a.Type, b.Type), byNumber(a.Name, b.Name),
+			cmp.Compare(a.Type, b.Type), resources.ByNumber(a.Name, b.Name),
 		)
 	})
 	b.wait(in.Outdated)
-	p.Losses = losses(p.Changes, in.Events)
+	p.Losses = ops.Losses(in.Events)
 	for _, name := range groups {
 		g, changes := b.group(name, p.Changes)
 		if name == groupDeployment {

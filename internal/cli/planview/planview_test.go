@@ -20,6 +20,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/resources"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -45,7 +46,7 @@ func group(op engine.Op, name string, before, after []any, diff ...engine.Proper
 	e := planned(op, "devctl:local:NodeGroup", name, diff...)
 	e.Old, e.New = map[string]any{"nodes": before}, map[string]any{"nodes": after}
 	machines := map[string]any{}
-	for _, node := range nodesOf(before) {
+	for _, node := range resources.Nodes(before) {
 		machines[node] = "0123456789ab"
 	}
 	e.OldOutputs = map[string]any{"machines": machines}

@@ -9,6 +9,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/redis"
+	"devctl/internal/resources"
 )
 
 // paused is the effect on clients of a clean failover.
@@ -49,7 +50,7 @@ func restartNotice(p Part, replicas int) (Notice, string) {
 func passwordNotice(changes []Change) (Notice, string) {
 	changed := func(names ...string) bool {
 		return slices.ContainsFunc(changes, func(c Change) bool {
-			return kind(c.Type) == "Password" && c.Op != engine.OpCreate && slices.Contains(names, c.Name)
+			return resources.Kind(c.Type) == "Password" && c.Op != engine.OpCreate && slices.Contains(names, c.Name)
 		})
 	}
 	switch {

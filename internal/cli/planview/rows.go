@@ -7,6 +7,7 @@ import (
 
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/resources"
 )
 
 // row describes one kind of change, for all resources that have it. It has one or more lines.
@@ -67,17 +68,17 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 		first := all[0]
 		all = filter(all, func(c Change) bool { return c.Type != first.Type })
 		switch {
-		case of(first.Type).Part == driver.PartLocalNodes && machines:
+		case resources.TypeOf(first.Type).Part == driver.PartLocalNodes && machines:
 		case first.brief() != "" && len(rules) <= maxRules:
 			for _, c := range same {
-				rows = append(rows, row{op, string(op) + " " + Noun(c.Type, c.Name) + ": " + c.brief(), nil})
+				rows = append(rows, row{op, string(op) + " " + resources.Noun(c.Type, c.Name) + ": " + c.brief(), nil})
 			}
-		case of(first.Type).Part == driver.PartDisk && first.extent != "":
+		case resources.TypeOf(first.Type).Part == driver.PartDisk && first.extent != "":
 			parts = append(parts, number(len(same), "disk", "disks")+" of "+first.extent)
 		case len(same) <= maxNamed:
 			parts = append(parts, named(same))
 		default:
-			parts = append(parts, number(len(same), of(first.Type).One, of(first.Type).Many))
+			parts = append(parts, number(len(same), resources.TypeOf(first.Type).One, resources.TypeOf(first.Type).Many))
 		}
 	}
 	if len(parts) > 0 {
@@ -93,14 +94,14 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 // named returns the names of resources of one type.
 func named(all []Change) string {
 	if len(all) == 1 {
-		return strings.TrimSpace(Noun(all[0].Type, all[0].Name) + " " + all[0].extent)
+		return strings.TrimSpace(resources.Noun(all[0].Type, all[0].Name) + " " + all[0].extent)
 	}
 	var names []string
 	for _, c := range all {
 		names = append(names, c.Name)
 	}
-	slices.SortFunc(names, byNumber)
-	return of(all[0].Type).Many + " " + strings.Join(names, ", ")
+	slices.SortFunc(names, resources.ByNumber)
+	return resources.TypeOf(all[0].Type).Many + " " + strings.Join(names, ", ")
 }
 
 // lines returns the differences in a resource. It leaves out what is shown elsewhere, and what only follows from
@@ -123,7 +124,7 @@ func (c Change) follows(i int) bool { return i < len(c.follow) && c.follow[i] }
 
 // brief describes in a few words what a firewall rule allows. It returns "" for other resources.
 func (c Change) brief() string {
-	if kind(c.Type) != "SecurityGroupRule" {
+	if resources.Kind(c.Type) != "SecurityGroupRule" {
 		return ""
 	}
 	of := func(path string) string {

@@ -1,4 +1,4 @@
-package cli
+package ops
 
 import (
 	"context"
@@ -8,76 +8,60 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/cli/planview"
 	"devctl/internal/compose"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
 	"devctl/internal/planfile"
+	"devctl/internal/resources"
 	"devctl/internal/version"
 	"devctl/stacks"
 )
 
-// readPlan reads the plan of `up --plan`. It returns nil without one.
-func readPlan(d *deps, path string) (*planfile.File, error) {
-	if path == "" {
-		return nil, nil
-	}
-	f, err := planfile.Read(path)
-	if err != nil {
-		return nil, ops.WithNext(fmt.Errorf("nothing was changed: %w", err), d.command("preview --save-plan FILE")+" creates a plan")
-	}
-	return &f, nil
-}
-
-func savePlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, found previewed, opts previewOptions) error {
-	if err := guard(spec, found.plan.Losses, opts.allowReplace); err != nil {
-		missing := &ops.NextError{}
-		if errors.As(err, &missing) {
-			for i, command := range missing.Commands {
-				missing.Commands[i] = strings.Replace(command, "up", "preview --save-plan "+quoted(opts.savePlan), 1)
-			}
-		}
+// Save writes the plan of a preview to a file. It refuses a plan that an update with the allowed names would refuse.
+func (p Previewer) Save(ctx context.Context, found Preview, allowed []string, file string) error {
+	if err := Guard(p.Spec, Losses(found.Events), allowed); err != nil {
 		return fmt.Errorf("no plan was saved: %w", err)
 	}
-	f, err := newPlan(ctx, d, env, spec, found)
+	f, err := p.plan(ctx, found)
 	if err != nil {
 		return err
 	}
-	f.AllowReplace = opts.allowReplace
-	if err := planfile.Write(opts.savePlan, f); err != nil {
-		return ops.WithNext(err, "use a file in a folder that you can write to")
+	f.AllowReplace = allowed
+	return WithNext(planfile.Write(file, f), "use a file in a folder that you can write to")
+}
+
+// checkSaved refuses a saved plan that differs from the plan of a preview.
+func (p Previewer) checkSaved(ctx context.Context, found Preview, saved planfile.File) error {
+	now, err := p.plan(ctx, found)
+	if err != nil {
+		return err
 	}
-	d.say("Saved the plan to %s. %s applies it, if nothing changes until then.", opts.savePlan, d.command("up --plan "+quoted(opts.savePlan)))
+	if differences := planfile.Compare(saved, now); len(differences) > 0 {
+		return WithNext(errors.New("the plan is out of date, nothing was changed:\n  "+strings.Join(differences, "\n  ")),
+			"%s creates a new plan", "preview --save-plan FILE")
+	}
 	return nil
 }
 
-// newPlan returns the plan file of a preview, with everything that the preview depends on.
-func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, found previewed) (planfile.File, error) {
-	project, err := stacks.FindProject(d.global.dir)
+// plan returns the plan file of a preview, with everything that the preview depends on.
+func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, error) {
+	basis, err := p.Engine.Basis(ctx, KeyOutput)
 	if err != nil {
 		return planfile.File{}, err
 	}
-	basis, err := env.Basis(ctx, ops.KeyOutput)
-	if err != nil {
-		return planfile.File{}, err
-	}
-	program, err := programBasis(d)
-	if err != nil {
-		return planfile.File{}, err
-	}
-	values, err := specValues(spec)
+	values, err := specValues(p.Spec)
 	if err != nil {
 		return planfile.File{}, err
 	}
 	f := planfile.File{
-		Project: project.Name, Stack: spec.Stack, Created: d.now().UTC(), Source: planfile.Live,
-		Spec: values, Program: program, Secrets: map[string]string{}, State: map[string]planfile.Resource{},
-		Operations: operations(found.events, found.placeholders), Services: serviceDigests(ctx, d, spec, basis.Key),
+		Project: p.Project, Stack: p.Spec.Stack, Created: p.Now().UTC(), Source: planfile.Live,
+		Spec: values, Program: programBasis(p.Images), Secrets: map[string]string{}, State: map[string]planfile.Resource{},
+		Operations: operations(found.Events, found.Placeholders), Services: p.serviceDigests(ctx, basis.Key),
 		// A new stack has no key yet, so its secrets get other names in each preview.
-		DeploymentKnown: len(found.deployment.Before) > 0 && !found.deployment.Recorded,
+		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded,
 	}
-	if found.offline {
+	if found.Offline {
 		f.Source = planfile.Offline
 	}
 	for name, value := range basis.Secrets {
@@ -87,15 +71,15 @@ func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fou
 	}
 	for _, r := range basis.Resources {
 		digests := map[string]string{}
-		for name, p := range r.Properties {
-			digests[name] = planfile.Digest(p.Value)
-			if p.Secret {
-				digests[name] = secretDigest(basis.Key, p.Value)
+		for name, property := range r.Properties {
+			digests[name] = planfile.Digest(property.Value)
+			if property.Secret {
+				digests[name] = secretDigest(basis.Key, property.Value)
 			}
 		}
-		f.State[r.URN] = planfile.Resource{Label: planview.Noun(r.Type, r.Name), Properties: digests}
+		f.State[r.URN] = planfile.Resource{Label: resources.Noun(r.Type, r.Name), Properties: digests}
 	}
-	for _, op := range found.deployment.Operations {
+	for _, op := range found.Deployment.Operations {
 		a := op.Assignment
 		f.Deployment = append(f.Deployment, planfile.Deployed{Op: string(op.Kind), Node: a.Node, Unit: a.Unit, Hash: a.Hash})
 	}
@@ -104,11 +88,11 @@ func newPlan(ctx context.Context, d *deps, env previewer, spec *stacks.Spec, fou
 
 // serviceDigests returns a digest of each service in the Compose files, or nil if this machine cannot read them. It runs no commands
 // for secrets. Without a key, the digests do not depend on secrets.
-func serviceDigests(ctx context.Context, d *deps, spec *stacks.Spec, key string) map[string]string {
+func (p Previewer) serviceDigests(ctx context.Context, key string) map[string]string {
 	vault := &compose.Vault{Offline: true, Hash: func(text string) (string, error) {
 		return api.ServiceHash(nil, secretDigest(key, text)), nil
 	}}
-	services, err := d.services().Render(ctx, spec, vault)
+	services, err := p.Services.Render(ctx, p.Spec, vault)
 	if err != nil {
 		return nil
 	}
@@ -129,18 +113,14 @@ func secretDigest(key string, value any) string {
 }
 
 // programBasis returns the versions and images that a plan was computed with.
-func programBasis(d *deps) (map[string]string, error) {
-	set, err := d.images()
-	if err != nil {
-		return nil, err
-	}
+func programBasis(set *images.Set) map[string]string {
 	program := map[string]string{
 		"devctl": version.Version, "pulumi": engine.Version(), "node image": set.Node.Ref, "artifacts": set.Store,
 	}
 	for _, s := range set.Services {
 		program["image "+s.Name] = s.Ref
 	}
-	return program, nil
+	return program
 }
 
 // specValues returns the values of a spec by key, defaults included. Each value is JSON.
@@ -183,7 +163,7 @@ func operations(events []engine.Event, placeholders []string) []planfile.Operati
 		if e.Kind != engine.KindPlanned {
 			continue
 		}
-		op := planfile.Operation{Op: string(e.Op), URN: e.URN, Label: planview.Noun(e.Type, e.Name), Diff: map[string]planfile.Change{}}
+		op := planfile.Operation{Op: string(e.Op), URN: e.URN, Label: resources.Noun(e.Type, e.Name), Diff: map[string]planfile.Change{}}
 		for _, p := range e.Diff {
 			op.Diff[p.Path] = planfile.Change{Replaces: p.Replaces, Old: valueDigest(p.Old, placeholders), New: valueDigest(p.New, placeholders)}
 		}

@@ -1,4 +1,5 @@
-package cli
+// Package offline previews a stack without credentials, plugins, Docker or a network.
+package offline
 
 import (
 	"cmp"
@@ -7,11 +8,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 
+	"devctl/components"
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/cli/planview"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
 	"devctl/internal/engine"
@@ -24,58 +26,68 @@ import (
 // providerTitle returns the name of a provider in messages.
 func providerTitle(provider string) string { return cmp.Or(facts.Of(provider).Title, "Docker") }
 
-// offlineStack is a stack that can be previewed without credentials, plugins, Docker or a network.
-type offlineStack struct {
+// Options describe a preview.
+type Options struct {
+	Spec *stacks.Spec
+	// Against is the folder of a project to compare with, or empty to compare with the last state. Base is its version of the spec,
+	// or nil.
+	Against string
+	Base    *stacks.Spec
+	Allowed []string // see ops.Losable
+
+	Engine   engine.Options // of the stack, without a program
+	Images   *images.Set
+	Services ops.Services
+	Cloud    func(*stacks.Spec, *images.Set) components.Cloud
+	Outputs  func() (*stacks.Outputs, error) // of the last update
+	Hard     context.Context                 // ends the stand-ins
+}
+
+// Stack is a stack that can be previewed.
+type Stack struct {
 	*engine.Stack
-	served *standin.Served
-	input  planview.Input // what is known before the preview runs
-	home   string         // the data folder that it uses
-	own    bool           // the data folder is only for this preview
-	keep   bool           // keep the data folder, because it contains a useful log
+	Against string // the folder of the spec that it is compared with, if there is one
+	Home    string // the data folder that it uses
+
+	provider string
+	unknown  []string // before the preview runs
+	served   *standin.Served
+	own      bool // the data folder is only for this preview
+	keep     bool // keep the data folder, because it contains a useful log
 	// deployment compares with the other spec's deployment, the last one from this machine, or nothing. No controller is asked.
 	deployment ops.Redeployment
 	stop       func()
 }
 
-// openOffline prepares a stack for an offline preview. The preview compares with the last state. With base, another
-// version of the spec, it compares with what up would have created from that. It writes to its own folder, unless there
-// is a state to compare with.
-func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against string, allowed []string) (_ *offlineStack, err error) {
-	var unknown []string
-	for _, s := range []*stacks.Spec{spec, base} {
-		if s == nil {
-			continue
-		}
-		if err := compose.Publish(s, d.environ()); err != nil { // for example, a secret's file is not here
-			unknown = append(unknown, "Which ports the firewall opens for your own services: "+err.Error()+".")
-		}
-	}
-	o, err := d.engineOptions(engine.Options{Stack: spec.Stack, Kill: d.hard.Done(), Backend: spec.State.Backend, SecretsProvider: spec.State.Secrets})
-	if err != nil {
-		return nil, err
-	}
-	set, err := d.images()
-	if err != nil {
-		return nil, err
-	}
-	serving, stop := context.WithCancel(d.hard)
-	s := &offlineStack{input: inputOf(spec), stop: stop}
-	s.input.Unknowns = unknown
+// Open prepares a stack for a preview. With a base, the preview compares with what up would have created from that. It writes to its
+// own folder, unless there is a state to compare with.
+func Open(ctx context.Context, in Options) (_ *Stack, err error) {
+	spec, base, o, set := in.Spec, in.Base, in.Engine, in.Images
+	serving, stop := context.WithCancel(in.Hard)
+	s := &Stack{provider: spec.Provider, stop: stop}
 	defer func() {
 		if err != nil {
 			s.Close()
 		}
 	}()
-	missing := fmt.Sprintf("there is no stack %s in %s", spec.Stack, against)
-	if against == "" {
+	for _, spec := range []*stacks.Spec{spec, base} {
+		if spec == nil {
+			continue
+		}
+		if err := compose.Publish(spec, in.Services.Environ()); err != nil { // for example, a secret's file is not here
+			s.unknown = append(s.unknown, "Which ports the firewall opens for your own services: "+err.Error()+".")
+		}
+	}
+	missing := fmt.Sprintf("there is no stack %s in %s", spec.Stack, in.Against)
+	if in.Against == "" {
 		if missing, err = noState(ctx, o); err != nil {
 			return nil, err
 		}
 	}
 	if base != nil {
-		s.input.Against = against
+		s.Against = in.Against
 	} else {
-		s.input.Unknowns = append(s.input.Unknowns, unknownOf(spec.Provider, missing))
+		s.unknown = append(s.unknown, unknownOf(spec.Provider, missing))
 	}
 	if s.own = base != nil || missing != ""; s.own {
 		if o.Home, err = os.MkdirTemp("", "devctl-preview-"); err != nil {
@@ -83,7 +95,7 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 		}
 		o.Backend, o.SecretsProvider, o.SaveOnce = "", "", true
 	}
-	s.home = o.Home
+	s.Home = o.Home
 	baseSet := set
 	if base != nil && base.Packages.String() != spec.Packages.String() {
 		baseSet = set.With(base.Packages)
@@ -92,7 +104,7 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 		return nil, err
 	}
 	program := func(spec *stacks.Spec, set *images.Set) engine.Options {
-		o.Program = stacks.Program(spec, d.cloudOf(spec, set, allowed), set.Etcd(), nil)
+		o.Program = stacks.Program(spec, in.Cloud(spec, set), set.Etcd(), nil)
 		return o
 	}
 	if base != nil {
@@ -100,14 +112,13 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 			return nil, err
 		}
 	}
-	if err := ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, allowed); err != nil {
+	if err := ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, in.Allowed); err != nil {
 		return nil, err
 	}
-	s.input.Displaced = spec.Displaced()
 	if s.own {
-		s.deployment = d.services().RedeployOffline(ctx, spec, base, set.Deployed(), baseSet.Deployed())
+		s.deployment = in.Services.RedeployOffline(ctx, spec, base, set.Deployed(), baseSet.Deployed())
 	} else {
-		s.deployment = d.services().RedeployRecorded(ctx, spec, set.Deployed(), func() (*stacks.Outputs, error) { return d.outputs(ctx, spec.Stack) })
+		s.deployment = in.Services.RedeployRecorded(ctx, spec, set.Deployed(), in.Outputs)
 	}
 	switch {
 	case base != nil:
@@ -124,16 +135,28 @@ func (d *deps) openOffline(ctx context.Context, spec, base *stacks.Spec, against
 	return s, err
 }
 
+// Compare runs the preview. The engine of the previewer is this stack.
+func (s *Stack) Compare(ctx context.Context, p ops.Previewer) (ops.Preview, error) {
+	p.Deployment = func(context.Context) ops.Redeployment { return s.deployment }
+	found, err := p.Run(ctx)
+	s.keep = err != nil // the error names the log
+	found.Offline = true
+	for _, question := range s.served.Unknown() {
+		found.Placeholders = append(found.Placeholders, standin.Placeholder(question))
+	}
+	return found, err
+}
+
 // serve serves the stand-ins and devctl's own provider until serving ends, and returns their ports. If world is set,
 // resources can be created in a simulated cloud.
-func (s *offlineStack) serve(ctx, serving context.Context, o engine.Options, set *images.Set, world bool) (map[string]int, error) {
+func (s *Stack) serve(ctx, serving context.Context, o engine.Options, set *images.Set, world bool) (map[string]int, error) {
 	known, err := lookups(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	options := standin.Options{Known: known}
-	if api.Platform(s.input.Provider).Cloud() {
-		options.Packages = []string{s.input.Provider}
+	if api.Platform(s.provider).Cloud() {
+		options.Packages = []string{s.provider}
 	}
 	if world {
 		options.World = standin.NewWorld()
@@ -151,13 +174,13 @@ func (s *offlineStack) serve(ctx, serving context.Context, o engine.Options, set
 }
 
 // Close stops the stand-ins and removes the files of the preview.
-func (s *offlineStack) Close() {
+func (s *Stack) Close() {
 	s.stop()
 	if s.served != nil {
 		s.served.Wait()
 	}
 	if s.own && !s.keep {
-		_ = os.RemoveAll(s.home) // a temporary folder, which the system cleans up
+		_ = os.RemoveAll(s.Home) // a temporary folder, which the system cleans up
 	}
 }
 
@@ -225,34 +248,21 @@ func unknownOf(name, missing string) string {
 	return fmt.Sprintf("Changes made without devctl since the last up: %s was not asked.", providerTitle(name))
 }
 
-// unknowns returns what an offline preview could not find out. The preview must have run.
-func (s *offlineStack) unknowns() []string {
-	var all []string
+// Unknowns returns what an offline preview could not find out. The preview must have run.
+func (s *Stack) Unknowns() []string {
+	all := slices.Clone(s.unknown)
 	for _, question := range s.served.Unknown() {
-		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.input.Provider), standin.Placeholder(question)))
+		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.provider), standin.Placeholder(question)))
 	}
-	if s.input.Provider != stacks.ProviderLocal {
-		all = append(all, fmt.Sprintf("Errors that only %s can find: quotas, permissions, names that are taken.", providerTitle(s.input.Provider)))
+	if s.provider != stacks.ProviderLocal {
+		all = append(all, fmt.Sprintf("Errors that only %s can find: quotas, permissions, names that are taken.", providerTitle(s.provider)))
 	}
 	return all
 }
 
-// placeholders returns the texts that replace unknown values.
-func (s *offlineStack) placeholders() []string {
-	var all []string
-	for _, question := range s.served.Unknown() {
-		all = append(all, standin.Placeholder(question))
-	}
-	return all
-}
-
-func inputOf(spec *stacks.Spec) planview.Input {
-	return planview.Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas, Displaced: spec.Displaced()}
-}
-
-// baseSpec loads the spec of the stack from another folder. It returns nil if no folder is given or the stack does not
+// Base loads the spec of the stack from another folder. It returns nil if no folder is given or the stack does not
 // exist there.
-func baseSpec(dir, stack string) (*stacks.Spec, error) {
+func Base(dir, stack string) (*stacks.Spec, error) {
 	if dir == "" {
 		return nil, nil
 	}

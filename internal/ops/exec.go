@@ -1,0 +1,137 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/remote"
+	"devctl/internal/suggest"
+	"devctl/stacks"
+	"devctl/units"
+)
+
+// NodeNames returns the names of the nodes in a spec, and those of the workers among the reported ones.
+func NodeNames(spec *stacks.Spec, reported ...api.NodeStatus) (names []string) {
+	for _, id := range spec.AllNodes() {
+		names = append(names, id.Name)
+	}
+	return append(names, namesOf(reported, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker })...)
+}
+
+// CheckNode refuses a name that is not among the nodes of a stack.
+func CheckNode(stack, name string, nodes []string) error {
+	if slices.Contains(nodes, name) {
+		return nil
+	}
+	return inputf("stack %q has no node %q%s (nodes: %s)", stack, name, suggest.Hint(name, nodes), strings.Join(nodes, ", "))
+}
+
+// Route returns how SSH reaches a node on a cloud. Only main nodes have public addresses, and one of them leads to the others.
+func (s Stack) Route(ctx context.Context, out *stacks.Outputs, node string) (to, via remote.Machine, err error) {
+	st, err := s.API.Status(ctx)
+	if err != nil {
+		return to, via, WithNext(fmt.Errorf("find the machine of %s: %w", node, err), "ssh core@ADDRESS, to a main node's address in `devctl outputs`")
+	}
+	public := map[string]string{} // addresses by node
+	for i, controller := range out.Controllers {
+		public[stacks.NodeName(api.RoleMain, i)], _, _ = net.SplitHostPort(controller) // the spec may have fewer now
+	}
+	var names []string
+	for _, n := range slices.Concat(st.Nodes, st.Missing) { // the agent may fail on a machine that runs
+		names = append(names, n.Name)
+		m := remote.Machine{ID: cmp.Or(n.ID, n.Name), Address: cmp.Or(public[n.Name], n.Address)}
+		if n.Name == node {
+			to = m
+		}
+		if via.ID == "" && public[n.Name] != "" && public[node] == "" {
+			via = m
+		}
+	}
+	return to, via, WithNext(CheckNode(s.Name, node, names), "%s shows the nodes", "status")
+}
+
+// Instance returns the named instance, or the first one of a service on a node that responds. others are names that the
+// command takes too. It also returns a service that has no instance, with an error.
+func (s Stack) Instance(ctx context.Context, name string, others []string) (found api.Assignment, service api.Service, err error) {
+	now, err := s.API.Assignments(ctx)
+	if err != nil {
+		return found, service, WithNext(fmt.Errorf("find service %s: %w", name, err), "%s shows more", "status")
+	}
+	rank := func(a api.Assignment) int {
+		if slices.ContainsFunc(now.Live, func(n api.Identity) bool { return n.Name == a.Node }) {
+			return a.Instance.Number
+		}
+		return a.Instance.Number + len(now.Assignments)
+	}
+	for _, one := range cmp.Or(now.Deployment, &api.Deployment{}).Services {
+		others = append(others, one.Name)
+		for _, a := range now.Assignments {
+			named := one.Name == name || a.Instance != nil && fmt.Sprintf("%s-%d", one.Name, a.Instance.Number) == name
+			if a.Service == one.Name && named && (found.Instance == nil || rank(a) < rank(found)) {
+				found, service = a, one
+			}
+		}
+	}
+	switch known := now.Deployment.Service(name); {
+	case found.Instance != nil:
+		return found, service, nil
+	case len(others) == 0:
+		return found, service, WithNext(fmt.Errorf("stack %q runs no services of its own", s.Name), "name a Compose file as devctl:services in the spec, and run %s", "deploy")
+	case known == nil:
+		return found, service, inputf("stack %q has no %q%s (%s)", s.Name, name, suggest.Hint(name, others), strings.Join(others, ", "))
+	default:
+		service, err = *known, fmt.Errorf("service %s has no container now, so there is none to enter or to copy", name)
+	}
+	if service.Trigger != nil {
+		return found, service, WithNext(err, "it ends by itself: %s runs a command in a new one", "run "+name+" -- COMMAND")
+	}
+	return found, service, WithNext(err, "%s shows its instances", "service show "+name)
+}
+
+// cancelTimeout is how long a node has to end the container of an interrupted command.
+const cancelTimeout = time.Minute
+
+// Once runs commands in new containers of services.
+type Once struct {
+	Stack Stack
+	// Attach runs a command on a node with the user's streams. Terminal is set if these are a terminal.
+	Attach   func(ctx context.Context, node string, argv []string) error
+	Terminal bool
+	Exec     Exec            // ends the container after an interrupt
+	Hard     context.Context // cancels this too
+}
+
+// Run runs argv where the service runs, or where its next run would.
+func (o Once) Run(ctx context.Context, name string, argv []string) error {
+	found, service, err := o.Stack.Instance(ctx, name, nil)
+	if service.Trigger != nil {
+		found, err = o.Stack.hold(ctx, service.Name)
+	}
+	if err != nil {
+		return err
+	}
+	service.Disk = found.Instance.Disk
+	number := 1 + rand.N[uint16](math.MaxUint16)
+	argv = units.Once(service, found.Unit, number, o.Terminal, argv)
+	if service.Trigger != nil {
+		argv = units.Held(found.Unit, argv)
+	}
+	err = o.Attach(ctx, found.Node, argv)
+	if ctx.Err() != nil { // the end of the connection does not end the container
+		ctx, cancel := context.WithTimeout(o.Hard, cancelTimeout)
+		defer cancel()
+		if code, failed := o.Exec(ctx, found.Node, units.CancelOnce(found.Unit, number), nil, io.Discard, io.Discard); failed != nil || code != 0 {
+			return WithNext(err, "the command may still run: %s", "exec node/"+found.Node+" -- podman ps")
+		}
+	}
+	return err
+}

@@ -1,0 +1,145 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/internal/clouds"
+	"devctl/internal/snapshot"
+	"devctl/stacks"
+)
+
+// Snapshots are the snapshots of a stack's etcd.
+type Snapshots struct {
+	Spec *stacks.Spec
+	Home string // devctl's data folder
+	// Local has the snapshots of a local stack, in the Docker volume with the name Volume.
+	Local  LocalSnapshots
+	Volume string
+}
+
+// LocalSnapshots gives access to the snapshots that the controllers of a local stack took, and to the main nodes that can use them.
+type LocalSnapshots interface {
+	List(ctx context.Context, stack string) ([]snapshot.Info, error)
+	Read(ctx context.Context, stack, name string, use func(io.Reader) error) error
+	// Latest returns the latest keys of the Redis servers, or nil.
+	Latest(ctx context.Context, stack string) (*snapshot.Latest, error)
+	// MainNodes lists the existing main nodes and counts the running ones.
+	MainNodes(ctx context.Context, stack string) (names []string, running int, err error)
+	RemoveMainNodes(ctx context.Context, stack string) error
+}
+
+// Snapshot is a snapshot and its place.
+type Snapshot struct {
+	snapshot.Info
+	Where string `json:"where"` // a Docker volume, an object or a file
+
+	file string // "" if the controllers have it
+}
+
+// Dir returns the folder with the snapshots on this machine.
+func (s Snapshots) Dir() snapshot.Dir {
+	return snapshot.Dir(filepath.Join(s.Home, "snapshots", s.Spec.Stack))
+}
+
+// List returns the snapshots from all places, the latest first.
+func (s Snapshots) List(ctx context.Context) ([]Snapshot, error) {
+	saved, err := s.Dir().List()
+	if err != nil {
+		return nil, err
+	}
+	all := []Snapshot{}
+	for _, info := range saved {
+		file := filepath.Join(string(s.Dir()), snapshot.Data(info.Name))
+		all = append(all, Snapshot{Info: info, Where: file, file: file})
+	}
+	var kept []snapshot.Info
+	where := func(info snapshot.Info) string { return s.Spec.SnapshotFolder() + "/" + info.Object() }
+	switch list := clouds.Driver(s.Spec.Provider).Snapshots; {
+	case s.Spec.Provider == stacks.ProviderLocal:
+		where = func(snapshot.Info) string { return "volume " + s.Volume }
+		kept, err = s.Local.List(ctx, s.Spec.Stack)
+	case list != nil:
+		kept, err = list(ctx, s.Spec)
+	}
+	for _, info := range kept {
+		all = append(all, Snapshot{Info: info, Where: where(info)})
+	}
+	slices.SortStableFunc(all, func(a, b Snapshot) int { return strings.Compare(b.Name, a.Name) })
+	return all, err
+}
+
+// Choose finds the snapshot with the given name or file. Without either, it returns the latest one.
+func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) {
+	all, err := s.List(ctx)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	if wanted == "" {
+		if len(all) == 0 {
+			return Snapshot{}, WithNext(fmt.Errorf("there is no snapshot of stack %q", s.Spec.Stack),
+				"use a snapshot file if you have one; otherwise %s and %s create the stack again, without its data", "destroy", "up")
+		}
+		return all[0], nil
+	}
+	if i := slices.IndexFunc(all, func(found Snapshot) bool { return found.Name == wanted }); i >= 0 {
+		return all[i], nil
+	}
+	info, err := snapshot.Check(wanted)
+	if errors.Is(err, os.ErrNotExist) {
+		return Snapshot{}, WithNext(fmt.Errorf("%q is neither the name of a snapshot of stack %q nor a file", wanted, s.Spec.Stack), "%s shows the names", "etcd snapshot list")
+	}
+	if err != nil {
+		return Snapshot{}, err
+	}
+	stat, err := os.Stat(wanted)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	info.Name, info.Time = wanted, stat.ModTime()
+	return Snapshot{Info: info, file: wanted}, nil
+}
+
+// read calls use with the content of a snapshot.
+func (s Snapshots) read(ctx context.Context, chosen Snapshot, use func(io.Reader) error) error {
+	if chosen.file == "" {
+		return s.Local.Read(ctx, s.Spec.Stack, chosen.Name, use)
+	}
+	f, err := os.Open(chosen.file)
+	if err != nil {
+		return fmt.Errorf("read snapshot: %w", err)
+	}
+	defer f.Close()
+	return use(f)
+}
+
+// SaveSnapshot takes a snapshot of etcd and saves it in a file, which only appears when it is complete. Without a file, it
+// adds the snapshot to dir. It returns the file.
+func (s Stack) SaveSnapshot(ctx context.Context, dir snapshot.Dir, file string, now time.Time) (saved string, revision int64, err error) {
+	arrived, err := os.CreateTemp("", "devctl-snapshot-*") // has mode 0600
+	if err != nil {
+		return "", 0, fmt.Errorf("save a snapshot: %w", err)
+	}
+	defer func() { _ = errors.Join(arrived.Close(), os.Remove(arrived.Name())) }()
+	limited, cancel := context.WithTimeout(ctx, saveTimeout)
+	defer cancel()
+	if revision, err = s.API.Snapshot(limited, arrived); err != nil {
+		return "", 0, WithNext(err, "%s shows whether etcd has a quorum", "status")
+	}
+	if _, err := arrived.Seek(0, io.SeekStart); err != nil {
+		return "", 0, fmt.Errorf("save a snapshot: %w", err)
+	}
+	if file != "" {
+		_, err := snapshot.Write(file, arrived)
+		return file, revision, err
+	}
+	info, err := dir.Add(limited, now, revision, arrived)
+	return filepath.Join(string(dir), snapshot.Data(info.Name)), revision, err
+}
