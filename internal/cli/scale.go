@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ To change other numbers of nodes, edit the spec.`,
 			return runScale(cmd, d, args[0], args[1], timeout)
 		},
 	}
-	addTimeout(cmd, &timeout, scaleTimeout, "time limit for the nodes to join")
+	addTimeout(cmd, &timeout, 0, "time limit for the nodes to join (default 10m for workers, and that of up for data nodes)")
 	return cmd
 }
 
@@ -79,7 +80,7 @@ func runScale(cmd *cobra.Command, d *deps, role, asked string, timeout time.Dura
 	defer c.Close()
 	show := d.display()
 	defer show.Close()
-	err = d.stack(c).Scale(ctx, cloud, count, timeout)
+	err = d.stack(c).Scale(ctx, cloud, count, cmp.Or(timeout, scaleTimeout))
 	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
 		next.Err = &cancelledError{what: cloud.Title + " continues"}
 	}
@@ -110,11 +111,7 @@ func scaleData(cmd *cobra.Command, d *deps, asked string, timeout time.Duration)
 		return fmt.Errorf("scale to %d data nodes, nothing was changed: %w", count, err)
 	}
 	d.say("Set devctl:nodes.data.count from %d to %d in %s.", spec.Nodes.Data.Count, count, file)
-	opts := upOptions{confirmed: d.global.yes, shrinks: true}
-	if cmd.Flags().Changed("timeout") {
-		opts.timeout = timeout
-	}
-	return runUp(cmd.Context(), d, opts)
+	return runUp(cmd.Context(), d, upOptions{timeout: timeout, confirmed: d.global.yes, shrinks: true})
 }
 
 // scalable returns the asked number of workers, or an error if this command cannot change it.

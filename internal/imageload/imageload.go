@@ -28,6 +28,9 @@ import (
 // headerSHA256 is the header with the checksum that package bundle adds to an archive as metadata.
 const headerSHA256 = "X-Amz-Meta-Sha256"
 
+// ourImages matches the repositories of devctl's own images, and those of services.
+const ourImages = "localhost/devctl*/*"
+
 // kept is how many images of one service stay in the store: the wanted one, and the one that it replaces.
 const kept = 2
 
@@ -48,7 +51,7 @@ type Loader struct {
 func (l Loader) Load(ctx context.Context, image, url string) error {
 	err := l.ensure(ctx, image, url)
 	if err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()) { // podman reports it as text
-		return errors.Join(err, l.prune(ctx, image, path.Dir(image)+"/*", 0))
+		return errors.Join(err, l.prune(ctx, image, ourImages, 0))
 	}
 	return err
 }

@@ -116,8 +116,7 @@ const savedKeep = 28
 
 // SaveBackup takes a backup, and stores it on this machine. It calls progress with the number of keys so far.
 func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, timeout time.Duration, progress func(keys int64)) (backup.Info, error) {
-	title := "Saving a backup of stack " + s.Name
-	s.Show.Start(title)
+	s.Show.Start("Saving a backup of stack " + s.Name)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	info, err := backup.Take(ctx, shards{API: s.API}, dir, backup.Name(now), func(keys int64) error {
@@ -130,7 +129,7 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 	if err != nil {
 		return info, WithNext(fmt.Errorf("save a backup: %w", err), "%s shows the state of Redis", "status")
 	}
-	s.Show.Done(title)
+	s.Show.Done("Saved a backup of stack " + s.Name)
 	return info, nil
 }
 

@@ -66,7 +66,8 @@ func (s Stack) checkRoom(ctx context.Context, st api.Status, node api.Identity) 
 	if len(others) == 0 || slices.ContainsFunc(others, func(name string) bool { return !slices.Contains(now.Drained, name) }) {
 		return nil
 	}
-	return fmt.Errorf("the services of %s cannot move, because all other workers are drained: run `devctl drain %s --undo`, then try again", node.Name, others[0])
+	return fmt.Errorf("the services of %s cannot move, because all other workers are drained: run `devctl -s %s drain %s --undo`, then try again",
+		node.Name, s.Name, others[0])
 }
 
 // deployWithout removes nodes from the current deployment. It returns the new revision, or "" if nothing was ever deployed.

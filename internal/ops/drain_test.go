@@ -22,7 +22,7 @@ func TestVacateNeedsAnotherWorker(t *testing.T) {
 	}
 	for drained, want := range map[string]string{
 		"worker-1": "",
-		"worker-2": "the services of worker-1 cannot move, because all other workers are drained: run `devctl drain worker-2 --undo`, then try again",
+		"worker-2": "the services of worker-1 cannot move, because all other workers are drained: run `devctl -s local drain worker-2 --undo`, then try again",
 	} {
 		c := &drainers{controllers{statuses: []api.Status{st}, assigned: api.Assigned{Drained: []string{drained}}}}
 		stack, _ := stackOf(&c.controllers)

@@ -108,7 +108,7 @@ func (a Approval) guard(spec *stacks.Spec, losses []Loss) error {
 	allowed, staying := slices.Clip(a.Allows()), Losable(spec, nil)
 	for _, l := range losses {
 		node := strings.TrimPrefix(l.Name, api.DiskPrefix)
-		if a.Shrinks && strings.HasPrefix(node, string(api.RoleData)) && !slices.Contains(staying, node) {
+		if a.Shrinks && strings.HasPrefix(node, string(api.RoleData)) && !slices.Contains(staying, node) && !engine.IsExtra(node) {
 			allowed = append(allowed, l.Name)
 		}
 	}
