@@ -158,7 +158,7 @@ func TestGitLabPipeline(t *testing.T) {
 			continue
 		}
 		job := mapping(t, id, job)
-		optional := []string{"extends", "cache", "before_script", "stage", "timeout", "rules", "script", "artifacts", "needs", "environment", "resource_group", "id_tokens"}
+		optional := []string{"extends", "cache", "before_script", "stage", "timeout", "rules", "script", "artifacts", "needs", "services", "variables", "environment", "resource_group", "id_tokens"}
 		if strings.HasPrefix(id, ".") { // only a template
 			keys(t, id, job, nil, optional)
 			continue

@@ -235,14 +235,14 @@ func TestCompletionInBash(t *testing.T) {
 	t.Parallel()
 	script := newWorld(t).run("completion", "bash").want(t, 0).out
 	const ask = `
-devctl() { [ "$*" = "__complete st" ] && printf 'stack\nstatus\n:4\n'; }
-COMP_WORDS=(devctl st) COMP_CWORD=1 COMP_LINE="devctl st" COMP_POINT=9 COMP_TYPE=63
+devctl() { [ "$*" = "__complete --stack=aws st" ] && printf 'stack\nstatus\n:4\n'; }
+COMP_WORDS=(devctl --stack = aws st) COMP_CWORD=4 COMP_LINE="devctl --stack=aws st" COMP_POINT=21 COMP_TYPE=63
 __start_devctl
 echo "${COMPREPLY[*]}$by"
 `
 	for before, want := range map[string]string{
 		"": "stack status\n",
-		"_get_comp_words_by_ref() { by=' by the package'; cur=st words=(devctl st) cword=1; }\n": "stack status by the package\n",
+		"_get_comp_words_by_ref() { by=' by the package'; cur=st words=(devctl --stack=aws st) cword=2; }\n": "stack status by the package\n",
 	} {
 		cmd := exec.CommandContext(t.Context(), "bash", "--norc", "--noprofile", "-c", before+script+ask)
 		out, err := cmd.Output()

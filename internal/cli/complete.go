@@ -123,7 +123,11 @@ func completeSpec(d *deps, offer func(*stacks.Spec, []string) []string) cobra.Co
 // does not have. It must come first. An existing function is kept.
 const bashWords = `if ! declare -F _get_comp_words_by_ref >/dev/null; then
     _get_comp_words_by_ref() {
-        cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} words=("${COMP_WORDS[@]}") cword=$COMP_CWORD
+        local line=${COMP_LINE:0:COMP_POINT} # COMP_WORDS has three words for --flag=value
+        read -ra words <<<"$line"
+        [[ $line == *" " ]] && words+=("")
+        cword=$((${#words[@]} - 1))
+        cur=${words[cword]} prev=${words[cword-1]}
     }
 fi
 

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"crypto/rand"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -84,7 +84,9 @@ func newRenderKind(d *deps, kind, short, long, example string, render func(rende
 			if err != nil {
 				return err
 			}
-			services, err := d.services().Render(cmd.Context(), spec, &compose.Vault{Key: []byte(rand.Text())})
+			// No command for a secret runs, and the names of secrets say nothing about their values.
+			vault := &compose.Vault{Offline: true, Hash: func(string) (string, error) { return api.HashOf(""), nil }}
+			services, err := d.services().Render(cmd.Context(), spec, vault)
 			if err != nil {
 				return err
 			}
@@ -131,8 +133,8 @@ func (o *renderOptions) roles() []api.Role {
 	return api.Roles()
 }
 
-func (o *renderOptions) identities(spec *stacks.Spec) []api.Identity {
-	return slices.DeleteFunc(spec.AllNodes(), func(id api.Identity) bool {
+func (o *renderOptions) identities(spec *stacks.Spec, more ...api.Identity) []api.Identity {
+	return slices.DeleteFunc(append(spec.AllNodes(), more...), func(id api.Identity) bool {
 		return o.node != "" && id.Name != o.node || o.role != "" && id.Role != api.Role(o.role)
 	})
 }
@@ -218,7 +220,7 @@ func (r renderer) butane() ([]rendered, error) {
 func (r renderer) units() ([]rendered, error) {
 	var files []rendered
 	assigned := assignments(r.spec, r.set.Deployed(), r.services...)
-	for _, id := range r.opts.identities(r.spec) {
+	for _, id := range r.opts.identities(r.spec, anyWorker(r.spec)...) {
 		for _, unit := range units.Node(id.Role, units.NodeArgs{Platform: r.boot.Platform, EtcdImage: r.set.Etcd(), Images: r.boot.Images}) {
 			files = append(files, rendered{filepath.Join(id.Name, unit.Name), unit.Text})
 		}
@@ -235,10 +237,19 @@ func (r renderer) units() ([]rendered, error) {
 	return files, nil
 }
 
+// anyWorker returns a node that stands for the workers of a cloud, which choose their own names.
+func anyWorker(spec *stacks.Spec) []api.Identity {
+	if spec.Provider == stacks.ProviderLocal {
+		return nil
+	}
+	return []api.Identity{{Stack: spec.Stack, Name: string(api.RoleWorker), Role: api.RoleWorker, Address: "<address>"}}
+}
+
 // assignments returns what the controller assigns to the nodes of a new stack when all of them are up.
 func assignments(spec *stacks.Spec, refs api.ServiceImages, services ...api.Service) []api.Assignment {
 	deployment := spec.Deployment(refs, nil)
-	deployment.Services = services
+	deployment.Services, deployment.Nodes = services, append(deployment.Nodes, anyWorker(spec)...)
+	deployment.Endpoint.Address = cmp.Or(deployment.Endpoint.Address, "<endpoint>")
 	var all []api.Assignment
 	for _, op := range plan.Assignments(deployment, nil) {
 		all = append(all, op.Assignment)

@@ -25,6 +25,9 @@ func TestRenderOnClouds(t *testing.T) {
 		if strings.Contains(machine.out, "<secret") {
 			t.Errorf("%s: the config of main-1 has secret files in it", stack)
 		}
+		if worker := w.run("-s", stack, "render", "units", "--role", "worker").want(t, 0); !strings.Contains(worker.out, "==> worker/haproxy.service <==") {
+			t.Errorf("%s: the workers have no load balancer:\n%s", stack, worker.out)
+		}
 		units := w.run("-s", stack, "render", "units", "--node", "data-1").want(t, 0)
 		for _, want := range []string{"==> data-1/devctl-image-redis.service <==", "ExecStart=/usr/local/bin/devctld agent"} {
 			if !strings.Contains(units.out, want) {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/internal/api"
@@ -87,6 +88,7 @@ type sight struct {
 	Machine string    `json:"machine"` // where it was up
 	Up      bool      `json:"up,omitempty"`
 	Planned bool      `json:"planned,omitempty"` // somebody stopped it, or its machine, in order
+	Moved   bool      `json:"moved,omitempty"`   // it was up on another node, and has not been on this one yet
 	Since   time.Time `json:"since,omitzero"`    // the start of a planned stop or an update
 }
 
@@ -238,6 +240,9 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 		}
 		key := fmt.Sprintf("%s/%s-%d", a.Node, a.Service, a.Instance.Number) // the unit's name may contain the version
 		before, known := r.Watched[key]
+		if !known && a.Instance.Singleton && r.whereUp(a.Service) != "" {
+			before, known = sight{Up: true, Planned: true, Moved: true}, true
+		}
 		if before.prefersOther(s, a) {
 			continue
 		}
@@ -250,7 +255,7 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 		if known || after.Up {
 			watched[key] = after
 		}
-		if after.Up == before.Up {
+		if after.Up == before.Up && after.Moved == before.Moved {
 			continue
 		}
 		state := map[bool]string{true: "up", false: "down"}[after.Up]
@@ -274,8 +279,24 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 			})
 		}
 	}
+	for _, service := range s.deployment.Services { // a singleton has no instance while it moves
+		assigned := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == service.Name })
+		if key := r.whereUp(service.Name); service.Singleton && service.Instances > 0 && !assigned && key != "" {
+			watched[key] = r.Watched[key]
+		}
+	}
 	r.Watched = watched
 	return news
+}
+
+// whereUp returns the key of a singleton's instance if its watchers know that it is up, or else "".
+func (r *runs) whereUp(service string) string {
+	for key, seen := range r.Watched {
+		if seen.Up && strings.HasSuffix(key, "/"+service+"-1") {
+			return key
+		}
+	}
+	return ""
 }
 
 // prefersOther reports whether another version of the instance on its node counts instead. One that is ready comes first, then

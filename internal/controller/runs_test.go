@@ -277,6 +277,21 @@ func TestPlannedStopWithoutEnd(t *testing.T) {
 	}
 }
 
+// TestWatchDrainedSingleton has a singleton that ends on one worker before it starts on the other.
+func TestWatchDrainedSingleton(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]string{"active": "alert web 198.18.0.22 up", "activating": "alert web 198.18.0.22 down"} {
+		s := watchedStory(t)
+		s.state.deployment.Services[1].Singleton = true
+		s.state.drains, s.state.assignments = map[string]string{"worker-1": ""}, nil
+		s.expect("between the workers", s.step(time.Second))
+		s.expect("while it starts", s.step(time.Second))
+		s.report("web", state, "", "")
+		s.expect("when it is "+state, s.step(maxPlanned), want)
+		s.expect("later", s.step(time.Minute), want)
+	}
+}
+
 // TestSlowSuccessor has a new version that does not get ready, while the old one serves.
 func TestSlowSuccessor(t *testing.T) {
 	t.Parallel()
