@@ -36,8 +36,8 @@ func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outpu
 			passwords = append(passwords, password)
 		}
 		// The generated secrets of services depend on it, and databases keep them. So it never changes. Older versions of devctl
-		// used the password of Redis' admin.
-		serviceKey, err := components.NewPassword(ctx, "service-secrets", secrets[api.SecretRedisAdmin], pulumi.IgnoreChanges([]string{"value"}))
+		// gave it a value, which stays.
+		serviceKey, err := components.NewPassword(ctx, "service-secrets", nil, pulumi.IgnoreChanges([]string{"value"}))
 		if err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outpu
 			return fmt.Errorf("endpoint of stack %q: %w", s.Stack, err)
 		}
 		// If destroy fails halfway, it must not have deleted passwords that machines still use.
-		group := components.NodeGroupArgs{Stack: s.Stack, Network: network, Artifacts: artifacts, Endpoint: endpoint, DependsOn: passwords}
+		group := components.NodeGroupArgs{Stack: s.Stack, Network: network, Artifacts: artifacts, Endpoint: endpoint, DependsOn: append(passwords, serviceKey)}
 		groups, configs := map[api.Role]components.NodeGroup{}, pulumi.StringMap{}
 		for _, role := range api.Roles() {
 			if role == api.RoleData && s.Nodes.Data.Count == 0 {

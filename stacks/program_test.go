@@ -82,13 +82,12 @@ func TestSecretsOutliveMachines(t *testing.T) {
 	if err := pulumi.RunErr(Program(spec, paperCloud{}, "localhost/devctl/etcd:1", nil), pulumi.WithMocks("devctl", "local", r)); err != nil {
 		t.Fatal(err)
 	}
-	secrets := append(secretNames(), "authority")
+	secrets := append(secretNames(), "authority", "service-secrets")
 	slices.Sort(secrets)
 	want := map[string][]string{"main": secrets, "worker": secrets, "data": secrets}
 	for _, name := range secrets {
 		want[name] = []string{}
 	}
-	want["service-secrets"] = []string{api.SecretRedisAdmin}
 	if diff := cmp.Diff(want, r.dependencies); diff != "" {
 		t.Errorf("dependencies (-want +got):\n%s", diff)
 	}
@@ -109,7 +108,7 @@ func TestImportedPasswords(t *testing.T) {
 	if err := pulumi.RunErr(program, pulumi.WithMocks("devctl", "local", r), configured); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(map[string]string{"redis-app": "s3cret-s3cret-s3cret", "service-secrets": "password"}, r.given); diff != "" {
+	if diff := cmp.Diff(map[string]string{"redis-app": "s3cret-s3cret-s3cret"}, r.given); diff != "" { // data nodes must not know the key of the services
 		t.Errorf("given passwords (-want +got):\n%s", diff)
 	}
 }

@@ -457,8 +457,7 @@ func TestNoSecretInTheOpen(t *testing.T) {
 		}
 	}
 	slices.Sort(secret)
-	want := []string{"BucketObjectv2 data-secrets content", "BucketObjectv2 main-secrets content", "BucketObjectv2 worker-secrets content",
-		"Password service-secrets value"}
+	want := []string{"BucketObjectv2 data-secrets content", "BucketObjectv2 main-secrets content", "BucketObjectv2 worker-secrets content"}
 	if diff := cmp.Diff(want, secret); diff != "" {
 		t.Errorf("secret inputs (-want +got):\n%s", diff)
 	}

@@ -1022,10 +1022,6 @@ Password redis-replication:
 Password service-secrets:
   inputs:
     length: 32
-  secret:
-    - value
-  after:
-    - Password redis-admin
   ignore:
     - value
 Record endpoint:
