@@ -30,10 +30,11 @@ type leader struct {
 	settled atomic.Bool  // of the last pass
 	ahead   atomic.Int64 // how wrong this machine's clock is, in nanoseconds
 	writes  *meter
-	hurried time.Time            // when a keeper last asked for short pauses
-	failing map[string]time.Time // when new versions of services first failed, by node, unit and hash
-	saved   map[string]string    // what saveLatest has last seen
-	working time.Time            // since when all services work
+	hurried time.Time         // when a keeper last asked for short pauses
+	saved   map[string]string // what saveLatest has last seen
+
+	// Since when instances of changed services have failed at times, have not been healthy, and have run without a check.
+	failing, starting, running timers
 
 	since    time.Time            // when it was elected
 	needed   map[string]time.Time // when each spare was last needed

@@ -165,11 +165,11 @@ func (n *narrator) units() {
 			continue
 		}
 		key := a.Node + "/" + a.Unit
-		t, was := n.before.Units[key]
+		t, told := n.before.Units[key]
 		u, known := n.state.units[a.Node][a.Unit]
 		// Reports about the previous assignment are not news.
 		failed := u.Failed() && (u.Hash == a.Hash || u.Hash != t.Hash)
-		was = was && t.Hash == a.Hash
+		was := t.Hash == a.Hash
 		switch {
 		case known && u.Ready() && u.Hash == a.Hash:
 			if !was || !t.Active {
@@ -181,7 +181,7 @@ func (n *narrator) units() {
 				n.say(levelError, a.Node, a.Unit, "%s on %s failed%s", a.Unit, a.Node, because(u.Message))
 			}
 			t = toldUnit{Hash: a.Hash}
-		case !was:
+		case !told: // an entry of the previous assignment stays, for the next report about it
 			continue
 		}
 		n.after.Units[key] = t

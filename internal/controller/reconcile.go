@@ -137,7 +137,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 
 // assign carries out the operations that are due, and updates s.
 func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
-	due := plan.Next(s.operations(), s.assignments, s.observed())
+	due := plan.Next(s.operations(), s.assignments, l.observed(*s))
 	var news []api.Event
 	if err := errors.Join(l.keepVolumes(ctx, s, due), l.grantSecrets(ctx, s, due)); err != nil {
 		return nil, err

@@ -135,6 +135,9 @@ func (r runs) next(s state, now time.Time) (runs, []api.Event) {
 func (r *runs) end(s state, now time.Time) []api.Event {
 	var news []api.Event
 	last, succeeded := map[string]api.RunResult{}, map[string]string{}
+	if s.worked != nil && (s.worked.Undone != nil || len(s.changed()) > 0) { // a rollback has removed them, and they may come back
+		maps.Copy(succeeded, r.Succeeded)
+	}
 	for _, service := range s.deployment.Services {
 		if version, known := r.Succeeded[service.Name]; known && service.Trigger != nil {
 			succeeded[service.Name] = version

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,6 +21,9 @@ import (
 
 // probation is how long a service without a health check must run until it counts as working.
 const probation = 5 * time.Second
+
+// firstHealth is how long an instance may at least take to pass its first health check, after its start period.
+const firstHealth = 2 * time.Minute
 
 // worked are the services from Compose files that worked last.
 type worked struct {
@@ -68,27 +72,17 @@ func (s state) awaited(ops []plan.Operation) func(api.Assignment) bool {
 // remembered ones again. These are all services, because some may only work together.
 func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, error) {
 	if s.worked != nil && reflect.DeepEqual(s.worked.Services, s.deployment.Services) {
-		l.failing, l.working = nil, time.Time{}
+		l.failing, l.starting = nil, nil
 		return nil, nil
 	}
 	ops := s.operations()
-	now, awaited := s.observed(), s.awaited(ops)
+	now, awaited := l.observed(*s), s.awaited(ops)
 	switch {
 	case s.worked == nil && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }):
 		return nil, l.remember(ctx, s, worked{}) // the stack has none yet
 	case s.works(ops, now):
-		if l.working.IsZero() {
-			l.working = time.Now()
-		}
-		unchecked := slices.ContainsFunc(s.deployment.Services, func(s api.Service) bool {
-			return s.Health == nil && s.Check == nil && slices.Contains(now.Changed, s.Name)
-		})
-		if unchecked && time.Since(l.working) < probation {
-			return nil, nil
-		}
 		return nil, l.remember(ctx, s, worked{Services: s.deployment.Services})
 	}
-	l.working = time.Time{}
 	for _, service := range s.deployment.Services {
 		last := s.runs.Last[service.Name]
 		if service.Trigger.Once() && last.Error != "" && last.Version == versionOf(service) && slices.Contains(now.Changed, service.Name) {
@@ -116,37 +110,61 @@ func (s state) works(ops []plan.Operation, now plan.Observed) bool {
 		!slices.ContainsFunc(ops, func(op plan.Operation) bool { return counts(op.Assignment) })
 }
 
-// failed returns an instance of a new or changed service that has been failing for as long as it may. It may have run for
-// moments in between. An instance that one of ops replaces does not count, because the new version may be its repair.
-func (l *leader) failed(s state, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, node string, found bool) {
-	since, patience := map[string]time.Time{}, map[string]time.Duration{}
-	for _, service := range s.deployment.Services {
-		patience[service.Name] = time.Duration(service.Patience) * time.Second
-	}
+// onTrial returns the instances of new and changed services that their nodes have installed. An instance that one of ops replaces does
+// not count, because the new version may be its repair.
+func (s state) onTrial(ops []plan.Operation, now plan.Observed) (out []api.Assignment) {
 	outdated := map[string]bool{}
 	for _, op := range ops {
 		outdated[op.Assignment.Node+"/"+op.Assignment.Unit] = true
 	}
 	for _, a := range s.assignments {
-		u := s.units[a.Node][a.Unit]
-		if u.Hash != a.Hash || a.Once() || outdated[a.Node+"/"+a.Unit] || !slices.Contains(now.Changed, a.Service) {
-			continue
+		if slices.Contains(now.Changed, a.Service) && s.units[a.Node][a.Unit].Hash == a.Hash && !a.Once() && !outdated[a.Node+"/"+a.Unit] {
+			out = append(out, a)
 		}
-		key := a.Node + "/" + a.Unit + "/" + a.Hash
-		first, known := l.failing[key]
-		if !known && !u.Failed() {
-			continue
-		}
-		if !known {
-			first = time.Now()
-		}
-		since[key] = first
-		if u.Failed() && time.Since(first) > patience[a.Service] {
+	}
+	return out
+}
+
+// failed returns an instance on trial that has been failing for as long as it may. It may have run for moments in between.
+func (l *leader) failed(s state, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, node string, found bool) {
+	failing, starting := timers{}, timers{}
+	for _, a := range s.onTrial(ops, now) {
+		u, service := s.units[a.Node][a.Unit], s.deployment.Service(a.Service)
+		patience := time.Duration(service.Patience) * time.Second
+		fails := (u.Failed() || l.failing.runs(a)) && failing.continued(l.failing, a) > patience && u.Failed()
+		// An instance that waits for its first health check never fails if the check hangs.
+		waits := service.Health != nil && !u.Ready() && starting.continued(l.starting, a) > max(patience, firstHealth)+service.Health.StartPeriod
+		if fails || waits && u.Sub == "start-post" {
 			unit, node, found = u, a.Node, true
 		}
 	}
-	l.failing = since
+	l.failing, l.starting = failing, starting
 	return unit, node, found
+}
+
+// observed returns what the state shows, and which instances are on probation.
+func (l *leader) observed(s state) plan.Observed {
+	now, running := s.observed(), timers{}
+	for _, a := range s.onTrial(s.operations(), now) {
+		service := s.deployment.Service(a.Service)
+		if service.Health == nil && service.Check == nil && now.Done(a) && running.continued(l.running, a) < probation {
+			now.Unproven = append(now.Unproven, a)
+		}
+	}
+	l.running = running
+	return now
+}
+
+// timers says since when something is true of versions of units. Each pass has new ones, so a timer stops if it is not continued.
+type timers map[[3]string]time.Time
+
+func (c timers) runs(a api.Assignment) bool { return !c[[3]string{a.Node, a.Unit, a.Hash}].IsZero() }
+
+// continued starts a unit's timer, or takes it over from the last pass. It returns how long it has run.
+func (c timers) continued(last timers, a api.Assignment) time.Duration {
+	key := [3]string{a.Node, a.Unit, a.Hash}
+	c[key] = cmp.Or(last[key], time.Now())
+	return time.Since(c[key])
 }
 
 // remember stores which services worked.

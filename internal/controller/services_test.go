@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -39,6 +40,86 @@ func TestOnlyNewVersionsFail(t *testing.T) {
 	s.step(0)
 	if !failed() {
 		t.Error("the new version does not count")
+	}
+}
+
+// elapse lets the timers run for a while.
+func elapse(d time.Duration, all timers) {
+	for key, since := range all {
+		all[key] = since.Add(-d)
+	}
+}
+
+// TestCheckThatHangs has an instance that neither becomes healthy nor fails.
+func TestCheckThatHangs(t *testing.T) {
+	t.Parallel()
+	s, l := updateOfWeb(t), &leader{}
+	s.state.deployment.Services[1].Health = &api.HealthCheck{Command: []string{"hang"}, StartPeriod: time.Hour}
+	s.step(0)
+	s.report("web", "activating", "start-post", "")
+	for _, step := range []struct {
+		after time.Duration
+		fails bool
+	}{{0, false}, {firstHealth, false}, {time.Hour, true}} {
+		elapse(step.after, l.starting)
+		if _, _, found := l.failed(s.state, nil, s.state.observed()); found != step.fails {
+			t.Errorf("after %s more, it has failed: %v", step.after, found)
+		}
+	}
+}
+
+// TestProbation has a new version without a check that crashes after a moment. It must not replace the other instances.
+func TestProbation(t *testing.T) {
+	t.Parallel()
+	s, l := updateOfWeb(t), &leader{}
+	s.step(0)
+	web := s.state.assignments[1]
+	for _, step := range []struct {
+		after  time.Duration
+		active string
+		done   bool
+	}{{0, "active", false}, {0, "activating", false}, {probation, "active", false}, {probation, "active", true}} {
+		elapse(step.after, l.running)
+		s.report("web", step.active, "", "")
+		if now := l.observed(s.state); now.Done(web) != step.done || s.state.works(nil, now) != step.done {
+			t.Errorf("%+v: got %+v", step, now.Unproven)
+		}
+	}
+}
+
+// TestOldVersionIsNotBlamed has a node that reports the failure of the new version for a while after the rollback.
+func TestOldVersionIsNotBlamed(t *testing.T) {
+	t.Parallel()
+	s := updateOfWeb(t)
+	s.step(0)
+	s.report("web", "failed", "failed", "")
+	_, s.state.told = narrate(s.state, api.Status{}, nil, s.now)
+	s.state.deployment.Services = s.state.worked.Services
+	s.step(0)
+	for range 3 {
+		if _, s.state.told = narrate(s.state, api.Status{}, nil, s.now); s.state.fails(s.state.assignments[1]) {
+			t.Fatal("the old version has failed before it was started")
+		}
+	}
+}
+
+// TestTaskSurvivesRollback adds a task that succeeds, together with a service that fails.
+func TestTaskSurvivesRollback(t *testing.T) {
+	t.Parallel()
+	seed := api.Service{Name: "seed", Image: "image", Trigger: &api.Trigger{Attempts: 1}}
+	s := newStory(t, seed)
+	s.state.worked = &worked{}
+	s.expect("when it is new", s.step(0), "seed")
+	s.report("seed", "active", "exited", "")
+	s.step(time.Second)
+	for _, step := range []struct {
+		undone *api.Rollback
+		want   []string
+	}{{&api.Rollback{}, nil}, {nil, []string{"seed"}}} { // the second time, the user has removed it
+		s.state.deployment.Services, s.state.worked.Undone = nil, step.undone
+		s.step(time.Second)
+		s.state.deployment.Services, s.state.worked.Undone = []api.Service{seed}, nil
+		s.expect("when it is deployed again", s.step(time.Second), step.want...)
 	}
 }
 

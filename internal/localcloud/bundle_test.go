@@ -46,7 +46,7 @@ func TestSaveImage(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\nCOPY Dockerfile /\nEXPOSE 5432 53/udp 80/tcp\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	image := images.Service{Stack: "lctest", Ref: images.ServiceRef("lctest", "0123456789ab"), Build: &images.Build{Context: dir, Dockerfile: filepath.Join(dir, "Dockerfile")}}
+	image := named(t, "lctest", "lctest", &images.Build{Context: dir, Dockerfile: filepath.Join(dir, "Dockerfile")})
 	t.Cleanup(func() {
 		if err := c.removeImages(context.Background(), images.ServicesRepository+"lctest*"); err != nil {
 			t.Error(err)

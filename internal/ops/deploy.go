@@ -172,6 +172,9 @@ type settling struct {
 // errSettled stops the event stream when the stack is settled.
 var errSettled = errors.New("settled")
 
+// errReplaced means that the stack has got another deployment.
+var errReplaced = errors.New("somebody has deployed another version before this one was ready")
+
 // undoneError means that the stack's own services run as before the deployment.
 type undoneError struct{ *api.Rollback }
 
@@ -215,6 +218,7 @@ func (s *settling) run(ctx context.Context, send func(context.Context) (api.Depl
 
 // poll asks for the status until the revision is deployed and settled.
 func (s *settling) poll(ctx context.Context, revision string) error {
+	seen := false // the stack has had this deployment
 	for polls := 0; ; polls++ {
 		st, err := s.Stack.API.Status(ctx)
 		if err != nil {
@@ -224,9 +228,15 @@ func (s *settling) poll(ctx context.Context, revision string) error {
 		if st.Deployed == revision && st.Settled && st.Healthy {
 			return nil
 		}
-		if back := st.Rollback; back != nil && back.Deployed == revision && st.Deployed != revision && st.Settled {
-			return undoneError{back}
+		undone := st.Rollback != nil && st.Rollback.Deployed == revision
+		if undone && st.Deployed != revision && st.Settled {
+			return undoneError{st.Rollback}
 		}
+		ours := undone || st.Deployed == revision
+		if seen && !ours {
+			return errReplaced
+		}
+		seen = ours
 		if st.Deployed == revision && !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.State == api.NodeDegraded }) {
 			s.Started()
 		}
@@ -246,6 +256,9 @@ func (s *settling) failure(err error) error {
 	if undone, ok := errors.AsType[undoneError](err); ok {
 		return WithNext(fmt.Errorf("deploy on stack %q: %w, so all of your services run as before:\n    %s", s.Spec.Stack, err,
 			strings.ReplaceAll(undone.Log, "\n", "\n    ")), "correct the service and run %s again", "deploy")
+	}
+	if errors.Is(err, errReplaced) {
+		return WithNext(fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, err), "%s shows how it differs from yours", "deploy --preview")
 	}
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict { // it says what to do
 		return fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, refusal)

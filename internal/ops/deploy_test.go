@@ -96,6 +96,10 @@ func TestRunServices(t *testing.T) {
 	if len(c.got) != 1 || c.got[0].Base != "old" || c.got[0].Services[0].Image != "localhost/devctl-services/web:0123456789ab" {
 		t.Errorf("the controllers got %+v", c.got)
 	}
+	c.statuses = []api.Status{{Stack: "local", Deployed: "new"}, {Stack: "local", Deployed: "newer"}}
+	if err := deploy("services: {web: {image: web}}"); err == nil || !strings.Contains(err.Error(), "somebody has deployed another version") {
+		t.Errorf("the error of a replaced deployment is %v", err)
+	}
 	c.refuse = errors.New("there is another deployment")
 	if err := deploy("services: {web: {image: web}}"); err == nil || !strings.Contains(err.Error(), c.refuse.Error()) {
 		t.Errorf("the error is %v", err)

@@ -210,7 +210,7 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 	return services, sources, d.upload(ctx, store, wanted, log)
 }
 
-// imagesOf returns the images of the services that run, or that may have to run again.
+// imagesOf returns the images of the services that run, that will, or that may have to run again.
 func imagesOf(now api.Assigned) (refs []string) {
 	for _, a := range now.Assignments {
 		for word := range strings.FieldsSeq(a.Text) {
@@ -219,7 +219,7 @@ func imagesOf(now api.Assigned) (refs []string) {
 			}
 		}
 	}
-	for _, s := range now.Worked {
+	for _, s := range slices.Concat(now.Worked, cmp.Or(now.Deployment, &api.Deployment{}).Services) {
 		refs = append(refs, s.Image)
 	}
 	return refs

@@ -25,10 +25,14 @@ type Observed struct {
 	Changed []string
 	// Ended are the services that run once, and whose current version has ended with success.
 	Ended []string
+	// Unproven are instances of changed services that run, but have no check and may still crash. They do not count as done.
+	Unproven []api.Assignment
 }
 
 // Done reports whether the assignment is done on a node that still responds.
-func (o Observed) Done(a api.Assignment) bool { return o.Live[a.Node] && o.Units.Done(a) }
+func (o Observed) Done(a api.Assignment) bool {
+	return o.Live[a.Node] && o.Units.Done(a) && !slices.ContainsFunc(o.Unproven, func(b api.Assignment) bool { return refOf(a) == refOf(b) })
+}
 
 // down reports whether the unit is known not to work. Changing it then affects no clients.
 func (o Observed) down(a api.Assignment) bool {
