@@ -150,6 +150,9 @@ func IsRun(unit string) bool {
 	return strings.HasPrefix(unit, api.InstancePrefix) && strings.Contains(unit, runInfix)
 }
 
+// IsFromCompose reports whether a unit is an instance of one of the stack's own services. Runs are not.
+func IsFromCompose(unit string) bool { return api.IsInstance(unit) && !strings.Contains(unit, "_") }
+
 // RunName returns the name of the unit of a run, and with the number "*" a pattern for all runs of a service.
 func RunName(service, number string) string {
 	return api.InstancePrefix + service + runInfix + number + ".service"

@@ -43,6 +43,15 @@ func restartDelay(restarts uint32, ran, last time.Duration) time.Duration {
 	return min(max(2*last, secondRestart), lastRestart)
 }
 
+// noticeDelay keeps an instance that has crashed soon after its start down until its agent has noticed. A new version without a check
+// would otherwise seem to work.
+func noticeDelay(unit string, ran time.Duration) time.Duration {
+	if units.IsFromCompose(unit) && ran < steady {
+		return 2 * secondRestart
+	}
+	return 0
+}
+
 // ended runs when a unit has stopped, before systemd restarts it. A unit that keeps failing gets longer and longer
 // delays.
 //
@@ -76,9 +85,9 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	}
 	last := time.Duration(wait) * time.Microsecond
 	ran := time.Duration(now.Nano()) - time.Duration(started)*time.Microsecond
-	delay := restartDelay(restarts, ran, last)
+	delay := max(restartDelay(restarts, ran, last), noticeDelay(unit, ran))
 	if delay > units.FirstRestart {
-		log.Warn("failed again soon after its start", "ran", ran.Round(time.Millisecond), "starts again in", delay)
+		log.Warn("failed soon after its start", "ran", ran.Round(time.Millisecond), "starts again in", delay)
 	}
 	if delay == last {
 		return nil

@@ -38,6 +38,15 @@ func TestRestartDelayGrows(t *testing.T) {
 	}
 }
 
+func TestEarlyCrashesAreNoticed(t *testing.T) {
+	t.Parallel()
+	for unit, waits := range map[string]bool{"app-web-1.service": true, "redis-1.service": false, "app-cache_redis-1.service": false, units.RunName("tidy", "7"): false} {
+		if early, late := noticeDelay(unit, 3*time.Second), noticeDelay(unit, steady); early > time.Second != waits || late > 0 {
+			t.Errorf("%s waits %s after an early crash, and %s after a late one", unit, early, late)
+		}
+	}
+}
+
 func TestWriteRestartDelay(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "redis-1.service.d")
