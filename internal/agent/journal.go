@@ -32,7 +32,7 @@ func journal(ctx context.Context, unit string) (string, error) {
 }
 
 // noise matches messages about every failure, which never contain the reason.
-var noise = regexp.MustCompile(`: Failed with result '[a-z-]+'\.$|^level=WARN msg="failed again soon after its start"|^Failed to stop health-`)
+var noise = regexp.MustCompile(`: Failed with result '[a-z-]+'\.$|^level=WARN msg="failed soon after its start"|^Failed to stop health-`)
 
 // telling selects the messages from JSON journal entries that explain a failure: those of the unit itself, notices of
 // systemd, and errors. It leaves out the start and the end of each attempt. They fill most of the journal and never

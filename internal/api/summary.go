@@ -25,8 +25,8 @@ type Summary struct {
 	Exceptions map[string][]byte `json:"exceptions,omitempty"`
 }
 
-// outdated takes the place of the hash of an earlier assignment.
-const outdated = "outdated"
+// OutdatedHash takes the place of the hash of an earlier assignment.
+const OutdatedHash = "outdated"
 
 // IsInstance reports whether a unit is an instance or a run of a service.
 func IsInstance(unit string) bool { return strings.HasPrefix(unit, InstancePrefix) }
@@ -64,7 +64,7 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 		default:
 			state := u.Active + " " + u.Sub
 			if u.Hash != a.Hash {
-				state += " " + outdated
+				state += " " + OutdatedHash
 			}
 			rest.Exceptions[state] = append(rest.Exceptions[state], checksum(u.Name)...)
 		}
@@ -92,7 +92,7 @@ func (s *Summary) Unit(a Assignment, created, changed int64) (u UnitStatus, know
 		return UnitStatus{}, false
 	}
 	if changed > s.Revision {
-		u.Hash = outdated
+		u.Hash = OutdatedHash
 	}
 	own := checksum(a.Unit)
 	for state, sums := range s.Exceptions {

@@ -168,7 +168,7 @@ func (n *narrator) units() {
 		t, told := n.before.Units[key]
 		u, known := n.state.units[a.Node][a.Unit]
 		// Reports about the previous assignment are not news.
-		failed := u.Failed() && (u.Hash == a.Hash || u.Hash != t.Hash)
+		failed := u.Failed() && (u.Hash == a.Hash || u.Hash != t.Hash && u.Hash != api.OutdatedHash)
 		was := t.Hash == a.Hash
 		switch {
 		case known && u.Ready() && u.Hash == a.Hash:

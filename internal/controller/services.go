@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -131,10 +132,17 @@ func (l *leader) failed(s state, ops []plan.Operation, now plan.Observed) (unit 
 	for _, a := range s.onTrial(ops, now) {
 		u, service := s.units[a.Node][a.Unit], s.deployment.Service(a.Service)
 		patience := time.Duration(service.Patience) * time.Second
-		fails := (u.Failed() || l.failing.runs(a)) && failing.continued(l.failing, a) > patience && u.Failed()
+		if (u.Failed() || l.failing.runs(a)) && failing.continued(l.failing, a) > patience && u.Failed() {
+			unit, node, found = u, a.Node, true
+		}
+		h, checking := service.Health, u.Sub == "start-post"
+		if h == nil || u.Ready() || !checking && !l.starting.runs(a) { // its predecessor may take long to stop
+			continue
+		}
 		// An instance that waits for its first health check never fails if the check hangs.
-		waits := service.Health != nil && !u.Ready() && starting.continued(l.starting, a) > max(patience, firstHealth)+service.Health.StartPeriod
-		if fails || waits && u.Sub == "start-post" {
+		limit := h.StartPeriod + max(patience, firstHealth, time.Duration(h.Retries)*h.Interval)
+		if starting.continued(l.starting, a) > limit && checking {
+			u.Message = strings.TrimSpace(fmt.Sprintf("%s\nIts health check has not passed within %s.", u.Message, limit))
 			unit, node, found = u, a.Node, true
 		}
 	}

@@ -54,14 +54,18 @@ func elapse(d time.Duration, all timers) {
 func TestCheckThatHangs(t *testing.T) {
 	t.Parallel()
 	s, l := updateOfWeb(t), &leader{}
-	s.state.deployment.Services[1].Health = &api.HealthCheck{Command: []string{"hang"}, StartPeriod: time.Hour}
+	s.state.deployment.Services[1].Health = &api.HealthCheck{Command: []string{"hang"}, StartPeriod: time.Hour, Interval: time.Minute, Retries: 10}
 	s.step(0)
-	s.report("web", "activating", "start-post", "")
 	for _, step := range []struct {
 		after time.Duration
+		sub   string
 		fails bool
-	}{{0, false}, {firstHealth, false}, {time.Hour, true}} {
+	}{
+		{0, "stop", false}, {2 * time.Hour, "start-post", false}, // the old version stops slowly
+		{time.Hour, "start", false}, {9 * time.Minute, "start-post", false}, {time.Minute, "start-post", true},
+	} {
 		elapse(step.after, l.starting)
+		s.report("web", "activating", step.sub, "")
 		if _, _, found := l.failed(s.state, nil, s.state.observed()); found != step.fails {
 			t.Errorf("after %s more, it has failed: %v", step.after, found)
 		}
