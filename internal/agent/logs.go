@@ -5,10 +5,12 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,13 +92,33 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var complaint bytes.Buffer
 	out := &flusher{w: w, control: http.NewResponseController(w)}
 	cmd := l.command(r.Context(), req.Journalctl())
-	cmd.Stdout, cmd.Stderr = out, &complaint
+	cmd.Stdout, cmd.Stderr = &censor{w: out}, &complaint
 	if req.Follow { // the first line may come much later than the client waits for an answer
 		_, _ = out.Write(nil)
 	}
 	if err := cmd.Run(); err != nil && r.Context().Err() == nil && !out.written {
 		refuse(http.StatusInternalServerError, strings.TrimSpace(complaint.String()+" "+err.Error()))
 	}
+}
+
+// signature matches the secret part of a signed URL. Ignition logs the URLs of a machine's keys.
+var signature = regexp.MustCompile(`(Signature=)[^&\s"]+`)
+
+// censor writes whole lines, without signatures.
+type censor struct {
+	w    io.Writer
+	rest []byte // the start of the next line
+}
+
+func (c *censor) Write(p []byte) (int, error) {
+	c.rest = append(c.rest, p...)
+	end := bytes.LastIndexByte(c.rest, '\n') + 1
+	if end == 0 {
+		return len(p), nil
+	}
+	_, err := c.w.Write(signature.ReplaceAll(c.rest[:end], []byte("${1}[secret]")))
+	c.rest = bytes.Clone(c.rest[end:])
+	return len(p), err
 }
 
 // flusher sends everything at once.

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"devctl/internal/pki"
@@ -35,6 +36,7 @@ func TestLogs(t *testing.T) {
 		return exec.CommandContext(ctx, "sh", append([]string{"-c", `
 			case "$*" in
 			*missing*) echo "no such unit" >&2; exit 1 ;;
+			*ignition*) echo 'GET https://a/main.ign?Expires=1&Signature=c2Vj%3D: attempt' ;;
 			*--follow*) echo "$@"; exec sleep 600 ;;
 			*) echo "$@" ;;
 			esac`}, argv...)...)
@@ -62,6 +64,7 @@ func TestLogs(t *testing.T) {
 		{"a controller", controller, "lines=7&unit=a&unit=b*", http.StatusOK, "--no-pager --quiet --output=short-iso --lines=7 --unit=a --unit=b*"},
 		{"a worker", client(issue("devctl:worker")), "lines=7", http.StatusForbidden, "only controllers"},
 		{"no number", controller, "lines=all", http.StatusBadRequest, `lines="all"`},
+		{"a signed URL", controller, "lines=7&unit=ignition*", http.StatusOK, "main.ign?Expires=1&Signature=[secret] attempt"},
 		{"a missing unit", controller, "lines=7&unit=missing", http.StatusInternalServerError, "no such unit"},
 	} {
 		resp, err := tc.client.Get(srv.URL + "?" + tc.query)
@@ -83,5 +86,14 @@ func TestLogs(t *testing.T) {
 	}
 	if _, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}).Get(srv.URL); err == nil {
 		t.Error("a client without a certificate gets an answer")
+	}
+}
+
+func TestSignatureInPieces(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	_, err := io.Copy(&censor{w: &out}, iotest.OneByteReader(strings.NewReader("a?Signature=c2Vj&b=c\nd\n")))
+	if want := "a?Signature=[secret]&b=c\nd\n"; err != nil || out.String() != want {
+		t.Errorf("got %q, %v", out.String(), err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"os"
 	"os/exec"
@@ -28,8 +29,10 @@ import (
 // headerSHA256 is the header with the checksum that package bundle adds to an archive as metadata.
 const headerSHA256 = "X-Amz-Meta-Sha256"
 
-// ourImages matches the repositories of devctl's own images, and those of services.
-const ourImages = "localhost/devctl*/*"
+const (
+	ownImages = "localhost/devctl/"   // the start of the names of devctl's own images
+	ourImages = "localhost/devctl*/*" // matches their repositories, and those of services
+)
 
 // kept is how many images of one service stay in the store: the wanted one, and the one that it replaces.
 const kept = 2
@@ -84,10 +87,17 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 		return fmt.Errorf("fetch %s: %w", archive, err)
 	}
 	l.Log.Info("loading", "image", image)
-	if index == nil {
-		err = l.load(ctx, file)
-	} else {
+	// Operators may upload the images of services. With other names, they could replace those of devctl.
+	switch {
+	case index != nil:
+		index.Names = []string{image}
 		err = l.loadLayers(ctx, *index, url, file)
+	case strings.HasPrefix(image, ownImages):
+		err = l.load(ctx, file)
+	default:
+		if err = rename(lock, image); err == nil {
+			err = l.load(ctx, file)
+		}
 	}
 	if err != nil {
 		return err
@@ -100,6 +110,25 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 	}
 	l.Log.Info("loaded", "image", image, "took", time.Since(started).Round(time.Second))
 	return l.prune(ctx, image, image[:strings.LastIndex(image, ":")], kept)
+}
+
+// rename replaces an archive with one that only has its first image, under the given name.
+func rename(file *os.File, image string) error {
+	archive, err := layers.Split(func(w io.Writer) error {
+		_, err := io.Copy(w, io.NewSectionReader(file, 0, math.MaxInt64))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	if err := file.Truncate(0); err != nil {
+		return err
+	}
+	archive.Images[0].Names = []string{image}
+	return layers.Join(io.NewOffsetWriter(file, 0), archive.Images[:1], nil, func(digest string) (*io.SectionReader, error) {
+		return archive.Layer(digest), nil
+	})
 }
 
 func (l Loader) load(ctx context.Context, file string) error {

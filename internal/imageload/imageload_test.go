@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"devctl/internal/layers"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -194,6 +197,34 @@ func TestOldImagesGo(t *testing.T) {
 	}
 	if !strings.Contains(b.told.String(), "in use by a container") {
 		t.Errorf("it does not report the image that stays:\n%s", b.told.String())
+	}
+}
+
+// TestServicesKeepTheirName has an operator who gives the image of a service the name of Redis too.
+func TestServicesKeepTheirName(t *testing.T) {
+	t.Parallel()
+	const service = "localhost/devctl-services/web:1"
+	forged := layers.Image{Names: []string{service, image}, Config: []byte("{}")}
+	for name, write := range map[string]func(io.Writer) error{
+		"index":   func(w io.Writer) error { return json.NewEncoder(w).Encode(layers.Index{Image: forged}) },
+		"archive": func(w io.Writer) error { return layers.Join(w, []layers.Image{forged, forged}, nil, nil) },
+	} {
+		b := newBench(t)
+		const podman = `#!/bin/sh
+case "$1 $2" in
+"image exists") test -e "$0.loaded" ;;
+"load --quiet") tar -xOf "${3#--input=}" manifest.json >"$0.loaded" ;;
+esac`
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		if err := errors.Join(write(w), w.Close(), os.WriteFile(b.loader.Podman, []byte(podman), 0o755)); err != nil {
+			t.Fatal(err)
+		}
+		b.answer = serve(packed.Bytes(), packed.Bytes())
+		err := b.loader.Load(t.Context(), service, b.url)
+		if loaded, _ := os.ReadFile(b.loader.Podman + ".loaded"); err != nil || !bytes.Contains(loaded, []byte(service)) || bytes.Contains(loaded, []byte(image)) {
+			t.Errorf("%s: podman has loaded %s, %v", name, loaded, err)
+		}
 	}
 }
 

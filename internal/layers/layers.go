@@ -47,13 +47,21 @@ func ReadIndex(r io.Reader) (*Index, error) {
 	if err := json.NewDecoder(text).Decode(&index); err != nil {
 		return nil, err
 	}
-	valid := regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
-	for _, digest := range index.Layers {
-		if !valid.MatchString(digest) {
-			return nil, fmt.Errorf("invalid layer %q", digest)
-		}
+	if err := checkDigests(index.Layers); err != nil {
+		return nil, err
 	}
 	return &index, nil
+}
+
+// checkDigests refuses what is not a digest. Digests become names of objects and files.
+func checkDigests(digests []string) error {
+	valid := regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+	for _, digest := range digests {
+		if !valid.MatchString(digest) {
+			return fmt.Errorf("invalid layer %q", digest)
+		}
+	}
+	return nil
 }
 
 // ManifestFile is the file in an image archive that lists its images.
@@ -133,7 +141,7 @@ func (a *Archive) read() error {
 			}
 		}
 		text, err := decode(e.Config, &config)
-		if err != nil {
+		if err = cmp.Or(err, checkDigests(config.RootFS.Digests)); err != nil {
 			return err
 		}
 		for i, digest := range config.RootFS.Digests {
