@@ -125,7 +125,7 @@ func Run(outer context.Context, c Config) error {
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
 			kinds: kinds.All, node: node,
-			checks: &checks{address: c.Identity.Address, restart: sd.restart, log: c.Log},
+			checks: &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
 		}
 		return r.run(ctx, desired)
 	})

@@ -29,7 +29,9 @@ const (
 type checks struct {
 	address string // of the node
 	restart func(ctx context.Context, unit string) error
-	log     *slog.Logger
+	// expectsAnswer is false while a backup has paused the instance.
+	expectsAnswer func(ctx context.Context, unit string) bool
+	log           *slog.Logger
 
 	mu  sync.Mutex
 	all map[string]*checked // by unit
@@ -105,7 +107,12 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 		case <-timer.C:
 		}
 		pause, asked := k.Interval, time.Now()
-		again, starting := c.note(k, asked, fetch(ctx, c.address, k.URLCheck))
+		err := fetch(ctx, c.address, k.URLCheck)
+		if err != nil && c.works(k) && !c.expectsAnswer(ctx, unit) {
+			timer.Reset(pause)
+			continue
+		}
+		again, starting := c.note(k, asked, err)
 		first()
 		if starting {
 			pause = min(pause, checkHurry)
@@ -118,6 +125,12 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 		}
 		timer.Reset(pause)
 	}
+}
+
+func (c *checks) works(k *checked) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return k.healthy
 }
 
 // note stores the result of a check that began at asked. It returns whether the instance has to start again, and whether it is

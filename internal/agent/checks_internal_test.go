@@ -75,6 +75,8 @@ func TestChecks(t *testing.T) {
 		restarted <- unit
 		return nil
 	}}
+	var paused atomic.Int32 // how many more checks find it so
+	c.expectsAnswer = func(context.Context, string) bool { return paused.Add(-1) < 0 }
 	const unit = "app-web-1.service"
 	running := unitState{Known: true, Active: "active", Sub: "running"}
 	becomes := func(want, problem string) {
@@ -97,9 +99,10 @@ func TestChecks(t *testing.T) {
 	}
 	works.Store(true)
 	becomes("active", "")
+	paused.Store(10)
 	works.Store(false)
-	if got := <-restarted; got != unit {
-		t.Errorf("%s was started again", got)
+	if got := <-restarted; got != unit || paused.Load() >= 0 {
+		t.Errorf("%s was started again, %d checks before the end of its backup", got, paused.Load())
 	}
 	becomes("failed", "503")
 	works.Store(true)
@@ -165,7 +168,7 @@ func TestLateAnswer(t *testing.T) {
 	t.Cleanup(server.Close)
 	host, port := where(t, server)
 	const unit = "app-web-1.service"
-	c := &checks{address: host}
+	c := &checks{address: host, expectsAnswer: func(context.Context, string) bool { return true }}
 	c.begin(t.Context(), map[string]api.Assignment{unit: {Hash: "1", Check: &api.URLCheck{Port: port, Path: "/", Interval: time.Millisecond, Tolerance: 3}}})
 	<-asked
 	c.judge(unit, unitState{Active: "active", Job: "restart"})

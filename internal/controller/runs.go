@@ -243,7 +243,7 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 		}
 		key := fmt.Sprintf("%s/%s-%d", a.Node, a.Service, a.Instance.Number) // the unit's name may contain the version
 		before, known := r.Watched[key]
-		if !known && a.Instance.Singleton && r.whereUp(a.Service) != "" {
+		if !known && r.leftUp(s, a.Service, a.Instance.Number) != "" {
 			before, known = sight{Up: true, Planned: true, Moved: true}, true
 		}
 		if before.prefersOther(s, a) {
@@ -284,7 +284,7 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 	}
 	for _, service := range s.deployment.Services { // a singleton has no instance while it moves
 		assigned := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == service.Name })
-		if key := r.whereUp(service.Name); service.Singleton && service.Instances > 0 && !assigned && key != "" {
+		if key := r.leftUp(s, service.Name, 1); service.Singleton && service.Instances > 0 && !assigned && key != "" {
 			watched[key] = r.Watched[key]
 		}
 	}
@@ -292,10 +292,13 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 	return news
 }
 
-// whereUp returns the key of a singleton's instance if its watchers know that it is up, or else "".
-func (r *runs) whereUp(service string) string {
+// leftUp returns the key of an instance that has left its node while its watchers know that it is up, or else "".
+func (r *runs) leftUp(s state, service string, number int) string {
 	for key, seen := range r.Watched {
-		if seen.Up && strings.HasSuffix(key, "/"+service+"-1") {
+		node, same := strings.CutSuffix(key, fmt.Sprintf("/%s-%d", service, number))
+		if same && seen.Up && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool {
+			return a.Node == node && a.Service == service && a.Instance != nil && a.Instance.Number == number
+		}) {
 			return key
 		}
 	}

@@ -133,7 +133,7 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		if op.Assignment.Once() && op.Creates() && d.Healthy && updating(d.Service, ops, current, now) {
 			return true // the update would interrupt the run
 		}
-		if d.Ended || !op.Creates() {
+		if d.Ended || !op.Creates() && !slices.Contains(now.Changed, d.Service) {
 			return d.Ended && !slices.Contains(now.Ended, d.Service)
 		}
 		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == d.Service && (now.Done(a) || !d.Healthy) })

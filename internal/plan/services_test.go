@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -646,6 +647,68 @@ func TestSingletonRunsWhileItsImageTravels(t *testing.T) {
 	}
 	if before, after := on(false), on(true); !slices.Equal(before, []string{"worker-1"}) || !slices.Equal(after, []string{"worker-2"}) {
 		t.Errorf("it runs on %v during the download, and then on %v", before, after)
+	}
+}
+
+// placesOf returns the nodes of a service's instances by number.
+func placesOf(all []api.Assignment, service string) map[int]string {
+	out := map[int]string{}
+	for _, a := range all {
+		if a.Service == service && a.Instance != nil {
+			out[a.Instance.Number] = a.Node
+		}
+	}
+	return out
+}
+
+// TestNewVersionKeepsItsNodes has a global service that starts first. No worker may be without it during an update.
+func TestNewVersionKeepsItsNodes(t *testing.T) {
+	t.Parallel()
+	agent := service("agent", 2)
+	agent.Global, agent.StartFirst = true, true
+	d := running(2, agent, web(1))
+	current := apply(nil, Assignments(d, nil))
+	d.Services[0].Image = "agent:2"
+	if before, after := placesOf(current, "agent"), placesOf(apply(current, Assignments(d, current)), "agent"); !maps.Equal(before, after) {
+		t.Errorf("the instances move from %v to %v", before, after)
+	}
+}
+
+func TestSpreadingNeedsRoom(t *testing.T) {
+	t.Parallel()
+	small, large := web(2), service("xl", 1)
+	small.Memory, large.Memory = 1<<30, 7<<29
+	d := running(2, large)
+	d.Sizes = map[string]int64{"worker-1": 4 << 30, "worker-2": 4 << 30}
+	current := apply(nil, Assignments(d, nil))
+	d.Services = append(d.Services, small)
+	for pass := range 2 {
+		current = apply(current, Assignments(d, current))
+		if got := placesOf(current, "web"); got[1] != "worker-2" || got[2] != "worker-2" {
+			t.Errorf("after pass %d, the instances are on %v", pass, got)
+		}
+	}
+}
+
+// TestUpdateWaitsForNewDependency adds a database, and a version that needs it.
+func TestUpdateWaitsForNewDependency(t *testing.T) {
+	t.Parallel()
+	current := apply(nil, Assignments(running(1, web(1)), nil))
+	next := web(1)
+	next.Image, next.DependsOn = "web:2", []api.Dependency{{Service: "db", Healthy: true}}
+	d := running(1, service("db", 1), next)
+	for range 5 {
+		now := healthy(current)
+		now.Changed = []string{"db", "web"}
+		hasDB := len(placesOf(current, "db")) > 0
+		ops := Next(Assignments(d, current), current, now)
+		if !hasDB && slices.ContainsFunc(ops, func(op Operation) bool { return op.Assignment.Service == "web" }) {
+			t.Errorf("web changes before db runs: %v", short(ops))
+		}
+		current = apply(current, ops)
+	}
+	if left := Assignments(d, current); len(left) > 0 {
+		t.Errorf("the update does not end: %v", short(left))
 	}
 }
 

@@ -18,16 +18,23 @@ func (p *placer) place(current []api.Assignment) []instance {
 		requested[s.Service()] = &d.Servers[n]
 	}
 	var all []instance
+	var crowded []int // those that share a node with an instance of their service
 	for _, service := range d.Services {
 		nodes := nodesFor(d, service)
 		p.nodes[service.Name] = nodes
 		for _, number := range numbers(service, nodes, current) {
 			i := instance{service: copyOf(service, number), number: number, server: requested[service.Name]}
 			if p.keep(&i); i.node.Name != "" {
-				p.count(&i)
+				if p.shared(&i, i.node) {
+					crowded = append(crowded, len(all))
+				}
+				p.count(&i, 1)
 			}
 			all = append(all, i)
 		}
+	}
+	for _, n := range crowded { // only now is it known which nodes have room
+		p.spread(&all[n])
 	}
 	for n := range all {
 		if p.choose(&all[n]) {
@@ -41,6 +48,7 @@ func (p *placer) place(current []api.Assignment) []instance {
 type placer struct {
 	d         api.Deployment
 	before    map[string][]api.Assignment // by unit; an instance that moves has two
+	last      map[string]string           // the node of any version, by the name of the instance
 	had       map[spot]bool               // nodes with an instance of a service
 	nodes     map[string][]api.Identity   // that can run a service
 	volumes   map[string]string           // their nodes
@@ -59,7 +67,7 @@ type spot struct{ service, zone, node string }
 
 func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 	p := &placer{
-		d: d, before: map[string][]api.Assignment{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
+		d: d, before: map[string][]api.Assignment{}, last: map[string]string{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
 		addresses: map[string]string{}, taken: map[any]bool{}, instances: map[spot]int{}, reserved: map[string]int64{},
 		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort,
 	}
@@ -69,6 +77,7 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 		}
 		here := spot{service: a.Service, node: a.Node}
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
+		p.last[instance{service: api.Service{Name: a.Service}, number: a.Instance.Number}.name()] = a.Node
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
 		for _, port := range a.Instance.Ports {
 			p.taken[port] = true
@@ -103,28 +112,46 @@ func (p *placer) avoids(i *instance, n api.Identity) bool {
 	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open)
 }
 
-// keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids. It also leaves
-// another instance of its service, if it can have a node for itself.
+// keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids. A version that
+// starts before the old one stops gets the old one's node.
 func (p *placer) keep(i *instance) {
-	name, movable := i.service.Name, len(i.service.Volumes) == 0
-	nodes := p.nodes[name]
-	shared := func(n api.Identity) bool { return movable && p.instances[spot{service: name, node: n.Name}] > 0 }
+	nodes, movable := p.nodes[i.service.Name], len(i.service.Volumes) == 0
 	for _, a := range p.before[i.unit()] {
 		at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == a.Node })
 		unfenced := i.service.Singleton && !a.Instance.Singleton && slices.Contains(p.d.Silent, a.Node) // it may still run there
-		if at >= 0 && (unfenced || !movable || !p.avoids(i, nodes[at])) && (i.node.Name == "" || shared(i.node) && !shared(nodes[at])) {
+		if at >= 0 && (unfenced || !movable || !p.avoids(i, nodes[at])) && (i.node.Name == "" || p.shared(i, i.node) && !p.shared(i, nodes[at])) {
 			i.node, i.reach = nodes[at], *a.Instance
 		}
 	}
-	if !shared(i.node) {
-		return
+	if len(p.before[i.unit()]) == 0 && i.service.StartFirst {
+		last := p.last[i.name()]
+		if at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == last && p.open(n) && !p.lacksRoom(i, n) }); at >= 0 {
+			i.node = nodes[at]
+		}
 	}
-	vacant := slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool {
-		return shared(n) || p.had[spot{service: name, node: n.Name}] || !p.open(n)
+}
+
+// shared reports whether a node has an instance of the same service already, and i could leave it.
+func (p *placer) shared(i *instance, n api.Identity) bool {
+	return len(i.service.Volumes) == 0 && p.instances[spot{service: i.service.Name, node: n.Name}] > 0
+}
+
+// spread moves an instance to a node that has room, and no instance of its service.
+func (p *placer) spread(i *instance) {
+	vacant := slices.DeleteFunc(slices.Clone(p.nodes[i.service.Name]), func(n api.Identity) bool {
+		return p.shared(i, n) || p.had[spot{service: i.service.Name, node: n.Name}] || !p.open(n) || i.server == nil && p.lacksRoom(i, n)
 	})
 	if len(vacant) > 0 {
+		p.count(i, -1)
 		i.node, i.reach = p.best(i, vacant), api.Instance{}
+		p.count(i, 1)
 	}
+}
+
+// lacksRoom reports whether a node is known to have too little memory for an instance.
+func (p *placer) lacksRoom(i *instance, n api.Identity) bool {
+	size, known := p.d.Sizes[n.Name]
+	return known && i.reserved() > 0 && size-p.reserved[n.Name] < i.reserved() && !i.service.Global
 }
 
 // choose gives an instance the node with its volumes, or else the best one. It returns false if there is none. On another node than
@@ -143,7 +170,7 @@ func (p *placer) choose(i *instance) bool {
 			i.node, p.waiting = api.Identity{}, true
 			return false
 		}
-		p.count(i)
+		p.count(i, 1)
 	}
 	return true
 }
@@ -189,11 +216,10 @@ func (p *placer) claimVolumes(i *instance) {
 // do not move later.
 func (p *placer) best(i *instance, nodes []api.Identity) api.Identity {
 	rank := func(n api.Identity) []int {
-		size, known := p.d.Sizes[n.Name]
-		free := size - p.reserved[n.Name]
-		lacks, inZone, last := known && free < i.reserved() && i.reserved() > 0, p.instances[spot{service: i.service.Name, zone: n.Zone}], p.instances[spot{node: n.Name}]
+		free := p.d.Sizes[n.Name] - p.reserved[n.Name]
+		lacks, inZone, last := p.lacksRoom(i, n), p.instances[spot{service: i.service.Name, zone: n.Zone}], p.instances[spot{node: n.Name}]
 		if i.service.Global { // one on each worker
-			lacks, inZone = false, 0
+			inZone = 0
 		}
 		if i.server != nil && len(p.d.Sizes) > 0 {
 			lacks, last = free < i.reserved(), int(free)
@@ -205,12 +231,12 @@ func (p *placer) best(i *instance, nodes []api.Identity) api.Identity {
 	return slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
 }
 
-// count adds an instance to the load of its node.
-func (p *placer) count(i *instance) {
-	p.instances[spot{service: i.service.Name, zone: i.node.Zone}]++
-	p.instances[spot{service: i.service.Name, node: i.node.Name}]++
-	p.instances[spot{node: i.node.Name}]++
-	p.reserved[i.node.Name] += i.reserved()
+// count adds an instance to the load of its node, or with -1 takes it away.
+func (p *placer) count(i *instance, by int) {
+	p.instances[spot{service: i.service.Name, zone: i.node.Zone}] += by
+	p.instances[spot{service: i.service.Name, node: i.node.Name}] += by
+	p.instances[spot{node: i.node.Name}] += by
+	p.reserved[i.node.Name] += int64(by) * i.reserved()
 }
 
 // connect gives an instance its volumes, its address and its ports.
