@@ -16,6 +16,7 @@ import (
 	"devctl/internal/discovery"
 	"devctl/internal/httpbody"
 	"devctl/internal/kinds/containers"
+	"devctl/internal/plan"
 )
 
 // maxDue is how many runs may wait. It keeps the record small if a service goes up and down all the time.
@@ -282,20 +283,28 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 			})
 		}
 	}
-	for _, service := range s.deployment.Services { // a singleton has no instance while it moves
-		assigned := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == service.Name })
-		if key := r.leftUp(s, service.Name, 1); service.Singleton && service.Instances > 0 && !assigned && key != "" {
-			watched[key] = r.Watched[key]
+	for key, seen := range r.Watched { // an instance may be on no node while it moves
+		if _, stays := watched[key]; !stays && seen.Up && s.between(key) {
+			watched[key] = seen
 		}
 	}
 	r.Watched = watched
 	return news
 }
 
+// between reports whether the instance in a key of Watched is wanted, but on no node.
+func (s state) between(key string) bool {
+	is := func(a api.Assignment) bool {
+		return a.Instance != nil && strings.HasSuffix(key, fmt.Sprintf("/%s-%d", a.Service, a.Instance.Number))
+	}
+	return !slices.ContainsFunc(s.assignments, is) && slices.ContainsFunc(s.operations(), func(op plan.Operation) bool { return is(op.Assignment) })
+}
+
 // leftUp returns the key of an instance that has left its node while its watchers know that it is up, or else "".
 func (r *runs) leftUp(s state, service string, number int) string {
+	suffix := fmt.Sprintf("/%s-%d", service, number)
 	for key, seen := range r.Watched {
-		node, same := strings.CutSuffix(key, fmt.Sprintf("/%s-%d", service, number))
+		node, same := strings.CutSuffix(key, suffix)
 		if same && seen.Up && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool {
 			return a.Node == node && a.Service == service && a.Instance != nil && a.Instance.Number == number
 		}) {

@@ -192,7 +192,7 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 			wanted = append(wanted, s)
 		}
 	}
-	used := func() ([]string, error) { // somebody else may deploy while images are built
+	used := func() ([]string, error) { // another user may deploy while images are built
 		now, err := d.running(ctx, running)
 		return imagesOf(now), err
 	}

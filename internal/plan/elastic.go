@@ -56,7 +56,7 @@ func OnEachWorker(services []api.Service, nodes []api.Identity) []api.Service {
 }
 
 // Surplus returns the n machines (IDs) to remove from a group of elastic workers. It first chooses machines that have
-// not joined, then drained ones, then those without a load balancer, from the zones with the most machines. live are the nodes that
+// not joined, then drained ones, then those without a load balancer. Zones with more machines come first. live are the nodes that
 // send heartbeats.
 func Surplus(machines []string, live []api.NodeRecord, drained []string, current []api.Assignment, n int) []string {
 	type machine struct {

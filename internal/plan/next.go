@@ -130,11 +130,14 @@ func waits(op Operation, ops []Operation, current []api.Assignment, now Observed
 		return true
 	}
 	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
-		if op.Assignment.Once() && op.Creates() && d.Healthy && updating(d.Service, ops, current, now) {
-			return true // the update would interrupt the run
-		}
-		if d.Ended || !op.Creates() && !slices.Contains(now.Changed, d.Service) {
-			return d.Ended && !slices.Contains(now.Ended, d.Service)
+		changes := d.Healthy && changing(d.Service, current, now)
+		switch {
+		case d.Ended:
+			return !slices.Contains(now.Ended, d.Service)
+		case !op.Creates() && (!changes || now.down(op.Assignment)): // a repair waits for nothing
+			return false
+		case changes && (op.Assignment.Once() || !op.Creates()) && replacing(d.Service, ops): // it would be interrupted
+			return true
 		}
 		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == d.Service && (now.Done(a) || !d.Healthy) })
 	})
@@ -169,13 +172,17 @@ func unfenced(service string, ops []Operation, current []api.Assignment, now Obs
 		})
 }
 
-// updating reports whether an instance of a changed service is about to be replaced. That does not happen while one of its nodes is
-// silent.
-func updating(service string, ops []Operation, current []api.Assignment, now Observed) bool {
-	instance := func(a api.Assignment) bool { return a.Service == service && !a.Once() }
+// changing reports whether a service is new or changed, and gets ahead. It does not while one of its nodes is silent.
+func changing(service string, current []api.Assignment, now Observed) bool {
 	return slices.Contains(now.Changed, service) &&
-		slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && instance(op.Assignment) }) &&
-		!slices.ContainsFunc(current, func(a api.Assignment) bool { return instance(a) && !now.Live[a.Node] })
+		!slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == service && !a.Once() && !now.Live[a.Node] })
+}
+
+// replacing reports whether an instance of a service is about to start or to change.
+func replacing(service string, ops []Operation) bool {
+	return slices.ContainsFunc(ops, func(op Operation) bool {
+		return op.Kind == Put && op.Assignment.Service == service && !op.Assignment.Once()
+	})
 }
 
 // nextCopies returns the changes and deletions of shards' copies that may run now. starting is set if others are still being

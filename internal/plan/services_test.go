@@ -690,25 +690,40 @@ func TestSpreadingNeedsRoom(t *testing.T) {
 	}
 }
 
-// TestUpdateWaitsForNewDependency adds a database, and a version that needs it.
-func TestUpdateWaitsForNewDependency(t *testing.T) {
+// TestUpdateWaitsForDependency adds or changes a database, together with a service that needs it.
+func TestUpdateWaitsForDependency(t *testing.T) {
 	t.Parallel()
-	current := apply(nil, Assignments(running(1, web(1)), nil))
-	next := web(1)
-	next.Image, next.DependsOn = "web:2", []api.Dependency{{Service: "db", Healthy: true}}
-	d := running(1, service("db", 1), next)
-	for range 5 {
-		now := healthy(current)
-		now.Changed = []string{"db", "web"}
-		hasDB := len(placesOf(current, "db")) > 0
-		ops := Next(Assignments(d, current), current, now)
-		if !hasDB && slices.ContainsFunc(ops, func(op Operation) bool { return op.Assignment.Service == "web" }) {
-			t.Errorf("web changes before db runs: %v", short(ops))
+	db, next := service("db", 1), web(1)
+	db.Image, next.Image, next.DependsOn = "db:2", "web:2", []api.Dependency{{Service: "db", Healthy: true}}
+	d := running(2, db, next)
+	for name, tc := range map[string]struct {
+		from   api.Deployment
+		silent string
+		want   []string
+	}{
+		"a new one":     {running(2, web(1)), "", []string{"db", "web"}},
+		"a changed one": {running(2, service("db", 1), web(1)), "", []string{"db", "web"}},
+		"a silent one":  {running(2, service("db", 1), web(1)), "worker-1", []string{"web"}},
+	} {
+		current := apply(nil, Assignments(tc.from, nil))
+		var passes []string
+		for range 5 {
+			now := healthy(current)
+			now.Changed = []string{"db", "web"}
+			delete(now.Live, tc.silent)
+			ops, changed := Next(Assignments(d, current), current, now), ""
+			for _, op := range ops {
+				if op.Assignment.Instance != nil {
+					changed += op.Assignment.Service
+				}
+			}
+			if current = apply(current, ops); changed != "" {
+				passes = append(passes, changed)
+			}
 		}
-		current = apply(current, ops)
-	}
-	if left := Assignments(d, current); len(left) > 0 {
-		t.Errorf("the update does not end: %v", short(left))
+		if !slices.Equal(passes, tc.want) {
+			t.Errorf("%s: the passes change %q, want %q", name, passes, tc.want)
+		}
 	}
 }
 

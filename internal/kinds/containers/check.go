@@ -25,6 +25,7 @@ var (
 	SecretName = regexp.MustCompile(`^` + api.InstancePrefix + `[a-z][A-Za-z0-9._-]*$`)
 
 	imageName = regexp.MustCompile(`^[a-z0-9][a-z0-9._/-]*:[a-z0-9][a-z0-9._-]*$`)
+	ownImage  = regexp.MustCompile(`(^|/)devctl/`) // of devctl; podman adds localhost to a name without a host
 	ofServer  = regexp.MustCompile(`^` + api.CopyVolumes + `$`)
 	inFile    = regexp.MustCompile(`^/[^:\x00]*$`) // a path in a container
 	secretIn  = regexp.MustCompile(`\$\{secret[^:}]*:([^}]*)`)
@@ -145,7 +146,7 @@ func published(services []api.Service) []int {
 func unsafe(s api.Service) []string {
 	const port = 1<<16 - 1
 	bad := map[string]bool{
-		"image":     !imageName.MatchString(s.Image),
+		"image":     !imageName.MatchString(s.Image) || ownImage.MatchString(s.Image),
 		"instances": s.Instances < 0 || s.Instances > maxInstances || s.Trigger != nil && s.Instances > 0,
 		"alias":     slices.ContainsFunc(s.Aliases, func(name string) bool { return !HostName.MatchString(name) }),
 		"port": s.Trigger != nil && len(s.Ports) > 0 || slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool {

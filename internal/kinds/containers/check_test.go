@@ -39,6 +39,8 @@ func TestRefusals(t *testing.T) {
 		{now, `{"ports": [{"target": 0}]}`, "invalid port"},
 		{now, `{"capAdd": ["SYS_ADMIN"]}`, "SYS_ADMIN, with which a program may control its worker"},
 		{now, `{"image": "--privileged --volume=/:/host x:1"}`, "invalid image"},
+		{now, `{"image": "localhost/devctl/redis:1"}`, "invalid image"},
+		{now, `{"image": "devctl/redis:1"}`, "invalid image"},
 		{now, `{"image": "x:1\nExecStartPre=/bin/sh"}`, "invalid image"},
 		{now, `{"volumes": [{"name": "/etc", "target": "/host"}]}`, "invalid volume"},
 		{now, `{"volumes": [{"name": "data", "target": "/data:dev"}]}`, "invalid volume"},

@@ -33,7 +33,10 @@ func (p *placer) place(current []api.Assignment) []instance {
 			all = append(all, i)
 		}
 	}
-	for _, n := range crowded { // only now is it known which nodes have room
+	for n := range all { // only now is it known which nodes have room
+		p.follow(&all[n])
+	}
+	for _, n := range crowded {
 		p.spread(&all[n])
 	}
 	for n := range all {
@@ -112,8 +115,7 @@ func (p *placer) avoids(i *instance, n api.Identity) bool {
 	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open)
 }
 
-// keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids. A version that
-// starts before the old one stops gets the old one's node.
+// keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids.
 func (p *placer) keep(i *instance) {
 	nodes, movable := p.nodes[i.service.Name], len(i.service.Volumes) == 0
 	for _, a := range p.before[i.unit()] {
@@ -123,11 +125,18 @@ func (p *placer) keep(i *instance) {
 			i.node, i.reach = nodes[at], *a.Instance
 		}
 	}
-	if len(p.before[i.unit()]) == 0 && i.service.StartFirst {
-		last := p.last[i.name()]
-		if at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == last && p.open(n) && !p.lacksRoom(i, n) }); at >= 0 {
-			i.node = nodes[at]
-		}
+}
+
+// follow gives a version that starts before the old one stops the old one's node, if it can stay there.
+func (p *placer) follow(i *instance) {
+	if !i.service.StartFirst || len(p.before[i.unit()]) > 0 {
+		return
+	}
+	nodes, last := p.nodes[i.service.Name], p.last[i.name()]
+	at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == last })
+	if at >= 0 && (i.service.Global || p.open(nodes[at])) && !p.lacksRoom(i, nodes[at]) && !p.shared(i, nodes[at]) {
+		i.node = nodes[at]
+		p.count(i, 1)
 	}
 }
 
