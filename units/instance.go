@@ -47,6 +47,24 @@ func InstanceName(s api.Service, number int) string {
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
 }
 
+// Patterns returns patterns for journalctl that match all units of a service.
+func Patterns(s api.Service) []string {
+	patterns := []string{Slice(s.Name)}
+	if s.Trigger != nil {
+		patterns = append(patterns, RunName(s.Name, "*"))
+	}
+	// An instance may have a higher number: a global service keeps its numbers, and s may differ from the deployment.
+	numbers := []string{"[1-9]", "[1-9][0-9]"}
+	for n := range max(1, s.Instances) { // a pattern does not follow instances that start later
+		numbers = append(numbers, strconv.Itoa(n+1))
+	}
+	for _, number := range numbers {
+		name := api.InstancePrefix + s.Name + "-" + number
+		patterns = append(patterns, name+".service", name+"-??????.service") // see InstanceName
+	}
+	return patterns
+}
+
 // Instance returns the unit of one instance of a service from a Compose file. Numbers start at 1. The container has
 // its own network on the node. Each of the service's ports is reachable at the given port of the node's address.
 func Instance(s api.Service, number int, address string, ports map[int]int) Unit {

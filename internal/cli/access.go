@@ -2,11 +2,8 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,43 +13,10 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
-	"devctl/internal/pki"
-	"devctl/stacks"
 )
-
-// accessFile is all that a user needs to use a stack.
-type accessFile struct {
-	Stack string `json:"stack"`
-	api.Access
-	Controllers []string `json:"controllers"`
-	Endpoint    string   `json:"endpoint"`
-	CACert      string   `json:"caCert"`
-	Cert        string   `json:"cert"`
-	Key         string   `json:"key"`
-}
 
 // accessible are the commands that need nothing but the controllers. "deploy" also needs the project.
 var accessible = append([]string{"deploy", "status", "logs", "run", "service list", "service show", "service mark"}, accessibleForServers...)
-
-// outputs returns the stack's outputs, as far as the file has them.
-func (f accessFile) outputs() *stacks.Outputs {
-	return &stacks.Outputs{Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key, Endpoint: stacks.EndpointOutput{Address: f.Endpoint}}
-}
-
-func readAccess(file string, now time.Time) (f accessFile, err error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return f, fmt.Errorf("read the file of --access: %w", err)
-	}
-	if err := json.Unmarshal(text, &f); err != nil || f.Stack == "" || len(f.Controllers) == 0 {
-		return f, fmt.Errorf("%s is not a file from `devctl access grant`, or is damaged", file)
-	}
-	if !now.Before(f.Expires) {
-		return f, ops.WithNext(fmt.Errorf("the access of %s to stack %s ended at %s", f.Name, f.Stack, f.Expires.Local().Format(time.DateTime)),
-			"ask an admin of the stack for a new file from `devctl access grant`")
-	}
-	return f, nil
-}
 
 // bindAccess selects the stack that the file of --access is for.
 func (d *deps) bindAccess(cmd *cobra.Command) error {
@@ -61,7 +25,7 @@ func (d *deps) bindAccess(cmd *cobra.Command) error {
 		return usagef(cmd, "--access does not work with this command, which needs the stack's project and state; it works with: %s", strings.Join(accessible, ", "))
 	}
 	var err error
-	d.access, err = readAccess(d.global.access, d.now())
+	d.access, err = ops.ReadAccess(d.global.access, d.now())
 	d.global.stack = d.access.Stack
 	return err
 }
@@ -110,7 +74,7 @@ access. If the user already has access, the old file no longer works.`,
 	return cmd
 }
 
-func runAccessGrant(ctx context.Context, d *deps, req api.AccessRequest, file string) (err error) {
+func runAccessGrant(ctx context.Context, d *deps, req api.AccessRequest, file string) error {
 	c, out, err := d.controllers(ctx)
 	if err != nil {
 		return err
@@ -119,33 +83,9 @@ func runAccessGrant(ctx context.Context, d *deps, req api.AccessRequest, file st
 	if file == "" {
 		file = d.global.stack + "-" + req.Name + ".json"
 	}
-	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return ops.WithNext(fmt.Errorf("write the access of %s: %w", req.Name, err), "use --file to write another file")
-	}
-	defer func() {
-		if err = errors.Join(err, f.Close()); err != nil {
-			err = errors.Join(err, os.Remove(file))
-		}
-	}()
-	csr, key, err := pki.NewRequest(api.UserPrefix + req.Name)
+	granted, err := d.stack(c).Grant(ctx, req, out, file)
 	if err != nil {
 		return err
-	}
-	req.CSR = csr
-	granted, err := c.Grant(ctx, req)
-	if err != nil {
-		return err
-	}
-	text, err := json.MarshalIndent(accessFile{
-		Stack: d.global.stack, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
-		CACert: out.CACert, Cert: granted.Certificate, Key: key,
-	}, "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode the access of %s: %w", req.Name, err)
-	}
-	if _, err := f.Write(append(text, '\n')); err != nil {
-		return fmt.Errorf("write the access of %s: %w", req.Name, err)
 	}
 	d.say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, d.global.stack,
 		granted.Expires.Local().Format(time.DateTime), d.program, quoted(file))

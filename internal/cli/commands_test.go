@@ -292,7 +292,7 @@ func TestChecksOfACloud(t *testing.T) {
 	w := newWorld(t).onDigitalOcean()
 	w.deps.global = globalOptions{stack: "prod", dir: w.dir}
 	found := map[string]host.Finding{}
-	for _, c := range allChecks(w.deps) {
+	for _, c := range w.deps.doctor().Checks() {
 		if c.Name == "spec" || c.Name == "credentials" || c.Name == "memory" {
 			found[c.Name] = c.Run(t.Context())
 		}
@@ -303,15 +303,17 @@ func TestChecksOfACloud(t *testing.T) {
 	}
 }
 
+// check runs one check of doctor.
+func (w *world) check(name string) host.Finding {
+	all := w.deps.doctor().Checks()
+	return all[slices.IndexFunc(all, func(c host.Check) bool { return c.Name == name })].Run(w.t.Context())
+}
+
 func TestSupervision(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.cluster.statuses = []api.Status{testStatus()}
 	w.deps.global = globalOptions{stack: "local", dir: w.dir}
-	spec, err := w.deps.spec()
-	if err != nil {
-		t.Fatal(err)
-	}
 	off := fmt.Errorf("%w: Docker is elsewhere", localcloud.ErrNoSocket)
 	unknown := errors.New("create the supervisor: no space left")
 	for _, tc := range []struct {
@@ -330,7 +332,7 @@ func TestSupervision(t *testing.T) {
 	} {
 		w.env.exists, w.env.unsupervised = tc.exists, tc.err
 		w.deps.supervised = func(context.Context, string) error { return tc.err }
-		if got := checkSupervised(t.Context(), w.deps, spec); got != tc.want {
+		if got := w.check("self-healing"); got != tc.want {
 			t.Errorf("%v: doctor finds %+v, want %+v", tc.err, got, tc.want)
 		}
 		w.err.b.Reset()
@@ -344,12 +346,12 @@ func TestLeftoversAreCounted(t *testing.T) {
 	w.write("stacks/Pulumi.alpha.yaml", localSpec)
 	w.env.leftover = []string{"container devctl-alpha-data-1", "network devctl-alpha", "container devctl-alpha-data-2"}
 	w.deps.global = globalOptions{stack: "local", dir: w.dir}
-	found := checkLeftovers(t.Context(), w.deps)
+	found := w.check("leftovers")
 	if want := host.Warn("stack alpha has 2 containers, 1 network, but no state", "`devctl destroy -s alpha` removes them, unless another user or DEVCTL_HOME owns them"); found != want {
 		t.Errorf("got %+v", found)
 	}
 	w.deps.list = func(context.Context) ([]engine.StackInfo, error) { return nil, errors.New("no engine") }
-	if found := checkLeftovers(t.Context(), w.deps); found.Verdict != host.VerdictWarn || strings.Contains(found.Fix, "destroy") {
+	if found := w.check("leftovers"); found.Verdict != host.VerdictWarn || strings.Contains(found.Fix, "destroy") {
 		t.Errorf("without the state: got %+v", found)
 	}
 }

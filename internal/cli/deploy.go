@@ -111,7 +111,7 @@ func warnOfBroken(d *deps, st api.Status) {
 func deployable(ctx context.Context, d *deps) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
 	if d.global.access != "" {
 		_, spec, err = d.files()
-		return spec, d.access.outputs(), func() {}, err
+		return spec, d.access.Outputs(), func() {}, err
 	}
 	if spec, err = d.spec(); err != nil {
 		return nil, nil, nil, err

@@ -29,7 +29,7 @@ import (
 type deps struct {
 	streams Streams
 	global  globalOptions
-	access  accessFile        // of --access, set by bind
+	access  ops.AccessFile    // of --access, set by bind
 	shown   *progress.Display // the last one, or nil
 	program string            // how devctl was called, for commands to paste
 	running string            // the command, for example "devctl redis create"
@@ -99,7 +99,6 @@ type cluster interface {
 	ops.Controllers
 	Mark(ctx context.Context, req api.MarkRequest) error
 	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
-	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
 	Access(ctx context.Context) ([]api.Access, error)
 	Revoke(ctx context.Context, name string, renew bool) error
 	Health(ctx context.Context) (api.Health, error)
@@ -119,14 +118,15 @@ func (d *deps) project() (*stacks.Project, *stacks.Spec, error) {
 	return d.files()
 }
 
-// checkedSpec returns the spec of a stack that is about to be created. Other stacks must leave room for its addresses.
+// checkedSpec returns the spec of a stack that is about to be created. Other stacks must leave room for its addresses. If they
+// do not, it returns the spec and an error.
 func (d *deps) checkedSpec() (*stacks.Spec, error) {
 	project, spec, err := d.project()
 	if err != nil {
 		return nil, err
 	}
 	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
-		return nil, &stacks.SpecError{Problems: overlaps, Next: "change one of the ranges; " + d.command("config check") + " checks the stack again"}
+		return spec, &stacks.SpecError{Problems: overlaps, Next: "change one of the ranges; " + d.command("config check") + " checks the stack again"}
 	}
 	return spec, nil
 }
@@ -242,7 +242,7 @@ func (d *deps) warnOfOtherProject(stack string) {
 // returns the stack's outputs, or the few that are in the file.
 func (d *deps) controllers(ctx context.Context) (cluster, *stacks.Outputs, error) {
 	if d.global.access != "" {
-		out := d.access.outputs()
+		out := d.access.Outputs()
 		c, err := d.dial(out)
 		return c, out, err
 	}

@@ -7,7 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
+	"devctl/internal/compose"
 	"devctl/internal/host"
+	"devctl/stacks"
 )
 
 type doctorOptions struct {
@@ -59,4 +61,28 @@ func findingGrid(findings []host.Finding, s output.Style) *output.Grid {
 		}
 	}
 	return g
+}
+
+// doctor returns what checks the selected stack.
+func (d *deps) doctor() host.Doctor {
+	spec, mistakes := d.checkedSpec()
+	return host.Doctor{
+		Stack: d.global.stack, Project: d.global.dir, Spec: spec, Mistakes: mistakes, Getenv: d.getenv, Environ: d.environ, Command: d.command,
+		Credentials: d.credentials, Docker: d.preflight, Supervised: d.supervised, Leftovers: d.leftovers, List: d.list, Exists: d.exists,
+		Secrets: func(ctx context.Context, spec *stacks.Spec) error { return missingSecrets(ctx, d, spec) },
+		Programs: func() error {
+			_, err := d.images()
+			return err
+		},
+		Services: func(spec *stacks.Spec) error {
+			_, err := d.services().Load(spec, &compose.Vault{})
+			return err
+		},
+	}
+}
+
+// preflight returns the spec of a stack that this machine is ready to change.
+func preflight(ctx context.Context, d *deps) (*stacks.Spec, error) {
+	doctor := d.doctor()
+	return doctor.Spec, doctor.Preflight(ctx)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"unicode"
@@ -242,23 +241,10 @@ func unitLogs(ctx context.Context, d *deps, opts logsOptions, from journals, uni
 func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
 	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
 	for _, unit := range names {
-		i := slices.Index(serviceNames(j.services), unit)
-		if i < 0 {
+		if i := slices.Index(serviceNames(j.services), unit); i >= 0 {
+			req.Units = append(req.Units, units.Patterns(j.services[i].Service)...)
+		} else {
 			req.Units = append(req.Units, unitFile(unit))
-			continue
-		}
-		req.Units = append(req.Units, units.Slice(unit))
-		if j.services[i].Trigger != nil {
-			req.Units = append(req.Units, units.RunName(unit, "*"))
-		}
-		// An instance may have a higher number: a global service keeps its numbers, and the file may differ from the deployment.
-		numbers := []string{"[1-9]", "[1-9][0-9]"}
-		for n := range max(1, j.services[i].Instances) { // a pattern does not follow instances that start later
-			numbers = append(numbers, strconv.Itoa(n+1))
-		}
-		for _, number := range numbers {
-			name := api.InstancePrefix + unit + "-" + number
-			req.Units = append(req.Units, name+".service", name+"-??????.service") // see units.InstanceName
 		}
 	}
 	return req

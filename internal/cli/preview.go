@@ -272,7 +272,7 @@ func planOf(in planview.Input, found ops.Preview) planview.Plan {
 // previewDeployment returns how deploying the spec would change what the nodes run. It never fails.
 func previewDeployment(ctx context.Context, d *deps, spec *stacks.Spec) ops.Redeployment {
 	if d.global.access != "" {
-		stack, err := d.connected(d.access.outputs())
+		stack, err := d.connected(d.access.Outputs())
 		if err != nil {
 			return ops.Redeployment{Unknown: err.Error()}
 		}

@@ -79,13 +79,13 @@ func runStackList(ctx context.Context, d *deps, format output.Format) error {
 	}
 	for _, info := range existing {
 		v, hasSpec := views[info.Name]
-		if !hasSpec && stackState(info) == "not created" {
+		if !hasSpec && info.State() == engine.NotCreated {
 			continue // only previewed
 		}
 		if !hasSpec {
 			v = stackView{Name: info.Name, Spec: "missing"}
 		}
-		v.State = stackState(info)
+		v.State = info.State()
 		if info.Unknown != nil {
 			d.say("%sstack %s is unknown: %s", d.errStyle().Warn("warning: "), info.Name, info.Unknown)
 		}
@@ -115,18 +115,4 @@ func runStackList(ctx context.Context, d *deps, format output.Format) error {
 		}
 		return g.Write(w)
 	})
-}
-
-// stackState returns the state of a stack. The engine keeps one resource for the stack itself.
-func stackState(info engine.StackInfo) string {
-	switch {
-	case info.Unknown != nil:
-		return "unknown"
-	case info.Updating:
-		return "changing"
-	case info.Resources <= 1:
-		return "not created"
-	default:
-		return "created"
-	}
 }

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +13,6 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/clouds/facts"
-	"devctl/internal/compose"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/planfile"
@@ -193,47 +190,6 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, saved *planfile.Fi
 		d.say("%s%s.", d.errStyle().Warn("warning: "), now.Unsupervised)
 	}
 	return now, nil
-}
-
-// preflight loads the spec and checks everything that it can check before the first change. It reports all problems at
-// once.
-func preflight(ctx context.Context, d *deps) (*stacks.Spec, error) {
-	spec, err := d.checkedSpec()
-	if err != nil {
-		return nil, err
-	}
-	var problems []error
-	var unreadable error
-	var reading sync.WaitGroup // about 100 MB of programs for machines
-	reading.Go(func() { _, unreadable = d.images() })
-	if _, err := d.services().Load(spec, &compose.Vault{}); err != nil {
-		problems = append(problems, err)
-	}
-	if err := missingSecrets(ctx, d, spec); err != nil {
-		problems = append(problems, err)
-	}
-	if err := d.credentials(ctx, spec); err != nil {
-		problems = append(problems, err)
-	}
-	if spec.Provider == stacks.ProviderLocal {
-		problems = append(problems, d.preflight(ctx, localcloud.PreflightArgs{Stack: spec.Stack, CIDR: spec.Network.CIDR, Nodes: spec.Size()})...)
-	}
-	reading.Wait()
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	if unreadable != nil {
-		problems = slices.Insert(problems, 0, unreadable)
-	}
-	if len(problems) == 0 {
-		return spec, nil
-	}
-	var b strings.Builder
-	for _, problem := range problems {
-		b.WriteString("\n  " + strings.ReplaceAll(problem.Error(), "\n", "\n    "))
-	}
-	return nil, ops.WithNext(&explainedError{text: fmt.Sprintf("this machine is not ready for stack %q, nothing was changed:%s", spec.Stack, b.String()), cause: errors.Join(problems...)},
-		d.command("doctor")+" runs all checks")
 }
 
 // writeUp prints the result of `up`: how to reach the stack and what to try.

@@ -110,7 +110,7 @@ func realDeps(s Streams) *deps {
 	}
 	d.newest = updates.Public()
 	d.list, d.state = d.listStacks, d.openState
-	d.checks = func() []host.Check { return allChecks(d) }
+	d.checks = func() []host.Check { return d.doctor().Checks() }
 	return d
 }
 

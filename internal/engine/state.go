@@ -148,6 +148,27 @@ type StackInfo struct {
 	Unknown    error     // why nothing is known: the backend does not respond; List never sets it
 }
 
+// The states of a stack.
+const (
+	NotCreated   = "not created"
+	Created      = "created"
+	Changing     = "changing"
+	StateUnknown = "unknown"
+)
+
+// State returns the state of the stack. The engine keeps one resource for the stack itself.
+func (info StackInfo) State() string {
+	switch {
+	case info.Unknown != nil:
+		return StateUnknown
+	case info.Updating:
+		return Changing
+	case info.Resources <= 1:
+		return NotCreated
+	}
+	return Created
+}
+
 // List returns the stacks of the project in one backend, sorted by name. It only needs the options Project, Home,
 // BinDir and Backend.
 func List(ctx context.Context, o Options) ([]StackInfo, error) {

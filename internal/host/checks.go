@@ -63,8 +63,8 @@ const (
 // NobodyElse are the permission bits that other users must not have on a secret file.
 const NobodyElse = 0o077
 
-// Checks returns the checks for running devctl on this machine.
-func Checks(home, bin, provider string) []Check {
+// machineChecks returns the checks for running devctl on this machine.
+func machineChecks(home, bin, provider string) []Check {
 	return []Check{
 		{"binaries", func(context.Context) Finding { return checkBinaries(bin, provider) }},
 		{"data folder", func(context.Context) Finding { return CheckHome(home) }},
@@ -72,8 +72,8 @@ func Checks(home, bin, provider string) []Check {
 	}
 }
 
-// NodeChecks returns the checks for running nodes on this machine.
-func NodeChecks(nodes int) []Check {
+// nodeChecks returns the checks for running nodes on this machine.
+func nodeChecks(nodes int) []Check {
 	return []Check{
 		{"memory", func(context.Context) Finding { return checkMemory(os.DirFS("/proc"), nodes) }},
 		{"cgroups", func(context.Context) Finding { return checkCgroups(os.DirFS("/sys/fs/cgroup")) }},

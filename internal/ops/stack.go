@@ -35,6 +35,7 @@ type Controllers interface {
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
 	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
+	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
 	Close()
 }
 
