@@ -1,7 +1,9 @@
 package haproxy
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -120,6 +122,7 @@ func Lead(ctx context.Context, sock string, routes map[string]Route, primaries m
 	if err != nil {
 		return fmt.Errorf("show servers of HAProxy: %w", err)
 	}
+	var changed []string
 	for _, s := range slots {
 		r := routes[s.name]
 		want := r.target(s.server, primaries[r.Group])
@@ -129,10 +132,35 @@ func Lead(ctx context.Context, sock string, routes map[string]Route, primaries m
 		line := fmt.Sprintf("@1 set server %[1]s addr %[2]s port %[3]d;@1 shutdown sessions server %[1]s;@1 set server %[1]s state %[4]s;quit",
 			serversBackend+"/"+s.name, want.Addr(), want.Port(), map[bool]string{true: "maint", false: "ready"}[want == nowhere])
 		if _, err := ask(ctx, sock, line); err != nil { // the next call sees whether it has worked
-			return err
+			return errors.Join(err, disconnectOld(ctx, sock, changed))
+		}
+		if s.ready {
+			changed = append(changed, s.name)
 		}
 	}
-	return nil
+	return disconnectOld(ctx, sock, changed)
+}
+
+// sessionLine matches the ID and the slot of a connection in the answer to "show sess".
+var sessionLine = regexp.MustCompile(`(?m)^(0x[0-9a-f]+): .* be=` + serversBackend + ` srv=(\S+)`)
+
+// disconnectOld closes the connections to slots that processes from before a reload still have. These processes refuse commands for
+// whole slots.
+func disconnectOld(ctx context.Context, sock string, slots []string) error {
+	if len(slots) == 0 {
+		return nil
+	}
+	old, err := oldWorkers(ctx, sock)
+	for _, pid := range old {
+		sessions, _ := ask(ctx, sock, "@!"+pid+" show sess;quit") // it may have ended
+		for _, found := range sessionLine.FindAllStringSubmatch(sessions, -1) {
+			if slices.Contains(slots, found[2]) {
+				_, failed := ask(ctx, sock, "@!"+pid+" shutdown session "+found[1]+";quit")
+				err = cmp.Or(err, failed)
+			}
+		}
+	}
+	return err
 }
 
 // target returns where a slot must lead. It only moves between the server's own copies if the Sentinels report that.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,4 +84,50 @@ func TestLead(t *testing.T) {
 			t.Errorf("%s: a client reaches %q, want %q", step.name, reached, step.want)
 		}
 	}
+}
+
+// TestFailoverAfterAReload checks that no client stays with the old primary because its connection is older than the HAProxy process.
+func TestFailoverAfterAReload(t *testing.T) {
+	t.Parallel()
+	const port = 17064
+	one, two, neighbour := greeter(t), greeter(t), greeter(t)
+	routes := map[int]Route{port: {"cache", []netip.AddrPort{one, two}}, port + 1: {Copies: []netip.AddrPort{neighbour}}}
+	config := ServicesFiles(nil, Servers{First: port, Last: port + 1, Routes: routes})[0].Content
+	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
+	write(t, conf, config)
+	program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	connect := func(port int) (c net.Conn) {
+		poll.Until(t, "HAProxy listens", func() (err error) {
+			c, err = net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+			return err
+		})
+		t.Cleanup(func() { c.Close() })
+		_ = c.SetDeadline(time.Now().Add(poll.Limit))
+		if _, err := bufio.NewReader(c).ReadString('\n'); err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	client := connect(port)
+	connect(port + 1)
+	_, _ = ask(t.Context(), sock, "reload") // it closes the connection
+	var old []string
+	poll.Until(t, "the old process has stopped listening", func() (err error) {
+		if old, err = oldWorkers(t.Context(), sock); len(old) != 1 {
+			return fmt.Errorf("old processes: %v, %v", old, err)
+		}
+		_, err = switched(t.Context(), sock, ConfigID(config))
+		return err
+	})
+	poll.Until(t, "the failover", func() error { return Lead(t.Context(), sock, Routes(config), map[string]string{"cache": two.String()}) })
+	if _, err := io.ReadAll(client); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the connection to the old primary stays open")
+	}
+	poll.Until(t, "the neighbour's client stays", func() error {
+		sessions, err := ask(t.Context(), sock, "@!"+old[0]+" show sess;quit")
+		if !strings.Contains(sessions, fmt.Sprint("srv=port", port+1)) {
+			return fmt.Errorf("connections: %q, %v", sessions, err)
+		}
+		return nil
+	})
 }

@@ -181,8 +181,18 @@ func loaded(ctx context.Context, sock, config string) error {
 	}
 }
 
-// oldWorkers matches the processes that HAProxy lists as old workers, each with its ID.
-var oldWorkers = regexp.MustCompile(`(?m)^(\d+)\s+worker\s`)
+// workerLine matches the processes that HAProxy lists as old workers, each with its ID.
+var workerLine = regexp.MustCompile(`(?m)^(\d+)\s+worker\s`)
+
+// oldWorkers returns the IDs of the processes from before a reload.
+func oldWorkers(ctx context.Context, sock string) (pids []string, err error) {
+	processes, err := ask(ctx, sock, "show proc;quit")
+	_, old, _ := strings.Cut(processes, "# old workers")
+	for _, found := range workerLine.FindAllStringSubmatch(old, -1) {
+		pids = append(pids, found[1])
+	}
+	return pids, err
+}
 
 // switched returns an error unless only a worker with the wanted configuration accepts connections. busy means that an old one
 // still has connections.
@@ -194,17 +204,16 @@ func switched(ctx context.Context, sock, want string) (busy bool, err error) {
 	if loadedID(info) != want {
 		return false, errors.New("its worker has another configuration")
 	}
-	processes, err := ask(ctx, sock, "show proc;quit")
+	old, err := oldWorkers(ctx, sock)
 	if err != nil {
 		return false, err
 	}
-	_, old, _ := strings.Cut(processes, "# old workers")
-	for _, found := range oldWorkers.FindAllStringSubmatch(old, -1) {
-		info, err := ask(ctx, sock, "@!"+found[1]+" show info;quit")
+	for _, pid := range old {
+		info, err := ask(ctx, sock, "@!"+pid+" show info;quit")
 		switch {
 		case err != nil || !strings.Contains(info, "\nStopping: "): // it has ended
 		case !strings.Contains(info, "\nStopping: 1\n"):
-			return false, fmt.Errorf("the old worker %s still accepts connections", found[1])
+			return false, fmt.Errorf("the old worker %s still accepts connections", pid)
 		case !strings.Contains(info, "\nCurrConns: 0\n"):
 			busy = true
 		}
