@@ -322,6 +322,9 @@ func ControllerSettings(d api.Deployment) map[string]string {
 	if d.Backups.Minutes > 0 {
 		out["backups.every"] = Duration(d.Backups.Every()).String()
 	}
+	if d.Backups.Folder != "" {
+		out["backups.bucket"] = d.Backups.Folder
+	}
 	if p := d.Page; p != nil {
 		out["page.memory"], out["page.connections"], out["page.time"] = Size(p.Memory).String(), fmt.Sprint(p.Connections), seconds(p.Seconds)
 		out["page.perCaller"], out["page.total"] = fmt.Sprint(p.PerCaller), fmt.Sprint(p.Total)

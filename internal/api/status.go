@@ -54,6 +54,8 @@ type NodeStatus struct {
 	Units         []UnitStatus `json:"units"`
 	// Starting is the number of its instances that are not ready yet, and have not failed.
 	Starting int `json:"starting,omitempty"`
+	// Unsaved is set if one of its copies of the data may not be on its disk. Older controllers do not report it.
+	Unsaved bool `json:"unsaved,omitempty"`
 	// Config is the hash of the machine's Ignition config.
 	Config string `json:"config,omitempty"`
 	Trust  string `json:"trust,omitempty"`  // as in a NodeRecord

@@ -164,7 +164,7 @@ func (d Dir) Prune(rule Rule, added string) error {
 	if err != nil {
 		return err
 	}
-	last := lastCopies(all)
+	last := lastCopies(all, max(rule.Keep, 1))
 	for _, old := range all[min(max(rule.Keep, 1), len(all)):] {
 		stored, err := os.Stat(d.info(old.Name))
 		if err != nil {
@@ -181,9 +181,9 @@ func (d Dir) Prune(rule Rule, added string) error {
 	return d.clean()
 }
 
-// lastCopies returns the names of the backups that last had keys of the cluster, and of each server that still exists. An empty or
-// missing part must not replace its data. all are sorted.
-func lastCopies(all []Info) map[string]bool {
+// lastCopies returns the names of the backups that last had keys of the cluster, and of each server that one of the newest
+// backups names. An empty or missing part must not replace its data. all are sorted.
+func lastCopies(all []Info, newest int) map[string]bool {
 	out := map[string]bool{}
 	keep := func(has func(Info) bool) {
 		if at := slices.IndexFunc(all, has); at >= 0 {
@@ -191,7 +191,7 @@ func lastCopies(all []Info) map[string]bool {
 		}
 	}
 	keep(func(i Info) bool { return i.Cluster().Keys() > 0 })
-	for _, latest := range all[:min(1, len(all))] {
+	for _, latest := range all[:min(newest, len(all))] {
 		names := slices.Collect(maps.Keys(latest.Missing))
 		for _, s := range latest.Servers {
 			names = append(names, s.Name)

@@ -141,6 +141,7 @@ func TestLastCopiesStay(t *testing.T) {
 		{backup.Info{Servers: server("emptied", 1)}, true},
 		{backup.Info{Shards: []backup.File{server("", 1)[0].File}}, true},
 		{backup.Info{Servers: server("emptied", 0), Missing: map[string]string{"silent": "it does not run"}}, true},
+		{backup.Info{}, true}, // the servers are deleted, and about to be restored
 	} {
 		tc.Time = noon.Add(time.Duration(n) * time.Hour)
 		tc.Name = backup.Name(tc.Time)
@@ -152,7 +153,7 @@ func TestLastCopiesStay(t *testing.T) {
 			want = append([]backup.Info{tc.Info}, want...)
 		}
 	}
-	if err := d.Prune(backup.Rule{Keep: 1}, ""); err != nil {
+	if err := d.Prune(backup.Rule{Keep: 2}, ""); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, list(t, d)); diff != "" {

@@ -81,7 +81,7 @@ func (s *Store) Upload(ctx context.Context, at Location, image string, log func(
 	if err := s.put(ctx, at, archive, log); err != nil {
 		return fmt.Errorf("upload image bundle to %s: %w; `devctl up` continues with the archive in %s", at, err, file)
 	}
-	if err := os.Remove(file); err != nil {
+	if err := os.RemoveAll(file); err != nil { // the update of another stack may have removed it
 		return fmt.Errorf("remove image bundle after its upload: %w", err)
 	}
 	return nil

@@ -61,6 +61,17 @@ func plannedWorld(t *testing.T) (w *world, file string) {
 	return w, filepath.Join(w.dir, "plan.json")
 }
 
+// TestStateChangesAfterThePreview checks that an approval does not remove what somebody else has added on another machine.
+func TestStateChangesAfterThePreview(t *testing.T) {
+	t.Parallel()
+	w, _ := plannedWorld(t)
+	w.env.onRun = func(context.Context) { w.env.basis = planBasis("{4}", "app-secret") }
+	w.terminal("yes").run("up").want(t, 1, `somebody else has changed stack "local" since the preview, so no machine was changed`)
+	if slices.Contains(w.env.calls, "up") || len(w.cluster.deploys) > 0 {
+		t.Errorf("calls %q, %d deployments", w.env.calls, len(w.cluster.deploys))
+	}
+}
+
 func TestWhatWasApprovedRuns(t *testing.T) {
 	t.Parallel()
 	w, file := plannedWorld(t)

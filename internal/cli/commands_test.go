@@ -251,7 +251,7 @@ func TestConfigCheck(t *testing.T) {
 	w.run("config", "check").want(t, 2, "must not overlap", "devctl config check checks the stack again")
 	w.write("stacks/Pulumi.twin.yaml", "config:\n  devctl:provider: local\n  devctl:network: {cidr: 198.18.9.0/24}\n  devctl:services: [nope.yaml]\n")
 	w.run("-s", "twin", "config", "check").want(t, 2, "Pulumi.twin.yaml:4:21: devctl:services[0]: must be a Compose file")
-	if found := checkSpec(w.deps); found.Verdict != host.VerdictFail {
+	if found := w.check("spec"); found.Verdict != host.VerdictFail {
 		t.Errorf("doctor finds %+v", found)
 	}
 }

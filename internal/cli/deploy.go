@@ -132,7 +132,7 @@ func runDeployPreview(ctx context.Context, d *deps, format previewFormat) error 
 	if err != nil {
 		return err
 	}
-	in := inputOf(spec)
+	in := planview.InputOf(spec)
 	found := previewDeployment(ctx, d, spec)
 	if found.Unknown != "" {
 		return unknown(d, spec.Stack, found)
@@ -148,7 +148,7 @@ func runDeployPreview(ctx context.Context, d *deps, format previewFormat) error 
 func deployment(d *deps, show *progress.Display, spec *stacks.Spec, timeout time.Duration) (ops.Deploy, error) {
 	set, err := d.images()
 	return ops.Deploy{
-		Spec: spec, Images: set, Services: d.services(), Timeout: timeout,
+		Spec: spec, Latest: d.last(spec.Stack).Outputs, Images: set, Services: d.services(), Timeout: timeout,
 		Event:   func(e api.Event) { show.Print(eventLine(e)) },
 		Status:  func(st api.Status) { showNodes(d, show, spec, st) },
 		Started: func() {},

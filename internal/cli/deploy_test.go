@@ -123,7 +123,7 @@ func TestSecretsAreNotPrinted(t *testing.T) {
 		{"render", "butane", "--node", "main-1"}, {"render", "units"}, {"doctor"}, {"stack", "ls"}, {"destroy", "--yes"},
 	} {
 		r := w.run(args...).want(t, 0)
-		for _, secret := range []string{"app-secret", "stats-secret", "admin-secret", "replication-secret", "check-secret", "admin-key-secret"} {
+		for _, secret := range []string{"app-secret", "stats-secret", "admin-secret", "copying-secret", "check-secret", "admin-key-secret"} {
 			if strings.Contains(r.out+r.err, secret) {
 				t.Errorf("devctl %s prints %s:\n%s%s", strings.Join(args, " "), secret, r.out, r.err)
 			}

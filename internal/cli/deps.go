@@ -276,6 +276,12 @@ func (d *deps) command(rest string) string {
 	return strings.Join(append(words, rest), " ")
 }
 
+// arguments returns the running command without the program, to run it again.
+func (d *deps) arguments() string {
+	_, rest, _ := strings.Cut(d.running, " ")
+	return rest
+}
+
 // quoted quotes a word for a shell, if needed.
 func quoted(word string) string {
 	plain := func(r rune) bool {

@@ -18,6 +18,7 @@ type fakeState struct {
 	resources []engine.Resource
 	secrets   map[string]time.Time // by configuration key
 	values    map[string]string
+	newer     bool  // than any export
 	refuse    error // error of open
 	calls     []string
 	stack     string // the last opened stack
@@ -65,6 +66,8 @@ func (s *fakeState) CheckState(data []byte) (int, error) {
 		return 0, &engine.ForeignStateError{Stack: whose, Project: "devctl"}
 	}
 }
+
+func (s *fakeState) IsNewer(context.Context, []byte) (bool, error) { return s.newer, nil }
 
 func (s *fakeState) Import(_ context.Context, data []byte, force bool) error {
 	s.note(fmt.Sprintf("import %s %v into", strings.TrimSpace(string(data)), force))

@@ -443,7 +443,7 @@ func testOutputs() *stacks.Outputs {
 		Controllers: []string{"198.18.0.11:9443", "198.18.0.12:9443", "198.18.0.13:9443"},
 		CACert:      "ca", AdminCert: "cert", AdminKey: "admin-key-secret",
 		Secrets: map[string]string{
-			api.SecretRedisAdmin: "admin-secret", api.SecretRedisReplication: "replication-secret", api.SecretRedisCheck: "check-secret",
+			api.SecretRedisAdmin: "admin-secret", api.SecretRedisReplication: "copying-secret", api.SecretRedisCheck: "check-secret",
 			api.SecretRedisApp: "app-secret", api.SecretStats: "stats-secret",
 		},
 		Endpoint: stacks.EndpointOutput{Address: "198.18.0.10", Port: 7010, Username: api.RedisUserApp},

@@ -129,7 +129,7 @@ func runPreview(ctx context.Context, d *deps, opts previewOptions) error {
 	if err != nil {
 		return err
 	}
-	return showPlan(ctx, d, previewer, found, planOf(inputOf(spec), found), opts)
+	return showPlan(ctx, d, previewer, found, planOf(planview.InputOf(spec), found), opts)
 }
 
 // runOfflinePreview is runPreview without the cloud and the controllers.
@@ -250,14 +250,9 @@ func (d *deps) previewer(spec *stacks.Spec, env ops.Previewable) (ops.Previewer,
 	}, err
 }
 
-// inputOf returns what a plan takes from the spec.
-func inputOf(spec *stacks.Spec) planview.Input {
-	return planview.Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas, Displaced: spec.Displaced()}
-}
-
-// offlineInput is inputOf for an offline preview that has run.
+// offlineInput is planview.InputOf for an offline preview that has run.
 func offlineInput(spec *stacks.Spec, s *offline.Stack) planview.Input {
-	in := inputOf(spec)
+	in := planview.InputOf(spec)
 	in.Against, in.Unknowns = s.Against, s.Unknowns()
 	return in
 }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
+	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
@@ -179,7 +180,7 @@ func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string 
 			}
 		}
 		if len(names) > 0 {
-			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+inputOf(spec).NoticedOfRoll(role))
+			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+planview.InputOf(spec).NoticedOfRoll(role))
 		}
 	}
 	return lines

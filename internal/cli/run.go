@@ -62,7 +62,7 @@ func updateOnly(ctx context.Context, d *deps, spec *stacks.Spec, resourceType, t
 	defer show.Close()
 	_, err = runOperation(ctx, d, show, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
 		summary, err := env.Up(ctx, each)
-		_, summary.Op, _ = strings.Cut(d.running, " ")
+		summary.Op = d.arguments()
 		return summary, err
 	}, title, done)
 	return err

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,6 +68,10 @@ func runSecretsRotate(ctx context.Context, d *deps, opts rotateOptions) error {
 		return err
 	}
 	defer release()
+	d.running = strings.Join(append([]string{d.running}, opts.keys...), " ") // errors name the command to repeat
+	if opts.keep != api.KeepPasswords {
+		d.running += " --keep " + opts.keep.String()
+	}
 	err = d.secretsOf(spec).Renew(ctx, secrets, d.now(), func(ctx context.Context) error {
 		return updateOnly(ctx, d, spec, ops.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
 	})
@@ -84,8 +89,8 @@ func runSecretsRotate(ctx context.Context, d *deps, opts rotateOptions) error {
 		return err
 	}
 	defer work.Stack.API.Close()
-	if err := work.Passwords(ctx, opts.keep); err != nil {
-		return err
+	if err := work.Passwords(ctx, opts.keep); err != nil { // up and deploy would keep the old ones for the usual time
+		return &ops.NextError{Err: err, Next: "the old passwords may still work: %s shows the problems, %s tries again", Commands: []string{"status", d.arguments()}}
 	}
 	show.Close()
 	d.say("Replaced %s of stack %s. %s shows the new ones. The old ones end after %s.", what, spec.Stack, d.command("outputs --show-secrets"), opts.keep)

@@ -148,6 +148,10 @@ func TestMissingSecrets(t *testing.T) {
 	if err := missingSecrets(t.Context(), w.deps, spec); err != nil {
 		t.Error(err)
 	}
+	w.state.resources[0].Inputs = nil // after an update on a machine that has not imported it
+	if err := missingSecrets(t.Context(), w.deps, spec); err != nil {
+		t.Error(err)
+	}
 	delete(w.state.secrets, "digitalocean:token")
 	w.state.refuse = errors.New("no answer")
 	if err := missingSecrets(t.Context(), w.deps, spec); err == nil || err.Error() != "no answer" {
@@ -163,6 +167,20 @@ func TestSecretsExample(t *testing.T) {
 }
 
 // TestSecretsRotate checks that new passwords reach the state first, and then the stack with its present deployment.
+// TestFailedRotation checks that the next command still ends a stolen password at once, and that no later update sets a password.
+func TestFailedRotation(t *testing.T) {
+	t.Parallel()
+	const again = "devctl secrets rotate redis-app --keep 0s"
+	w := newWorld(t)
+	w.env.fail = &engine.FailedError{Op: "up", Failures: []engine.Failure{{Message: "no answer"}}}
+	w.run("secrets", "rotate", "redis-app", "--keep", "0s", "--yes").want(t, 1, again)
+	if len(w.state.secrets) > 0 {
+		t.Errorf("still imported: %v", w.state.secrets)
+	}
+	w.env.fail, w.cluster.desired = nil, nil
+	w.run("secrets", "rotate", "redis-app", "--keep", "0s", "--yes").want(t, 1, "the old passwords may still work", again+" tries again")
+}
+
 func TestSecretsRotate(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -231,6 +232,34 @@ func TestOfflinePreviewOfServices(t *testing.T) {
 	w.deps.imageStore, w.deps.dial = nil, nil
 	w.write("stacks/team.yaml", "services: {web: {image: web, environment: {COLOUR: blue}}}")
 	wantWords(t, w.run("preview", "--offline").want(t, 0).out, "-COLOUR=green +COLOUR=blue", "since the last deployment from this machine")
+
+	// Without the services, it still compares the rest.
+	base := t.TempDir()
+	w.write("stacks/team.yaml", "services: {web: {image: web, env_file: absent.env}}")
+	if err := os.CopyFS(base, os.DirFS(w.dir)); err != nil {
+		t.Fatal(err)
+	}
+	w.write("stacks/Pulumi.local.yaml", spec+"  devctl:services: [team.yaml]\n  devctl:backups: {keep: 3}\n")
+	for _, args := range [][]string{{"preview", "--offline"}, {"preview", "--against", base}} {
+		wantWords(t, w.run(args...).want(t, 0).out, "What changes in your services", "backups.keep")
+	}
+}
+
+// TestPreviewHidesSecretsInServices checks a password of the stack in a command, and a config that other users cannot read.
+func TestPreviewHidesSecretsInServices(t *testing.T) {
+	t.Parallel()
+	w, _ := withServices(t)
+	password := testOutputs().Secrets[api.SecretRedisApp]
+	w.deployFile("services: {web: {image: 'store:1'}}")
+	w.write("stacks/app.ini", "password=in-a-config")
+	if err := os.Chmod(filepath.Join(w.dir, "stacks/app.ini"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	w.write("stacks/team.yaml", "services: {web: {image: 'store:1', command: [serve, "+password+"], configs: [app]}}\nconfigs: {app: {file: app.ini}}")
+	out := w.run("deploy", "--preview").want(t, 0).out
+	if wantWords(t, out, "serve"); strings.Contains(out, password) || strings.Contains(out, "in-a-config") {
+		t.Errorf("the preview is\n%s", out)
+	}
 }
 
 func TestStackOfAnotherProject(t *testing.T) {

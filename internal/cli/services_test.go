@@ -122,6 +122,24 @@ func TestDeployServices(t *testing.T) {
 	}
 }
 
+// TestPasswordsChangeDuringADeploy checks that a deploy does not undo a rotation on another machine.
+func TestPasswordsChangeDuringADeploy(t *testing.T) {
+	t.Parallel()
+	w, store := withServices(t)
+	w.cluster.statuses = []api.Status{testStatus()}
+	w.deps.read = func(context.Context, string) (map[string]engine.Output, error) {
+		out := testOutputs()
+		if store.provided != nil {
+			out.Secrets[api.SecretRedisApp] = "rotated"
+		}
+		return engineOutputs(out), nil
+	}
+	w.run("deploy").want(t, 1, "somebody has replaced its passwords in the meantime")
+	if len(w.cluster.deploys) > 0 {
+		t.Errorf("deployed: %+v", w.cluster.deploys)
+	}
+}
+
 func TestWatcherWithoutAProgram(t *testing.T) {
 	t.Parallel()
 	w, _ := withServices(t)

@@ -146,10 +146,13 @@ func TestStackExportAndImport(t *testing.T) {
 	w.run("stack", "import", nothing, "--yes").want(t, 1,
 		`import into stack "local": the new state has no resources, but the current one has 1; nothing was changed`,
 		"next: devctl destroy removes the resources, --force only removes them from the state")
+	w.state.newer = true
+	w.run("stack", "import", file, "--yes").want(t, 1, "its state has changed since this one was exported; nothing was changed", "then --force replaces it")
 	if slices.ContainsFunc(w.state.calls, func(call string) bool { return strings.HasPrefix(call, "import") }) {
-		t.Errorf("an empty state was imported: %q", w.state.calls)
+		t.Errorf("an empty or older state was imported: %q", w.state.calls)
 	}
-	w.state.calls = nil
+	w.run("stack", "import", file, "--yes", "--force").want(t, 0)
+	w.state.calls, w.state.newer = nil, false
 	out := w.run("stack", "import", file, "--yes", "-o", "json").want(t, 0).out
 	if want := "{\n  \"stack\": \"local\",\n  \"resources\": 12\n}\n"; out != want {
 		t.Errorf("got %s", out)

@@ -69,7 +69,7 @@ func newStackImportCommand(d *deps) *cobra.Command {
 It does not change machines. "devctl refresh" compares the state with them.
 
 devctl refuses the state of another stack, because the next "up" would remove everything in it. It also refuses to
-replace a state with an empty one. Use --force to import such a state anyway.`,
+replace a state with an older or an empty one. Use --force to import such a state anyway.`,
 		Example: `  devctl stack import backup.json
   gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
 		Args: exactly("FILE"),
@@ -83,7 +83,7 @@ replace a state with an empty one. Use --force to import such a state anyway.`,
 			return runStackImport(cmd, d, args[0], opts)
 		},
 	}
-	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an empty one")
+	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an older or empty one")
 	addFormat(cmd, &opts.format)
 	return cmd
 }

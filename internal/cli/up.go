@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
+	"devctl/internal/cli/planview"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/localcloud"
 	"devctl/internal/ops"
@@ -148,7 +149,7 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, saved *planfile.Fi
 	approval := ops.Approval{
 		Saved: saved, Confirmed: opts.confirmed, Allowed: opts.allowReplace, Shrinks: opts.shrinks,
 		Show: func(found ops.Preview) (bool, error) {
-			plan := planOf(inputOf(spec), found)
+			plan := planOf(planview.InputOf(spec), found)
 			if plan.Empty() && found.Deployment.Unknown == "" {
 				return false, nil
 			}

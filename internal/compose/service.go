@@ -88,7 +88,7 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	for _, c := range s.Configs {
 		object, keep := types.FileObjectConfig(l.project.Configs[c.Source]), l.vault.show
-		if object.Environment != "" || l.computed[object.Content] {
+		if info, err := os.Stat(object.File); object.Environment != "" || l.computed[object.Content] || err == nil && private(info.Mode()) {
 			keep = l.vault.Hide
 		}
 		l.file(&out, path+".configs", types.FileReferenceConfig(c), object, "/", keep)
@@ -174,14 +174,16 @@ func (l *reader) public(service, name, value string) bool {
 	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
 }
 
-// mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable. Previews do not show a
-// file that other users cannot read.
+// private reports whether other users cannot read a file with this mode. Previews do not show such a file.
+func private(mode os.FileMode) bool { return mode&0o004 == 0 }
+
+// mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable.
 func (l *reader) mountedFile(out *Service, path string, v types.ServiceVolumeConfig, mode os.FileMode) {
 	ref, keep := types.FileReferenceConfig{Source: filepath.Base(v.Source), Target: v.Target}, l.vault.show
 	if mode&0o111 != 0 {
 		ref.Mode = new(types.FileMode(0o555))
 	}
-	if mode&0o004 == 0 {
+	if private(mode) {
 		keep = l.vault.Hide
 	}
 	l.file(out, path, ref, types.FileObjectConfig{File: v.Source}, "/", keep)

@@ -249,6 +249,10 @@ func TestCheckServer(t *testing.T) {
 	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
 		t.Errorf("too large next to the Redis Cluster: %v", err)
 	}
+	delete(s.deployment.Disks, "data-3")
+	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 64 << 20, Replicas: new(1)}); !refused(err, http.StatusConflict, "a failover needs 3 data nodes") {
+		t.Errorf("replicas with two Sentinels: %v", err)
+	}
 }
 
 // TestPage asks a controller for its page. Nobody needs a certificate, but there must be a page in the deployment.

@@ -140,11 +140,11 @@ func (l *leader) saveLatest(s state) error {
 // snapshotIfDue takes a snapshot if one is due. It returns its revision, or 0 if it took none. taken is the revision of
 // the last one, or 0.
 func (l *leader) snapshotIfDue(ctx context.Context, taken int64, last time.Time) (int64, error) {
-	changed, access, err := l.changedAt(ctx)
+	changed, urgent, err := l.changedAt(ctx)
 	if err != nil || changed == 0 {
 		return 0, err // before the first deployment there is nothing to lose
 	}
-	if !snapshotDue(time.Since(last), taken > 0, access > taken || changed > taken && l.settled.Load()) {
+	if !snapshotDue(time.Since(last), taken > 0, urgent > taken || changed > taken && l.settled.Load()) {
 		return 0, nil
 	}
 	begun := l.now()
@@ -170,8 +170,8 @@ func snapshotDue(age time.Duration, taken, changed bool) bool {
 }
 
 // changedAt returns the revision of the last change of the deployment or an assignment, and that of the last change of somebody's
-// access. Both are 0 if there is no deployment.
-func (l *leader) changedAt(ctx context.Context) (changed, access int64, err error) {
+// access or of a volume's place. Both are 0 if there is no deployment.
+func (l *leader) changedAt(ctx context.Context) (changed, urgent int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	latest := append(clientv3.WithLastRev(), clientv3.WithPrefix(), clientv3.WithKeysOnly())
@@ -180,11 +180,12 @@ func (l *leader) changedAt(ctx context.Context) (changed, access int64, err erro
 		clientv3.OpGet(discovery.AssignmentsPrefix, latest...),
 		clientv3.OpGet(discovery.AccessKey, clientv3.WithKeysOnly()),
 		clientv3.OpGet(discovery.RevokedKey, clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.VolumesPrefix, latest...),
 	).Commit()
 	if err != nil {
 		return 0, 0, fmt.Errorf("ask for the last change: %w", err)
 	}
-	var at [4]int64
+	var at [5]int64
 	for i, r := range resp.Responses {
 		kvs := r.GetResponseRange().Kvs
 		if i == 0 && len(kvs) == 0 {
@@ -194,7 +195,7 @@ func (l *leader) changedAt(ctx context.Context) (changed, access int64, err erro
 			at[i] = kv.ModRevision
 		}
 	}
-	return max(at[0], at[1]), max(at[2], at[3]), nil
+	return max(at[0], at[1]), max(at[2], at[3], at[4]), nil
 }
 
 // snapshot lets use read a snapshot that contains everything written up to revision. It prefers the etcd member on this

@@ -24,9 +24,10 @@ import (
 func (s state) status(stack string, now time.Time) api.Status {
 	st := api.Status{Stack: stack, Deployed: s.deployed, Problems: []string{}, Nodes: []api.NodeStatus{}, Missing: []api.NodeStatus{}, Backups: kind.Backups.In(s.values)}
 	st = kind.Complete(st, s.values)
+	judged := s.judge()
 	for _, n := range s.nodes {
 		one := nodeStatus(n, s.units[n.Name])
-		one.Spare = s.deployment.IsSpare(n.Name)
+		one.Spare, one.Unsaved = s.deployment.IsSpare(n.Name), slices.Contains(judged.Unsaved, n.Name)
 		st.Nodes = append(st.Nodes, one)
 	}
 	missing := s.missing()
@@ -62,7 +63,7 @@ func (s state) status(stack string, now time.Time) api.Status {
 		problem(floodProblem(name))
 	}
 	// A machine that is back sends heartbeats before all of its units are active.
-	running := slices.Concat(s.unitProblems(false), s.assignmentProblems(false), s.judge().Problems)
+	running := slices.Concat(s.unitProblems(false), s.assignmentProblems(false), judged.Problems)
 	problem(running...)
 	ops := s.operations()
 	awaited := s.awaited(ops)
@@ -269,7 +270,7 @@ func (s state) judge() kind.Status {
 		}
 		one := k.Status(v)
 		out.Problems, out.Warnings = append(out.Problems, one.Problems...), append(out.Warnings, one.Warnings...)
-		out.Lags, out.Lines = out.Lags || one.Lags, append(out.Lines, one.Lines...)
+		out.Lags, out.Unsaved, out.Lines = out.Lags || one.Lags, append(out.Unsaved, one.Unsaved...), append(out.Lines, one.Lines...)
 	}
 	return out
 }

@@ -114,9 +114,9 @@ func TestRedisServersOnDisks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	admin, d := c.admin(), testDeployment(1, 2)
+	admin, d := c.admin(), testDeployment(1, 3)
 	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform, d.Images.Source = 1, 1, facts.AWS, "s3://bucket/images"
-	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "vol-2", Device: "/dev/two"}}
+	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "vol-2", Device: "/dev/two"}, "data-3": {ID: "vol-9", Device: "/dev/three"}}
 	startAgents(t, c, d.Nodes)
 	c.authOn()
 	deploy := func() error {

@@ -41,9 +41,26 @@ func decrypted(ctx context.Context, checkpoint, passphraseFile, keyFile string) 
 	provider, _ := latest["secrets_providers"].(map[string]any)
 	state, _ := provider["state"].(map[string]any)
 	salt, _ := state["salt"].(string)
-	parts := strings.SplitN(salt, ":", 3) // v1:SALT:TEXT; Pulumi checks the passphrase with the encrypted text
-	if provider["type"] != passphraseProvider || len(parts) != 3 {
+	if provider["type"] != passphraseProvider {
 		return nil, errors.New("the secrets have another key")
+	}
+	key, err := decrypter(ctx, salt, passphraseFile, keyFile)
+	if err != nil {
+		return nil, err
+	}
+	if err := decrypt(ctx, key, latest); err != nil {
+		return nil, err
+	}
+	return json.Marshal(latest)
+}
+
+var errPassphrase = errors.New("the passphrase is wrong")
+
+// decrypter returns the key of a state with the given salt.
+func decrypter(ctx context.Context, salt, passphraseFile, keyFile string) (config.Decrypter, error) {
+	parts := strings.SplitN(salt, ":", 3) // v1:SALT:TEXT; only the right key decrypts the text
+	if len(parts) != 3 {
+		return nil, errors.New("the state has no valid salt")
 	}
 	phrase, err := os.ReadFile(passphraseFile)
 	if err != nil {
@@ -57,10 +74,11 @@ func decrypted(ctx context.Context, checkpoint, passphraseFile, keyFile string) 
 	if err != nil {
 		return nil, err
 	}
-	if err := decrypt(ctx, config.NewSymmetricCrypter(key), latest); err != nil {
-		return nil, err
+	crypter := config.NewSymmetricCrypter(key)
+	if _, err := crypter.DecryptValue(ctx, parts[2]); err != nil {
+		return nil, errPassphrase
 	}
-	return json.Marshal(latest)
+	return crypter, nil
 }
 
 // keyRounds is how often Pulumi hashes a passphrase, to slow down guessing.

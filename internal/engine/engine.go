@@ -85,7 +85,7 @@ func (o Options) checkNames() error {
 // Version returns the version of Pulumi, which is the same for the CLI and the SDK.
 func Version() string { return sdk.Version.String() }
 
-// Open checks the options and finds the pinned pulumi. With a file backend it starts no process and writes nothing.
+// Open checks the options and finds the pinned pulumi. With an unchanged file backend it starts no process and writes nothing.
 // With other backends it checks whether the stack exists, so a connection error comes from Open and not from Exists.
 func Open(ctx context.Context, o Options) (*Stack, error) {
 	if err := o.checkNames(); err != nil {
@@ -95,7 +95,7 @@ func Open(ctx context.Context, o Options) (*Stack, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkMoved(); err != nil {
+	if err := s.checkMoved(ctx); err != nil {
 		return nil, err
 	}
 	if r, isRemote := s.backend.(*remote); isRemote {

@@ -50,6 +50,9 @@ func (h home) stack(project, stack string) string {
 func (h home) key(project, stack string) string {
 	return filepath.Join(h.stack(project, stack), "key")
 }
+func (h home) projectFile(project, stack string) string {
+	return filepath.Join(h.stack(project, stack), "Pulumi.yaml")
+}
 func (h home) runs(stack string) string { return filepath.Join(string(h), "runs", stack) }
 func (h home) lock(project, stack string) string {
 	return filepath.Join(string(h), "locks", project, stack)
@@ -129,7 +132,7 @@ func (o Options) AsBefore() (Options, error) {
 // backend returns the backend that this machine last used for a stack, as in Options.Backend. known is false if it
 // never used one.
 func (h home) backend(project, stack string) (backend string, known bool, err error) {
-	data, err := os.ReadFile(filepath.Join(h.stack(project, stack), "Pulumi.yaml"))
+	data, err := os.ReadFile(h.projectFile(project, stack))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", false, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -40,35 +41,66 @@ func (*remote) unlock(string) error { return nil }
 // ask checks whether the stack exists and whether this machine can read its secrets. This machine only remembers a backend
 // that has the stack, so a mistyped one can be corrected.
 func (s *Stack) ask(ctx context.Context, r *remote) error {
+	state, found, err := s.peek(ctx)
+	if r.found = found; err != nil || !found {
+		return err
+	}
+	if err := s.checkPassphrase(ctx, state); err != nil {
+		return err
+	}
 	o := s.options
+	if _, known, _ := s.home.backend(o.Project, o.Stack); known && o.Moved { // the move may not happen
+		return nil
+	}
 	o.SecretsProvider = noSecrets
+	return s.home.prepare(s.home.stack(o.Project, o.Stack), o)
+}
+
+// peek reads the stack's state, and leaves no trace of the backend on this machine.
+func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err error) {
+	o := s.options
+	if own, isFiles := s.backend.(files); isFiles && !own.exists(o.Stack) {
+		return state, false, nil
+	}
+	failed := func(err error) error { return fmt.Errorf("ask %s for stack %q: %w", s.place(o.Backend), o.Stack, err) }
 	dir, err := os.MkdirTemp("", "devctl-ask-")
 	if err != nil {
-		return fmt.Errorf("ask %s for stack %q: %w", redacted(r.url), o.Stack, err)
+		return state, false, failed(err)
 	}
 	defer os.RemoveAll(dir)
+	o.SecretsProvider = noSecrets
 	if err := s.home.prepare(dir, o); err != nil {
-		return err
+		return state, false, err
 	}
 	data, err := s.exportRaw(ctx, dir)
-	var missing *cliError
-	switch {
-	case errors.As(err, &missing) && strings.Contains(missing.said, "no stack named"):
-		return nil
-	case err != nil:
-		return fmt.Errorf("ask %s for stack %q: %w", redacted(r.url), o.Stack, err)
+	if missing, ok := errors.AsType[*cliError](err); ok && strings.Contains(missing.said, "no stack named") {
+		return state, false, nil
 	}
-	r.found = true
-	if err := s.home.prepare(s.home.stack(o.Project, o.Stack), o); err != nil {
-		return err
+	if err == nil {
+		state, err = decodeState(data)
 	}
-	state, err := decodeState(data)
 	if err != nil {
-		return fmt.Errorf("read state of stack %q: %w", o.Stack, err)
+		return state, false, failed(err)
 	}
-	if _, err := os.Stat(s.home.passphrase()); state.Deployment.Secrets.Type == passphraseProvider && err != nil {
-		return fmt.Errorf("the secrets of stack %q are encrypted with the passphrase of its creator: copy that file to %s (mode 0600)",
-			o.Stack, s.home.passphrase())
+	return state, true, nil
+}
+
+// checkPassphrase refuses a state whose secrets need a passphrase that this machine does not have.
+func (s *Stack) checkPassphrase(ctx context.Context, state exportedState) error {
+	secrets, o := state.Deployment.Secrets, s.options
+	if secrets.Type != passphraseProvider {
+		return nil
+	}
+	_, err := decrypter(ctx, secrets.State.Salt, s.home.passphrase(), s.home.key(o.Project, o.Stack))
+	const foreign = "the secrets of stack %q are encrypted with the passphrase of its creator"
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return fmt.Errorf(foreign+": copy that file to %s (mode 0600)", o.Stack, s.home.passphrase())
+	case errors.Is(err, errPassphrase):
+		return fmt.Errorf(foreign+", but %s is another one, which your other stacks need: set DEVCTL_HOME to a new folder, and copy the "+
+			"creator's file there (mode 0600)", o.Stack, s.home.passphrase())
+	case err != nil:
+		return fmt.Errorf("check the passphrase of stack %q: %w", o.Stack, err)
 	}
 	return nil
 }
@@ -82,11 +114,33 @@ func redacted(url string) string {
 // exportedState is the part of an exported state that devctl reads.
 type exportedState struct {
 	Deployment struct {
+		Manifest struct {
+			Time time.Time `json:"time"` // of the last change; an import keeps it
+		} `json:"manifest"`
 		Secrets struct {
-			Type string `json:"type"`
+			Type  string `json:"type"`
+			State struct {
+				Salt string `json:"salt"`
+			} `json:"state"`
 		} `json:"secrets_providers"`
 		Resources []stateResource `json:"resources"`
 	} `json:"deployment"`
+}
+
+// outdates reports whether something would be lost if other took the place of the state.
+func (e exportedState) outdates(other exportedState) bool {
+	mine, theirs := e.Deployment, other.Deployment
+	return len(mine.Resources) > 0 && (len(theirs.Resources) == 0 || mine.Manifest.Time.After(theirs.Manifest.Time))
+}
+
+// created returns when the stack was created.
+func (e exportedState) created() time.Time {
+	for _, r := range e.Deployment.Resources {
+		if r.Type == string(resource.RootStackType) {
+			return r.Created
+		}
+	}
+	return time.Time{}
 }
 
 type stateResource struct {
@@ -138,18 +192,40 @@ func (e *MovedError) Error() string {
 		"`devctl stack export FILE`, change it again, and run `devctl stack import FILE`", e.Stack, e.Old, e.New)
 }
 
-// checkMoved refuses to create a second state for a stack.
-func (s *Stack) checkMoved() error {
+// checkMoved refuses to create a second state for a stack, and to use an older copy. It accepts a state that somebody else has moved,
+// but not another stack with the same name.
+func (s *Stack) checkMoved(ctx context.Context) error {
 	o := s.options
-	old, known, err := s.home.backend(o.Project, o.Stack)
-	if err != nil || o.Moved || !known || old == o.Backend {
+	backend, known, err := s.home.backend(o.Project, o.Stack)
+	if err != nil || o.Moved || !known || backend == o.Backend {
 		return err
 	}
-	dir, isFiles := s.home.stateDir(old)
-	if isFiles && !(files{dir: dir, project: o.Project}).exists(o.Stack) {
-		return nil
+	o.Backend = backend
+	before, err := open(o)
+	if err != nil {
+		return err
 	}
-	return &MovedError{Stack: o.Stack, Old: s.place(old), New: s.place(o.Backend)}
+	old, _, err := before.peek(ctx)
+	if err != nil {
+		return fmt.Errorf("%w; the spec names another backend now: if the state has moved there, delete %s", err, s.home.projectFile(o.Project, o.Stack))
+	}
+	if len(old.Deployment.Resources) == 0 {
+		return s.forgetEncryption()
+	}
+	now, _, err := s.peek(ctx)
+	if err == nil && (old.outdates(now) || !old.created().Equal(now.created())) {
+		return &MovedError{Stack: o.Stack, Old: s.place(backend), New: s.place(s.options.Backend)}
+	}
+	return err
+}
+
+// forgetEncryption deletes how an abandoned state was encrypted, unless imported secrets need it. Pulumi would prefer it to what
+// the next state says.
+func (s *Stack) forgetEncryption() error {
+	if kept, err := s.Secrets(); err != nil || len(kept) > 0 {
+		return err
+	}
+	return os.RemoveAll(s.home.config(s.options.Project, s.options.Stack))
 }
 
 // place returns a readable name of a backend.

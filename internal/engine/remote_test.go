@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -320,6 +321,68 @@ func TestFolderElsewhere(t *testing.T) {
 	}
 	summary, _ := run(t, b.open(t, declare(thingNamed("a"))).Up)
 	want(t, "changes after the move", summary.Changes, changes(engine.OpSame, 1))
+}
+
+// TestMoveOfASharedState checks that a colleague follows a state that has moved, and that nobody returns to the old copy.
+func TestMoveOfASharedState(t *testing.T) {
+	s3 := newBucket(t)
+	b := newBench(t)
+	folder := "file://" + t.TempDir()
+	b.options.Backend = folder
+	s := b.open(t, declare(thingNamed("a")))
+	run(t, s.Up)
+	state, err := s.Export(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	colleague, stranger := b.onAnotherMachine(t), b.onAnotherMachine(t)
+	b.sharePassphrase(t, colleague)
+	if _, err := colleague.open(t, nil).Outputs(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	refused := func(when string, b *bench) {
+		t.Helper()
+		if _, err := engine.Open(t.Context(), b.options); !errors.As(err, new(*engine.MovedError)) {
+			t.Errorf("open %s: %v", when, err)
+		}
+	}
+	moving := func(o *engine.Options) { o.Moved = true }
+	b.options.Backend, colleague.options.Backend, stranger.options.Backend = s3.url, s3.url, s3.url
+
+	if err := stranger.open(t, nil, moving).Import(t.Context(), state, false); err == nil || !strings.Contains(err.Error(), "copy that file to") {
+		t.Errorf("import without the passphrase: %v", err)
+	}
+	damaged := bytes.ReplaceAll(state, []byte(`"ciphertext": "v1:`), []byte(`"ciphertext": "v0:`))
+	if err := b.open(t, nil, moving).Import(t.Context(), damaged, false); err == nil {
+		t.Fatal("a damaged state was imported")
+	}
+	refused("after a failed import", b)
+
+	if err := b.open(t, nil, moving).Import(t.Context(), state, false); err != nil {
+		t.Fatal(err)
+	}
+	summary, _ := run(t, colleague.open(t, declare(thingNamed("a"), thingNamed("b"))).Up)
+	want(t, "the colleague's changes", summary.Changes, changes(engine.OpSame, 1, engine.OpCreate, 1))
+	b.options.Backend = folder
+	refused("the old copy", b)
+
+	namesake := b.onAnotherMachine(t)
+	b.sharePassphrase(t, namesake)
+	namesake.options.Backend = "file://" + t.TempDir()
+	run(t, namesake.open(t, declare()).Up)
+	colleague.options.Backend = namesake.options.Backend
+	refused("a newer stack with the same name", colleague)
+
+	// A preview creates a passphrase, and an empty state in a mistyped place.
+	stranger.options.Backend = strings.Replace(s3.url, "team", "taem", 1)
+	run(t, stranger.open(t, declare(thingNamed("a"))).Preview)
+	stranger.options.Backend = s3.url
+	if _, err := engine.Open(t.Context(), stranger.options); err == nil || !strings.Contains(err.Error(), "is another one, which your other stacks need") {
+		t.Errorf("open with another passphrase: %v", err)
+	}
+	b.sharePassphrase(t, stranger)
+	summary, _ = run(t, stranger.open(t, declare(thingNamed("a"), thingNamed("b"))).Preview)
+	want(t, "changes after the typo", summary.Changes, changes(engine.OpSame, 2))
 }
 
 // TestStateOfAnOlderDevctl tests a stack whose folder has the name of an older devctl. The state says how the secrets

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
+
+	"devctl/internal/atomicfile"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
@@ -102,16 +105,38 @@ func (s *Stack) CheckState(data []byte) (resources int, err error) {
 	return len(state.Deployment.Resources), nil
 }
 
+// IsNewer reports whether the stack has resources, and has changed since a state was exported.
+func (s *Stack) IsNewer(ctx context.Context, data []byte) (bool, error) {
+	exported, err := decodeState(data)
+	if err != nil {
+		return false, err
+	}
+	now, _, err := s.peek(ctx)
+	return now.outdates(exported), err
+}
+
 // Import replaces the state of the stack with an exported one. If the stack does not exist, it creates it. With force
 // it also accepts the state of another stack.
-func (s *Stack) Import(ctx context.Context, data []byte, force bool) error {
-	_, err := s.CheckState(data)
+func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error) {
+	_, err = s.CheckState(data)
 	var foreign *ForeignStateError
 	if err != nil && !(force && errors.As(err, &foreign)) {
 		return fmt.Errorf("import stack %q: %w", s.options.Stack, err)
 	}
+	state, _ := decodeState(data) // CheckState has decoded it
+	if err := s.checkPassphrase(ctx, state); err != nil {
+		return err
+	}
 	if err := s.backend.unlock(s.options.Stack); err != nil {
 		return err
+	}
+	location := s.home.projectFile(s.options.Project, s.options.Stack)
+	if before, unknown := os.ReadFile(location); unknown == nil {
+		defer func() {
+			if err != nil { // the state has not moved
+				err = errors.Join(err, atomicfile.Write(location, before, 0o600))
+			}
+		}()
 	}
 	stack, err := s.workspace(ctx, true)
 	if err != nil {

@@ -34,8 +34,14 @@ func TestExportAndImport(t *testing.T) {
 
 	// An older state can replace a newer one.
 	run(t, b.open(t, declare(thingNamed("a"), thingNamed("b"))).Up)
+	if newer, err := s.IsNewer(t.Context(), state); !newer || err != nil {
+		t.Errorf("newer after an update: %v, %v", newer, err)
+	}
 	if err := s.Import(t.Context(), state, false); err != nil {
 		t.Fatal(err)
+	}
+	if newer, err := s.IsNewer(t.Context(), state); newer || err != nil {
+		t.Errorf("newer after the import: %v, %v", newer, err)
 	}
 	plan, _ := run(t, b.open(t, declare(thingNamed("a"), thingNamed("b"))).Preview)
 	want(t, "plan with the older state", plan.Changes, changes(engine.OpSame, 1, engine.OpCreate, 1))

@@ -64,7 +64,8 @@ func LatestKeys(ctx context.Context, stack string) (keys *snapshot.Latest, err e
 	return keys, err
 }
 
-// MainNodes returns the names of the existing main nodes and how many of them run.
+// MainNodes returns the names of the existing main nodes and how many of them run. A machine that has never been ready does
+// not count: it may have no data, and wait for a quorum.
 func MainNodes(ctx context.Context, stack string) (names []string, running int, err error) {
 	c, err := Connect()
 	if err != nil {
@@ -74,7 +75,7 @@ func MainNodes(ctx context.Context, stack string) (names []string, running int, 
 	nodes, err := c.Nodes(ctx, stack, api.RoleMain)
 	for _, n := range nodes {
 		names = append(names, n.Name)
-		if n.Running {
+		if n.Running && n.Ready {
 			running++
 		}
 	}

@@ -198,17 +198,21 @@ func makeBase(ctx context.Context, o engine.Options) error {
 
 // noState returns why there is no state to compare with, or "" if there is one.
 func noState(ctx context.Context, o engine.Options) (string, error) {
+	online := func(o engine.Options) bool { return o.Backend != "" && !strings.HasPrefix(o.Backend, "file://") }
 	switch {
-	case o.Backend != "" && !strings.HasPrefix(o.Backend, "file://"):
+	case online(o):
 		return "the stack's state is not on this machine", nil
 	case o.SecretsProvider != "" && o.SecretsProvider != "passphrase":
 		return "the secrets in the stack's state can only be read online", nil
 	}
+	const elsewhere = "the stack's state is not where the spec says"
+	if before, err := o.AsBefore(); err == nil && online(before) { // Open would ask that backend
+		return elsewhere, nil
+	}
 	stack, err := engine.Open(ctx, o)
-	var moved *engine.MovedError
 	switch {
-	case errors.As(err, &moved):
-		return "the stack's state is not where the spec says", nil
+	case errors.As(err, new(*engine.MovedError)):
+		return elsewhere, nil
 	case err != nil:
 		return "", err
 	case !stack.Exists():

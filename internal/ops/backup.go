@@ -94,6 +94,8 @@ func (c Catalog) Choose(ctx context.Context, name string, servers []string) (non
 	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
 		return none, WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
 			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
+	case name == "":
+		return all[i], checkDate("backup "+all[i].Name, all[i].Time, "backup")
 	}
 	return all[i], nil
 }
@@ -140,9 +142,7 @@ func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeo
 	defer cancel()
 	whole := len(servers) == 0
 	if whole {
-		for _, one := range info.Servers {
-			servers = append(servers, one.Name)
-		}
+		servers = s.restoreOrder(limited, info.Servers)
 		switch keys = info.Cluster().Keys(); {
 		case keys == 0:
 		case dir == "":
@@ -173,6 +173,20 @@ func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeo
 		}
 	}
 	return keys, WithNext(errors.Join(errs...), "%s continues", again)
+}
+
+// restoreOrder returns the names of the servers. Those whose port is taken come last, because they could get the port of another one.
+func (s Stack) restoreOrder(ctx context.Context, saved []backup.Server) []string {
+	now, _ := ask(ctx, s.API.Assignments) // without an answer, the restore says more
+	var first, last []string
+	for _, one := range saved {
+		if slices.ContainsFunc(now.Servers, func(o api.RedisServer) bool { return o.Port == one.Port && o.Name != one.Name }) {
+			last = append(last, one.Name)
+		} else {
+			first = append(first, one.Name)
+		}
+	}
+	return append(first, last...)
 }
 
 func (s Stack) restoreServer(ctx context.Context, dir backup.Dir, info backup.Info, one backup.Server, file int) error {

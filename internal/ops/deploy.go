@@ -22,6 +22,7 @@ type Deploy struct {
 	Stack    Stack
 	Spec     *stacks.Spec
 	Outputs  *stacks.Outputs
+	Latest   func(context.Context) (*stacks.Outputs, error) // reads the outputs again
 	Images   *images.Set
 	Services Services
 	Timeout  time.Duration
@@ -51,6 +52,9 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		if req.Deployment.Services, sources, err = d.provide(ctx, d.Stack.API.Assignments, vault, check); err != nil {
 			return last, false, err
 		}
+		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
+			return last, false, err
+		}
 		maps.Copy(req.Secrets, vault.Values)
 		req.Secrets[api.SecretServiceKey], req.Base = string(vault.Key), now.Deployed
 	}
@@ -62,6 +66,15 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		d.Stack.Say("Offline previews will not know this deployment: %s", err)
 	}
 	return last, changed, nil
+}
+
+// checkPasswords refuses to send passwords that another machine has replaced since they were read.
+func (d Deploy) checkPasswords(ctx context.Context) error {
+	latest, err := d.Latest(ctx)
+	if err != nil || latest == nil || maps.Equal(latest.Secrets, d.Outputs.Secrets) {
+		return err
+	}
+	return WithNext(fmt.Errorf("deploy on stack %q, nothing was deployed: somebody has replaced its passwords in the meantime", d.Spec.Stack), "%s uses the new ones", "deploy")
 }
 
 // RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines or images.

@@ -2,7 +2,10 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -39,10 +42,27 @@ func (s Stack) Vacate(ctx context.Context, spec *stacks.Spec, node api.Identity)
 	if err != nil || stays || node.Role == api.RoleData {
 		return st, err
 	}
-	if _, err := s.deployWithout(ctx, node.Name); err != nil && ctx.Err() == nil {
+	_, err = s.deployWithout(ctx, node.Name)
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict && s.mayHaveServers(ctx, node.Name) {
+		return st, refusal // it has got data since the preview
+	}
+	if err != nil && ctx.Err() == nil {
 		s.Say("The stack misses %s until the deployment: %v", node.Name, err)
 	}
 	return st, nil
+}
+
+var serverVolume = regexp.MustCompile("^" + api.CopyVolumes + "$")
+
+// mayHaveServers reports whether a node may have data of servers on request. Unlike services, they come without a change of the spec.
+func (s Stack) mayHaveServers(ctx context.Context, node string) bool {
+	now, err := ask(ctx, s.API.Assignments)
+	for name, location := range now.Volumes {
+		if on, _ := api.SplitLocation(location); on == node && serverVolume.MatchString(name) {
+			return true
+		}
+	}
+	return err != nil
 }
 
 func (s Stack) vacate(ctx context.Context, node api.Identity) (api.Status, error) {

@@ -2,6 +2,8 @@ package ops_test
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"testing"
 
 	"devctl/internal/api"
@@ -12,6 +14,25 @@ type drainers struct{ controllers }
 
 func (*drainers) Drain(context.Context, api.DrainRequest) (api.DrainResponse, error) {
 	return api.DrainResponse{}, nil
+}
+
+func (d *drainers) Deploy(context.Context, api.DeployRequest) (api.DeployResponse, error) {
+	return api.DeployResponse{}, d.refuse
+}
+
+// TestVacateKeepsNewData checks that a worker stays if it has got a Redis server since the preview.
+func TestVacateKeepsNewData(t *testing.T) {
+	t.Parallel()
+	refusal := &api.Error{Status: http.StatusConflict, Message: "cannot deploy"}
+	for node, want := range map[string]error{"worker-1": nil, "worker-9": refusal} {
+		now := api.Assigned{Deployment: &api.Deployment{}, Volumes: map[string]string{"cache_redis": node, "of-a-removed-service": "worker-9"}}
+		c := &drainers{controllers{statuses: []api.Status{{}}, assigned: now, refuse: refusal}}
+		stack, _ := stackOf(&c.controllers)
+		stack.API = c
+		if _, err := stack.Vacate(t.Context(), testSpec(t), api.Identity{Name: "worker-9", Role: api.RoleWorker}); !errors.Is(err, want) {
+			t.Errorf("with a volume on %s: %v", node, err)
+		}
+	}
 }
 
 func TestVacateNeedsAnotherWorker(t *testing.T) {

@@ -95,22 +95,23 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	}
 	want, vault := spec.Deployment(refs, out), vaultOf(out)
 	vault.Offline, vault.Deployed = true, last.Secrets
-	if want.Services, err = own.Render(ctx, spec, vault); err != nil {
-		return Redeployment{Unknown: err.Error()}
-	}
-	for i := range want.Services {
-		s := &want.Services[i]
+	services, unreadable := own.Render(ctx, spec, vault)
+	for i := range services {
+		s := &services[i]
 		s.Image = cmp.Or(last.Images[s.Image], s.Image)
 		if usesImagePorts(*s) {
 			keepPorts(s, last.Deployment)
 		}
 	}
-	_ = sign(want.Services, spec, out, vault) // without an access key, up creates it
-	last.ShardData = 0                        // keys come and go
+	_ = sign(services, spec, out, vault) // without an access key, up creates it
+	if want.Services = services; unreadable != nil && last.Deployment != nil {
+		want.Services = last.Deployment.Services
+	}
+	last.ShardData = 0 // keys come and go
 	r := redeployment(want, last.Assigned)
 	r.Recorded = true
-	r.Unknowns = []string{"Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked."}
-	if len(want.Services) > 0 {
+	r.Unknowns = append(uncompared(unreadable), "Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked.")
+	if len(services) > 0 {
 		r.Unknowns = append(r.Unknowns, "New images with the same name, the ports of new images, and new secrets from commands: Docker was not asked, and no command ran.")
 	}
 	return r

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -41,6 +42,7 @@ type Redeployment struct {
 	Obstacles  []string         // why the controllers would refuse the deployment
 	Outdated   []string         // nodes that run an older machine configuration than the stack's, and that up keeps
 	Packages   []images.Package // those in the images that change
+	Secrets    []string         // the stack's passwords, which a service may contain; they must not be shown
 }
 
 // Entrance is what clients must know to connect to the endpoint.
@@ -76,7 +78,9 @@ func (r Redeployment) checkConfirmed(spec *stacks.Spec, losses []Loss) error {
 // outputs, the stack is not up.
 func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, out *stacks.Outputs, connect func(*stacks.Outputs) (Stack, error)) (r Redeployment) {
 	if out != nil {
-		defer func() { r.Packages = ChangedPackages(spec, out.Packages) }()
+		defer func() {
+			r.Packages, r.Secrets = ChangedPackages(spec, out.Packages), slices.Collect(maps.Values(out.Secrets))
+		}()
 	}
 	want := spec.Deployment(refs, out)
 	compare := func(want api.Deployment, now api.Assigned) Redeployment {
@@ -178,27 +182,33 @@ func ChangedPackages(spec *stacks.Spec, last string) []images.Package {
 // one, it compares with nothing.
 func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec, refs, baseRefs api.ServiceImages) Redeployment {
 	vault := &compose.Vault{Key: []byte(rand.Text()), Offline: true} // for both, so that the same secret has the same name
-	deployment := func(spec *stacks.Spec, refs api.ServiceImages) (out api.Deployment, err error) {
-		out = withUnnamed(spec.Deployment(refs, nil))
-		out.Services, err = own.Render(ctx, spec, vault)
-		return out, err
-	}
-	after, err := deployment(spec, refs)
-	if err != nil {
-		return Redeployment{Unknown: err.Error()}
-	}
-	now := api.Assigned{}
+	after, now := withUnnamed(spec.Deployment(refs, nil)), api.Assigned{}
+	var unreadable error
+	after.Services, unreadable = own.Render(ctx, spec, vault)
 	if base != nil {
-		before, err := deployment(base, baseRefs)
-		if err != nil {
-			return Redeployment{Unknown: err.Error()}
+		before := withUnnamed(base.Deployment(baseRefs, nil))
+		if unreadable == nil {
+			before.Services, unreadable = own.Render(ctx, base, vault)
+		}
+		if unreadable != nil {
+			before.Services, after.Services = nil, nil
 		}
 		now.Deployment = &before
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
 	}
-	return redeployment(after, now)
+	r := redeployment(after, now)
+	r.Unknowns = uncompared(unreadable)
+	return r
+}
+
+// uncompared returns the unknowns of a comparison that leaves out the services because of an error, which may be nil.
+func uncompared(err error) []string {
+	if err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("What changes in your services: %s.", err)}
 }
 
 // redeployment compares a deployment with the current assignments.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -76,7 +77,7 @@ func (s Secrets) List(ctx context.Context) ([]Secret, error) {
 		switch {
 		case isImported:
 			v.From, when = FromImported, imported
-		case isMade && wasGiven:
+		case isMade && (wasGiven || !secret.Generated): // an update on another machine drops the input, and keeps the value
 			v.From, when = FromImported, password.Modified
 		case secret.Generated:
 			v.From, when = FromGenerated, password.Created
@@ -130,24 +131,18 @@ func (s Secrets) Passwords(keys []string) ([]stacks.Secret, error) {
 }
 
 // Renew stores new random passwords in the state of a stack that the caller has locked. update updates the resources of PasswordType.
-// Until the state has the passwords, they are imported secrets, so any later update continues.
-func (s Secrets) Renew(ctx context.Context, secrets []stacks.Secret, now time.Time, update func(context.Context) error) error {
+// It passes them as imported secrets.
+func (s Secrets) Renew(ctx context.Context, secrets []stacks.Secret, now time.Time, update func(context.Context) error) (err error) {
 	state, err := s.State(ctx)
 	if err != nil {
 		return err
 	}
 	for _, secret := range secrets {
+		// Also remove it after a failure. Otherwise this machine would set it again after a change by another one.
+		defer func() { err = cmp.Or(err, state.RemoveSecret(context.WithoutCancel(ctx), secret.Config)) }()
 		if err := state.SetSecret(ctx, secret.Config, rand.Text(), now); err != nil {
 			return err
 		}
 	}
-	if err := update(ctx); err != nil {
-		return err
-	}
-	for _, secret := range secrets { // otherwise this machine would set them again after a change by another one
-		if err := state.RemoveSecret(ctx, secret.Config); err != nil {
-			return err
-		}
-	}
-	return nil
+	return update(ctx)
 }

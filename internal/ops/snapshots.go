@@ -87,7 +87,7 @@ func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) 
 			return Snapshot{}, WithNext(fmt.Errorf("there is no snapshot of stack %q", s.Spec.Stack),
 				"use a snapshot file if you have one; otherwise %s and %s create the stack again, without its data", "destroy", "up")
 		}
-		return all[0], nil
+		return all[0], checkDate("snapshot "+all[0].Name, all[0].Time, "etcd snapshot")
 	}
 	if i := slices.IndexFunc(all, func(found Snapshot) bool { return found.Name == wanted }); i >= 0 {
 		return all[i], nil
@@ -105,6 +105,16 @@ func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) 
 	}
 	info.Name, info.Time = wanted, stat.ModTime()
 	return Snapshot{Info: info, file: wanted}, nil
+}
+
+// checkDate refuses to take something from the future for the latest. group has the commands list and restore.
+func checkDate(what string, taken time.Time, group string) error {
+	const slack = 5 * time.Minute
+	if time.Until(taken) < slack {
+		return nil
+	}
+	return WithNext(fmt.Errorf("nothing was restored: %s has a date in the future, so a clock is or was wrong, and it may not be the latest", what),
+		"%s shows the names, and %s restores the one that you choose", group+" list", group+" restore NAME")
 }
 
 // read calls use with the content of a snapshot.

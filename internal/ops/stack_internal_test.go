@@ -1,10 +1,13 @@
 package ops
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/backup"
 )
 
 // healthy returns the status of a stack with three main nodes, two workers, and two data nodes with one shard.
@@ -43,6 +46,15 @@ func TestReplaceable(t *testing.T) {
 			st.Missing = append(st.Missing, api.NodeStatus{Name: name, Role: api.RoleWorker})
 		}
 	}
+	unsaved := func(names ...string) api.Status {
+		return change(func(st *api.Status) {
+			for i, n := range st.Nodes {
+				st.Nodes[i].Unsaved = slices.Contains(names, n.Name)
+			}
+		})
+	}
+	dead := unsaved("data-2")
+	without("data-1")(&dead)
 	main1, worker1 := api.Identity{Name: "main-1", Role: api.RoleMain}, api.Identity{Name: "worker-1", Role: api.RoleWorker}
 	primary, replica := api.Identity{Name: "data-1", Role: api.RoleData}, api.Identity{Name: "data-2", Role: api.RoleData}
 	for name, test := range map[string]struct {
@@ -60,6 +72,10 @@ func TestReplaceable(t *testing.T) {
 		"a main that does not vote":         {change(func(st *api.Status) { st.Etcd.Healthy, st.Etcd.Voters = 2, []string{"main-2", "main-3"} }), main1, true},
 		"a data node":                       {healthy(), primary, true},
 		"a primary whose replica lags":      {change(func(st *api.Status) { st.Redis.Shards[0].Replicas[0].InSync = false }), primary, false},
+		"a primary with an unsaved replica": {unsaved("data-2"), primary, false},
+		"the unsaved replica":               {unsaved("data-2"), replica, true},
+		"one of two unsaved copies":         {unsaved("data-1", "data-2"), primary, true},
+		"a dead node with an unsaved copy":  {dead, primary, true},
 		"the replica that lags":             {change(func(st *api.Status) { st.Redis.Shards[0].Replicas[0].InSync = false }), replica, true},
 		"a replica whose primary is gone":   {change(func(st *api.Status) { st.Redis.Shards[0].Primary = api.ShardMember{} }), replica, false},
 		"a data node with Redis unknown":    {change(func(st *api.Status) { st.Redis = api.RedisStatus{State: "fail"} }), primary, false},
@@ -74,6 +90,38 @@ func TestReplaceable(t *testing.T) {
 				t.Errorf("replaceable = %v", got)
 			}
 		})
+	}
+}
+
+// hosts are controllers that only know their servers.
+type hosts struct {
+	Controllers
+	servers []api.RedisServer
+}
+
+func (h hosts) Assignments(context.Context) (api.Assigned, error) {
+	return api.Assigned{Servers: h.servers}, nil
+}
+
+// TestRestoreOrder checks that a server without its old port does not take that of the next one.
+func TestRestoreOrder(t *testing.T) {
+	t.Parallel()
+	var saved []backup.Server
+	for i, name := range []string{"a", "b", "c"} {
+		saved = append(saved, backup.Server{SavedServer: api.SavedServer{Name: name, Port: 30000 + i}})
+	}
+	s := Stack{API: hosts{servers: []api.RedisServer{{Name: "new", Port: 30000}, {Name: "b", Port: 30001}}}}
+	if got := s.restoreOrder(t.Context(), saved); !slices.Equal(got, []string{"b", "c", "a"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestLatestIsNotFromTheFuture(t *testing.T) {
+	t.Parallel()
+	for ahead, refused := range map[time.Duration]bool{-time.Hour: false, time.Minute: false, 24 * time.Hour: true} {
+		if err := checkDate("backup x", time.Now().Add(ahead), "backup"); (err != nil) != refused {
+			t.Errorf("%s ahead: %v", ahead, err)
+		}
 	}
 }
 

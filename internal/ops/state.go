@@ -17,6 +17,8 @@ type Saved interface {
 	Resources(ctx context.Context) ([]engine.Resource, error)
 	// CheckState counts the resources in an exported state.
 	CheckState(data []byte) (resources int, err error)
+	// IsNewer reports whether the stack has changed since a state was exported.
+	IsNewer(ctx context.Context, data []byte) (bool, error)
 }
 
 // CheckEmpty refuses to remove a stack that still has resources in its state or on this machine. leftovers finds the latter. It is nil
@@ -44,7 +46,7 @@ func CheckEmpty(ctx context.Context, stack string, state Saved, leftovers func(c
 	return nil
 }
 
-// CheckImport refuses an exported state that would make the stack forget its resources, unless force is set. It returns the number of
+// CheckImport refuses an exported state that would make the stack forget resources or changes, unless force is set. It returns the number of
 // resources in it. foreign is set if it is the state of another stack.
 func CheckImport(ctx context.Context, stack string, state Saved, data []byte, force bool) (count int, foreign *engine.ForeignStateError, err error) {
 	count, err = state.CheckState(data)
@@ -55,8 +57,16 @@ func CheckImport(ctx context.Context, stack string, state Saved, data []byte, fo
 		return 0, nil, WithNext(fmt.Errorf("import into stack %q: %w; nothing was changed", stack, err), "choose the stack with -s, or use --force to import it anyway")
 	case err != nil:
 		return 0, nil, fmt.Errorf("import into stack %q: %w; nothing was changed", stack, err)
-	case count > 0 || force:
+	case force:
 		return count, nil, nil
+	case count > 0:
+		newer, err := state.IsNewer(ctx, data)
+		err = WithNext(err, "--force replaces the state without reading it")
+		if newer {
+			err = WithNext(fmt.Errorf("import into stack %q: its state has changed since this one was exported; nothing was changed", stack),
+				"%s saves the newer state; then --force replaces it", "stack export FILE")
+		}
+		return count, nil, err
 	}
 	known, err := state.Resources(ctx)
 	if err != nil && !errors.Is(err, engine.ErrNoStack) {

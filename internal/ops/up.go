@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"sync"
@@ -61,14 +62,18 @@ type Update struct {
 	up     Up
 	op     Operation
 	losses []Loss
-	isNew  bool // the stack has no machines
-	idle   bool // the machines are as the spec says
+	basis  engine.Basis // the state that the approval is for
+	isNew  bool         // the stack has no machines
+	idle   bool         // the machines are as the spec says
 }
 
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
-func (u Up) Approve(ctx context.Context, approval Approval) (Update, error) {
-	update := Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
+func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
+	update = Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
 	if _, err := u.Leftovers.Adopt(ctx, false); err != nil {
+		return Update{}, err
+	}
+	if update.basis, err = u.Previewer.Engine.Basis(ctx, KeyOutput); err != nil {
 		return Update{}, err
 	}
 	found, err := approval.check(ctx, u.Previewer, update.isNew)
@@ -95,6 +100,16 @@ func (u Update) makeWay(ctx context.Context, step func(Stack, *stacks.Outputs) e
 	return u.up.Last.With(ctx, step)
 }
 
+// checkState refuses an update whose state has changed since its preview. The caller's lock does not stop other machines.
+func (u Update) checkState(ctx context.Context) error {
+	now, err := u.up.Previewer.Engine.Basis(ctx, KeyOutput)
+	if err != nil || reflect.DeepEqual(now.Resources, u.basis.Resources) {
+		return err
+	}
+	return WithNext(fmt.Errorf("somebody else has changed stack %q since the preview, so no machine was changed", u.up.Previewer.Spec.Stack),
+		"get their changes of the spec; then %s shows what is left to do", "preview")
+}
+
 // Running is a stack after an update.
 type Running struct {
 	Outputs      *stacks.Outputs
@@ -105,13 +120,21 @@ type Running struct {
 
 // Run updates the stack and waits until it is settled. The deployment needs no Stack and no Outputs.
 func (u Update) Run(ctx context.Context, operate Operate, d Deploy) (now Running, err error) {
-	if err := u.makeWay(ctx, func(s Stack, _ *stacks.Outputs) error { return s.Drain(ctx, u.losses) }); err != nil {
+	if err := u.makeWay(ctx, func(s Stack, _ *stacks.Outputs) error {
+		if err := u.checkState(ctx); err != nil {
+			return err
+		}
+		return s.Drain(ctx, u.losses)
+	}); err != nil {
 		return now, err
 	}
 	if u.idle {
 		now.Outputs = u.upToDate(ctx)
 	}
 	if now.Outputs == nil {
+		if err := u.checkState(ctx); err != nil {
+			return now, err
+		}
 		if now.Changed, now.Outputs, err = u.provision(ctx, operate, d); err != nil {
 			return now, err
 		}

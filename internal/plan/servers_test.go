@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -116,7 +117,14 @@ func TestDurableWaitsForItsReplica(t *testing.T) {
 		t.Errorf("before the spare runs, %v change", units)
 	}
 	d.Nodes = append(d.Nodes, spare)
-	if units := changed(); len(units) != 2 {
-		t.Errorf("with the spare, %v change, want both copies", units)
+	for _, want := range []string{"app-queue_redis-2.service", "app-queue_redis-1.service"} { // the replica's node may not respond
+		if units := changed(); !slices.Equal(units, []string{want}) {
+			t.Fatalf("with the spare, %v change, want %s", units, want)
+		}
+		for _, op := range Assignments(d, current) {
+			if op.Creates() {
+				current = append(current, op.Assignment)
+			}
+		}
 	}
 }

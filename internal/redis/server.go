@@ -33,7 +33,7 @@ func Server(s api.RedisServer, image string) api.Service {
 		Volumes: []api.Volume{{Name: s.Service(), Target: serverData}},
 		Ports:   []api.ServicePort{{Target: ServerPort, Published: s.Port}},
 		// While Redis rewrites its log, it may hold its data twice. The limit protects the worker's other services.
-		Memory:    2*s.Memory + 64<<20,
+		Memory:    ServerLimit(s.Memory),
 		StopGrace: 10,
 	}
 }
@@ -139,6 +139,9 @@ func Resize(ctx context.Context, config, join api.File) error {
 	}
 	return nil
 }
+
+// ServerLimit returns the memory that the process of a server of this size may take.
+func ServerLimit(memory int64) int64 { return 2*memory + 64<<20 }
 
 // At returns the configuration of a copy that listens at the given address (host:port).
 func At(file api.File, address string) api.File {

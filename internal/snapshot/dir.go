@@ -59,7 +59,7 @@ func (d Dir) Add(ctx context.Context, t time.Time, revision int64, r io.Reader) 
 	if err := atomicfile.Write(d.info(n), text, 0o600); err != nil {
 		return Info{}, fmt.Errorf("describe snapshot %s: %w", n, err)
 	}
-	return info, d.prune()
+	return info, d.prune(n)
 }
 
 // Latest are keys of etcd that a restore must not take from a snapshot, because they describe data that has changed since.
@@ -142,12 +142,15 @@ func Sort(all []Info) {
 	slices.SortFunc(all, func(a, b Info) int { return strings.Compare(b.Name, a.Name) })
 }
 
-// prune removes the oldest snapshots, and what interrupted writes have left.
-func (d Dir) prune() error {
+// prune removes the oldest snapshots, and what interrupted writes have left. Those with a later date than the added one count as the
+// oldest, because a clock was wrong.
+func (d Dir) prune(added string) error {
 	all, err := d.List()
 	if err != nil {
 		return err
 	}
+	at := max(0, slices.IndexFunc(all, func(s Info) bool { return s.Name == added }))
+	all = slices.Concat(all[at:], all[:at])
 	keep := map[string]bool{}
 	var size int64
 	for i, s := range all {

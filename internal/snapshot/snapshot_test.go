@@ -132,6 +132,16 @@ func TestDirKeepsTheLatest(t *testing.T) {
 	if files := names(t, place); len(files) != snapshot.Keep+1 {
 		t.Errorf("in the folder are %v", files)
 	}
+
+	// The clock was wrong, and goes back.
+	for i := range 2 {
+		if _, err := dir.Add(t.Context(), at(i), int64(100+i), bytes.NewReader(content('a', 1))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if all, err = dir.List(); err != nil || len(all) != snapshot.Keep || all[len(all)-1].Revision != 100 || all[len(all)-2].Revision != 101 {
+		t.Errorf("after the clock went back: %+v, %v", all, err)
+	}
 }
 
 func TestDescriptionOfAnotherSnapshot(t *testing.T) {

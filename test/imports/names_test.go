@@ -29,8 +29,7 @@ var names = []struct {
 		},
 		exceptions: []string{
 			"internal/api/types.go", "internal/api/status.go", // older versions read the kinds' fields in these messages
-			"internal/cli/cli.go",     // lists the command "redis"
-			"internal/cli/preview.go", // names one key of the spec
+			"internal/cli/cli.go", // lists the command "redis"
 		},
 	},
 	{

@@ -180,6 +180,13 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 	g.Secrets = slices.Compact(slices.Sorted(slices.Values(b.secrets[name])))
 	g.Notice, g.Why = b.notice(api.Role(name), g.Machines)
 	changed := g.Resources[engine.OpCreate] + g.Resources[engine.OpUpdate] + g.Resources[engine.OpReplace] + g.Resources[engine.OpDelete]
+	var replaced []string
+	for _, m := range g.Machines {
+		if m.Action == ActionReplace {
+			replaced = append(replaced, m.Nodes...)
+		}
+	}
+	pinned := b.in.Deployment.pinned(api.Role(name), replaced)
 	switch {
 	case name == driver.GroupNetwork && slices.ContainsFunc(changes, replacedNetwork):
 		g.Notice, g.Why = NoticeOutage, "everything in the network is deleted and created again"
@@ -187,14 +194,25 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 		g.Notice, g.Why = NoticeAccess, "access rules change"
 	case name == string(api.RoleData) && g.Notice != NoticeDataLoss && slices.ContainsFunc(changes, lostDisk):
 		g.Notice, g.Why = NoticeDataLoss, "a disk is deleted with everything on it"
-	case name == string(api.RoleData) && b.disks && slices.ContainsFunc(g.Machines, func(m Machines) bool { return m.Action == ActionReplace }):
-		g.Why += "; services with volumes stop until their node is back"
+	case len(pinned) > 0 && NoticeOutage.worse(g.Notice):
+		g.Notice, g.Why = NoticeOutage, strings.TrimPrefix(g.Why+"; these stop until the node with their data is back: "+firstFew(pinned), "; ")
+	case name == string(api.RoleData) && b.disks && len(replaced) > 0:
+		g.Why = strings.TrimPrefix(g.Why+"; services with volumes stop until their node is back", "; ")
 	case name == driver.GroupSecrets && changed > g.Resources[engine.OpCreate]:
 		g.Notice, g.Why = passwordNotice(changes)
 	case name == driver.GroupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:
 		g.Notice, g.Why = NoticeOutage, "clients need the endpoint's new address"
 	}
 	return g, found
+}
+
+// firstFew lists the first names, and counts the others.
+func firstFew(names []string) string {
+	const few = 5
+	if len(names) <= few {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:few], ", "), len(names)-few)
 }
 
 // lostDisk reports whether the change deletes or replaces a disk for volumes.

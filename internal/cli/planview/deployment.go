@@ -1,6 +1,7 @@
 package planview
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,7 +49,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if names := d.interrupted(); len(names) > 0 && NoticeReconnect.worse(g.Notice) {
 		g.Notice, g.Why = NoticeReconnect, "clients of "+strings.Join(names, ", ")+" reconnect, and wait while the only instance restarts"
 	}
-	if why := lockout(d.EntranceBefore, d.EntranceAfter); why != "" {
+	if why := cmp.Or(lockout(d.EntranceBefore, d.EntranceAfter), closedPort(d.ServicesBefore, d.ServicesAfter)); why != "" {
 		g.Notice, g.Why = NoticeOutage, why
 	}
 	return g, len(g.Configs)+len(g.Steps) > 0
@@ -74,6 +75,32 @@ func lockout(before, after ops.Entrance) string {
 		return "the endpoint refuses clients without TLS"
 	case before.TLS != "" && after.TLS == "":
 		return "the endpoint refuses clients with TLS"
+	}
+	return ""
+}
+
+// closedPort is lockout for the published ports of services.
+func closedPort(before, after []api.Service) string {
+	published := func(services []api.Service) map[int]bool { // by port: whether it needs TLS
+		out := map[int]bool{}
+		for _, s := range services {
+			for _, p := range s.Ports {
+				out[p.Published] = s.Certificate != ""
+			}
+		}
+		delete(out, 0)
+		return out
+	}
+	old, now := published(before), published(after)
+	for _, port := range slices.Sorted(maps.Keys(old)) {
+		switch tls, stays := now[port]; {
+		case !stays:
+			return fmt.Sprintf("port %d of the endpoint closes", port)
+		case tls && !old[port]:
+			return fmt.Sprintf("port %d of the endpoint refuses clients without TLS", port)
+		case !tls && old[port]:
+			return fmt.Sprintf("port %d of the endpoint refuses clients with TLS", port)
+		}
 	}
 	return ""
 }

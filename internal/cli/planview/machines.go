@@ -412,7 +412,7 @@ func (b *builder) noticeOf(role api.Role, m Machines, down int) (Notice, string)
 		return NoticeReconnect, "when the group shrinks, clients of a removed load balancer reconnect"
 	case role == api.RoleWorker:
 		return NoticeReconnect, "clients reconnect when the endpoint's address moves to another worker"
-	case role == api.RoleData:
+	case role == api.RoleData && !b.in.NoShards:
 		return dataNodeNotice(m, b.in.Replicas)
 	}
 	return NoticeNothing, ""

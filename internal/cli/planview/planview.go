@@ -93,6 +93,8 @@ type Input struct {
 	Events   []engine.Event // from a preview
 	// Replicas is the number of Redis replicas per primary.
 	Replicas int
+	// NoShards is set if the stack has no Redis Cluster.
+	NoShards bool
 	// Secrets are all secret values of the stack, old and new. The plan contains none of them.
 	Secrets []string
 	// Outdated are the nodes that run an older machine configuration than the last update's.
@@ -151,7 +153,7 @@ func New(in Input) Plan {
 		p.Unknowns = append(p.Unknowns, what+": "+d.Unknown+".")
 	}
 	if in.Deployment != nil {
-		p.Unknowns = append(p.Unknowns, in.Deployment.Unknowns...)
+		p.Unknowns, in.Secrets = append(p.Unknowns, in.Deployment.Unknowns...), slices.Concat(in.Secrets, in.Deployment.Secrets)
 	}
 	relate(p.Groups)
 	p.mask(newMasker(in.Secrets))

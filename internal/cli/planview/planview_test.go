@@ -335,3 +335,42 @@ func TestLockout(t *testing.T) {
 		}
 	}
 }
+
+func TestClosedPort(t *testing.T) {
+	t.Parallel()
+	service := func(name string, published int, certificate string) []api.Service {
+		return []api.Service{{Name: name, Certificate: certificate, Ports: []api.ServicePort{{Target: 80, Published: published}}}}
+	}
+	for _, tc := range []struct {
+		before, after []api.Service
+		want          string
+	}{
+		{service("web", 80, ""), service("shop", 80, ""), ""},
+		{service("web", 0, ""), nil, ""},
+		{nil, service("web", 80, ""), ""},
+		{service("web", 80, ""), service("web", 81, ""), "port 80 of the endpoint closes"},
+		{service("web", 80, ""), service("web", 80, "pem"), "port 80 of the endpoint refuses clients without TLS"},
+		{service("web", 80, "pem"), service("web", 80, ""), "port 80 of the endpoint refuses clients with TLS"},
+	} {
+		if got := closedPort(tc.before, tc.after); got != tc.want {
+			t.Errorf("from %v to %v: %q, want %q", tc.before, tc.after, got, tc.want)
+		}
+	}
+}
+
+// TestWhatStopsWithItsNode checks that the replacement of a node is an outage for what has its only data there.
+func TestWhatStopsWithItsNode(t *testing.T) {
+	t.Parallel()
+	d := &Deployment{ServicesAfter: []api.Service{{Name: "db", Volumes: []api.Volume{{Name: "data"}}}, {Name: "web"}}}
+	for _, at := range [][2]string{{"db", "data-1"}, {"web", "data-1"}, {"cache_redis", "data-1"}, {"queue_redis", "data-1"}, {"queue_redis", "data-2"}} {
+		d.Before = append(d.Before, api.Assignment{Service: at[0], Node: at[1], Instance: &api.Instance{}})
+	}
+	d.After = d.Before
+	for node, want := range map[string]string{"data-1": "these stop until the node with their data is back: Redis server cache, db", "data-2": ""} {
+		events := []engine.Event{tagged(engine.OpReplace, "aws:ec2/networkInterface:NetworkInterface", node, "data", node, forced("subnetId"))}
+		g := New(Input{Stack: "prod", Provider: "aws", NoShards: true, Events: events, Deployment: d}).Groups[0]
+		if g.Why != want || (g.Notice == NoticeOutage) != (want != "") {
+			t.Errorf("without %s, users notice %s: %s", node, g.Notice, g.Why)
+		}
+	}
+}

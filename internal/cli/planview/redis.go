@@ -10,7 +10,36 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/redis"
 	"devctl/internal/resources"
+	"devctl/stacks"
 )
+
+// InputOf returns what a plan takes from the spec.
+func InputOf(spec *stacks.Spec) Input {
+	return Input{Stack: spec.Stack, Provider: spec.Provider, Replicas: spec.Redis.Replicas, NoShards: spec.Redis.Shards == 0, Displaced: spec.Displaced()}
+}
+
+// pinned returns what cannot run while one of these nodes is away: services with a volume, and Redis servers with one copy. A group
+// without fixed names stands for all nodes of its role.
+func (d *Deployment) pinned(role api.Role, nodes []string) (names []string) {
+	if d == nil {
+		return nil
+	}
+	copies := map[string]int{}
+	for _, a := range d.Before {
+		copies[a.Service]++
+	}
+	for _, a := range d.Before {
+		if a.Instance == nil || !slices.Contains(nodes, a.Node) && !(slices.Contains(nodes, all(role)) && strings.HasPrefix(a.Node, string(role))) {
+			continue
+		}
+		if server, _, _ := strings.Cut(a.Service, "_"); api.IsRedisServer(a.Service) && copies[a.Service] == 1 {
+			names = append(names, "Redis server "+server)
+		} else if slices.ContainsFunc(d.ServicesAfter, func(s api.Service) bool { return s.Name == a.Service && len(s.Volumes) > 0 }) {
+			names = append(names, a.Service)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
 
 // paused is the effect on clients of a clean failover.
 const paused = "its keys reject writes for less than a second, and its clients reconnect"

@@ -137,6 +137,10 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 			}
 			set("depends_on."+other.Service, condition)
 		}
+		if s.Global {
+			set("deploy.mode", "global")
+			s.Global = false
+		}
 		if s.Trigger == nil {
 			set("deploy.update_config.monitor", fmt.Sprint(s.Patience, "s"))
 			set("deploy.update_config.order", map[bool]string{true: "start-first", false: "stop-first"}[s.StartFirst])

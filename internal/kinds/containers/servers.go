@@ -71,10 +71,12 @@ func (i instance) copyUnit() kind.Unit {
 	return kind.Unit{Assignment: i.assignment(unit, files), Image: i.service.Image, Reason: fmt.Sprintf("copy %d of %d", i.number, i.service.Instances)}
 }
 
-// awaitsReplica reports whether this is the only one of all copies for a durable server that should have more. With its new
-// settings, it would refuse writes until a spare has started.
-func (i instance) awaitsReplica(all []instance) bool {
-	return i.server.Durable && i.server.Copies() > 1 && !slices.ContainsFunc(all, func(o instance) bool { return o.server == i.server && o.number != i.number })
+// awaitsReplica reports whether this is the only assigned copy of a durable server that should have more. With its new
+// settings, it would refuse writes until another node can start a copy.
+func (i instance) awaitsReplica(current []api.Assignment) bool {
+	return i.server.Durable && i.server.Copies() > 1 && !slices.ContainsFunc(current, func(a api.Assignment) bool {
+		return a.Service == i.service.Name && a.Instance != nil && !a.Once() && a.Instance.Number != i.number
+	})
 }
 
 // serverPorts returns where the ports of the Redis servers lead.
@@ -171,8 +173,11 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	return what + ": " + strings.Join(free, ", ")
 }
 
-// sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. There are three, so that two can replace a
-// primary after the loss of a node. They stay where they are. New ones go to other zones, and to main nodes last.
+// Sentinels is how many there are at most. Two of them can replace a primary after the loss of a node.
+const Sentinels = 3
+
+// sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. They stay where they are.
+// New ones go to other zones, and to main nodes last.
 func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 	if !slices.ContainsFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 && !s.Deleted }) {
 		return nil
@@ -188,7 +193,7 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 		near := slices.ContainsFunc(out, func(o api.Identity) bool { return o.Zone == n.Zone })
 		return []int{bit(!runs), bit(slices.Contains(d.Silent, n.Name)), bit(near)}
 	}
-	for len(nodes) > 0 && len(out) < 3 {
+	for len(nodes) > 0 && len(out) < Sentinels {
 		best := slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
 		out = append(out, best)
 		nodes = slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name == best.Name })

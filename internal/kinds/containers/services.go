@@ -82,7 +82,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 			}
 			u.Image, u.Needs = "", image.Unit
 		}
-		if before := p.before[u.Unit]; p.waiting && len(before) == 1 && i.awaitsReplica(copies) {
+		if before := p.before[u.Unit]; len(before) == 1 && i.awaitsReplica(current) {
 			u = kind.Unit{Assignment: before[0]}
 		}
 		out = append(out, u)

@@ -116,6 +116,7 @@ type Status struct {
 	Problems []string // they make the stack unhealthy
 	Warnings []string // they do not
 	Lags     bool     // not all copies of the data are in sync, so none of them may change
+	Unsaved  []string // nodes whose copies of the data may not be on their disks
 	Lines    []Line
 }
 

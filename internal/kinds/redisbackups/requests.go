@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"time"
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
@@ -34,10 +35,12 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 		if halfRestored(b.Restore) {
 			return onlyPart(b.Restore, "a new backup would be partial")
 		}
-		if !b.Backup.Running() || b.Backup.Begun.Before(s.Time) {
-			b.Backup = &api.BackupTask{Backup: backup.Name(s.Time), Begun: s.Time}
+		begun := s.Time
+		if b.Backup.Running() && !b.Backup.Begun.Before(begun) { // the leader's clock may be ahead
+			begun = b.Backup.Begun.Add(time.Millisecond)
 		}
-		task = *b.Backup
+		task = api.BackupTask{Backup: backup.Name(begun), Begun: begun}
+		b.Backup = &task
 		return nil
 	})
 	return k.answerTask(w, r, "backup", task, err)

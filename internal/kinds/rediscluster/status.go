@@ -21,8 +21,20 @@ func status(v kind.View) kind.Status {
 	lags := lagging(v)
 	return kind.Status{
 		Problems: slices.Concat(fullDisks(v), lags, bypassing(v)), Warnings: smallNodes(v),
-		Lags: len(lags) > 0, Lines: []kind.Line{line(v, len(lags) > 0)},
+		Lags: len(lags) > 0, Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},
 	}
+}
+
+// unsavedNodes returns the nodes with a member that may lose its copy in a restart, although it is in sync.
+func unsavedNodes(v kind.View) []string {
+	var out []string
+	for _, n := range v.Nodes {
+		seen, known := Key.In(v.Values).Machines[n.Name]
+		if known && seen != n.ID || slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.DiskFull || r.Copy == api.CopyMemory }) {
+			out = append(out, n.Name)
+		}
+	}
+	return out
 }
 
 // fullDisks returns the members that have no space left for their data. They may not report it themselves: a replica that
@@ -151,15 +163,21 @@ func lacks(st api.Status) string {
 	return fmt.Sprintf("the Redis cluster to form: %s, %d of %d slots", cmp.Or(st.Redis.State, "none"), st.Redis.SlotsAssigned, Slots)
 }
 
-// needs reports whether a shard has no copy in sync on another node. If the stack is healthy and settled, no other copy will come.
+// needs reports whether a shard has no copy in sync on another node, or its only saved copy on this one. If the stack is healthy and
+// settled, no other copy will come.
 func needs(st api.Status, node string) (needed bool, err error) {
 	if len(st.Redis.Shards) == 0 {
 		return st.Endpoint.Port > 0, nil // there is a cluster, but its shards are not known
 	}
 	elsewhere := func(m api.ShardMember) bool { return m.InSync && m.Node != "" && m.Node != node }
+	unsaved := func(m api.ShardMember) bool {
+		return !m.InSync || !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Name == m.Node && !n.Unsaved })
+	}
 	var only []string
 	for _, s := range st.Redis.Shards {
-		needed = needed || !elsewhere(s.Primary) && !slices.ContainsFunc(s.Replicas, elsewhere)
+		members := append([]api.ShardMember{s.Primary}, s.Replicas...)
+		saved := slices.DeleteFunc(slices.Clone(members), unsaved)
+		needed = needed || !slices.ContainsFunc(members, elsewhere) || len(saved) == 1 && saved[0].Node == node
 		if s.Primary.Node == node && len(s.Replicas) == 0 {
 			only = append(only, s.Slots)
 		}

@@ -30,3 +30,21 @@ func TestMembersThatBypassTheEndpoint(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsavedNodes(t *testing.T) {
+	t.Parallel()
+	node := func(name string, member api.RedisInstance) api.NodeRecord {
+		return api.NodeRecord{Identity: api.Identity{Name: name}, ID: "new", Redis: []api.RedisInstance{member}}
+	}
+	got := status(kind.View{
+		Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1}},
+		Nodes: []api.NodeRecord{
+			node("saved", api.RedisInstance{}), node("replaced", api.RedisInstance{}),
+			node("in memory", api.RedisInstance{Copy: api.CopyMemory}), node("full", api.RedisInstance{DiskFull: true}),
+		},
+		Values: kind.Values{Key.String(): Sighting{Machines: map[string]string{"saved": "new", "replaced": "old"}}},
+	})
+	if want := []string{"replaced", "in memory", "full"}; !slices.Equal(got.Unsaved, want) {
+		t.Errorf("got %q, want %q", got.Unsaved, want)
+	}
+}

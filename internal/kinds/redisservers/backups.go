@@ -124,7 +124,7 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
 		one = newServer(req, s.Time)
 		one.Port, one.Restoring = saved.Port, name
-		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken {
+		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken && s.Deployment != nil && s.Deployment.MrRedis > 0 {
 			one.Instance, one.Open = saved.Instance, true
 		}
 		return k.storeServer(ctx, s, &one, req, (*List).add)
@@ -147,7 +147,7 @@ func checkEmpty(name string, info redis.Fields) error {
 	case info.HasKeys():
 		return &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty, and a restore never replaces data",
 			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", name)}
-	case info["loading"] != "0" || info["role"] != "master":
+	case !serves(info):
 		return &api.Error{Status: http.StatusConflict, Message: "it is loading its data or changing its primary", Hint: "Try again in a moment."}
 	}
 	return nil

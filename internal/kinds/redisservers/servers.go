@@ -129,13 +129,17 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, patience) })
 	if req.Memory != 0 && req.Memory < one.Memory {
 		info, err := ask()
-		if err != nil && s.hasData(*one) {
+		if (err != nil || !serves(info)) && s.hasData(*one) {
 			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
 				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
 		}
 		if used := info.Number("used_memory"); used > req.Memory {
 			return &api.Error{Status: http.StatusConflict, Hint: "Delete keys first, or ask for more memory.",
 				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
+		}
+		if held := info.Number("used_memory_rss"); held > redis.ServerLimit(req.Memory) { // the kernel would kill it
+			return &api.Error{Status: http.StatusConflict, Hint: "Try again in a minute, or ask for more memory.",
+				Message: fmt.Sprintf("Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB", one.Name, held>>20+1, req.Memory>>20)}
 		}
 	}
 	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
@@ -144,15 +148,23 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 				Message: fmt.Sprintf("Redis server %s has no primary now, so only a replica may have its data", one.Name)}
 		}
 	}
+	alone := one.Replicas == 0 && one.Restoring == "" // what exists or existed may stay as it is
 	one.apply(req)
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
+	}
+	if d := s.Deployment; alone && one.Replicas > 0 && d.Endpoint.Platform.Cloud() && len(d.Regular(d.VolumeNodes())) < containers.Sentinels {
+		return &api.Error{Status: http.StatusConflict, Hint: "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
+			Message: fmt.Sprintf("Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, containers.Sentinels)}
 	}
 	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
 		return k.Unavailable(ctx, err)
 	}
 	return nil
 }
+
+// serves reports whether a copy has all data of its server.
+func serves(info redis.Fields) bool { return info["loading"] == "0" && info["role"] == "master" }
 
 // manager returns the hash of the password with which devctl manages the servers. It creates the password for the first of them.
 func manager(ctx context.Context, c kind.Controller, s state) (hash string, err error) {
