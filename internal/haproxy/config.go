@@ -23,6 +23,8 @@ const (
 	SlotsPerShard = 2
 	// slots is how many servers the backend has, named redis1 and so on. Shard 1 has the first one and the one after api.MaxShards.
 	slots = SlotsPerShard * api.MaxShards
+	// maxClients is less than HAProxy's maxconn. If clients took all connections, health checks would fail, and the address would move.
+	maxClients = 7500
 )
 
 // certificate is the file with the certificate for clients and its key.
@@ -201,10 +203,13 @@ func clients(spec api.BalancerSpec) string {
 	}
 	b.WriteString("    # After a reload, clients wait until devctld has put in the servers.\n    tcp-request inspect-delay 2s\n")
 	if spec.TLS != api.TLSOptional {
-		fmt.Fprintf(&b, "    tcp-request content accept if %s || WAIT_END\n    default_backend %s\n\n", ready, backend)
+		fmt.Fprintf(&b, "    tcp-request content accept if %s || WAIT_END\n    default_backend %s\n    maxconn %d\n\n", ready, backend, maxClients)
 		return b.String()
 	}
-	fmt.Fprintf(&b, `    # The first bytes of a client show whether it uses TLS.
+	fmt.Fprintf(&b, `    # An encrypted client has a connection in both frontends.
+    tcp-request session set-var(sess.encrypted) fe_conn(endpoint-tls)
+    tcp-request session reject if { fe_conn,add(sess.encrypted) gt %[5]d }
+    # The first bytes of a client show whether it uses TLS.
     tcp-request content accept if { req.ssl_hello_type 1 } || { req.len gt 0 } %[1]s || WAIT_END
     use_backend endpoint-tls if { req.ssl_hello_type 1 }
     default_backend %[2]s
@@ -218,6 +223,6 @@ frontend endpoint-tls
     tcp-request content accept if %[1]s || WAIT_END
     default_backend %[2]s
 
-`, ready, backend, encrypted, detour)
+`, ready, backend, encrypted, detour, maxClients)
 	return b.String()
 }

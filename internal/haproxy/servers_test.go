@@ -9,7 +9,9 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -95,7 +97,7 @@ func TestFailoverAfterAReload(t *testing.T) {
 	config := ServicesFiles(nil, Servers{First: port, Last: port + 1, Routes: routes})[0].Content
 	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
 	write(t, conf, config)
-	program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	proxy := program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
 	connect := func(port int) (c net.Conn) {
 		poll.Until(t, "HAProxy listens", func() (err error) {
 			c, err = net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
@@ -110,24 +112,34 @@ func TestFailoverAfterAReload(t *testing.T) {
 	}
 	client := connect(port)
 	connect(port + 1)
-	_, _ = ask(t.Context(), sock, "reload") // it closes the connection
-	var old []string
-	poll.Until(t, "the old process has stopped listening", func() (err error) {
-		if old, err = oldWorkers(t.Context(), sock); len(old) != 1 {
-			return fmt.Errorf("old processes: %v, %v", old, err)
+	// oldClients returns an error unless the old processes have connections to exactly these ports.
+	oldClients := func(want ...string) error {
+		old, err := oldWorkers(t.Context(), sock)
+		var got []string
+		for _, pid := range old {
+			sessions, _ := ask(t.Context(), sock, "@!"+pid+" show sess;quit")
+			for _, found := range sessionLine.FindAllStringSubmatch(sessions, -1) {
+				got = append(got, strings.TrimPrefix(found[2], "port"))
+			}
 		}
-		_, err = switched(t.Context(), sock, ConfigID(config))
+		if slices.Sort(got); !slices.Equal(got, want) {
+			return fmt.Errorf("old processes have clients of %v, %v", got, err)
+		}
+		return nil
+	}
+	poll.Until(t, "HAProxy has reloaded", func() error {
+		err := oldClients(fmt.Sprint(port), fmt.Sprint(port+1))
+		if old, unknown := oldWorkers(t.Context(), sock); len(old) == 0 && unknown == nil {
+			_ = proxy.Process.Signal(syscall.SIGUSR2) // it ignores this while it starts
+		}
 		return err
 	})
-	poll.Until(t, "the failover", func() error { return Lead(t.Context(), sock, Routes(config), map[string]string{"cache": two.String()}) })
+	poll.Until(t, "a failover leaves only the neighbour's client", func() error {
+		one, two = two, one // another reload may have interrupted the last one
+		_ = Lead(t.Context(), sock, Routes(config), map[string]string{"cache": one.String()})
+		return oldClients(fmt.Sprint(port + 1))
+	})
 	if _, err := io.ReadAll(client); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the connection to the old primary stays open")
 	}
-	poll.Until(t, "the neighbour's client stays", func() error {
-		sessions, err := ask(t.Context(), sock, "@!"+old[0]+" show sess;quit")
-		if !strings.Contains(sessions, fmt.Sprint("srv=port", port+1)) {
-			return fmt.Errorf("connections: %q, %v", sessions, err)
-		}
-		return nil
-	})
 }

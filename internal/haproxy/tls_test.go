@@ -7,7 +7,9 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -100,5 +102,46 @@ func TestServerTLS(t *testing.T) {
 		if err := ping(port, nil); err == nil {
 			t.Errorf("port %d accepts clients without TLS", port)
 		}
+	}
+}
+
+// TestFullBalancer checks that clients leave room for the check that keeps the address on this node.
+func TestFullBalancer(t *testing.T) {
+	t.Parallel()
+	for i, mode := range []string{"", api.TLSOptional} {
+		spec := api.BalancerSpec{Port: 17070 + i, StatsPort: 17072 + i, TLS: mode}
+		sock, conf, encryption := configure(t, spec)
+		text, err := os.ReadFile(conf)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// Clients wait for a server for ever.
+		write(t, conf, strings.NewReplacer("maxconn 8000", "maxconn 12", fmt.Sprint(" ", maxClients), " 6", "inspect-delay 2s", "inspect-delay 1h").Replace(string(text)))
+		program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+		poll.Until(t, "HAProxy answers", func() error {
+			_, err := Reconcile(t.Context(), sock, nil)
+			return err
+		})
+		for range 6 { // 12 connections if they are encrypted
+			for range map[string]int{"": 2, api.TLSOptional: 1}[mode] {
+				conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", spec.Port))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer conn.Close()
+				if mode != "" {
+					encryption.ServerName = "127.0.0.1"
+					_ = conn.SetDeadline(time.Now().Add(poll.Limit))
+					_ = tls.Client(conn, encryption).Handshake() // the later ones are refused
+				}
+			}
+		}
+		poll.Until(t, "the clients have arrived, and the check passes", func() error {
+			info, err := ask(t.Context(), sock, "show info")
+			if open, _ := strconv.Atoi(restOfLine(info, "\nCurrConns: ")); open < 6 {
+				return fmt.Errorf("%d connections, %v", open, err)
+			}
+			return Serves(fmt.Sprint(spec.StatsPort))(t.Context())
+		})
 	}
 }

@@ -220,6 +220,11 @@ func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) (o
 		}
 	}
 	reported := slices.Clone(out)
+	for _, m := range p.Redis { // an agent that has just started knows no server; without any, HAProxy keeps those that it has
+		if len(reported) > 0 && ofShard(known, m.Address) == 0 && mayLead(m, nodes) {
+			known = append(slices.Clip(known), m.Address)
+		}
+	}
 	members := slices.Clone(known)
 	for _, m := range p.Redis {
 		members = append(members, m.Address)
@@ -230,6 +235,13 @@ func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) (o
 		}
 	}
 	return out, out[len(reported):]
+}
+
+// mayLead reports whether a member's node is silent, while a replica shows that its shard has a primary.
+func mayLead(m api.RedisPlace, nodes []api.NodeRecord) bool {
+	follows := func(r api.RedisInstance) bool { return r.Shard == m.Shard && r.Role == "replica" }
+	return !slices.ContainsFunc(nodes, func(n api.NodeRecord) bool { return n.Name == m.Node }) &&
+		slices.ContainsFunc(nodes, func(n api.NodeRecord) bool { return slices.ContainsFunc(n.Redis, follows) })
 }
 
 // ofShard counts the servers that belong to the same shard as a member.

@@ -55,6 +55,7 @@ func TestServers(t *testing.T) {
 	}{
 		{"primaries and replicas", honest, addresses("198.18.0.101:7101", "198.18.0.102:7102"), nil},
 		{"after a failover", []api.NodeRecord{node("data-1", "198.18.0.101", leads(1), leads(2))}, addresses("198.18.0.101:7101", "198.18.0.101:7102"), nil},
+		{"the node of a primary is silent", honest[:1], addresses("198.18.0.101:7101", "198.18.0.102:7102", "198.18.0.101:7102"), addresses("198.18.0.101:7101")},
 		{"without slots", []api.NodeRecord{node("data-1", "198.18.0.101", api.RedisInstance{Shard: 1, Role: "primary"})}, nil, nil},
 		{"every record has vanished", nil, nil, nil},
 		{"no instance answers", []api.NodeRecord{node("data-1", "198.18.0.101")}, nil, nil},
