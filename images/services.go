@@ -21,6 +21,7 @@ import (
 // Service is the image of one of the stack's own services.
 type Service struct {
 	Stack string
+	Name  string // of the service
 	Ref   string // its name on the nodes, see ServiceRef
 	From  string // the image to use, if it is not built
 	Build *Build

@@ -231,7 +231,10 @@ func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, st
 func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(string)) error {
 	if image.Build == nil {
 		return c.call(ctx, fmt.Sprintf("tag image %q", image.From), func(ctx context.Context) error {
-			return c.docker.ImageTag(ctx, image.From, image.Ref)
+			if err := c.docker.ImageTag(ctx, image.From, image.Ref); err != nil {
+				return err
+			}
+			return c.claim(ctx, image.Stack+"."+image.Name, image.Ref) // services may use different versions of one image
 		})
 	}
 	exists, err := c.imageExists(ctx, image.Ref)
@@ -252,18 +255,18 @@ func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(st
 	return c.call(ctx, fmt.Sprintf("tag image %q", image.Ref), func(ctx context.Context) error { return c.claim(ctx, image.Stack, image.Ref) })
 }
 
-// claim tags an image as the version that a stack uses. It removes the stack's previous version, unless another stack claims it.
-func (c *Cloud) claim(ctx context.Context, stack, ref string) error {
+// claim tags an image as the version that a user needs. It removes the user's previous version, unless another one claims it.
+func (c *Cloud) claim(ctx context.Context, user, ref string) error {
 	repository, _, _ := strings.Cut(ref, ":")
 	usedBy := repository + ".used-by:"
-	previous, err := c.docker.ImageInspect(ctx, usedBy+stack)
+	previous, err := c.docker.ImageInspect(ctx, usedBy+user)
 	if err != nil && !errdefs.IsNotFound(err) {
 		return err
 	}
-	if err := c.docker.ImageTag(ctx, ref, usedBy+stack); err != nil {
+	if err := c.docker.ImageTag(ctx, ref, usedBy+user); err != nil {
 		return err
 	}
-	otherClaim := func(tag string) bool { return strings.HasPrefix(tag, usedBy) && tag != usedBy+stack }
+	otherClaim := func(tag string) bool { return strings.HasPrefix(tag, usedBy) && tag != usedBy+user }
 	if slices.ContainsFunc(previous.RepoTags, otherClaim) {
 		return nil
 	}

@@ -117,6 +117,32 @@ func TestStacksKeepTheirImages(t *testing.T) {
 	}
 }
 
+// TestOldVersionsOfAnImageGo has two services that take different versions of an image, which devctl does not build.
+func TestOldVersionsOfAnImageGo(t *testing.T) {
+	const name = "lctaken"
+	c, dir := connect(t), t.TempDir()
+	t.Cleanup(func() {
+		if err := c.removeImages(context.Background(), images.ServicesRepository+name+"*"); err != nil {
+			t.Error(err)
+		}
+	})
+	ref := func(version string) string { return images.ServiceRef(name, strings.Repeat(version, 12)) }
+	for _, step := range []struct{ service, version, left string }{{"one", "a", "a"}, {"two", "b", "ab"}, {"one", "c", "bc"}} {
+		from := images.ServicesRepository + name + "-source:latest"
+		if err := c.buildImage(t.Context(), from, images.Build{Context: dir, Inline: "FROM scratch\nENV TAKEN=" + step.version}); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.MakeImage(t.Context(), images.Service{Stack: "local", Name: step.service, Ref: ref(step.version), From: from}, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		for _, version := range []string{"a", "b", "c"} {
+			if exists, err := c.imageExists(t.Context(), ref(version)); err != nil || exists != strings.Contains(step.left, version) {
+				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
+			}
+		}
+	}
+}
+
 // TestDockersOwn checks that no build argument that may hold a secret appears in the list of processes.
 func TestDockersOwn(t *testing.T) {
 	t.Parallel()

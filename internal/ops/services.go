@@ -106,7 +106,7 @@ func (own Services) render(ctx context.Context, spec *stacks.Spec, store ImageSt
 		if s.Source.Ref, err = imageRef(ctx, s, store, pull); err != nil {
 			return nil, nil, err
 		}
-		s.Service.Image, s.Source.Stack = s.Source.Ref, spec.Stack
+		s.Service.Image, s.Source.Stack, s.Source.Name = s.Source.Ref, spec.Stack, s.Name
 		services, sources = append(services, s.Service), append(sources, s.Source)
 	}
 	return services, sources, nil
