@@ -69,5 +69,10 @@ func (p Pair) Due(ca string, addresses []string, now time.Time) string {
 	if !now.Before(renew) {
 		return "it is due for renewal"
 	}
+	cert, _ := p.certificate()
+	issuer, _ := Pair{Cert: ca}.certificate()                      // IssuedBy has read both
+	if now.Before(cert.NotBefore) && now.After(issuer.NotBefore) { // before the authority existed, this clock is the wrong one
+		return "it is not valid yet, because a clock was wrong"
+	}
 	return ""
 }

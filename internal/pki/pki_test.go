@@ -123,6 +123,16 @@ func TestClocksDiffer(t *testing.T) {
 	if _, err := parse(t, pair.Cert).Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
 		t.Error(err)
 	}
+
+	const month = 30 * 24 * time.Hour
+	if pair, err = ca.Issue(pki.Profile{CommonName: "data-1", Client: true}, ahead.Add(month)); err != nil {
+		t.Fatal(err)
+	}
+	for clock, due := range map[time.Duration]bool{month: false, 0: true, -month: false} { // still wrong, corrected, and far behind
+		if why := pair.Due(ca.Cert, nil, time.Now().Add(clock)); (why != "") != due {
+			t.Errorf("with a clock that is off by %s, the certificate is due because %q", clock, why)
+		}
+	}
 }
 
 func TestSerialsDiffer(t *testing.T) {
