@@ -195,7 +195,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 	case name == string(api.RoleData) && g.Notice != NoticeDataLoss && slices.ContainsFunc(changes, lostDisk):
 		g.Notice, g.Why = NoticeDataLoss, "a disk is deleted with everything on it"
 	case len(pinned) > 0 && NoticeOutage.worse(g.Notice):
-		g.Notice, g.Why = NoticeOutage, strings.TrimPrefix(g.Why+"; these stop until the node with their data is back: "+firstFew(pinned), "; ")
+		g.Notice, g.Why = NoticeOutage, strings.TrimSuffix(firstFew(pinned)+" cannot run until the node with the data is back; "+g.Why, "; ")
 	case name == string(api.RoleData) && b.disks && len(replaced) > 0:
 		g.Why = strings.TrimPrefix(g.Why+"; services with volumes stop until their node is back", "; ")
 	case name == driver.GroupSecrets && changed > g.Resources[engine.OpCreate]:

@@ -366,7 +366,7 @@ func TestWhatStopsWithItsNode(t *testing.T) {
 		d.Before = append(d.Before, api.Assignment{Service: at[0], Node: at[1], Instance: &api.Instance{}})
 	}
 	d.After = d.Before
-	for node, want := range map[string]string{"data-1": "these stop until the node with their data is back: Redis server cache, db", "data-2": ""} {
+	for node, want := range map[string]string{"data-1": "Redis server cache, db cannot run until the node with the data is back", "data-2": ""} {
 		events := []engine.Event{tagged(engine.OpReplace, "aws:ec2/networkInterface:NetworkInterface", node, "data", node, forced("subnetId"))}
 		g := New(Input{Stack: "prod", Provider: "aws", NoShards: true, Events: events, Deployment: d}).Groups[0]
 		if g.Why != want || (g.Notice == NoticeOutage) != (want != "") {
