@@ -155,6 +155,12 @@ func (s state) checkPlace(id api.Identity) error {
 	if listed {
 		return nil // what other nodes say about their addresses must not keep it out
 	}
+	for name, one := range s.revoked { // outside a cloud, nothing keeps that node from taking another address
+		if one.Out && strings.HasPrefix(name, string(id.Role)) && !d.Endpoint.Platform.Cloud() {
+			return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the access of %s was revoked, so no unknown node of its role can join", name),
+				Hint: fmt.Sprintf("Replace or remove its machine, and run `devctl access revoke %s --renew`.", name)}
+		}
+	}
 	for _, n := range s.nodes {
 		if n.Name == id.Name && n.Address != id.Address {
 			return conflict("%s is alive at %s; it cannot be at %s too", n.Name, n.Address, id.Address)

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -26,6 +27,35 @@ type replacement struct {
 	Valid []string      `json:"valid,omitempty"` // SHA-256 of each valid password
 	Keep  time.Duration `json:"keep"`            // how long the others stay valid after that
 	Until time.Time     `json:"until,omitzero"`  // when they end; unknown while there is a next one
+	// Ends is when those of the valid ones end that an earlier change has replaced. Later changes must not keep them alive.
+	Ends map[string]time.Time `json:"ends,omitempty"`
+}
+
+// endsAfter returns Ends for the next change, from one password to another.
+func (r replacement) endsAfter(old, wanted string) map[string]time.Time {
+	ends := map[string]time.Time{}
+	for _, hash := range r.Valid {
+		if end := cmp.Or(r.Ends[hash], r.Until); !end.IsZero() && hash != api.HashOf(old) && hash != api.HashOf(wanted) {
+			ends[hash] = end
+		}
+	}
+	return ends
+}
+
+// expire removes the passwords whose time in Ends is over. If they may still be needed, it gives them a little more time.
+func (r replacement) expire(now time.Time, needed bool) replacement {
+	r.Valid, r.Ends = slices.Clone(r.Valid), maps.Clone(r.Ends)
+	for hash, end := range r.Ends {
+		switch {
+		case now.Before(end):
+		case needed:
+			r.Ends[hash] = now.Add(ownGrace)
+		default:
+			r.Valid = slices.DeleteFunc(r.Valid, func(valid string) bool { return valid == hash })
+			delete(r.Ends, hash)
+		}
+	}
+	return r
 }
 
 // passwords are those that are being replaced, by secret.
@@ -71,7 +101,7 @@ func replacePasswords(now, want map[string]string, keep time.Duration, at time.T
 					one.Valid = append(one.Valid, hash)
 				}
 			}
-			one = replacement{Next: wanted, Valid: one.Valid, Keep: keep}
+			one = replacement{Next: wanted, Valid: one.Valid, Keep: keep, Ends: one.endsAfter(old, wanted)}
 			if rule.Nodes {
 				one.Keep = max(keep, ownGrace)
 			}
@@ -114,12 +144,14 @@ func (all passwords) waiting() bool {
 
 // step does what is possible now. It returns the passwords that are left to replace, new values of secrets, and what to tell users.
 //
-// accepted is set if all copies of the shards accept the new passwords. deaf is set if the node of a load balancer does not
-// respond.
+// accepted is set if all copies of the shards accept the new passwords. deaf is set if a load balancer may not have
+// its new files.
 func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, secrets map[string]string, news []string) {
 	left, secrets = maps.Clone(all), map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		one, rule := all[name], passwordRules()[name]
+		one = one.expire(now, rule.Balancers && deaf)
+		left[name] = one
 		switch {
 		case one.Next != "" && accepted:
 			secrets[name] = one.Next
@@ -149,7 +181,7 @@ func (l *leader) keepPasswords(ctx context.Context, s *state) ([]api.Event, erro
 	seen := s.observed()
 	accepted := !slices.ContainsFunc(s.operations(), func(op plan.Operation) bool { return op.Assignment.Shard > 0 }) &&
 		!slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Shard > 0 && !seen.Done(a) })
-	deaf := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == api.ServiceBalancer && !seen.Live[a.Node] })
+	deaf := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == api.ServiceBalancer && !seen.Done(a) })
 	left, secrets, told := s.passwords.step(l.now(), accepted, deaf)
 	if reflect.DeepEqual(left, s.passwords) {
 		return nil, nil

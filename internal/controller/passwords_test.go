@@ -155,6 +155,30 @@ func TestReplacePasswords(t *testing.T) {
 	}
 }
 
+// TestFrequentRotations checks that a password ends in time, although each rotation comes before the last one has ended.
+func TestFrequentRotations(t *testing.T) {
+	t.Parallel()
+	app, at := discovery.SecretKey(api.SecretRedisApp), noon
+	stored := map[string]string{app: "0"}
+	var all passwords
+	for _, password := range []string{"1", "2", "3", "4"} {
+		writes, err := replacePasswords(stored, map[string]string{app: password}, time.Hour, at)
+		var waiting passwords
+		if err := errors.Join(err, json.Unmarshal([]byte(writes[discovery.PasswordsKey]), &waiting)); err != nil {
+			t.Fatal(err)
+		}
+		all, _, _ = waiting.step(at, true, false)
+		text, err := json.Marshal(all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored[app], stored[discovery.PasswordsKey], at = password, string(text), at.Add(40*time.Minute)
+	}
+	if got, want := all[api.SecretRedisApp].Valid, []string{api.HashOf("2"), api.HashOf("3"), api.HashOf("4")}; !slices.Equal(got, want) {
+		t.Errorf("valid are %q, want %q", got, want)
+	}
+}
+
 // TestPasswordSteps checks when a new password is used, and when the old one ends.
 func TestPasswordSteps(t *testing.T) {
 	t.Parallel()

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"encoding/json"
+	"net/http"
 	"net/netip"
 	"testing"
 
@@ -88,6 +89,11 @@ func TestFalseRecords(t *testing.T) {
 	}
 	if u, found := s.units["data-1"]["a]0;"]; !found || u.Message != "one\ntwo[2J" {
 		t.Errorf("a terminal would obey %+v", s.units["data-1"])
+	}
+	locked := s
+	locked.revoked = revocations{"data-1": {Out: true}}
+	if err := locked.checkPlace(testNode(api.RoleData, 9, 100)); !refused(err, http.StatusForbidden, "no unknown node of its role") {
+		t.Errorf("a revoked node with another name and address: %v", err)
 	}
 	if err := s.checkPlace(testNode(api.RoleData, 3, 100)); err != nil {
 		t.Errorf("data-3 cannot join because others claim its address: %v", err)

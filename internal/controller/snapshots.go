@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,6 +24,7 @@ import (
 	"devctl/internal/httpbody"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/snapshot"
+	"devctl/units"
 )
 
 // Snapshots is where snapshots of etcd are stored. This place outlives the machine.
@@ -140,7 +142,7 @@ func (l *leader) saveLatest(s state) error {
 // snapshotIfDue takes a snapshot if one is due. It returns its revision, or 0 if it took none. taken is the revision of
 // the last one, or 0.
 func (l *leader) snapshotIfDue(ctx context.Context, taken int64, last time.Time) (int64, error) {
-	changed, urgent, err := l.changedAt(ctx)
+	changed, urgent, err := l.changedAt(ctx, taken)
 	if err != nil || changed == 0 {
 		return 0, err // before the first deployment there is nothing to lose
 	}
@@ -170,17 +172,18 @@ func snapshotDue(age time.Duration, taken, changed bool) bool {
 }
 
 // changedAt returns the revision of the last change of the deployment or an assignment, and that of the last change of somebody's
-// access or of a volume's place. Both are 0 if there is no deployment.
-func (l *leader) changedAt(ctx context.Context) (changed, urgent int64, err error) {
+// access or of a volume's place. Both are 0 if there is no deployment. It only looks at assignments that have changed after the
+// revision since, and not at those of runs: a task may run every minute.
+func (l *leader) changedAt(ctx context.Context, since int64) (changed, urgent int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	latest := append(clientv3.WithLastRev(), clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	newer := []clientv3.OpOption{clientv3.WithMinModRev(since + 1), clientv3.WithPrefix(), clientv3.WithKeysOnly()}
 	resp, err := l.etcd.Txn(ctx).Then(
 		clientv3.OpGet(discovery.DeploymentKey, clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.AssignmentsPrefix, latest...),
+		clientv3.OpGet(discovery.AssignmentsPrefix, newer...),
 		clientv3.OpGet(discovery.AccessKey, clientv3.WithKeysOnly()),
 		clientv3.OpGet(discovery.RevokedKey, clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.VolumesPrefix, latest...),
+		clientv3.OpGet(discovery.VolumesPrefix, newer...),
 	).Commit()
 	if err != nil {
 		return 0, 0, fmt.Errorf("ask for the last change: %w", err)
@@ -192,7 +195,9 @@ func (l *leader) changedAt(ctx context.Context) (changed, urgent int64, err erro
 			return 0, 0, nil
 		}
 		for _, kv := range kvs {
-			at[i] = kv.ModRevision
+			if unit := path.Base(string(kv.Key)); i != 1 || !units.IsRun(unit) && !units.IsImage(unit) {
+				at[i] = max(at[i], kv.ModRevision)
+			}
 		}
 	}
 	return max(at[0], at[1]), max(at[2], at[3], at[4]), nil

@@ -18,6 +18,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/snapshot"
 	"devctl/test/poll"
+	"devctl/units"
 )
 
 func TestSnapshotDue(t *testing.T) {
@@ -99,6 +100,31 @@ func TestSnapshots(t *testing.T) {
 	defer cancel()
 	if _, err := cli.Snapshot(ctx, &bytes.Buffer{}); err == nil || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("without etcd a snapshot gives %v", err)
+	}
+}
+
+// TestWhatCausesASnapshot checks that runs do not push out the snapshots of other changes, and that a volume does not wait.
+func TestWhatCausesASnapshot(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	l := &leader{controller: &controller{etcd: c.etcd(c.issue("main-1", "devctl:main"))}}
+	for _, tc := range []struct {
+		key             string
+		changed, urgent bool
+	}{
+		{discovery.DeploymentKey, true, false},
+		{discovery.AssignmentKey("worker-1", "app-web-1.service"), true, false},
+		{discovery.AssignmentKey("worker-1", units.RunName("tidy", "7")), false, false},
+		{discovery.VolumeKey("data"), false, true},
+	} {
+		put, err := l.etcd.Put(t.Context(), tc.key, "{}")
+		if err != nil {
+			t.Fatal(err)
+		}
+		before := put.Header.Revision - 1
+		if changed, urgent, err := l.changedAt(t.Context(), before); err != nil || changed > before != tc.changed || urgent > before != tc.urgent {
+			t.Errorf("%s after revision %d: changed at %d, urgent at %d, %v", tc.key, before, changed, urgent, err)
+		}
 	}
 }
 

@@ -71,7 +71,7 @@ func (s state) status(stack string, now time.Time) api.Status {
 	if !s.leading && s.told.Settled == s.deployed {
 		ops = nil // the leader runs another version of devctl, which writes other files than this one
 	}
-	if left := slices.DeleteFunc(slices.Clone(ops), func(op plan.Operation) bool { return op.Assignment.Instance != nil }); len(left) > 0 {
+	if left := slices.DeleteFunc(slices.Clone(ops), func(op plan.Operation) bool { return op.Assignment.Instance != nil || op.Assignment.Auxiliary }); len(left) > 0 {
 		problem(fmt.Sprintf("the deployment is in progress, changes left: %d", len(left)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.told.Clocks)) {
