@@ -121,6 +121,7 @@ defaults
 			b.WriteString(balanceRequests)
 		}
 		if len(l.Instances) == 1 { // checks would not change where clients go
+			b.WriteString("    retries 30\n") // one per second; the instance may take 10 seconds only to stop
 			fmt.Fprintf(&b, "    server %s %s:%d\n", l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
 			continue
 		}
