@@ -25,13 +25,32 @@ func status(v kind.View) kind.Status {
 	}
 }
 
-// unsavedNodes returns the nodes with a member that may lose its copy in a restart, although it is in sync.
+// unsaved returns why a member may lose its copy in a restart although it is in sync, or "" if it does not.
+func unsaved(v kind.View, member api.Assignment) string {
+	if member.Shard == 0 {
+		return ""
+	}
+	switch n, live := v.Node(member.Node); {
+	case !live:
+	case Key.In(v.Values).Machines[n.Name] != n.ID: // a machine that was replaced within seconds has lost its members
+		return fmt.Sprintf("the Redis Cluster has not been checked since %s joined", n.Name)
+	case slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == member.Shard && r.Copy == api.CopyMemory }):
+		return fmt.Sprintf("%s on %s has not saved its new copy to disk yet", member.Unit, n.Name)
+	}
+	return ""
+}
+
+// unsavedNodes returns the nodes with an unsaved member or a full disk.
 func unsavedNodes(v kind.View) []string {
 	var out []string
 	for _, n := range v.Nodes {
-		seen, known := Key.In(v.Values).Machines[n.Name]
-		if known && seen != n.ID || slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.DiskFull || r.Copy == api.CopyMemory }) {
+		if slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.DiskFull }) {
 			out = append(out, n.Name)
+		}
+	}
+	for _, a := range v.Assignments {
+		if unsaved(v, a) != "" {
+			out = append(out, a.Node)
 		}
 	}
 	return out
@@ -91,19 +110,10 @@ func smallNodes(v kind.View) []string {
 
 // lagging returns what keeps the cluster from serving every slot with every replica in sync.
 func lagging(v kind.View) []string {
-	members, unseen, unsaved := 0, "", ""
+	members, doubt := 0, ""
 	for _, a := range v.Assignments {
-		if a.Shard == 0 {
-			continue
-		}
-		members++
-		n, live := v.Node(a.Node)
-		// A machine that was replaced within seconds has lost its members, and the leader may not have noticed yet.
-		if live && Key.In(v.Values).Machines[a.Node] != n.ID {
-			unseen = a.Node
-		}
-		if slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard && r.Copy == api.CopyMemory }) {
-			unsaved = fmt.Sprintf("%s on %s has not saved its new copy to disk yet", a.Unit, a.Node)
+		if a.Shard > 0 {
+			members, doubt = members+1, cmp.Or(unsaved(v, a), doubt)
 		}
 	}
 	shards := v.Deployment.Redis.Shards
@@ -116,10 +126,8 @@ func lagging(v kind.View) []string {
 		return []string{fmt.Sprintf("the Redis Cluster is incomplete: state %s, %d of %d slots served", r.State, r.SlotsAssigned, Slots)}
 	case r.Primaries != shards || r.Replicas < members-r.Primaries:
 		return []string{fmt.Sprintf("Redis has %d of %d primaries, and %d of %d replicas in sync", r.Primaries, shards, r.Replicas, members-shards)}
-	case unseen != "":
-		return []string{fmt.Sprintf("the Redis Cluster has not been checked since %s joined", unseen)}
-	case unsaved != "":
-		return []string{unsaved}
+	case doubt != "":
+		return []string{doubt}
 	}
 	return nil
 }

@@ -36,15 +36,19 @@ func TestUnsavedNodes(t *testing.T) {
 	node := func(name string, member api.RedisInstance) api.NodeRecord {
 		return api.NodeRecord{Identity: api.Identity{Name: name}, ID: "new", Redis: []api.RedisInstance{member}}
 	}
+	members := []api.Assignment{{Node: "no member"}}
+	for _, name := range []string{"saved", "replaced", "in memory", "full"} {
+		members = append(members, api.Assignment{Node: name, Shard: 1})
+	}
 	got := status(kind.View{
-		Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1}},
+		Deployment: api.Deployment{Redis: api.RedisSpec{Shards: 1}}, Assignments: members,
 		Nodes: []api.NodeRecord{
-			node("saved", api.RedisInstance{}), node("replaced", api.RedisInstance{}),
-			node("in memory", api.RedisInstance{Copy: api.CopyMemory}), node("full", api.RedisInstance{DiskFull: true}),
+			node("saved", api.RedisInstance{}), node("replaced", api.RedisInstance{}), node("no member", api.RedisInstance{}),
+			node("in memory", api.RedisInstance{Shard: 1, Copy: api.CopyMemory}), node("full", api.RedisInstance{DiskFull: true}),
 		},
-		Values: kind.Values{Key.String(): Sighting{Machines: map[string]string{"saved": "new", "replaced": "old"}}},
+		Values: kind.Values{Key.String(): Sighting{Machines: map[string]string{"saved": "new", "in memory": "new", "full": "new", "replaced": "old", "no member": "old"}}},
 	})
-	if want := []string{"replaced", "in memory", "full"}; !slices.Equal(got.Unsaved, want) {
+	if want := []string{"full", "replaced", "in memory"}; !slices.Equal(got.Unsaved, want) {
 		t.Errorf("got %q, want %q", got.Unsaved, want)
 	}
 }
