@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -35,4 +36,14 @@ func note(t *testing.T, format string, args ...any) {
 		})
 	}
 	notes[t.Name()] = append(written, time.Now().Format(clock)+" "+fmt.Sprintf(format, args...))
+}
+
+// brief returns the first lines of a message. A failed test prints its reason first, and then the details.
+func brief(message string) string {
+	const most = 4
+	lines := strings.Split(strings.TrimSpace(message), "\n")
+	if len(lines) <= most {
+		return strings.Join(lines, "\n")
+	}
+	return fmt.Sprintf("%s\n(and %d more lines)", strings.Join(lines[:most], "\n"), len(lines)-most)
 }

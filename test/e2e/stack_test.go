@@ -188,7 +188,7 @@ func (s *stack) must(t *testing.T, args ...string) result {
 	r := s.run(t, args...)
 	if r.code != 0 {
 		note(t, "devctl %s printed\n--- stdout\n%s\n--- stderr\n%s", strings.Join(args, " "), r.stdout, r.stderr)
-		t.Fatalf("devctl %s: exit %d: %s", strings.Join(args, " "), r.code, poll.Brief(r.stderr))
+		t.Fatalf("devctl %s: exit %d: %s", strings.Join(args, " "), r.code, brief(r.stderr))
 	}
 	return r
 }

@@ -2,8 +2,6 @@
 package poll
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 )
@@ -22,18 +20,8 @@ func Until(t testing.TB, what string, check func() error) {
 			return
 		}
 		if time.Since(first) > Limit {
-			t.Fatalf("%s: not within %v: %s", what, Limit, Brief(err.Error()))
+			t.Fatalf("%s: not within %v: %s", what, Limit, err)
 		}
 		time.Sleep(max(20*time.Millisecond, time.Since(begun), min(time.Since(first)/20, 200*time.Millisecond)))
 	}
-}
-
-// Brief returns the first lines of a message. A failed test prints its reason first, and then the details.
-func Brief(message string) string {
-	const most = 4
-	lines := strings.Split(strings.TrimSpace(message), "\n")
-	if len(lines) <= most {
-		return strings.Join(lines, "\n")
-	}
-	return fmt.Sprintf("%s\n(and %d more lines)", strings.Join(lines[:most], "\n"), len(lines)-most)
 }
