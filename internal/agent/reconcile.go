@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"devctl/internal/backoff"
 	"devctl/internal/discovery"
 	"devctl/internal/kinds/kind"
+	"devctl/units"
 )
 
 // resyncInterval is how often the agent reads the secrets again and starts units that do not run.
@@ -65,7 +67,8 @@ type reconciler struct {
 	files    map[string][]api.File // of want, with the secrets filled in
 	problems map[string]string     // why a unit is not as assigned, from the last full pass
 	evidence map[string]evidence
-	starting int // units, in the last pass
+	starting int                  // units, in the last pass
+	launches map[string]time.Time // since when instances have been starting
 }
 
 // assigned are the node's assignments by unit, as of a revision of etcd.
@@ -155,7 +158,7 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 		return err
 	}
 	if r.want != nil {
-		tasks := diff(r.want, r.owned, live, full)
+		tasks := r.spareLaunches(diff(r.want, r.owned, live, full), live, time.Now())
 		if !full { // failed units wait for the next full pass
 			tasks = slices.DeleteFunc(tasks, func(t task) bool { return r.problems[t.Unit] != "" })
 		}
@@ -175,6 +178,25 @@ func (r *reconciler) pass(ctx context.Context, full bool) error {
 		all = append(all, fmt.Errorf("%s: %s", unit, r.problems[unit]))
 	}
 	return errors.Join(all...)
+}
+
+// launchTime is how long an instance may start without being interrupted.
+const launchTime = 15 * time.Second
+
+// spareLaunches leaves the tasks of instances that have just begun to start to a later pass. Such an instance may already have
+// clients, but systemd skips the stop commands of a unit that is not active yet. It would cut their requests off.
+func (r *reconciler) spareLaunches(tasks []task, live map[string]unitState, now time.Time) []task {
+	launches := map[string]time.Time{}
+	for unit, state := range live {
+		if units.IsFromCompose(unit) && (state.Sub == "start" || state.Sub == "start-post") {
+			launches[unit] = cmp.Or(r.launches[unit], now)
+		}
+	}
+	r.launches = launches
+	return slices.DeleteFunc(tasks, func(t task) bool {
+		since, starts := launches[t.Unit]
+		return starts && now.Sub(since) < launchTime
+	})
 }
 
 // render creates the files that the assignments need on disk.

@@ -517,3 +517,29 @@ func TestReconcileNoSecretInWhatIsReported(t *testing.T) {
 		t.Errorf("the password is in %s", all)
 	}
 }
+
+func TestLaunchesAreNotInterrupted(t *testing.T) {
+	t.Parallel()
+	const instance = "app-web-1.service"
+	r, begun := &reconciler{}, time.Now()
+	for _, step := range []struct {
+		unit, sub string
+		after     time.Duration
+		stops     bool
+	}{
+		{instance, "start-pre", 0, true}, // it has no container yet
+		{instance, "start", 0, false},
+		{instance, "start-post", launchTime - 1, false},
+		{instance, "start-post", launchTime, true}, // it may never become healthy
+		{instance, "auto-restart", launchTime, true},
+		{instance, "start", 2 * launchTime, false},
+		{instance, "running", 2 * launchTime, true},
+		{"app-web_run-1.service", "start", 0, true}, // a run starts until it ends
+		{"redis-1.service", "start", 0, true},
+	} {
+		left := r.spareLaunches([]task{{Kind: stop, Unit: step.unit}}, map[string]unitState{step.unit: {Sub: step.sub}}, begun.Add(step.after))
+		if stops := len(left) > 0; stops != step.stops {
+			t.Errorf("%s (%s) stops after %v: %v, want %v", step.unit, step.sub, step.after, stops, step.stops)
+		}
+	}
+}
