@@ -10,10 +10,10 @@ import (
 	"os"
 	"time"
 
-	"devctl/internal/atomicfile"
-
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
+
+	"devctl/internal/atomicfile"
 )
 
 // Export returns the stack's state from the backend: JSON with encrypted secrets.

@@ -44,6 +44,10 @@ const balanceRequests = `    mode http
     http-request disable-l7-retry unless { method GET HEAD OPTIONS }
 `
 
+// giveUp ends connections to a lost machine, which does not close them. It also limits how long an instance may not read. HAProxy 2.6
+// accepts it in default-server too, but ignores it there.
+const giveUp = "tcp-ut 30s"
+
 // CertificateFile returns the file with the certificate of a service's published ports, and its key.
 func CertificateFile(service string) string {
 	return path.Join(path.Dir(ServicesConfig), service+"-tls.pem")
@@ -83,8 +87,7 @@ defaults
     retries 10
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
-    # A machine that is lost does not close its connections. This time also limits how long an instance may not read.
-    default-server tcp-ut 30s inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
+    default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
 `, UID, GID)
 	var certificates []api.File
 	if servers.TLS != "" {
@@ -96,7 +99,7 @@ defaults
 		case l.Last > 0:
 			fmt.Fprintf(&b, "    bind %s:%d-%d\n    balance roundrobin\n", l.Address, l.Port, l.Last)
 			for _, i := range l.Instances {
-				fmt.Fprintf(&b, "    server %s %s\n", i.Name, i.Addr)
+				fmt.Fprintf(&b, "    server %s %s %s\n", i.Name, i.Addr, giveUp)
 			}
 			continue
 		case l.Address != "":
@@ -122,12 +125,12 @@ defaults
 		}
 		if len(l.Instances) == 1 { // checks would not change where clients go
 			b.WriteString("    retries 30\n") // one per second; the instance may take 10 seconds only to stop
-			fmt.Fprintf(&b, "    server %s %s:%d\n", l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
+			fmt.Fprintf(&b, "    server %s %s:%d %s\n", l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port, giveUp)
 			continue
 		}
 		for _, i := range l.Instances {
-			fmt.Fprintf(&b, "    server %s %s:%d check\n", i.Name, i.Addr, i.Port)
-			fmt.Fprintf(&b, "    server %s-unchecked %s:%d backup\n", i.Name, i.Addr, i.Port)
+			fmt.Fprintf(&b, "    server %s %s:%d %s check\n", i.Name, i.Addr, i.Port, giveUp)
+			fmt.Fprintf(&b, "    server %s-unchecked %s:%d %s backup\n", i.Name, i.Addr, i.Port, giveUp)
 		}
 	}
 	config := withID(b.String()+servers.listener()) + servers.slots() // the slots change without a reload
