@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"devctl/internal/api"
 )
 
 // validateProvider checks the values that depend on the provider.
@@ -80,9 +82,8 @@ func (l *loader) machineTypes() []machineTypeOf {
 }
 
 func (l *loader) validateCloud() {
-	const sentinels = 3
-	if data := l.spec.Nodes.Data; data.Disk > 0 && l.spec.Redis.Shards == 0 && data.Count < sentinels && l.sound("devctl:nodes.data.count") {
-		l.invalid("devctl:nodes.data.disk", data.Disk, "must be left out with fewer than %d data nodes: Redis servers on request need them for failovers", sentinels)
+	if data := l.spec.Nodes.Data; data.Disk > 0 && l.spec.Redis.Shards == 0 && data.Count < api.Sentinels && l.sound("devctl:nodes.data.count") {
+		l.invalid("devctl:nodes.data.disk", data.Disk, "must be left out with fewer than %d data nodes: Redis servers on request need them for failovers", api.Sentinels)
 	}
 	for _, path := range []string{"devctl:page", "devctl:mrRedis"} {
 		if l.spec.source.has(path) && l.spec.Nodes.Data.Disk == 0 && l.sound(path, "devctl:nodes.data.disk") {

@@ -125,6 +125,12 @@ func (s RedisServer) CopyOf(volume string) int {
 // IsRedisServer reports whether a service is a Redis server on request.
 func IsRedisServer(service string) bool { return strings.HasSuffix(service, serverSuffix) }
 
+// ServerOf returns the name of the Redis server that has this service.
+func ServerOf(service string) string { return strings.TrimSuffix(service, serverSuffix) }
+
+// Sentinels is how many a stack has at most. Two of them can replace a primary after the loss of a node.
+const Sentinels = 3
+
 // PageSpec describes the web page on which anybody can get a Redis server, and the limits of these servers.
 type PageSpec struct {
 	Port        int   `json:"port"`        // at the endpoint

@@ -188,19 +188,21 @@ func (l *leader) changedAt(ctx context.Context, since int64) (changed, urgent in
 	if err != nil {
 		return 0, 0, fmt.Errorf("ask for the last change: %w", err)
 	}
-	var at [5]int64
-	for i, r := range resp.Responses {
-		kvs := r.GetResponseRange().Kvs
-		if i == 0 && len(kvs) == 0 {
-			return 0, 0, nil
-		}
-		for _, kv := range kvs {
-			if unit := path.Base(string(kv.Key)); i != 1 || !units.IsRun(unit) && !units.IsImage(unit) {
-				at[i] = max(at[i], kv.ModRevision)
+	if len(resp.Responses[0].GetResponseRange().Kvs) == 0 {
+		return 0, 0, nil
+	}
+	for _, r := range resp.Responses {
+		for _, kv := range r.GetResponseRange().Kvs {
+			key := string(kv.Key)
+			switch unit := path.Base(key); {
+			case key != discovery.DeploymentKey && !strings.HasPrefix(key, discovery.AssignmentsPrefix):
+				urgent = max(urgent, kv.ModRevision)
+			case !units.IsRun(unit) && !units.IsImage(unit):
+				changed = max(changed, kv.ModRevision)
 			}
 		}
 	}
-	return max(at[0], at[1]), max(at[2], at[3], at[4]), nil
+	return changed, urgent, nil
 }
 
 // snapshot lets use read a snapshot that contains everything written up to revision. It prefers the etcd member on this

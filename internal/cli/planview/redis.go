@@ -32,8 +32,8 @@ func (d *Deployment) pinned(role api.Role, nodes []string) (names []string) {
 		if a.Instance == nil || !slices.Contains(nodes, a.Node) && !(slices.Contains(nodes, all(role)) && strings.HasPrefix(a.Node, string(role))) {
 			continue
 		}
-		if server, _, _ := strings.Cut(a.Service, "_"); api.IsRedisServer(a.Service) && copies[a.Service] == 1 {
-			names = append(names, "Redis server "+server)
+		if api.IsRedisServer(a.Service) && copies[a.Service] == 1 {
+			names = append(names, "Redis server "+api.ServerOf(a.Service))
 		} else if slices.ContainsFunc(d.ServicesAfter, func(s api.Service) bool { return s.Name == a.Service && len(s.Volumes) > 0 }) {
 			names = append(names, a.Service)
 		}

@@ -70,8 +70,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 			case !slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node }):
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
 			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
-				name, _, _ := strings.Cut(s.Name, "_")
-				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", name, disk, node))
+				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", api.ServerOf(s.Name), disk, node))
 			case disk != d.Disks[node].ID:
 				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume rm %[2]s`)", s.Name, v.Name, disk, node))
 			default:

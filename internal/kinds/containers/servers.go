@@ -173,9 +173,6 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	return what + ": " + strings.Join(free, ", ")
 }
 
-// Sentinels is how many there are at most. Two of them can replace a primary after the loss of a node.
-const Sentinels = 3
-
 // sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. They stay where they are.
 // New ones go to other zones, and to main nodes last.
 func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
@@ -193,7 +190,7 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 		near := slices.ContainsFunc(out, func(o api.Identity) bool { return o.Zone == n.Zone })
 		return []int{bit(!runs), bit(slices.Contains(d.Silent, n.Name)), bit(near)}
 	}
-	for len(nodes) > 0 && len(out) < Sentinels {
+	for len(nodes) > 0 && len(out) < api.Sentinels {
 		best := slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
 		out = append(out, best)
 		nodes = slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name == best.Name })

@@ -153,9 +153,9 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
 	}
-	if d := s.Deployment; alone && one.Replicas > 0 && d.Endpoint.Platform.Cloud() && len(d.Regular(d.VolumeNodes())) < containers.Sentinels {
+	if d := s.Deployment; alone && one.Replicas > 0 && d.Endpoint.Platform.Cloud() && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
 		return &api.Error{Status: http.StatusConflict, Hint: "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
-			Message: fmt.Sprintf("Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, containers.Sentinels)}
+			Message: fmt.Sprintf("Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)}
 	}
 	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
 		return k.Unavailable(ctx, err)
