@@ -45,7 +45,7 @@ func (o Observed) down(a api.Assignment) bool {
 // New units start at once. Running units change one at a time. Each service has its own order, so that a broken service
 // never holds back another one:
 //   - A copy of a shard changes when all copies are in sync, and all units changed before are ready again.
-//   - An instance of a service from a Compose file changes when all others are ready.
+//   - An instance of a service from a Compose file changes when all others are ready, and the proxies are up to date.
 //   - Any other service changes node by node. The node with the endpoint is the last.
 //   - A singleton is only assigned to a node when no other node has it.
 //   - A service that is no longer wanted ends when all new and changed services are ready. Instances without clients end at once.
@@ -67,11 +67,11 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		switch {
 		case op.Notes():
 			out = append(out, op)
-		case waits(op, ops, current, now), ends(op, now) && !routed(ops, current, now):
+		case waits(op, ops, current, now), interrupts(op, now) && !routed(ops, current, now):
 		case units.IsImage(op.Assignment.Unit), yields(op, ops):
 			out = append(out, op)
 		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && (!proven(ops, current, now) || heirStarts(op, ops, current, now)):
-		case unwanted && !ends(op, now) && !slices.ContainsFunc(ops, op.continued):
+		case unwanted && !interrupts(op, now) && !slices.ContainsFunc(ops, op.continued):
 			out = append(out, op)
 		case op.Creates() && !slices.ContainsFunc(ops, func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
 			op.reloads(ops, current) && now.Live[op.Assignment.Node]:
@@ -334,11 +334,12 @@ func (o Operation) continued(other Operation) bool {
 	return other.Kind == Put && other.Assignment.Service == o.Assignment.Service && !other.Assignment.Once()
 }
 
-// ends reports whether the operation ends an instance that clients may still use. A deleted server on request has no clients to
-// spare. It must not wait for the proxies: while servers come and go, these may never be up to date.
-func ends(op Operation, now Observed) bool {
+// interrupts reports whether the operation ends or restarts an instance that clients may still use. A deleted server on request has no
+// clients to spare. It must not wait for the proxies: while servers come and go, these may never be up to date.
+func interrupts(op Operation, now Observed) bool {
 	a := op.Assignment
-	return op.Kind == Delete && a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent && now.Live[a.Node]
+	stops := op.Kind == Delete || !op.Creates() && !now.down(a)
+	return stops && a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent && now.Live[a.Node]
 }
 
 // routed reports whether the proxies of all services know where the instances are now. A proxy that has failed does not count.

@@ -727,6 +727,19 @@ func TestUpdateWaitsForDependency(t *testing.T) {
 	}
 }
 
+// TestRestartWaitsForProxies changes the proxies and an instance. Its clients must already have the new settings.
+func TestRestartWaitsForProxies(t *testing.T) {
+	t.Parallel()
+	next := web(1, 81)
+	next.Image = "web:2"
+	from, to := running(1, web(1, 80)), running(1, next)
+	checkNext(t, map[string]nextCase{
+		"it runs": {from, to, nil, []string{"put services-proxy worker-1"}},
+		"it is down": {from, to, func(now *Observed) { set(*now, "worker-1", "app-web-1.service", "failed", "") },
+			[]string{"put services-proxy worker-1", "put app-web-1 worker-1"}},
+	})
+}
+
 // TestSingletonKeepsItsAddress moves a singleton while a lower address is free. Clients may have looked up its name only once.
 func TestSingletonKeepsItsAddress(t *testing.T) {
 	t.Parallel()
