@@ -3,8 +3,11 @@ package units
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math"
 	"net"
+	"slices"
+	"strconv"
 	"strings"
 
 	"devctl/internal/api"
@@ -16,23 +19,26 @@ const FirewallFile = "firewall.nft"
 // nft has the same path on Debian and Fedora CoreOS.
 const nft = "/usr/sbin/nft"
 
-// Firewall returns the rules that a unit loads before its container starts. network contains the addresses of all nodes.
-//
-// All containers of a node share one table. Loading a file replaces the rules, which are the same in all files. It adds the
-// addresses that the unit's own containers can reach.
-//
-// bus is a range of ports that only data nodes may use among each other. The cloud's firewall cannot keep their containers from it.
-func Firewall(s api.Service, unit, network, bus string) string {
-	const refuse = "reject with icmpx host-unreachable"
-	text := fmt.Sprintf(`# What containers of this node can reach. Rendered by devctl.
+// sharedRules is the format of the rules that are the same for all units.
+const sharedRules = `# What containers of this node can reach. Rendered by devctl.
 table inet devctl
 flush table inet devctl
 table inet devctl {
 	# Containers of services with the key egress, and what these can reach outside the stack.
 	set restricted { type ether_addr; flags interval; }
 	set allowed { type ether_addr . ipv4_addr; flags interval; }
+	# Ports of the node that lead to containers which have yet to pass their checks.
+	set unready { type inet_service; }
+	chain checks {
+		meta l4proto tcp ct status dnat ct state new ct original proto-dst @unready reject with tcp reset
+	}
+	chain node {
+		type filter hook output priority filter
+		jump checks
+	}
 	chain containers {
 		type filter hook forward priority filter
+		jump checks
 		iifname != podman0 accept
 		# The cloud's metadata service.
 		ip daddr 169.254.169.254 %[1]s
@@ -45,7 +51,17 @@ table inet devctl {
 		%[1]s
 	}
 }
-`, refuse, network, ContainerNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
+`
+
+// Firewall returns the rules that a unit loads before its container starts. network contains the addresses of all nodes.
+//
+// All containers of a node share one table. Loading a file replaces the rules, which are the same in all files. It adds the
+// addresses that the unit's own containers can reach.
+//
+// bus is a range of ports that only data nodes may use among each other. The cloud's firewall cannot keep their containers from it.
+func Firewall(s api.Service, unit, network, bus string) string {
+	const refuse = "reject with icmpx host-unreachable"
+	text := fmt.Sprintf(sharedRules, refuse, network, ContainerNetwork, api.EtcdClientPort, api.EtcdPeerPort, api.ControllerPort, api.PagePort)
 	if s.Disk != "" { // it runs on a data node
 		for _, hook := range []string{"input", "forward"} {
 			text += fmt.Sprintf(`add chain inet devctl bus_%[1]s { type filter hook %[1]s priority filter; }
@@ -62,6 +78,34 @@ add rule inet devctl bus_%[1]s iifname podman0 ip daddr %[2]s tcp dport %[3]s %[
 		text += "add element inet devctl allowed { " + own + " . " + cidr + " }\n"
 	}
 	return text
+}
+
+// Unready returns the rules that close the ready ports of an instance. They also open its other ports, which an earlier instance may
+// have left closed.
+func Unready(reach api.Instance) string {
+	if len(reach.Ports) == 0 {
+		return ""
+	}
+	return "add " + unready(reach.Ports, reach.ReadyPorts) + "\ndelete " + unready(reach.Ports) + "\n"
+}
+
+// admit returns the shell command that opens the ready ports of an instance, or "" if it has none. Without the rules, they are open.
+func admit(reach api.Instance) string {
+	if len(reach.ReadyPorts) == 0 {
+		return ""
+	}
+	return nft + " delete " + unready(reach.ReadyPorts) + " || true"
+}
+
+// unready names these ports of the node in the set of closed ports.
+func unready(all ...map[int]int) string {
+	var words []string
+	for _, ports := range all {
+		for _, port := range slices.Sorted(maps.Values(ports)) {
+			words = append(words, strconv.Itoa(port))
+		}
+	}
+	return "element inet devctl unready { " + strings.Join(words, ", ") + " }"
 }
 
 // loadFirewall returns the shell command that loads the rules of a unit.

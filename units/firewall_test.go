@@ -148,14 +148,14 @@ ip route add fd00:1::/64 via fd00:2::1`)
 	var files []string
 	free, some := api.Service{Name: "free"}, api.Service{Name: "some", Egress: []string{"10.0.0.0/8", "192.0.2.1/32"}}
 	none := api.Service{Name: "none", Egress: []string{}, Trigger: &api.Trigger{}}
-	unit := Instance(some, 1, "198.18.0.21", nil)
+	unit := Instance(some, "198.18.0.21", api.Instance{Number: 1})
 	for i, container := range []struct {
 		name    string
 		service api.Service
 		unit    string // whose firewall applies
 		Podman  string // what starts the container
 	}{
-		{"free", free, "app-free-1.service", Instance(free, 1, "198.18.0.21", nil).Text},
+		{"free", free, "app-free-1.service", Instance(free, "198.18.0.21", api.Instance{Number: 1}).Text},
 		{"some", some, unit.Name, unit.Text},
 		{"shell", some, unit.Name, strings.Join(Once(some, unit.Name, 7, true, nil), " ")},
 		{"none", none, RunName("none", "1"), Run(none, 2, false).Text}, // each run has the same address, or the table would grow
@@ -209,6 +209,35 @@ ip -6 route add default via fd00:1::1`, mac, i, i+2, i+2), node)
 	}
 	if err := world.connect(t, "198.19.128.5:8080"); err != nil {
 		t.Errorf("a container without egress does not answer clients: %v", err)
+	}
+
+	// Two ports of the node lead to a container. Clients on this node and on others only get through the second after its check.
+	node.run(t, "nft", `table ip podman {
+	chain publish { ip daddr 198.18.0.21 tcp dport { 20000, 20001 } dnat to 198.19.128.2:8080; }
+	chain others { type nat hook prerouting priority -100; jump publish; }
+	chain own { type nat hook output priority -100; jump publish; }
+}`)
+	checked := api.Instance{Ports: map[int]int{8080: 20000}, ReadyPorts: map[int]int{8080: 20001}}
+	start := func(reach api.Instance) []string {
+		return []string{"nft", Firewall(free, "app-free-1.service", "198.18.0.0/24", "") + Unready(reach)}
+	}
+	for _, step := range []struct {
+		name    string
+		command []string
+		want    error
+	}{
+		{"it starts", start(checked), unix.ECONNREFUSED},
+		{"another container starts", []string{"nft", "-f", files[1]}, unix.ECONNREFUSED},
+		{"it passes its check", []string{"/bin/sh", "-c", admit(checked)}, nil},
+		{"it starts again", start(checked), unix.ECONNREFUSED},
+		{"an instance without a check gets the port", start(api.Instance{Ports: map[int]int{8080: 20001}}), nil},
+	} {
+		node.run(t, step.command[0], step.command[1:]...)
+		for name, from := range map[string]namespace{"its own node": node, "another node": world} {
+			if first, second := from.connect(t, "198.18.0.21:20000"), from.connect(t, "198.18.0.21:20001"); first != nil || !errors.Is(second, step.want) {
+				t.Errorf("%s: %s connects to the first port: %v; to the second: %v, want %v", step.name, name, first, second, step.want)
+			}
+		}
 	}
 
 	// On a data node, containers reach Redis, but not its cluster bus: neither on their own node nor on another one.

@@ -41,7 +41,7 @@ func InstanceName(s api.Service, number int) string {
 		s.Instances, s.DependsOn, s.Patience = 0, nil, 0 // they change no instance
 		text, _ := json.Marshal(s)                       // it is plain data
 		// A new devctl may start the same service in another way.
-		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance)
+		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance, sharedRules)
 		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
 	}
 	return fmt.Sprintf("%s%s-%d%s.service", api.InstancePrefix, s.Name, number, version)
@@ -65,9 +65,10 @@ func Patterns(s api.Service) []string {
 	return patterns
 }
 
-// Instance returns the unit of one instance of a service from a Compose file. Numbers start at 1. The container has
-// its own network on the node. Each of the service's ports is reachable at the given port of the node's address.
-func Instance(s api.Service, number int, address string, ports map[int]int) Unit {
+// Instance returns the unit of one instance of a service from a Compose file. The container has its own network on the node.
+// Each of the service's ports is reachable at the given ports of the node's address.
+func Instance(s api.Service, address string, reach api.Instance) Unit {
+	number := reach.Number
 	name := InstanceName(s, number)
 	options := []string{
 		"--cgroups=" + cgroups,
@@ -77,9 +78,11 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 		fmt.Sprintf("--hostname=%s-%d", s.Name, number),
 	}
 	var published []string
-	for _, target := range slices.Sorted(maps.Keys(ports)) {
-		published = append(published, strconv.Itoa(ports[target]))
-		options = append(options, fmt.Sprintf("--publish=%s:%d:%d", address, ports[target], target))
+	for _, ports := range []map[int]int{reach.Ports, reach.ReadyPorts} {
+		for _, target := range slices.Sorted(maps.Keys(ports)) {
+			published = append(published, strconv.Itoa(ports[target]))
+			options = append(options, fmt.Sprintf("--publish=%s:%d:%d", address, ports[target], target))
+		}
 	}
 	options = append(options, "--stop-timeout="+strconv.Itoa(s.StopGrace))
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(s.Health)...))...)
@@ -92,32 +95,39 @@ func Instance(s api.Service, number int, address string, ports map[int]int) Unit
 	unit.wants = append(unit.wants, prerequisites(s)...)
 	unit.StartTimeout = "infinity" // until it is healthy
 	before := loadFirewall(s, name)
-	if len(ports) > 0 {
+	if len(published) > 0 {
 		// If podman is killed while it cleans up, its rules still lead the ports to the address of the old container.
 		before = `iptables -w -t nat -S | grep -E -- "--dport (` + strings.Join(published, "|") + `) " | sed "s/^-A/iptables -w -t nat -D/" | sh; ` + before
 	}
 	unit.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + before + "'"}
 	if s.Singleton {
 		unit = fenced(unit)
-	} else if len(ports) > 0 {
+	} else if len(published) > 0 {
 		unit.Yield = Command{api.Daemon, "drain", "%N"}
 	}
-	if s.Health != nil {
-		unit = checked(unit, *s.Health)
+	switch {
+	case s.Health != nil:
+		unit = checked(unit, *s.Health, admit(reach))
+	case s.Check != nil && len(reach.ReadyPorts) > 0:
+		// The unit is active at once, and the agent reports the check. An older devctld fails, and so the ports open at once.
+		check := *s.Check
+		check.Port = reach.Ports[check.Port]
+		unit.StartPost = Command{"/bin/sh", "-c", `'{ "$$0" await "$$@"; ` + admit(reach) + `; } &'`, api.Daemon, quoted(check.URL(address)), quoted(check.Expect)}
 	}
 	return unit.Unit(name)
 }
 
-// checked lets a unit become active when its health check first succeeds. These early failures do not count.
+// checked lets a unit become active when its health check first succeeds. These early failures do not count. then is a shell command
+// that runs at this moment, or "".
 //
 // It also starts a timer for podman's checks, whose failures count. podman's own timer would run one more check at once.
-func checked(s Service, h api.HealthCheck) Service {
+func checked(s Service, h api.HealthCheck, then string) Service {
 	const timer = "health-${INVOCATION_ID}"
 	repeat := fmt.Sprintf("systemd-run --quiet --collect --unit=%s --on-active=%[2]dms --on-unit-inactive=%[2]dms "+
 		"--timer-property=AccuracySec=1s --property=LogLevelMax=notice /bin/sh -c \"$$0\"", timer, h.Interval.Milliseconds())
 	// systemd waits for this command even if the container has ended.
 	wait := `until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done`
-	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + repeat + "; " + wait + "'", "'" + healthScript(&h) + "'",
+	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + strings.TrimSuffix(repeat+"; "+wait+"; "+then, "; ") + "'", "'" + healthScript(&h) + "'",
 		"timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N"}, quotedAll(h.Command)...)
 	s.Mend = Command{"/usr/bin/systemctl", "stop", "--no-block", timer + ".timer"}
 	return s

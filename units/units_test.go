@@ -56,9 +56,11 @@ func rendered() map[string]Unit {
 			Name: "clean", Image: "localhost/devctl-services/clean:0123456789ab", StopGrace: 10, Command: []string{"tidy", "--all of it"},
 			Memory: 1 << 20, Trigger: &api.Trigger{Schedule: "0 3 * * *", Timeout: 600, Attempts: 3},
 		}, 17, false),
-		Instance(api.Service{Name: "clock", Image: "localhost/devctl-services/clock:0123456789ab", StopGrace: 10, Singleton: true}, 1, "198.18.0.21", nil),
+		Instance(api.Service{Name: "clock", Image: "localhost/devctl-services/clock:0123456789ab", StopGrace: 10, Singleton: true}, "198.18.0.21", api.Instance{Number: 1}),
 		Instance(api.Service{Name: "worker", Image: "localhost/devctl-services/worker:0123456789ab", StopGrace: 10, Egress: []string{},
-			Health: &api.HealthCheck{Command: []string{"/check"}, Interval: time.Minute, Timeout: time.Second, Retries: 1}}, 2, "198.18.0.21", nil),
+			Health: &api.HealthCheck{Command: []string{"/check"}, Interval: time.Minute, Timeout: time.Second, Retries: 1}}, "198.18.0.21", api.Instance{Number: 2}),
+		Instance(api.Service{Name: "shop", Image: "localhost/devctl-services/shop:0123456789ab", StopGrace: 10, Check: &api.URLCheck{Port: 80, Path: "/health?a=%20&b"}},
+			"198.18.0.21", api.Instance{Number: 1, Ports: map[int]int{80: 20004}, ReadyPorts: map[int]int{80: 20005}}),
 		Instance(api.Service{
 			Name: "web", Image: "localhost/devctl-services/web:0123456789ab", Entrypoint: []string{"/bin/sh", "-c"},
 			Command: []string{`echo "100% of $HOME"; exec server`, ""}, User: "1000:1000", WorkingDir: "/srv/my site",
@@ -69,13 +71,13 @@ func rendered() map[string]Unit {
 				Command: []string{"wget", "-qO-", "http://127.0.0.1:8080/healthz"}, Interval: 5 * time.Second, Timeout: 1500 * time.Millisecond,
 				Retries: 3, StartPeriod: time.Minute,
 			},
-		}, 1, "198.18.0.21", map[int]int{8080: 20000, 8443: 20001}),
+		}, "198.18.0.21", api.Instance{Number: 1, Ports: map[int]int{8080: 20000, 8443: 20001}, ReadyPorts: map[int]int{8080: 20002, 8443: 20003}}),
 	)
 	add("services", Discard("cache_redis", "app-cache_redis-1.service", ""))
 	add(filepath.Join("cloud", "services"), Image("redis", "localhost/devctl/redis:0123456789ab", folder),
 		Image("web-0123456789ab", "localhost/devctl-services/web:0123456789ab", ""))
 	db := api.Service{Name: "db", Image: "localhost/devctl-services/db:0123456789ab", StopGrace: 10, Volumes: []api.Volume{{Name: "data", Target: "/data"}}, Disk: "vol-1"}
-	add(filepath.Join("cloud", "services"), Disk(api.Disk{ID: "vol-1", Device: "/dev/disk/by-id/one", GiB: 20}, true), Instance(db, 1, "198.18.0.101", nil))
+	add(filepath.Join("cloud", "services"), Disk(api.Disk{ID: "vol-1", Device: "/dev/disk/by-id/one", GiB: 20}, true), Instance(db, "198.18.0.101", api.Instance{Number: 1}))
 	return all
 }
 

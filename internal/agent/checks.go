@@ -2,27 +2,20 @@ package agent
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"log/slog"
-	"net"
-	"net/http"
-	"strconv"
 	"sync"
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/liveness"
 )
 
 const (
-	checkTimeout = 5 * time.Second
-	firstChecks  = time.Second
+	firstChecks = time.Second
 	// checkHurry is the time between two checks of an instance that starts, because others wait for it.
 	checkHurry = 500 * time.Millisecond
 	// firstPatience and lastPatience limit how long an instance may fail after a restart, until it starts once more.
 	firstPatience, lastPatience = 2 * time.Minute, time.Hour
-	// maxAnswer is how many bytes of an answer are compared.
-	maxAnswer = 64 << 10
 )
 
 // checks fetches the URLs of the instances that have one. After too many failures in a row, it starts an instance again.
@@ -107,7 +100,7 @@ func (c *checks) run(ctx context.Context, unit string, k *checked) {
 		case <-timer.C:
 		}
 		pause, asked := k.Interval, time.Now()
-		err := fetch(ctx, c.address, k.URLCheck)
+		err := liveness.Fetch(ctx, k.URL(c.address), k.Expect)
 		if err != nil && c.works(k) && !c.expectsAnswer(ctx, unit) {
 			timer.Reset(pause)
 			continue
@@ -180,36 +173,4 @@ func (c *checks) judge(unit string, s unitState) (after unitState, problem strin
 		s.Active, s.Sub = "failed", "check"
 	}
 	return s, k.problem
-}
-
-// fetch returns an error unless the URL answers as expected.
-func fetch(ctx context.Context, address string, c api.URLCheck) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	url := "http://" + net.JoinHostPort(address, strconv.Itoa(c.Port)) + c.Path
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	response, err := checkClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
-	switch {
-	case err != nil:
-		return fmt.Errorf("GET %s: %w", url, err)
-	case c.Expect == "" && response.StatusCode != http.StatusOK:
-		return fmt.Errorf("GET %s: %s", url, response.Status)
-	case c.Expect != "" && string(text) != c.Expect:
-		return fmt.Errorf("GET %s: the answer is %q, expected %q", url, text[:min(len(text), 200)], c.Expect)
-	}
-	return nil
-}
-
-// checkClient follows no redirects, so that a service cannot send the agent elsewhere.
-var checkClient = &http.Client{
-	Transport:     &http.Transport{DisableKeepAlives: true},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }

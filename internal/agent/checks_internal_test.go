@@ -19,35 +19,6 @@ import (
 	"devctl/test/poll"
 )
 
-func TestFetch(t *testing.T) {
-	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/ok":
-			fmt.Fprint(w, "OK")
-		case "/away":
-			http.Redirect(w, r, "/ok", http.StatusFound)
-		default:
-			http.Error(w, "OK", http.StatusServiceUnavailable)
-		}
-	}))
-	t.Cleanup(server.Close)
-	host, port := where(t, server)
-	for _, tc := range []struct{ path, expect, want string }{
-		{"/ok", "", ""},
-		{"/ok", "OK", ""},
-		{"/ok", "O", `the answer is "OK", expected "O"`},
-		{"/broken", "", "503 Service Unavailable"},
-		{"/broken", "OK\n", ""}, // the status does not count
-		{"/away", "", "302 Found"},
-	} {
-		err := fetch(t.Context(), host, api.URLCheck{Port: port, Path: tc.path, Expect: tc.expect})
-		if got := fmt.Sprint(err); (err == nil) != (tc.want == "") || !strings.Contains(got, tc.want) {
-			t.Errorf("%s, expecting %q: %v, want %q", tc.path, tc.expect, err, tc.want)
-		}
-	}
-}
-
 func where(t *testing.T, server *httptest.Server) (host string, port int) {
 	host, text, err := net.SplitHostPort(server.Listener.Addr().String())
 	if err != nil {

@@ -5,8 +5,10 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"net"
 	"net/http"
 	"net/netip"
+	"strconv"
 	"time"
 )
 
@@ -159,6 +161,8 @@ type Instance struct {
 	Address string `json:"address"`
 	// Ports are the ports of the node that lead to the service's ports, by the port in the container.
 	Ports map[int]int `json:"ports,omitempty"`
+	// ReadyPorts are like Ports, but refuse connections until the container has passed its check. Only a service with a check has them.
+	ReadyPorts map[int]int `json:"readyPorts,omitempty"`
 	// Listens are the service's ports. Clients still use them after the service has left the Compose file, until the
 	// others work.
 	Listens []ServicePort `json:"listens,omitempty"`
@@ -192,6 +196,11 @@ type URLCheck struct {
 	Expect    string        `json:"expect,omitempty"` // the whole answer; "": any answer with the status 200
 	Interval  time.Duration `json:"interval"`
 	Tolerance int           `json:"tolerance"` // failures in a row until the service is started again
+}
+
+// URL returns the URL at an address.
+func (c URLCheck) URL(address string) string {
+	return "http://" + net.JoinHostPort(address, strconv.Itoa(c.Port)) + c.Path
 }
 
 // Rollback is a deployment whose own services did not work. The services before it run again.

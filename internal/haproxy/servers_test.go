@@ -166,3 +166,35 @@ func TestSilentInstance(t *testing.T) {
 		t.Errorf("the connection is still open: %v", err)
 	}
 }
+
+// TestUnreadyInstances starts HAProxy while most instances refuse clients at their ready ports. It has not checked any of them yet.
+func TestUnreadyInstances(t *testing.T) {
+	t.Parallel()
+	const closed = 1 // a port
+	ready, starting := greeter(t), greeter(t)
+	var all []Instance
+	for n := range 30 {
+		all = append(all, Instance{Name: fmt.Sprint("web-", n), Addr: "127.0.0.1", Port: int(starting.Port()), ReadyPort: closed})
+	}
+	last := Instance{Name: "old", Addr: "127.0.0.1", Port: closed, ReadyPort: int(ready.Port())}
+	config := ServicesFiles([]Listener{
+		{Service: "one-is-ready", Address: "127.0.0.1", Port: 17037, Instances: append(slices.Clone(all), last)},
+		{Service: "none-is-ready", Address: "127.0.0.1", Port: 17038, Instances: all},
+	}, Servers{})[0].Content
+	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
+	write(t, conf, strings.Replace(config, "inter 1s fastinter 200ms downinter 200ms", "inter 1h", 1))
+	program.Start(t, "haproxy", "-db", "-f", conf)
+	for address, want := range map[string]netip.AddrPort{"127.0.0.1:17037": ready, "127.0.0.1:17038": starting} {
+		for range 40 {
+			var c net.Conn
+			poll.Until(t, "HAProxy listens", func() (err error) {
+				c, err = net.Dial("tcp", address)
+				return err
+			})
+			got, err := bufio.NewReader(c).ReadString('\n')
+			if c.Close(); strings.TrimSpace(got) != want.String() {
+				t.Fatalf("%s leads to %q, want %s: %v", address, got, want, err)
+			}
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type Instance struct {
 	Name string // web-1
 	Addr string // IPv4
 	Port int
+	// ReadyPort, if set, is like Port, but refuses connections until the instance is healthy. Port is then only used if no instance is.
+	ReadyPort int
 }
 
 // balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent again if an instance
@@ -47,6 +50,29 @@ const balanceRequests = `    mode http
 // giveUp ends connections to a lost machine, which does not close them. It also limits how long an instance may not read. HAProxy 2.6
 // accepts it in default-server too, but ignores it there.
 const giveUp = "tcp-ut 30s"
+
+// serverLine returns the line of a server. With port 0, clients reach the port to which they have connected.
+func serverLine(name, addr string, port int, options ...string) string {
+	if port > 0 {
+		addr += fmt.Sprint(":", port)
+	}
+	return "    server " + strings.Join(append([]string{name, addr, giveUp}, options...), " ") + "\n"
+}
+
+// servers returns the lines that lead a listener's port to its instances.
+func (l Listener) servers() string {
+	if len(l.Instances) == 1 { // checks would not change where clients go
+		// It tries once per second. The instance may take 10 seconds only to stop.
+		return "    retries 30\n" + serverLine(l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
+	}
+	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
+	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
+	for _, i := range l.Instances {
+		text += serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), "check observe layer4 error-limit 1 on-error mark-down")
+		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
+	}
+	return text
+}
 
 // CertificateFile returns the file with the certificate of a service's published ports, and its key.
 func CertificateFile(service string) string {
@@ -99,7 +125,7 @@ defaults
 		case l.Last > 0:
 			fmt.Fprintf(&b, "    bind %s:%d-%d\n    balance roundrobin\n", l.Address, l.Port, l.Last)
 			for _, i := range l.Instances {
-				fmt.Fprintf(&b, "    server %s %s %s\n", i.Name, i.Addr, giveUp)
+				b.WriteString(serverLine(i.Name, i.Addr, 0))
 			}
 			continue
 		case l.Address != "":
@@ -123,15 +149,7 @@ defaults
 		if l.HTTP {
 			b.WriteString(balanceRequests)
 		}
-		if len(l.Instances) == 1 { // checks would not change where clients go
-			b.WriteString("    retries 30\n") // one per second; the instance may take 10 seconds only to stop
-			fmt.Fprintf(&b, "    server %s %s:%d %s\n", l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port, giveUp)
-			continue
-		}
-		for _, i := range l.Instances {
-			fmt.Fprintf(&b, "    server %s %s:%d %s check\n", i.Name, i.Addr, i.Port, giveUp)
-			fmt.Fprintf(&b, "    server %s-unchecked %s:%d %s backup\n", i.Name, i.Addr, i.Port, giveUp)
-		}
+		b.WriteString(l.servers())
 	}
 	config := withID(b.String()+servers.listener()) + servers.slots() // the slots change without a reload
 	return append([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates...)

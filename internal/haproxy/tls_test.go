@@ -76,7 +76,7 @@ func TestServerTLS(t *testing.T) {
 	own, conf := filepath.Join(dir, "endpoint.pem"), filepath.Join(dir, "haproxy.cfg")
 	encryption := certify(t, own)
 	program.Start(t, "redis-server", "--port", "17035", "--save", "", "--dir", dir)
-	instances := []Instance{{"cache-1", "127.0.0.1", 17035}}
+	instances := []Instance{{Name: "cache-1", Addr: "127.0.0.1", Port: 17035}}
 	route := Route{Copies: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:17035")}}
 	files := ServicesFiles([]Listener{{Service: "store", Port: 6379, Published: []int{17036}, Certificate: "PEM", Instances: instances}},
 		Servers{First: 17037, Last: 17038, TLS: api.TLSRequired, Plain: []int{17038}, Routes: map[int]Route{17037: route, 17038: route}})

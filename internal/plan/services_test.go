@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -222,6 +223,33 @@ func TestPortsStay(t *testing.T) {
 	}
 	if len(used) != 8 {
 		t.Errorf("%d ports are in use, want 8: %v", len(used), after)
+	}
+}
+
+// TestReadyPorts gives a service a check. The proxies only use the ready ports of an instance that has them, and these never change.
+func TestReadyPorts(t *testing.T) {
+	t.Parallel()
+	checked := web(2, 80)
+	checked.Health = &api.HealthCheck{Command: []string{"/check"}}
+	d := running(2, service("api", 1, 81), checked)
+	current := apply(nil, Assignments(running(2, web(2, 80)), nil))
+	var steps []string
+	for len(Assignments(d, current)) > 0 && len(steps) < 10 {
+		current = apply(current, Next(Assignments(d, current), current, healthy(current)))
+		proxy := current[slices.IndexFunc(current, func(a api.Assignment) bool { return a.Service == api.ServiceProxy })]
+		step := ""
+		for _, server := range regexp.MustCompile(`:(\d+) .* check `).FindAllStringSubmatch(proxy.Files[0].Content, -1) {
+			step += " " + server[1]
+		}
+		steps = append(steps, step[1:])
+	}
+	want := []string{"20000 20001", "20003 20001", "20003 20004"} // api has 20002
+	if got := slices.Compact(steps); !slices.Equal(got, want) {
+		t.Errorf("the proxies check the ports %q, want %q", got, want)
+	}
+	more := apply(current, Assignments(running(2, service("api", 2, 81), checked), current))
+	if got := ports(more)["app-api-2.service"]; !slices.Equal(slices.Collect(maps.Values(got)), []int{20005}) {
+		t.Errorf("a new instance gets the ports %v, want the first free one", got)
 	}
 }
 
@@ -564,7 +592,7 @@ func leadsToReady(config string, current []api.Assignment, now Observed) bool {
 			return false
 		}
 		server := fmt.Sprintf(":%d", i.Instance.Ports[i.Instance.Listens[0].Target])
-		return strings.Contains(listener, server+" tcp-ut 30s check\n") || strings.Contains(listener, server+" tcp-ut 30s\n")
+		return strings.Contains(listener, server+" tcp-ut 30s check ") || strings.Contains(listener, server+" tcp-ut 30s\n")
 	})
 }
 

@@ -20,11 +20,12 @@ const drained = `services:
   lone:
     build: ./web
     ports: ["8081:8080"]
+    environment: {WARM_UP: 1s}
     x-devctl: &check {check: {url: "http://127.0.0.1:8080/", interval: 2s, tolerance: 30}}
   many:
     build: ./web
     ports: [{target: 8080, published: "8080", app_protocol: http}]
-    environment: {COLOUR: green}
+    environment: {COLOUR: green, WARM_UP: 1s}
     deploy: {replicas: 3}
     x-devctl: *check
 volumes: {data: }

@@ -21,7 +21,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	s := newStack(t, "e2eupgrade", "198.18.64.0/24")
 	const endpoint = "http://198.18.64.10"
-	s.serve(t, drained)
+	s.serve(t, strings.ReplaceAll(drained, "WARM_UP", "UNUSED")) // the old version sends clients to instances that warm up
 	old := *s
 	old.binary = buildCommit(t, strings.TrimSpace(upgradeFrom))
 	old.must(t, "up", "--yes")

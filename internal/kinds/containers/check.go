@@ -117,7 +117,7 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 				no("publishes the new port %d: an admin must run `devctl up`, which opens it in the firewall", p.Published)
 			}
 		}
-		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports))
+		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports)) * (1 + bit(checksFirst(s)))
 	}
 	if ports > maxInstances {
 		out = append(out, fmt.Sprintf("the instances need %d ports of the nodes, must be at most %d", ports, maxInstances))

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/backoff"
 	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/liveness"
 	"devctl/internal/redis"
 	"devctl/units"
 )
@@ -24,6 +25,7 @@ var commands = []kind.Command{
 	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
 	{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
 	{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},
+	{Use: "await URL TEXT", Help: "wait until a new container passes its check (workers)", Run: await},
 	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
 	{Use: "leave", Help: "let clients finish before the endpoint moves away (workers)", Run: leave},
 }
@@ -73,6 +75,16 @@ func stepAside(ctx context.Context, c kind.Call) error {
 		return err
 	}
 	return self.StepAside(ctx, folder, sentinels)
+}
+
+// await returns when a URL first answers as expected. It stays silent, because the agent reports why a check fails.
+func await(ctx context.Context, c kind.Call) error {
+	for begun := time.Now(); liveness.Fetch(ctx, c.Args[0], c.Args[1]) != nil; {
+		if err := backoff.Sleep(ctx, min(100*time.Millisecond+time.Since(begun)/50, 5*time.Second)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // drainTime is how long open connections can delay a stop. In this time, the proxies have noticed that an instance refuses new ones.

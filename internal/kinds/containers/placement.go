@@ -82,8 +82,8 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
 		p.last[instance{service: api.Service{Name: a.Service}, number: a.Instance.Number}.name()] = a.Node
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
-		for _, port := range a.Instance.Ports {
-			p.taken[port] = true
+		for target, port := range a.Instance.Ports {
+			p.taken[port], p.taken[a.Instance.ReadyPorts[target]] = true, true
 		}
 	}
 	for name, location := range d.Volumes {
@@ -256,21 +256,37 @@ func (p *placer) connect(i *instance) {
 			p.addresses[s.Name] = p.address.String()
 		}
 	}
-	had := i.reach.Ports
-	i.reach = api.Instance{Number: i.number, Address: p.addresses[s.Name], Ports: map[int]int{}, Listens: s.Ports, Singleton: s.Singleton}
+	had := i.reach
+	i.reach = api.Instance{Number: i.number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
 	p.claimVolumes(i)
 	i.setDisk(p.d)
-	for _, port := range s.Ports {
+	i.reach.Ports = p.ports(i, had.Ports)
+	if checksFirst(*s) {
+		i.reach.ReadyPorts = p.ports(i, had.ReadyPorts)
+	}
+	i.unchecked = had.Ports != nil && had.ReadyPorts == nil
+}
+
+// checksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
+func checksFirst(s api.Service) bool {
+	return (s.Health != nil || s.Check != nil) && len(s.Ports) > 0 && !s.Singleton
+}
+
+// ports returns a port of the node for each port of an instance. It keeps those that it had.
+func (p *placer) ports(i *instance, had map[int]int) map[int]int {
+	out := map[int]int{}
+	for _, port := range i.service.Ports {
 		switch {
 		case had[port.Target] > 0:
-			i.reach.Ports[port.Target] = had[port.Target]
+			out[port.Target] = had[port.Target]
 		case i.server != nil:
-			i.reach.Ports[port.Target] = p.takePort(scattered(*i.server, i.number))
+			out[port.Target] = p.takePort(scattered(*i.server, i.number))
 		default:
 			p.port = p.takePort(p.port)
-			i.reach.Ports[port.Target] = p.port
+			out[port.Target] = p.port
 		}
 	}
+	return out
 }
 
 // takePort takes the next free port for an instance, beginning with the given one.

@@ -24,6 +24,8 @@ type instance struct {
 	node    api.Identity
 	reach   api.Instance
 	server  *api.RedisServer // set if it is a copy of one
+	// unchecked is set if the container that runs now has no ready ports. It may be about to get them.
+	unchecked bool
 }
 
 func (i instance) name() string { return fmt.Sprintf("%s-%d", i.service.Name, i.number) }
@@ -69,7 +71,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	}
 	out = append(out, disks(d, units.ServicesProxyName)...)
 	for _, i := range own {
-		unit := units.Instance(i.service, i.number, i.node.Address, i.reach.Ports)
+		unit := units.Instance(i.service, i.node.Address, i.reach)
 		reason := fmt.Sprintf("instance %d of %d", i.number, i.service.Instances)
 		out = append(out, kind.Unit{Assignment: i.assignment(unit, files(d, i, unit.Name)), Image: i.service.Image, Reason: reason})
 	}
@@ -153,6 +155,9 @@ func listeners(all []instance) []haproxy.Listener {
 		for _, port := range i.service.Ports {
 			reached := i.reach.Ports[port.Target]
 			server := haproxy.Instance{Name: fmt.Sprintf("%s-%s-%d", i.name(), i.node.Name, reached), Addr: i.node.Address, Port: reached}
+			if !i.unchecked {
+				server.ReadyPort = i.reach.ReadyPorts[port.Target]
+			}
 			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.service.Name && l.Port == port.Target })
 			if at < 0 {
 				at = len(out)
@@ -264,7 +269,7 @@ func files(d api.Deployment, i instance, unit string) []api.File {
 	}
 	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
 	out := []api.File{
-		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.service, unit, network(d), bus)},
+		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.service, unit, network(d), bus) + units.Unready(i.reach)},
 		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},
 	}
 	for n, f := range i.service.Files {

@@ -86,7 +86,15 @@ func main() {
 	})
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	server := &http.Server{Addr: ":8080"}
+	warmUp, _ := time.ParseDuration(os.Getenv("WARM_UP")) // 0 if it is not set
+	warm := time.Now().Add(warmUp)
+	server := &http.Server{Addr: ":8080", Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if time.Now().Before(warm) {
+			http.Error(w, "it is warming up", http.StatusServiceUnavailable)
+			return
+		}
+		http.DefaultServeMux.ServeHTTP(w, r)
+	})}
 	go func() { log.Print(server.ListenAndServe()) }()
 	if <-ctx.Done(); os.Getenv("ABRUPT") != "" { // like many programs
 		return
