@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -12,6 +13,7 @@ type Keeper struct {
 	fit    map[string]time.Time     // by ID of a primary: when it last served with a complete copy
 	copies map[string]*progress     // by ID of a replica
 	unfit  map[string]time.Duration // by ID of a primary: for how long it has not responded, or lacked data
+	hidden map[string]time.Time     // by ID of a primary: since when only the other members have reached it
 	looked time.Time                // time of the last observation
 	asked  map[string]time.Time     // by address: when a member was last asked to take over from one that serves
 }
@@ -38,14 +40,17 @@ func (k *Keeper) note(p *picture, now time.Time) {
 // longestLook is the maximum time between two observations of a controller that works as it should.
 const longestLook = 15 * time.Second
 
-// longestGap is the time without an observation after which a keeper forgets which replicas were in sync. Another controller may
+// longestGap is the time without an observation after which a keeper forgets for how long a primary was unfit. Another controller may
 // have led meanwhile, or none.
 const longestGap = time.Minute
 
 // recall records which primaries are fit and which replicas are in sync. It returns what is known about the others.
 func (k *Keeper) recall(p *picture, now time.Time) past {
-	if k.copies == nil || now.Sub(k.looked) > longestGap {
-		k.copies, k.fit = map[string]*progress{}, map[string]time.Time{}
+	if k.copies == nil || now.Sub(k.looked) > longestLook { // a replica may have fallen behind meanwhile
+		k.copies, k.fit, k.hidden = map[string]*progress{}, map[string]time.Time{}, map[string]time.Time{}
+	}
+	if now.Sub(k.looked) > longestGap {
+		k.unfit = nil
 	}
 	// A controller that was stopped itself must not count that time against the members.
 	passed := min(now.Sub(k.looked), longestLook)
@@ -63,6 +68,10 @@ func (k *Keeper) recall(p *picture, now time.Time) past {
 				out.missed[owner.id] = before + passed
 			}
 		}
+		if k.servesUnseen(p, owner.id, now) { // its outage has yet to begin, and nobody knows which replicas follow it
+			out.missed[owner.id] = 0
+			delete(k.fit, owner.id)
+		}
 		for _, m := range p.followers(owner.id) {
 			o := p.seen[m.Address]
 			if k.copies[o.self.id] == nil {
@@ -79,6 +88,17 @@ func (k *Keeper) recall(p *picture, now time.Time) past {
 	}
 	k.unfit, k.looked = out.missed, now
 	return out
+}
+
+// servesUnseen reports whether other primaries still reach one that has long been silent for the controller. They would have noticed
+// a failure by now, so it may take writes.
+func (k *Keeper) servesUnseen(p *picture, id string, now time.Time) bool {
+	if _, answers := p.byID[id]; answers || p.vanished(id) || p.missedByAll(id) {
+		delete(k.hidden, id)
+		return false
+	}
+	k.hidden[id] = cmp.Or(k.hidden[id], now)
+	return now.Sub(k.hidden[id]) > max(seconds(p.spec.MaxLag), 2*p.nodeTimeout())
 }
 
 // due removes the takeovers from steps for which it is too early:

@@ -87,7 +87,7 @@ func TestKeeperAsksOnce(t *testing.T) {
 func TestKeeperForgetsAfterAGap(t *testing.T) {
 	t.Parallel()
 	spec := api.RedisSpec{Shards: 2, Replicas: 1}
-	for gap, want := range map[time.Duration]bool{longestLook: true, longestGap + time.Second: false} {
+	for gap, want := range map[time.Duration]bool{longestLook: true, longestLook + time.Second: false} {
 		var k Keeper
 		now := time.Now()
 		members, seen := three()
@@ -95,6 +95,34 @@ func TestKeeperForgetsAfterAGap(t *testing.T) {
 		delete(seen, members[0].Address)
 		if _, known := k.recall(draw(spec, members, seen, nil), now.Add(gap)).behind["b"]; known != want {
 			t.Errorf("after %v, the lag is known: %v", gap, known)
+		}
+	}
+}
+
+// TestKeeperBehindAPartition cuts the controller and a replica off from a primary. The other primary still reaches it for a while, so
+// it takes writes. Then it fails.
+func TestKeeperBehindAPartition(t *testing.T) {
+	t.Parallel()
+	spec := api.RedisSpec{Shards: 2, Replicas: 1, NodeTimeoutMS: 2000}.Complete()
+	for served, want := range map[time.Duration]time.Duration{3 * time.Second: 2 * time.Second, 10 * time.Minute: seconds(spec.MaxWait - 1)} {
+		var k Keeper
+		members, seen := three()
+		now := time.Unix(0, 0)
+		look := func() *picture {
+			p := draw(spec, members, seen, nil)
+			p.past, now = k.recall(p, now), now.Add(time.Second)
+			return p
+		}
+		look()
+		delete(seen, members[0].Address)
+		for range served/time.Second + 1 {
+			look()
+		}
+		seen[members[2].Address].nodes[0].failing = true
+		p := look()
+		owner, _ := p.primaryOf(1)
+		if next, ok := p.successor(1, owner); !ok || next.wait != want {
+			t.Errorf("the primary has served unseen for %v: its replica takes over (%v) in %v, want %v", served, ok, next.wait, want)
 		}
 	}
 }
