@@ -84,7 +84,7 @@ func (c *controller) makeRoom(ctx context.Context) (leads bool, err error) {
 			if err := c.defragment(ctx, m); err != nil {
 				return true, err
 			}
-		case full && !slices.ContainsFunc(members, func(m member) bool { return m.size >= m.quota }):
+		case full && !slices.ContainsFunc(members, func(m member) bool { return m.answers && m.size >= m.quota }):
 			return true, c.disarm(ctx)
 		default:
 			return true, nil

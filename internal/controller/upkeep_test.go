@@ -58,22 +58,33 @@ func TestFullEtcdIsRepaired(t *testing.T) {
 		return err
 	})
 
-	etcdtest.Fill(t, root)
-	poll.Until(t, "etcd is repaired", func() error {
-		members, err := con.members(t.Context())
-		if err != nil {
-			return err
-		}
-		for _, m := range members {
-			if !m.healthy || m.size >= m.quota/2 {
-				return fmt.Errorf("etcd member %s is healthy: %v, its database has %d of %d bytes", m.name, m.healthy, m.size, m.quota)
+	fill := func(stopped string) {
+		etcdtest.Fill(t, root)
+		poll.Until(t, "etcd is repaired", func() error {
+			members, err := con.members(t.Context())
+			if err != nil {
+				return err
 			}
-		}
-		return nil
-	})
+			for _, m := range members {
+				if m.name != stopped && (!m.healthy || m.size >= m.quota/2) {
+					return fmt.Errorf("etcd member %s is healthy: %v, its database has %d of %d bytes", m.name, m.healthy, m.size, m.quota)
+				}
+			}
+			return nil
+		})
+	}
+	fill("")
 	if after, err := record(); err != nil || after != before {
 		t.Errorf("the record of data-1 was gone in between: created at revision %d, before at %d (%v)", after, before, err)
 	}
+	c.members[2].Stop()
+	eventuallyStatus(t, c.admin(), func(st api.Status) error {
+		if st.Etcd.Healthy != 2 || st.Etcd.Leader == "" {
+			return fmt.Errorf("etcd is %+v", st.Etcd)
+		}
+		return nil
+	})
+	fill("main-3")
 }
 
 func TestFragmented(t *testing.T) {
