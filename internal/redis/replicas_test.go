@@ -131,7 +131,8 @@ func (c *serverCopy) kill(t *testing.T) {
 
 // watch does what the leading controller does. It returns the copy that most Sentinels name as the primary.
 func (r *replicated) watch() (*serverCopy, error) {
-	primaries, err := Watch(r.t.Context(), r.sentinels, managerPassword, []Group{{Name: r.spec.Name, Primary: r.copies[0].Address, Replicas: r.spec.Replicas}})
+	primaries, err := Watch(r.t.Context(), r.sentinels, managerPassword, []Group{{Name: r.spec.Name, Primary: r.copies[0].Address, Replicas: r.spec.Replicas}},
+		context.Cause)
 	for _, c := range r.copies {
 		if c.Address == primaries[r.spec.Name] {
 			return c, err
@@ -198,6 +199,21 @@ func TestOnlyReplicaTakesOver(t *testing.T) {
 	if now, _ := r.watch(); now == primary {
 		t.Error("it would start without its data while it is the primary")
 	}
+
+	// A leader that was paused knows no server yet.
+	deposed := errors.New("another controller leads")
+	poll.Until(t, "it notices that it no longer leads", func() error {
+		if _, err := Watch(ctx, r.sentinels, managerPassword, nil, func(context.Context) error { return deposed }); !errors.Is(err, deposed) {
+			return fmt.Errorf("its error is %v", err)
+		}
+		return nil
+	})
+	poll.Until(t, "the Sentinels still name the new primary", func() error {
+		if now := PrimaryOf(ctx, r.sentinels, managerPassword, r.spec.Name); now == "" || now == primary.Address {
+			return fmt.Errorf("they name %q", now)
+		}
+		return nil
+	})
 	poll.Until(t, "it takes keys again", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
 	if got, err := client.Get(t.Context(), "key").Result(); got != "value" {
 		t.Errorf("the key has %q: %v", got, err)

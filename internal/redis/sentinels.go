@@ -53,8 +53,8 @@ func hurry(servers int) command {
 
 // Watch makes the Sentinels (host:port) watch these servers and no others. It returns the primary of each server on which most
 // Sentinels agree. Without an answer from most of them, the server is missing. An empty address stands for a Sentinel that does not
-// run.
-func Watch(ctx context.Context, sentinels []string, password string, groups []Group) (map[string]string, error) {
+// run. Before it changes anything, it calls confirm, which fails unless groups is still up to date.
+func Watch(ctx context.Context, sentinels []string, password string, groups []Group, confirm func(context.Context) error) (map[string]string, error) {
 	known, errs := askAll(ctx, sentinels, password, hurry(len(groups)), command{"SENTINEL", "MASTERS"})
 	primaries := map[string]string{}
 	orders := make([][][]command, len(sentinels))
@@ -95,7 +95,13 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 				orders[i] = append(orders[i], []command{{"SENTINEL", "REMOVE", name}})
 			}
 		}
-		if len(masters) == 0 && len(orders[i]) > 0 { // only once, because it then connects to the other Sentinels again
+		if len(orders[i]) == 0 {
+			continue
+		}
+		if err := confirm(ctx); err != nil {
+			return nil, err
+		}
+		if len(masters) == 0 { // only once, because it then connects to the other Sentinels again
 			orders[i][0] = slices.Concat(login(password), orders[i][0])
 		}
 		if err := instruct(ctx, sentinels[i], password, orders[i]); err != nil {
@@ -103,6 +109,16 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 		}
 	}
 	return primaries, errors.Join(errs...)
+}
+
+// PrimaryOf returns the primary of a server on which most Sentinels agree. It returns "" if there is none, or if they replace it now.
+func PrimaryOf(ctx context.Context, sentinels []string, password, name string) string {
+	known, _ := askAll(ctx, sentinels, password, command{"SENTINEL", "MASTER", name}) // most of them are enough
+	views := viewsOf(known, name)
+	if slices.ContainsFunc(views, func(v view) bool { return v.replacing }) {
+		return ""
+	}
+	return agreed(views, len(sentinels))
 }
 
 // instruct sends orders to a Sentinel one by one, for at most a second. It writes its file after each command. If this kept it busy

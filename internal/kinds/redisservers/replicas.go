@@ -17,32 +17,22 @@ import (
 // keepReplicas lets the Sentinels watch the Redis servers with replicas, and stores which copies they name as primaries. A failover
 // does not need it.
 func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, error) {
-	var sentinels []string
-	answering := false
+	sentinels := s.sentinels()
+	if cmp.Or(sentinels...) == "" {
+		return nil, nil
+	}
 	addresses := map[string]string{}
 	for _, n := range s.Target().Nodes {
 		addresses[n.Name] = n.Address
 	}
 	copies := map[string]map[int]string{} // addresses by service and number
 	for _, a := range s.Assignments {
-		switch {
-		case a.Service == api.ServiceSentinel:
-			_, live := s.Node(a.Node)
-			if !live || !s.Units[a.Node][a.Unit].Ready() {
-				sentinels = append(sentinels, "")
-				continue
-			}
-			answering = true
-			sentinels = append(sentinels, net.JoinHostPort(addresses[a.Node], strconv.Itoa(api.SentinelPort)))
-		case api.IsRedisServer(a.Service) && !a.Once():
+		if api.IsRedisServer(a.Service) && !a.Once() {
 			if copies[a.Service] == nil {
 				copies[a.Service] = map[int]string{}
 			}
 			copies[a.Service][a.Instance.Number] = net.JoinHostPort(addresses[a.Node], strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
 		}
-	}
-	if !answering {
-		return nil, nil
 	}
 	var groups []redis.Group
 	for _, one := range s.servers.All {
@@ -50,7 +40,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			groups = append(groups, redis.Group{Name: one.Group, Primary: copies[one.Service()][max(1, one.Primary)], Replicas: one.Copies() - 1})
 		}
 	}
-	primaries, err := redis.Watch(ctx, sentinels, s.manager, groups)
+	primaries, err := redis.Watch(ctx, sentinels, s.manager, groups, l.Confirm)
 	errs := []error{err}
 	moved := map[string]int{} // numbers of the new primaries, by the hash of the server's password
 	var news []api.Event
@@ -71,6 +61,9 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			}
 		}
 		if primary := primaries[one.Group]; slices.Contains(leaving, primary) && s.hasSuccessor(one.RedisServer) {
+			if err := l.Confirm(ctx); err != nil {
+				return nil, err
+			}
 			errs = append(errs, redis.HandOver(ctx, sentinels, s.manager, one.Group, primary, staying, leaving))
 		}
 	}
@@ -88,6 +81,21 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 		return nil, fmt.Errorf("store the primaries of the Redis servers: %w", err)
 	}
 	return news, errors.Join(errs...)
+}
+
+// sentinels returns the addresses of the Sentinels (host:port), with "" for each one that does not run.
+func (s state) sentinels() (out []string) {
+	for _, a := range s.Assignments {
+		if a.Service != api.ServiceSentinel {
+			continue
+		}
+		address := ""
+		if n, live := s.Node(a.Node); live && s.Units[a.Node][a.Unit].Ready() {
+			address = net.JoinHostPort(n.Address, strconv.Itoa(api.SentinelPort))
+		}
+		out = append(out, address)
+	}
+	return out
 }
 
 // hasSuccessor reports whether a copy that stays could take over now. Without one, a handover would only pause the clients, and keep
