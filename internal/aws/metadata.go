@@ -87,6 +87,13 @@ func (a Metadata) Credentials(ctx context.Context) (Credentials, error) {
 
 // Interface returns the ID of the machine's first network interface.
 func (a Metadata) Interface(ctx context.Context) (string, error) {
+	return a.ofInterface(ctx, "interface-id")
+}
+
+// Network returns the ID of the machine's VPC.
+func (a Metadata) Network(ctx context.Context) (string, error) { return a.ofInterface(ctx, "vpc-id") }
+
+func (a Metadata) ofInterface(ctx context.Context, key string) (string, error) {
 	s, err := a.session(ctx)
 	if err != nil {
 		return "", err
@@ -95,7 +102,7 @@ func (a Metadata) Interface(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return s.get(ctx, "network/interfaces/macs/"+mac+"/interface-id")
+	return s.get(ctx, "network/interfaces/macs/"+mac+"/"+key)
 }
 
 // PublicAddress returns the public IPv4 address of the machine's first network interface, or "" if there is none. An

@@ -43,7 +43,19 @@ func (c Cloud) Founds(ctx context.Context, name, machine, mains string) (bool, e
 	if err != nil {
 		return false, err
 	}
+	network, err := client.Metadata.Network(ctx)
+	if err != nil {
+		return false, err
+	}
 	folder := c.Registry + "/" + api.RegistryFounding + "/"
+	// A stack may return to a range that it had before. The claims of its earlier network are then still there.
+	earliest, err := client.Claim(ctx, folder+"network", network)
+	if err != nil {
+		return false, err
+	}
+	if earliest != network {
+		folder += network + "/"
+	}
 	// Only the first main nodes found the cluster. A slot that was added later has a first machine too.
 	first, err := client.Claim(ctx, folder+"mains", mains)
 	if err != nil || first != mains {

@@ -1,6 +1,7 @@
 package awsnode
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +17,7 @@ import (
 type s3 struct {
 	mu      sync.Mutex
 	objects map[string]string
+	network string // ID of the machine's VPC
 	down    bool
 }
 
@@ -37,6 +39,10 @@ func (s *s3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, "eu-central-1a")
 	case "/latest/meta-data/local-ipv4":
 		_, _ = io.WriteString(w, "10.10.0.11")
+	case "/latest/meta-data/mac":
+		_, _ = io.WriteString(w, "02:00")
+	case "/latest/meta-data/network/interfaces/macs/02:00/vpc-id":
+		_, _ = io.WriteString(w, s.network)
 	default:
 		there, exists := s.objects[r.URL.Path]
 		switch {
@@ -63,12 +69,12 @@ func TestFoundingOnAWS(t *testing.T) {
 	c := Cloud{aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://bucket/registry"}
 	const three, five = "main-1=a,main-2=b,main-3=c", "main-1=a,main-2=b,main-3=c,main-4=d,main-5=e"
 	for _, step := range []struct {
-		what, name, machine, mains string
-		down                       bool
-		want                       bool
-		err                        string
+		what, name, machine, mains, network string
+		down                                bool
+		want                                bool
+		err                                 string
 	}{
-		{what: "nobody answers", name: "main-1", machine: "i-1", mains: three, down: true, err: "claim s3://bucket/registry/founding/mains: Service Unavailable (503): "},
+		{what: "nobody answers", name: "main-1", machine: "i-1", mains: three, down: true, err: "claim s3://bucket/registry/founding/network: Service Unavailable (503): "},
 		{what: "the first main", name: "main-1", machine: "i-1", mains: three, want: true},
 		{what: "the second", name: "main-2", machine: "i-2", mains: three, want: true},
 		{what: "the first once more, after a reboot before etcd had data", name: "main-1", machine: "i-1", mains: three, want: true},
@@ -76,10 +82,12 @@ func TestFoundingOnAWS(t *testing.T) {
 		{what: "the third, late", name: "main-3", machine: "i-3", mains: three, want: true},
 		{what: "a slot that is added later", name: "main-4", machine: "i-4", mains: five},
 		{what: "a first machine that is told of more mains", name: "main-3", machine: "i-3", mains: five},
-		{what: "nobody answers later", name: "main-1", machine: "i-1", mains: three, down: true, err: "claim s3://bucket/registry/founding/mains: Service Unavailable (503): "},
+		{what: "a new network with the same range", name: "main-1", machine: "i-21", mains: five, network: "vpc-2", want: true},
+		{what: "a machine in its place", name: "main-1", machine: "i-22", mains: five, network: "vpc-2"},
+		{what: "nobody answers later", name: "main-1", machine: "i-1", mains: three, down: true, err: "claim s3://bucket/registry/founding/network: Service Unavailable (503): "},
 	} {
 		store.mu.Lock()
-		store.down = step.down
+		store.down, store.network = step.down, cmp.Or(step.network, "vpc-1")
 		store.mu.Unlock()
 		got, err := c.Founds(t.Context(), step.name, step.machine, step.mains)
 		if got != step.want || (err == nil) != (step.err == "") || err != nil && err.Error() != step.err {
