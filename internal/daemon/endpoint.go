@@ -9,8 +9,6 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
 	"devctl/internal/discovery"
@@ -36,10 +34,7 @@ func runEndpoint(ctx context.Context, get getter, log *slog.Logger) error {
 		return err
 	}
 	if facts.Of(n.Platform).BlocksVRRP {
-		g, ctx := errgroup.WithContext(ctx)
-		g.Go(func() error { return followFile(ctx, get, api.PlatformEnvFile) })
-		g.Go(func() error { return holdWhileElected(ctx, n, keeper, get(endpoint.KeyStatsPort), log) })
-		return g.Wait()
+		return holdWhileElected(ctx, n, keeper, get, log)
 	}
 	keeper.Serves = haproxy.Serves(get(endpoint.KeyStatsPort))
 	keeper.Elsewhere = func() bool { return endpoint.Reported(api.EndpointHolderFile) != "" }
@@ -70,12 +65,8 @@ func addressOf(ctx context.Context, n node, get getter, log *slog.Logger) (addre
 }
 
 // holdWhileElected takes part in the election as this node, and holds the address while it is elected.
-func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, statsPort string, log *slog.Logger) error {
-	config, err := clientTLS(api.NodePKIDir, "node")
-	if err != nil {
-		return err
-	}
-	cli, err := discovery.Dial(discovery.Endpoints(n.Mains), config)
+func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, get getter, log *slog.Logger) error {
+	cli, err := dialMains(n, get)
 	if err != nil {
 		return err
 	}
@@ -85,7 +76,7 @@ func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, stats
 	elect := func(ctx context.Context, elected func(context.Context) error) error {
 		return discovery.Elect(ctx, cli, discovery.EndpointKey, n.Identity.Name, elected)
 	}
-	return endpoint.WhileElected(ctx, elect, haproxy.Serves(statsPort), keeper.Hold, log)
+	return endpoint.WhileElected(ctx, elect, haproxy.Serves(get(endpoint.KeyStatsPort)), keeper.Hold, log)
 }
 
 // marked reports whether keepalived wants this machine to hold the address.

@@ -35,11 +35,7 @@ func fence(ctx context.Context, unit string, start []string, get getter, log *sl
 	if err != nil {
 		return err
 	}
-	config, err := clientTLS(api.NodePKIDir, "node")
-	if err != nil {
-		return err
-	}
-	cli, err := discovery.Dial(discovery.Endpoints(n.Mains), config)
+	cli, err := dialMains(n, get)
 	if err != nil {
 		return err
 	}
