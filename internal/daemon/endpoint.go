@@ -34,7 +34,7 @@ func runEndpoint(ctx context.Context, get getter, log *slog.Logger) error {
 		return err
 	}
 	if facts.Of(n.Platform).BlocksVRRP {
-		return holdWhileElected(ctx, n, keeper, get, log)
+		return holdWhileElected(ctx, n, keeper, get(endpoint.KeyStatsPort), log)
 	}
 	keeper.Serves = haproxy.Serves(get(endpoint.KeyStatsPort))
 	keeper.Elsewhere = func() bool { return endpoint.Reported(api.EndpointHolderFile) != "" }
@@ -65,18 +65,23 @@ func addressOf(ctx context.Context, n node, get getter, log *slog.Logger) (addre
 }
 
 // holdWhileElected takes part in the election as this node, and holds the address while it is elected.
-func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, get getter, log *slog.Logger) error {
-	cli, err := dialMains(n, get)
+func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, statsPort string, log *slog.Logger) error {
+	config, err := clientTLS(api.NodePKIDir, "node")
+	if err != nil {
+		return err
+	}
+	cli, err := discovery.Dial(discovery.Endpoints(n.Mains), config)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = cli.Close() }()
+	go discovery.KeepEndpoints(cli, mainsInterval, currentMains)
 	notify(log, "standing for election")
 	shrink(log)
 	elect := func(ctx context.Context, elected func(context.Context) error) error {
 		return discovery.Elect(ctx, cli, discovery.EndpointKey, n.Identity.Name, elected)
 	}
-	return endpoint.WhileElected(ctx, elect, haproxy.Serves(get(endpoint.KeyStatsPort)), keeper.Hold, log)
+	return endpoint.WhileElected(ctx, elect, haproxy.Serves(statsPort), keeper.Hold, log)
 }
 
 // marked reports whether keepalived wants this machine to hold the address.

@@ -35,11 +35,16 @@ func fence(ctx context.Context, unit string, start []string, get getter, log *sl
 	if err != nil {
 		return err
 	}
-	cli, err := dialMains(n, get)
+	config, err := clientTLS(api.NodePKIDir, "node")
+	if err != nil {
+		return err
+	}
+	cli, err := discovery.Dial(discovery.Endpoints(n.Mains), config)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = cli.Close() }()
+	go discovery.KeepEndpoints(cli, mainsInterval, currentMains)
 	f := fencer{
 		prove: func(ctx context.Context) (created, now int64, err error) {
 			return discovery.Created(ctx, cli, discovery.AssignmentKey(n.Identity.Name, unit))

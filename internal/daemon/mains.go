@@ -6,16 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
 	"strings"
 	"time"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
 	"devctl/internal/atomicfile"
 	"devctl/internal/backoff"
-	"devctl/internal/discovery"
 	"devctl/units"
 )
 
@@ -70,28 +66,11 @@ func followFile(ctx context.Context, get getter, file string) error {
 	})
 }
 
-// dialMains connects to etcd as this node, for a service that must not restart when the main nodes move. The caller closes the client.
-func dialMains(n node, get getter) (*clientv3.Client, error) {
-	config, err := clientTLS(api.NodePKIDir, "node")
-	if err != nil {
-		return nil, err
-	}
-	cli, err := discovery.Dial(discovery.Endpoints(n.Mains), config)
-	if err == nil && get(keyMainNames) != "" {
-		go keepEndpoints(cli, api.PlatformEnvFile, mainsInterval)
-	}
-	return cli, err
-}
-
-// keepEndpoints gives a client the addresses of the main nodes in file, until the client is closed.
-func keepEndpoints(cli *clientv3.Client, file string, interval time.Duration) {
-	for range backoff.Ticks(cli.Ctx(), interval) {
-		text, _ := os.ReadFile(file) // without it, the addresses stay
-		mains, _ := parseMains(units.ParseEnv(string(text))[keyMains])
-		if now := discovery.Endpoints(mains); len(now) > 0 && !slices.Equal(now, cli.Endpoints()) {
-			cli.SetEndpoints(now...)
-		}
-	}
+// currentMains returns the main nodes as the agent has last found them. It returns none if their addresses are fixed or unknown.
+func currentMains() []api.Peer {
+	text, _ := os.ReadFile(api.PlatformEnvFile)
+	mains, _ := parseMains(units.ParseEnv(string(text))[keyMains])
+	return mains
 }
 
 // waitFor checks regularly until moved returns true or ctx ends. If moved is nil, it only waits for ctx.

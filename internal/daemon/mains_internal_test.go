@@ -3,17 +3,12 @@ package daemon
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"devctl/internal/discovery"
-	"devctl/test/poll"
 )
 
 // TestFollow checks that only a complete list with changes has an effect. Then the file contains it, and other readers
@@ -68,25 +63,4 @@ func TestFixedMainsAreNotFollowed(t *testing.T) {
 			t.Errorf("ended with %v", err)
 		}
 	})
-}
-
-// TestKeepEndpoints moves a main node. A singleton's fence and the holder of the endpoint keep their client.
-func TestKeepEndpoints(t *testing.T) {
-	t.Parallel()
-	cli, err := discovery.Dial([]string{"https://127.0.0.1:1"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	file := filepath.Join(t.TempDir(), "platform.env")
-	go keepEndpoints(cli, file, time.Millisecond)
-	for _, address := range []string{"127.0.0.2", "127.0.0.3"} {
-		write(t, file, "DEVCTL_MAINS=main-1="+address+"\n")
-		poll.Until(t, "the client knows the new address", func() error {
-			if got := cli.Endpoints(); !slices.Equal(got, []string{"https://" + address + ":2379"}) {
-				return fmt.Errorf("it has %v", got)
-			}
-			return nil
-		})
-	}
 }

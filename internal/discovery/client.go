@@ -38,6 +38,15 @@ func Endpoints(mains []api.Peer) []string {
 	return out
 }
 
+// KeepEndpoints lets a client follow main nodes that move, until it is closed. While mains returns none, the endpoints stay.
+func KeepEndpoints(cli *clientv3.Client, interval time.Duration, mains func() []api.Peer) {
+	for range backoff.Ticks(cli.Ctx(), interval) {
+		if now := Endpoints(mains()); len(now) > 0 && !slices.Equal(now, cli.Endpoints()) {
+			cli.SetEndpoints(now...)
+		}
+	}
+}
+
 // Dial returns a client for the etcd members at endpoints (URLs). It does not wait for a connection: calls fail while
 // there is none. The caller closes the client.
 func Dial(endpoints []string, tls *tls.Config) (*clientv3.Client, error) {
