@@ -1,9 +1,7 @@
 package api
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,9 +11,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -23,106 +18,12 @@ import (
 	"devctl/internal/version"
 )
 
-// Paths of the controller's API.
-const (
-	PathJoin        = "/v1/join"        // POST JoinRequest → JoinResponse
-	PathDeployment  = "/v1/deployment"  // PUT (?base=REVISION) DeployRequest → DeployResponse
-	PathServices    = "/v1/services"    // GET → Assigned, PUT ServicesRequest → DeployResponse
-	PathHash        = "/v1/hash"        // POST HashRequest → HashResponse
-	PathAssignments = "/v1/assignments" // GET → Assigned
-	PathWorkers     = "/v1/workers"     // PUT WorkersRequest → WorkersResponse
-	PathDrain       = "/v1/drain"       // PUT DrainRequest → DrainResponse
-	PathVolume      = "/v1/volume"      // PUT VolumeRequest → nothing
-	PathRun         = "/v1/run"         // POST RunRequest → Run
-	PathMark        = "/v1/mark"        // PUT MarkRequest → nothing
-	PathStatus      = "/v1/status"      // GET → Status
-	PathEvents      = "/v1/events"      // GET ?after=SEQ → Event lines, until the client disconnects
-	PathSnapshot    = "/v1/snapshot"    // GET → a snapshot of etcd, for etcd's own tools
-	PathBackup      = "/v1/backup"      // POST → BackupTask
-	PathRestore     = "/v1/restore"     // POST RestoreRequest → BackupTask
-	PathShard       = "/v1/shard"       // GET ?shard=N, from 0 → its data, as a Redis file
-	PathKeys        = "/v1/keys"        // POST (see KeysRequest) such a file → nothing
-	PathAccess      = "/v1/access"      // POST AccessRequest → AccessResponse, GET → list of Access, DELETE ?name=NAME
-	PathLogs        = "/v1/logs"        // GET (see LogsRequest) → lines of a node's journal
-	PathHealth      = "/v1/healthz"     // GET → Health
-)
-
-// ControllerName is the name in every controller's certificate. It does not depend on the address.
-const ControllerName = "controller.devctl"
-
-// VersionHeader contains the version of devctl in every request and response.
-const VersionHeader = "Devctl-Version"
-
-// CallerHeader says who sends a request, and with which command. Nobody checks it.
-const CallerHeader = "Devctl-Caller"
-
-// SnapshotRevisionHeader contains the etcd revision of a snapshot.
-const SnapshotRevisionHeader = "Devctl-Snapshot-Revision"
-
-// EventHeartbeat is the interval of lines in an event stream. Without events, the line is empty. If a client receives
-// nothing for three intervals, it assumes that the server is down.
-const EventHeartbeat = 3 * time.Second
-
-// Health is the response of GET /v1/healthz.
-type Health struct {
-	Node    string `json:"node"`
-	Version string `json:"version"`
-	Leader  bool   `json:"leader"` // this controller reconciles
-}
-
-// Error is the body of every response that is not a success.
-type Error struct {
-	Status  int    `json:"-"` // HTTP status code
-	Message string `json:"error"`
-	Hint    string `json:"hint,omitempty"` // what to do next
-}
-
-// Error returns the message, and the hint on its own line.
-func (e *Error) Error() string {
-	if e.Hint == "" {
-		return e.Message
-	}
-	return e.Message + "\n" + e.Hint
-}
-
-// CheckVersion returns nil if two versions of devctl are compatible: they are at most one minor release apart.
-// Otherwise the error says which one is older and what to upgrade. self and other are the names of the two programs.
-func CheckVersion(self, selfVersion, other, otherVersion string) error {
-	mine, okMine := majorMinor(selfVersion)
-	theirs, okTheirs := majorMinor(otherVersion)
-	switch {
-	case !okTheirs:
-		return &Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%s says no version that %s %s knows: %q", other, self, selfVersion, otherVersion),
-			Hint: "Use a devctl of version " + selfVersion + "."}
-	case okMine && mine[0] == theirs[0] && max(mine[1]-theirs[1], theirs[1]-mine[1]) <= 1:
-		return nil
-	}
-	older := other
-	if mine[0] < theirs[0] || mine[0] == theirs[0] && mine[1] < theirs[1] {
-		older = self
-	}
-	return &Error{Status: http.StatusUpgradeRequired,
-		Message: fmt.Sprintf("%s has version %s and %s has version %s: these versions are not compatible", self, selfVersion, other, otherVersion),
-		Hint:    fmt.Sprintf("Upgrade %s, so that both are at most one minor release apart. A stack cannot skip a release.", older)}
-}
-
-func majorMinor(v string) ([2]int, bool) {
-	parts := strings.SplitN(strings.TrimPrefix(v, "v"), ".", 3)
-	if len(parts) < 2 {
-		return [2]int{}, false
-	}
-	major, err1 := strconv.Atoi(parts[0])
-	minor, err2 := strconv.Atoi(parts[1])
-	return [2]int{major, minor}, err1 == nil && err2 == nil
-}
-
 const (
 	dialTimeout    = 2 * time.Second
 	requestTimeout = 20 * time.Second // for one attempt at one controller
 	callTimeout    = time.Minute      // for all attempts; enough to elect another leader on a busy machine
 	retryPause     = 250 * time.Millisecond
 	maxAnswer      = 16 << 20 // bytes
-	maxEventLine   = 1 << 20  // bytes
 )
 
 // Client calls the controllers of one stack. All of them give the same answers, so it keeps using one until that fails,
@@ -178,131 +79,6 @@ func dialTLS(ctx context.Context, network, address string, config *tls.Config, n
 
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
-
-// Deploy sets the desired deployment and its secrets. It returns when they are stored, not when everything runs. To
-// wait for that, follow Events after the Seq of the response, or poll Status until it is settled.
-func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse, error) {
-	var out DeployResponse
-	err := c.call(ctx, http.MethodPut, PathDeployment+"?base="+url.QueryEscape(req.Base), req, &out)
-	return out, wrap("deploy", err)
-}
-
-// UnknownField returns a field of a deployment that one of the controllers does not know, or "". It asks all of them, because they
-// have different versions during an upgrade. Those that do not answer are left out.
-//
-// It sends the deployment without its stack's name. Controllers of all versions read such a request, and then refuse it. They would
-// ignore a new parameter that asks for a dry run, and deploy.
-func (c *Client) UnknownField(ctx context.Context, d Deployment) string {
-	d.Stack = ""
-	body, _ := json.Marshal(DeployRequest{Deployment: d}) // it is plain data
-	fields := make([]string, len(c.endpoints))
-	var all sync.WaitGroup
-	for i, endpoint := range c.endpoints {
-		all.Go(func() {
-			resp, err := c.send(ctx, endpoint, http.MethodPut, PathDeployment, body)
-			if err == nil {
-				resp.Body.Close()
-			}
-			fields[i] = RefusedField(err)
-		})
-	}
-	all.Wait()
-	return cmp.Or(fields...)
-}
-
-// RefusedField returns the unknown field for which a controller has refused a request. For other errors it returns "".
-func RefusedField(err error) string {
-	refusal, ok := errors.AsType[*Error](err)
-	if !ok || refusal.Status != http.StatusBadRequest {
-		return ""
-	}
-	_, field, _ := strings.Cut(refusal.Message, "json: unknown field ")
-	return strings.Trim(field, `"`)
-}
-
-// Workers sets the number of workers in the cloud's group. It returns when the cloud accepts the number, before the
-// workers start.
-func (c *Client) Workers(ctx context.Context, req WorkersRequest) (WorkersResponse, error) {
-	var out WorkersResponse
-	err := c.call(ctx, http.MethodPut, PathWorkers, req, &out)
-	return out, wrap("scale workers", err)
-}
-
-// Volume sets which worker has a volume.
-func (c *Client) Volume(ctx context.Context, req VolumeRequest) error {
-	return wrap("change volume "+req.Name, c.call(ctx, http.MethodPut, PathVolume, req, &struct{}{}))
-}
-
-// Run starts a run of a service that ends by itself.
-func (c *Client) Run(ctx context.Context, req RunRequest) (Run, error) {
-	var out Run
-	err := c.call(ctx, http.MethodPost, PathRun, req, &out)
-	return out, wrap("run "+req.Service, err)
-}
-
-// Mark sets the state of a service that its watchers get.
-func (c *Client) Mark(ctx context.Context, req MarkRequest) error {
-	return wrap("mark "+req.Service, c.call(ctx, http.MethodPut, PathMark, req, &struct{}{}))
-}
-
-// Assignments returns what the nodes must run now.
-func (c *Client) Assignments(ctx context.Context) (Assigned, error) {
-	var out Assigned
-	err := c.call(ctx, http.MethodGet, PathAssignments, nil, &out)
-	return out, wrap("get assignments", err)
-}
-
-// Status returns the status of the stack.
-func (c *Client) Status(ctx context.Context) (Status, error) {
-	var out Status
-	err := c.call(ctx, http.MethodGet, PathStatus, nil, &out)
-	return out, wrap("get status", err)
-}
-
-// Health returns the health of the controller that last answered, or else of the first one that does.
-func (c *Client) Health(ctx context.Context) (Health, error) {
-	var out Health
-	err := c.call(ctx, http.MethodGet, PathHealth, nil, &out)
-	return out, wrap("get health", err)
-}
-
-// Join requests a certificate for a new node.
-func (c *Client) Join(ctx context.Context, req JoinRequest) (JoinResponse, error) {
-	var out JoinResponse
-	err := c.call(ctx, http.MethodPost, PathJoin, req, &out)
-	return out, wrap("join as "+strconv.Quote(req.Name), err)
-}
-
-// Events calls f once for every event after the given sequence number, in order. It continues until ctx ends or f
-// returns an error, which it returns. If a controller fails, it continues at the same event with the next one.
-func (c *Client) Events(ctx context.Context, after int64, f func(Event) error) error {
-	last := after
-	err := c.try(ctx, func(endpoint string) error {
-		return c.follow(ctx, endpoint, &last, f)
-	})
-	return wrap("follow events", err)
-}
-
-// Snapshot writes a snapshot of etcd to w and returns its revision. The snapshot ends with a hash that proves it is
-// complete.
-func (c *Client) Snapshot(ctx context.Context, w io.Writer) (revision int64, err error) {
-	err = c.try(ctx, func(endpoint string) error {
-		resp, err := c.send(ctx, endpoint, http.MethodGet, PathSnapshot, nil)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		if revision, err = strconv.ParseInt(resp.Header.Get(SnapshotRevisionHeader), 10, 64); err != nil {
-			return fmt.Errorf("read the revision of a snapshot of %s: %w", endpoint, err)
-		}
-		// It cannot retry with another controller, because w already has a part of the snapshot.
-		if _, err := io.Copy(w, resp.Body); err != nil {
-			return fmt.Errorf("read a snapshot of %s: %w", endpoint, err)
-		}
-		return nil
-	})
-	return revision, wrap("get a snapshot", err)
-}
 
 func wrap(action string, err error) error {
 	if err == nil {
@@ -460,46 +236,4 @@ func refusal(resp *http.Response) error {
 		return temporary{e}
 	}
 	return e
-}
-
-// errQuiet is the reason for giving up a stream without heartbeats.
-var errQuiet = errors.New("the stream timed out")
-
-// follow calls f for the events of one controller after *last. It sets *last to the last event that f received.
-func (c *Client) follow(ctx context.Context, endpoint string, last *int64, f func(Event) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	quiet := time.AfterFunc(3*EventHeartbeat, func() { cancel(errQuiet) })
-	defer quiet.Stop()
-	resp, err := c.send(ctx, endpoint, http.MethodGet, PathEvents+"?after="+strconv.FormatInt(*last, 10), nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(nil, maxEventLine)
-	for lines.Scan() {
-		quiet.Reset(3 * EventHeartbeat)
-		if len(lines.Bytes()) == 0 {
-			continue
-		}
-		var e Event
-		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
-			return fmt.Errorf("decode an event of %s: %w", endpoint, err)
-		}
-		if e.Seq <= *last {
-			continue
-		}
-		if err := f(e); err != nil {
-			return err
-		}
-		*last = e.Seq
-	}
-	if cause := context.Cause(ctx); errors.Is(cause, errQuiet) {
-		return temporary{fmt.Errorf("follow events of %s: %w", endpoint, cause)}
-	}
-	if err := lines.Err(); err != nil {
-		return temporary{fmt.Errorf("follow events of %s: %w", endpoint, err)}
-	}
-	return temporary{fmt.Errorf("follow events of %s: %w", endpoint, io.ErrUnexpectedEOF)}
 }
