@@ -27,6 +27,8 @@ type applied struct {
 	Shard    int      `json:"shard,omitempty"`
 	Endpoint string   `json:"endpoint,omitempty"`
 	Volumes  []string `json:"volumes,omitempty"`
+	// Singleton is that of an instance.
+	Singleton bool `json:"singleton,omitempty"`
 }
 
 // unitState is what systemd reports about a unit.

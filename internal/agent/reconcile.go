@@ -185,10 +185,11 @@ const launchTime = 15 * time.Second
 
 // spareLaunches leaves the tasks of instances that have just begun to start to a later pass. Such an instance may already have
 // clients, but systemd skips the stop commands of a unit that is not active yet. It would cut their requests off.
+// A singleton does not wait for its clients.
 func (r *reconciler) spareLaunches(tasks []task, live map[string]unitState, now time.Time) []task {
 	launches := map[string]time.Time{}
 	for unit, state := range live {
-		if units.IsFromCompose(unit) && (state.Sub == "start" || state.Sub == "start-post") {
+		if units.IsFromCompose(unit) && !r.owned[unit].Singleton && (state.Sub == "start" || state.Sub == "start-post") {
 			launches[unit] = cmp.Or(r.launches[unit], now)
 		}
 	}
@@ -297,7 +298,8 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 			continue
 		}
 		a, w := r.desired[unit], r.want[unit]
-		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes}
+		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes,
+			Singleton: a.Instance != nil && a.Instance.Singleton}
 	}
 	r.owned = owned
 	if err := saveOwned(r.stateFile, owned); err != nil {

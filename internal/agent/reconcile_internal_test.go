@@ -521,7 +521,7 @@ func TestReconcileNoSecretInWhatIsReported(t *testing.T) {
 func TestLaunchesAreNotInterrupted(t *testing.T) {
 	t.Parallel()
 	const instance = "app-web-1.service"
-	r, begun := &reconciler{}, time.Now()
+	r, begun := &reconciler{owned: map[string]applied{"app-clock-1.service": {Singleton: true}}}, time.Now()
 	for _, step := range []struct {
 		unit, sub string
 		after     time.Duration
@@ -536,6 +536,7 @@ func TestLaunchesAreNotInterrupted(t *testing.T) {
 		{instance, "running", 2 * launchTime, true},
 		{"app-web_run-1.service", "start", 0, true}, // a run starts until it ends
 		{"redis-1.service", "start", 0, true},
+		{"app-clock-1.service", "start-post", 0, true},
 	} {
 		left := r.spareLaunches([]task{{Kind: stop, Unit: step.unit}}, map[string]unitState{step.unit: {Sub: step.sub}}, begun.Add(step.after))
 		if stops := len(left) > 0; stops != step.stops {
