@@ -15,15 +15,17 @@ const (
 	maxPrivate  = 6  // MB
 )
 
-// agentMemory prints the memory of a node's agent.
-const agentMemory = "cat /proc/$(systemctl show --property MainPID --value devctl-agent.service)/smaps_rollup"
+// agentMemory prints the memory of a node's agent every second. An agent frees memory every 30 seconds, so one sample could be far
+// too low.
+const agentMemory = "pid=$(systemctl show --property MainPID --value devctl-agent.service); for i in $(seq 31); do cat /proc/$pid/smaps_rollup; sleep 1; done"
 
 // memory measures the memory of the idle agent of every role, as the kernel counts it.
 func (b *bench) memory() (section, error) {
 	s := section{
 		title: "Memory of an idle agent",
 		text: fmt.Sprintf("The agent's memory in MB, as the kernel counts it, after %s without requests to the stack. Resident memory includes pages of the\n"+
-			"program's file, which all agents on a machine share. Private memory is the cost of one more agent.", idleTime),
+			"program's file, which all agents on a machine share. Private memory is the cost of one more agent. Each value is the median of\n"+
+			"31 seconds.", idleTime),
 		head: []string{"node", "resident", "bound", "", "private", "bound", "", "anonymous"},
 	}
 	if err := b.stand(); err != nil {
@@ -49,13 +51,14 @@ func (b *bench) memory() (section, error) {
 	return s, nil
 }
 
-// megabytes reads one line of a smaps file, which counts in KiB.
-func megabytes(rollup, field string) float64 {
-	for line := range strings.Lines(rollup) {
+// megabytes returns the median of one line in smaps files, which count in KiB.
+func megabytes(rollups, field string) float64 {
+	var samples []float64
+	for line := range strings.Lines(rollups) {
 		if rest, ok := strings.CutPrefix(line, field); ok {
 			n, _ := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-			return n * 1.024 / 1000
+			samples = append(samples, n*1.024/1000)
 		}
 	}
-	return 0
+	return median(samples)
 }
