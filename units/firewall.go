@@ -89,14 +89,6 @@ func Unready(reach api.Instance) string {
 	return "add " + unready(reach.Ports, reach.ReadyPorts) + "\ndelete " + unready(reach.Ports) + "\n"
 }
 
-// admit returns the shell command that opens the ready ports of an instance, or "" if it has none. Without the rules, they are open.
-func admit(reach api.Instance) string {
-	if len(reach.ReadyPorts) == 0 {
-		return ""
-	}
-	return nft + " delete " + unready(reach.ReadyPorts) + " || true"
-}
-
 // unready names these ports of the node in the set of closed ports.
 func unready(all ...map[int]int) string {
 	var words []string

@@ -228,7 +228,7 @@ ip -6 route add default via fd00:1::1`, mac, i, i+2, i+2), node)
 	}{
 		{"it starts", start(checked), unix.ECONNREFUSED},
 		{"another container starts", []string{"nft", "-f", files[1]}, unix.ECONNREFUSED},
-		{"it passes its check", []string{"/bin/sh", "-c", admit(checked)}, nil},
+		{"it passes its check", []string{"/bin/sh", "-c", admission(api.Service{Health: &api.HealthCheck{}}, "", checked).String()}, nil},
 		{"it starts again", start(checked), unix.ECONNREFUSED},
 		{"an instance without a check gets the port", start(api.Instance{Ports: map[int]int{8080: 20001}}), nil},
 	} {

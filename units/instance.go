@@ -103,31 +103,55 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 	if s.Singleton {
 		unit = fenced(unit)
 	} else if len(published) > 0 {
-		unit.Yield = Command{api.Daemon, "drain", "%N"}
+		unit.admit, unit.Yield = admission(s, address, reach), Command{api.Daemon, "drain", "%N"}
+		if slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.HTTP }) {
+			unit.Environment = []string{fmt.Sprintf("%s=%ds", DrainVariable, s.StopGrace)}
+		}
 	}
-	switch {
-	case s.Health != nil:
-		unit = checked(unit, *s.Health, admit(reach))
-	case s.Check != nil && len(reach.ReadyPorts) > 0:
-		// The unit is active at once, and the agent reports the check. An older devctld fails, and so the ports open at once.
-		check := *s.Check
-		check.Port = reach.Ports[check.Port]
-		unit.StartPost = Command{"/bin/sh", "-c", `'{ "$$0" await "$$@"; ` + admit(reach) + `; } &'`, api.Daemon, quoted(check.URL(address)), quoted(check.Expect)}
+	if s.Health != nil {
+		unit = checked(unit, *s.Health, len(s.Volumes) > 0)
 	}
 	return unit.Unit(name)
 }
 
-// checked lets a unit become active when its health check first succeeds. These early failures do not count. then is a shell command
-// that runs at this moment, or "".
+// DrainVariable says how long `devctld drain` may wait for clients. Only services with HTTP have it: their proxies close each
+// connection after its request, while others may never be idle.
+const DrainVariable = "DEVCTL_DRAIN"
+
+// admission returns the command that lets a new container take clients from the other instances. With an older devctld, it waits for
+// nothing.
+func admission(s api.Service, address string, reach api.Instance) Command {
+	open := nft + " delete " + unready(reach.ReadyPorts)
+	switch {
+	case s.Check != nil: // the unit is active at once, and the agent reports the check
+		check := *s.Check
+		check.Port = reach.Ports[check.Port]
+		return Command{"/bin/sh", "-c", `'{ "$$0" await-url "$$@"; ` + open + `; } &'`, api.Daemon, quoted(check.URL(address)), quoted(check.Expect)}
+	case s.Health != nil:
+		return Command{open}
+	}
+	var addresses []string
+	for _, port := range slices.Sorted(maps.Values(reach.Ports)) {
+		addresses = append(addresses, fmt.Sprint(address, ":", port))
+	}
+	return Command{api.Daemon, "await-port", strings.Join(addresses, ",")}
+}
+
+// checked lets a unit become active when its health check first succeeds. These early failures do not count.
 //
-// It also starts a timer for podman's checks, whose failures count. podman's own timer would run one more check at once.
-func checked(s Service, h api.HealthCheck, then string) Service {
+// It also starts a timer for podman's checks, whose failures count. podman's own timer would run one more check at once. With data,
+// the timer starts after the first success: a database that is killed while it creates or repairs its files may never work.
+func checked(s Service, h api.HealthCheck, data bool) Service {
 	const timer = "health-${INVOCATION_ID}"
 	repeat := fmt.Sprintf("systemd-run --quiet --collect --unit=%s --on-active=%[2]dms --on-unit-inactive=%[2]dms "+
 		"--timer-property=AccuracySec=1s --property=LogLevelMax=notice /bin/sh -c \"$$0\"", timer, h.Interval.Milliseconds())
 	// systemd waits for this command even if the container has ended.
 	wait := `until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done`
-	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + strings.TrimSuffix(repeat+"; "+wait+"; "+then, "; ") + "'", "'" + healthScript(&h) + "'",
+	script := repeat + "; " + wait
+	if data {
+		script = wait + "; " + repeat
+	}
+	s.StartPost = append(Command{"/bin/sh", "-ec", "'" + script + "'", "'" + healthScript(&h) + "'",
 		"timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N"}, quotedAll(h.Command)...)
 	s.Mend = Command{"/usr/bin/systemctl", "stop", "--no-block", timer + ".timer"}
 	return s

@@ -59,6 +59,8 @@ func rendered() map[string]Unit {
 		Instance(api.Service{Name: "clock", Image: "localhost/devctl-services/clock:0123456789ab", StopGrace: 10, Singleton: true}, "198.18.0.21", api.Instance{Number: 1}),
 		Instance(api.Service{Name: "worker", Image: "localhost/devctl-services/worker:0123456789ab", StopGrace: 10, Egress: []string{},
 			Health: &api.HealthCheck{Command: []string{"/check"}, Interval: time.Minute, Timeout: time.Second, Retries: 1}}, "198.18.0.21", api.Instance{Number: 2}),
+		Instance(api.Service{Name: "api", Image: "localhost/devctl-services/api:0123456789ab", StopGrace: 30, Ports: []api.ServicePort{{Target: 80, HTTP: true}, {Target: 81}}},
+			"198.18.0.21", api.Instance{Number: 1, Ports: map[int]int{80: 20006, 81: 20007}}),
 		Instance(api.Service{Name: "shop", Image: "localhost/devctl-services/shop:0123456789ab", StopGrace: 10, Check: &api.URLCheck{Port: 80, Path: "/health?a=%20&b"}},
 			"198.18.0.21", api.Instance{Number: 1, Ports: map[int]int{80: 20004}, ReadyPorts: map[int]int{80: 20005}}),
 		Instance(api.Service{
@@ -76,7 +78,8 @@ func rendered() map[string]Unit {
 	add("services", Discard("cache_redis", "app-cache_redis-1.service", ""))
 	add(filepath.Join("cloud", "services"), Image("redis", "localhost/devctl/redis:0123456789ab", folder),
 		Image("web-0123456789ab", "localhost/devctl-services/web:0123456789ab", ""))
-	db := api.Service{Name: "db", Image: "localhost/devctl-services/db:0123456789ab", StopGrace: 10, Volumes: []api.Volume{{Name: "data", Target: "/data"}}, Disk: "vol-1"}
+	db := api.Service{Name: "db", Image: "localhost/devctl-services/db:0123456789ab", StopGrace: 10, Volumes: []api.Volume{{Name: "data", Target: "/data"}}, Disk: "vol-1",
+		Health: &api.HealthCheck{Command: []string{"/check"}, Interval: time.Minute, Timeout: time.Second, Retries: 1}}
 	add(filepath.Join("cloud", "services"), Disk(api.Disk{ID: "vol-1", Device: "/dev/disk/by-id/one", GiB: 20}, true), Instance(db, "198.18.0.101", api.Instance{Number: 1}))
 	return all
 }

@@ -23,7 +23,7 @@ import (
 // probation is how long a service without a health check must run until it counts as working.
 const probation = 5 * time.Second
 
-// firstHealth is how long an instance may at least take to pass its first health check, after its start period.
+// firstHealth is how long an instance may at least take to open its port, or to pass its first health check after its start period.
 const firstHealth = 2 * time.Minute
 
 // worked are the services from Compose files that worked last.
@@ -135,14 +135,17 @@ func (l *leader) failed(s state, ops []plan.Operation, now plan.Observed) (unit 
 		if (u.Failed() || l.failing.runs(a)) && failing.continued(l.failing, a) > patience && u.Failed() {
 			unit, node, found = u, a.Node, true
 		}
-		h, checking := service.Health, u.Sub == "start-post"
-		if h == nil || u.Ready() || !checking && !l.starting.runs(a) { // its predecessor may take long to stop
+		checking := u.Sub == "start-post"
+		if u.Ready() || !checking && !l.starting.runs(a) { // its predecessor may take long to stop
 			continue
 		}
-		// An instance that waits for its first health check never fails if the check hangs.
-		limit := h.StartPeriod + max(patience, firstHealth, time.Duration(h.Retries)*h.Interval)
+		// An instance that waits for its port or for its first health check may never fail.
+		limit, why := max(patience, firstHealth), "It has not opened a port within %s, unlike another instance. If it need not, give it a healthcheck."
+		if h := service.Health; h != nil {
+			limit, why = h.StartPeriod+max(limit, time.Duration(h.Retries)*h.Interval), "Its health check has not passed within %s."
+		}
 		if starting.continued(l.starting, a) > limit && checking {
-			u.Message = strings.TrimSpace(fmt.Sprintf("%s\nIts health check has not passed within %s.", u.Message, limit))
+			u.Message = strings.TrimSpace(u.Message + "\n" + fmt.Sprintf(why, limit))
 			unit, node, found = u, a.Node, true
 		}
 	}

@@ -72,6 +72,20 @@ func TestCheckThatHangs(t *testing.T) {
 	}
 }
 
+// TestPortThatStaysClosed has a new version without a check that never listens.
+func TestPortThatStaysClosed(t *testing.T) {
+	t.Parallel()
+	s, l := updateOfWeb(t), &leader{}
+	s.step(0)
+	s.report("web", "activating", "start-post", "")
+	for _, want := range []string{"", "It has not opened a port within 2m0s"} {
+		if u, _, found := l.failed(s.state, nil, s.state.observed()); found != (want != "") || !strings.Contains(u.Message, want) {
+			t.Errorf("it has failed: %v, with %q, want %q", found, u.Message, want)
+		}
+		elapse(firstHealth, l.starting)
+	}
+}
+
 // TestProbation has a new version without a check that crashes after a moment. It must not replace the other instances.
 func TestProbation(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +45,11 @@ func TestServicesFiles(t *testing.T) {
 		t.Errorf("certificates (-want +got):\n%s", diff)
 	}
 	compare(t, "services.cfg", files[:1], api.File{Path: "/etc/devctl/services/services-proxy.service/haproxy.cfg", Mode: 0o444})
+	for own, want := range map[string][]string{"198.18.0.21:20000": {"198.18.0.22:20006", "198.18.0.22:20001"}, "198.18.0.21:20002": nil, "198.18.0.21:2000": nil} {
+		if got := Neighbours(files[0].Content, []string{own}); !slices.Equal(got, want) {
+			t.Errorf("the neighbours of %s are %q, want %q", own, got, want)
+		}
+	}
 	dir := t.TempDir()
 	own, conf := filepath.Join(dir, "endpoint.pem"), filepath.Join(dir, "haproxy.cfg")
 	certify(t, own)

@@ -178,19 +178,20 @@ func TestUnreadyInstances(t *testing.T) {
 	}
 	last := Instance{Name: "old", Addr: "127.0.0.1", Port: closed, ReadyPort: int(ready.Port())}
 	config := ServicesFiles([]Listener{
-		{Service: "one-is-ready", Address: "127.0.0.1", Port: 17037, Instances: append(slices.Clone(all), last)},
-		{Service: "none-is-ready", Address: "127.0.0.1", Port: 17038, Instances: all},
+		{Service: "one-is-ready", Address: "127.0.0.1", Port: 17040, Instances: append(slices.Clone(all), last)},
+		{Service: "none-is-ready", Address: "127.0.0.1", Port: 17041, Instances: all},
 	}, Servers{})[0].Content
 	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
 	write(t, conf, strings.Replace(config, "inter 1s fastinter 200ms downinter 200ms", "inter 1h", 1))
 	program.Start(t, "haproxy", "-db", "-f", conf)
-	for address, want := range map[string]netip.AddrPort{"127.0.0.1:17037": ready, "127.0.0.1:17038": starting} {
+	for address, want := range map[string]netip.AddrPort{"127.0.0.1:17040": ready, "127.0.0.1:17041": starting} {
 		for range 40 {
 			var c net.Conn
 			poll.Until(t, "HAProxy listens", func() (err error) {
 				c, err = net.Dial("tcp", address)
 				return err
 			})
+			_ = c.SetDeadline(time.Now().Add(poll.Limit)) // or reading fails
 			got, err := bufio.NewReader(c).ReadString('\n')
 			if c.Close(); strings.TrimSpace(got) != want.String() {
 				t.Fatalf("%s leads to %q, want %s: %v", address, got, want, err)

@@ -40,7 +40,12 @@ type Instance struct {
 
 // balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent again if an instance
 // ends before it has answered.
+//
+// Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
+// arrives while it closes an idle connection. Clients keep their connections for longer than the pools of most libraries do.
 const balanceRequests = `    mode http
+    option http-server-close
+    timeout http-keep-alive 2m
     http-request set-header X-Forwarded-For %[src]
     http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
     retry-on conn-failure empty-response
@@ -164,6 +169,24 @@ func Published(config string) (ports []string) {
 		ports = append(ports, found[1])
 	}
 	return ports
+}
+
+// serverAddress matches the line of a server, with its host and port.
+var serverAddress = regexp.MustCompile(`(?m)^    server \S+ (\S+)`)
+
+// Neighbours returns the other addresses (host:port) that share their clients with one of these, in a configuration from ServicesFiles.
+func Neighbours(config string, own []string) (out []string) {
+	isOwn := func(address string) bool { return slices.Contains(own, address) }
+	for listener := range strings.SplitSeq(config, "\n\n") {
+		var all []string
+		for _, found := range serverAddress.FindAllStringSubmatch(listener, -1) {
+			all = append(all, found[1])
+		}
+		if slices.ContainsFunc(all, isOwn) {
+			out = append(out, slices.DeleteFunc(all, isOwn)...)
+		}
+	}
+	return slices.Compact(out)
 }
 
 // ServicesConfig is the configuration of the HAProxy in front of the services.

@@ -22,6 +22,7 @@ func Fetch(ctx context.Context, url, expect string) error {
 	if err != nil {
 		return err
 	}
+	request.Host = "127.0.0.1" // as in the service's own file; many frameworks refuse hosts that they do not know
 	response, err := fetcher.Do(request)
 	if err != nil {
 		return err

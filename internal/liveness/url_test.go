@@ -12,6 +12,8 @@ func TestFetch(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
+		case "/host":
+			fmt.Fprint(w, r.Host)
 		case "/ok":
 			fmt.Fprint(w, "OK")
 		case "/away":
@@ -23,6 +25,7 @@ func TestFetch(t *testing.T) {
 	t.Cleanup(server.Close)
 	for _, tc := range []struct{ path, expect, want string }{
 		{"/ok", "", ""},
+		{"/host", "127.0.0.1", ""},
 		{"/ok", "OK", ""},
 		{"/ok", "O", `the answer is "OK", expected "O"`},
 		{"/broken", "", "503 Service Unavailable"},

@@ -159,7 +159,7 @@ func TestNodeBoots(t *testing.T) {
 
 	// After a restart of Docker, the same machine boots again without applying its Ignition config again.
 	on(t, c, n, "echo kept >/etc/devctl/kept")
-	if err := c.stopNode(t.Context(), n.Name, n.ID); err != nil {
+	if err := c.stopNode(t.Context(), api.Identity{Name: n.Name}, n.ID); err != nil {
 		t.Fatal(err)
 	}
 	nodes, _ = converge(t, c, group(t, c, alpha, api.RoleData, 1), true)

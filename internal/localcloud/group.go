@@ -60,7 +60,7 @@ const (
 // step is one change towards the desired state of a group.
 type step struct {
 	kind kind
-	node api.Identity // for remove, only the name
+	node api.Identity // for remove, only the name and the role
 	id   string       // of the container, or "" for create
 }
 
@@ -340,7 +340,7 @@ func (c *Cloud) apply(ctx context.Context, g Group, s step, formed bool, log fun
 	name := s.node.Name
 	switch s.kind {
 	case remove:
-		if err := c.retire(ctx, name, s.id); err != nil {
+		if err := c.retire(ctx, s.node, s.id); err != nil {
 			return err
 		}
 		log(fmt.Sprintf("%s: removed", name))
@@ -373,7 +373,7 @@ func (c *Cloud) begin(ctx context.Context, g Group, s step, formed bool) (id str
 	name, id := s.node.Name, s.id
 	switch s.kind {
 	case replace:
-		if err := c.retire(ctx, name, id); err != nil {
+		if err := c.retire(ctx, s.node, id); err != nil {
 			return "", err
 		}
 		fallthrough
@@ -403,8 +403,8 @@ func (c *Cloud) begin(ctx context.Context, g Group, s step, formed bool) (id str
 	return id, nil
 }
 
-func (c *Cloud) retire(ctx context.Context, name, id string) error {
-	if err := c.stopNode(ctx, name, id); err != nil {
+func (c *Cloud) retire(ctx context.Context, node api.Identity, id string) error {
+	if err := c.stopNode(ctx, node, id); err != nil {
 		return err
 	}
 	return c.removeContainer(ctx, id)

@@ -30,6 +30,8 @@ const (
 	bootTimeout = 3 * time.Minute
 	// stopGrace is how long a working node has to shut down before it is replaced.
 	stopGrace = 20 * time.Second
+	// workerGrace is the same for a worker, whose services say themselves how long they may take.
+	workerGrace = 5 * time.Minute
 	// restartPolicy is for the supervisor and for nodes that were ready. "unless-stopped" is not enough: after a crash,
 	// Docker 20.10 first stops the containers that still run, and then does not start them again.
 	restartPolicy = container.RestartPolicyAlways
@@ -389,14 +391,18 @@ func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
 }
 
 // stopNode shuts a machine down cleanly, so that its services can finish.
-func (c *Cloud) stopNode(ctx context.Context, name, id string) error {
-	return c.call(ctx, "stop node "+name, func(ctx context.Context) error {
-		err := c.docker.ContainerStop(ctx, id, container.StopOptions{Timeout: new(int(stopGrace.Seconds()))})
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
-	})
+func (c *Cloud) stopNode(ctx context.Context, node api.Identity, id string) error {
+	grace := stopGrace
+	if node.Role == api.RoleWorker {
+		grace = workerGrace
+	}
+	limited, cancel := context.WithTimeout(ctx, grace+callTimeout)
+	defer cancel()
+	err := c.docker.ContainerStop(limited, id, container.StopOptions{Timeout: new(int(grace.Seconds()))})
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return c.explain(ctx, "stop node "+node.Name, err)
 }
 
 // removeContainer removes a container with its anonymous volumes, whatever its state.

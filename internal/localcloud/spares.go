@@ -102,7 +102,7 @@ func (k *keeper) removeSpares(ctx context.Context, g Group, have []Node) error {
 			continue
 		}
 		k.log.Info("removing a spare node", "node", n.Name)
-		if err := k.cloud.retire(ctx, n.Name, n.ID); err != nil {
+		if err := k.cloud.retire(ctx, api.Identity{Name: n.Name, Role: g.Role}, n.ID); err != nil {
 			return err
 		}
 	}

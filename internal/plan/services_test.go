@@ -243,13 +243,15 @@ func TestReadyPorts(t *testing.T) {
 		}
 		steps = append(steps, step[1:])
 	}
-	want := []string{"20000 20001", "20003 20001", "20003 20004"} // api has 20002
+	want := []string{"20000 20001", "29999 20001", "29999 29998"}
 	if got := slices.Compact(steps); !slices.Equal(got, want) {
 		t.Errorf("the proxies check the ports %q, want %q", got, want)
 	}
-	more := apply(current, Assignments(running(2, service("api", 2, 81), checked), current))
-	if got := ports(more)["app-api-2.service"]; !slices.Equal(slices.Collect(maps.Values(got)), []int{20005}) {
-		t.Errorf("a new instance gets the ports %v, want the first free one", got)
+	checked.Instances++
+	for _, op := range apps(Assignments(running(2, service("api", 1, 81), checked), current)) {
+		if got := slices.Collect(maps.Values(op.Assignment.Instance.ReadyPorts)); op.Assignment.Unit != "app-web-3.service" || !slices.Equal(got, []int{29997}) {
+			t.Errorf("with a third instance: %s, with the ready ports %v", op, got)
+		}
 	}
 }
 

@@ -209,8 +209,10 @@ func TestOnlyReplicaTakesOver(t *testing.T) {
 		return nil
 	})
 	poll.Until(t, "the Sentinels still name the new primary", func() error {
-		if now := PrimaryOf(ctx, r.sentinels, managerPassword, r.spec.Name); now == "" || now == primary.Address {
-			return fmt.Errorf("they name %q", now)
+		for _, c := range r.copies {
+			if replaced := Replaced(ctx, r.sentinels, managerPassword, r.spec.Name, c.Address); replaced != (c == primary) {
+				return fmt.Errorf("%s is replaced: %v", c.Address, replaced)
+			}
 		}
 		return nil
 	})

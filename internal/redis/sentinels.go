@@ -111,14 +111,10 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 	return primaries, errors.Join(errs...)
 }
 
-// PrimaryOf returns the primary of a server on which most Sentinels agree. It returns "" if there is none, or if they replace it now.
-func PrimaryOf(ctx context.Context, sentinels []string, password, name string) string {
-	known, _ := askAll(ctx, sentinels, password, command{"SENTINEL", "MASTER", name}) // most of them are enough
-	views := viewsOf(known, name)
-	if slices.ContainsFunc(views, func(v view) bool { return v.replacing }) {
-		return ""
-	}
-	return agreed(views, len(sentinels))
+// Replaced reports whether a Sentinel names another primary of a server than this one (host:port), or is about to.
+func Replaced(ctx context.Context, sentinels []string, password, name, primary string) bool {
+	known, _ := askAll(ctx, sentinels, password, command{"SENTINEL", "MASTER", name}) // silent ones replace nothing
+	return slices.ContainsFunc(viewsOf(known, name), func(v view) bool { return v.replacing || v.primary != "" && v.primary != primary })
 }
 
 // instruct sends orders to a Sentinel one by one, for at most a second. It writes its file after each command. If this kept it busy

@@ -102,7 +102,7 @@ func startTraffic(t *testing.T, name string, op func(ctx context.Context, i int)
 		tick := time.NewTicker(pace())
 		defer tick.Stop()
 		said := ""
-		for i := 0; ; i++ {
+		for i := 0; i == 0 || ctx.Err() == nil; i++ {
 			err := op(context.WithoutCancel(ctx), i)
 			w.took(err)
 			if err != nil && err.Error() != said { // log a repeated error only once
@@ -112,7 +112,6 @@ func startTraffic(t *testing.T, name string, op func(ctx context.Context, i int)
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
-				return
 			}
 		}
 	}()

@@ -135,18 +135,7 @@ func mixedLoad(t *testing.T, host string) (stop func()) {
 	var clients []*traffic
 	for _, url := range []string{host + ":8080/slow", host + ":8081/slow"} {
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
-			client := &http.Client{Transport: &http.Transport{DisableKeepAlives: method == http.MethodPost}, Timeout: poll.Limit}
-			clients = append(clients, startTraffic(t, method+" "+url, func(context.Context, int) error {
-				req, _ := http.NewRequest(method, url, nil) // the URL is valid
-				resp, err := client.Do(req)
-				if err != nil {
-					return err
-				}
-				if resp.Body.Close(); resp.StatusCode != http.StatusOK {
-					return fmt.Errorf("the answer is %s", resp.Status)
-				}
-				return nil
-			}))
+			clients = append(clients, startTraffic(t, method+" "+url, requests(method, url)))
 		}
 	}
 	return func() {
@@ -158,5 +147,21 @@ func mixedLoad(t *testing.T, host string) (stop func()) {
 		for _, c := range clients {
 			c.faultless(t)
 		}
+	}
+}
+
+// requests returns a function that sends one request. Its connection stays open, except for a POST.
+func requests(method, url string) func(context.Context, int) error {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: method == http.MethodPost}, Timeout: poll.Limit}
+	return func(context.Context, int) error {
+		req, _ := http.NewRequest(method, url, nil) // the URL is valid
+		resp, err := client.Do(req)
+		if err != nil {
+			return err
+		}
+		if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("the answer is %s", resp.Status)
+		}
+		return nil
 	}
 }

@@ -26,7 +26,8 @@ const team = `services:
   web:
     build: ./web
     ports: [{target: 8080, published: "8080", app_protocol: http}]
-    environment: {COLOUR: green, WARM_UP: 1s}
+    environment: {COLOUR: green, WARM_UP: 1s, ABRUPT: "1"}
+    stop_grace_period: 1m
     secrets: [password]
     healthcheck: {test: ["CMD", "/app", "check"], interval: 2s}
     depends_on: {store: {condition: service_healthy}}
@@ -137,8 +138,15 @@ func TestServices(t *testing.T) {
 			t.Errorf("the preview is:\n%s", preview)
 		}
 		stop := load(t, worker)
+		var reports []*traffic // proxies cannot repeat them, and the service does not wait for them itself
+		for range 2 {
+			reports = append(reports, startTraffic(t, "slow requests", requests(http.MethodPost, worker+"/report")))
+		}
 		s.must(t, "deploy")
 		stop()
+		for _, r := range reports {
+			r.faultless(t)
+		}
 		if text, err := fetch(http.DefaultClient, worker+"/password"); err != nil || text != "neu" {
 			t.Errorf("the password is %q: %v", text, err)
 		}
@@ -175,13 +183,21 @@ func TestServices(t *testing.T) {
 		if st := s.status(t); st.Rollback != nil || len(st.Services) != 3 {
 			t.Errorf("services %+v, rollback %+v", st.Services, st.Rollback)
 		}
-		s.write(t, "stacks/team.yaml", strings.Replace(shop, "green", "blue", 1)) // the only instance
+		// The only instance changes. Its successor has no check, and listens later than a new version is watched.
+		shop = strings.NewReplacer("green", "blue", "WARM_UP: 1s", "BOOT: 10s", "    healthcheck:", "    # healthcheck:").Replace(shop)
+		s.write(t, "stacks/team.yaml", shop)
 		stop = load(t, worker)
 		s.must(t, "deploy")
 		stop()
 		if text, err := fetch(http.DefaultClient, worker); err != nil || text != "shop-1 blue\n" {
 			t.Errorf("the answer is %q: %v", text, err)
 		}
+		poll.Until(t, "the old instance has stopped after the new one began to listen", func() error {
+			if logs := s.run(t, "logs", "shop").stdout; strings.LastIndex(logs, " stops") < strings.LastIndex(logs, " listens") {
+				return fmt.Errorf("the logs are:\n%s", logs)
+			}
+			return nil
+		})
 	})
 
 	t.Run("a lost machine's services come back with their data", func(t *testing.T) {
@@ -353,7 +369,7 @@ func TestServices(t *testing.T) {
 		before := s.status(t).Deployed
 		s.write(t, "stacks/team.yaml", strings.Replace(team, "\nvolumes: {data", "\n  other: {nmae: x}\nvolumes: {data", 1))
 		for _, command := range [][]string{{"config", "check"}, {"deploy"}, {"up", "--yes"}} {
-			if r := s.run(t, command...); r.code == 0 || !strings.Contains(r.stderr, "team.yaml:17") {
+			if r := s.run(t, command...); r.code == 0 || !strings.Contains(r.stderr, "team.yaml:18") {
 				t.Errorf("%v: exit %d\n%s", command, r.code, r.stderr)
 			}
 		}

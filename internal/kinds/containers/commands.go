@@ -3,12 +3,15 @@ package containers
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
@@ -25,7 +28,8 @@ var commands = []kind.Command{
 	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
 	{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
 	{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},
-	{Use: "await URL TEXT", Help: "wait until a new container passes its check (workers)", Run: await},
+	{Use: "await-url URL TEXT", Help: "wait until a new container passes its check (workers)", Run: awaitURL},
+	{Use: "await-port ADDRESSES", Help: "wait until a new container without a check listens (workers)", Run: awaitPort},
 	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
 	{Use: "leave", Help: "let clients finish before the endpoint moves away (workers)", Run: leave},
 }
@@ -77,17 +81,50 @@ func stepAside(ctx context.Context, c kind.Call) error {
 	return self.StepAside(ctx, folder, sentinels)
 }
 
-// await returns when a URL first answers as expected. It stays silent, because the agent reports why a check fails.
-func await(ctx context.Context, c kind.Call) error {
-	for begun := time.Now(); liveness.Fetch(ctx, c.Args[0], c.Args[1]) != nil; {
-		if err := backoff.Sleep(ctx, min(100*time.Millisecond+time.Since(begun)/50, 5*time.Second)); err != nil {
+// awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.
+const awaitPause = 200 * time.Millisecond
+
+// awaitURL returns when a URL first answers as expected. It stays silent, because the agent reports why a check fails.
+func awaitURL(ctx context.Context, c kind.Call) error {
+	for liveness.Fetch(ctx, c.Args[0], c.Args[1]) != nil {
+		if err := backoff.Sleep(ctx, awaitPause); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// drainTime is how long open connections can delay a stop. In this time, the proxies have noticed that an instance refuses new ones.
+// awaitPort keeps an instance without a check from counting as ready before it listens. Otherwise the next one would stop too early.
+// It only waits while another instance listens: many programs never open the ports of their image.
+func awaitPort(ctx context.Context, c kind.Call) error {
+	own := strings.Split(c.Args[0], ",")
+	var asked time.Time
+	for !listens(ctx, own) && !crashed() {
+		if time.Since(asked) > 5*time.Second {
+			config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no others
+			if asked = time.Now(); !listens(ctx, haproxy.Neighbours(string(config), own)) {
+				break
+			}
+		}
+		if err := backoff.Sleep(ctx, awaitPause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listens reports whether one of the addresses (host:port) accepts a connection.
+func listens(ctx context.Context, addresses []string) bool {
+	return slices.ContainsFunc(addresses, func(address string) bool {
+		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+		if err == nil {
+			_ = conn.Close() // nothing was sent
+		}
+		return err == nil
+	})
+}
+
+// drainTime is how long open connections can delay a stop, unless the unit allows more. In this time, the proxies have noticed that an instance refuses new ones.
 const drainTime = 3 * time.Second
 
 // drain runs before a container is stopped. It refuses new connections, so the proxies give them to another instance, and lets the
@@ -104,11 +141,15 @@ func drain(ctx context.Context, c kind.Call) error {
 	if _, err := c.Output(ctx, "nsenter", "--net", "--target="+pid, "nft", rules); err != nil {
 		return err
 	}
-	return waitIdle(ctx, pid, func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
+	limit, _ := time.ParseDuration(c.Getenv(units.DrainVariable)) // 0 if it is not set
+	return waitIdle(ctx, pid, max(limit, drainTime), func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
 }
 
-// crashed reports whether the unit that stops has already lost its process.
-func crashed() bool { return os.Getenv("MAINPID") == "" }
+// crashed reports whether the unit of this command has lost its process.
+func crashed() bool {
+	pid, err := strconv.Atoi(os.Getenv("MAINPID"))
+	return err != nil || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
+}
 
 const newConnection = "tcp flags & (syn | ack) == syn"
 
@@ -130,15 +171,15 @@ func leave(ctx context.Context, c kind.Call) error {
 	if _, err := c.Output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
 		return err
 	}
-	return waitIdle(ctx, "self", func(local netip.AddrPort) bool {
+	return waitIdle(ctx, "self", drainTime, func(local netip.AddrPort) bool {
 		inside := local.Addr().String() == n.Address || netip.MustParsePrefix(units.ServiceNetwork).Contains(local.Addr())
 		return !inside && slices.Contains(ports, fmt.Sprint(local.Port()))
 	})
 }
 
-// waitIdle waits for at most drainTime until the network of a process has no clients at the addresses that count.
-func waitIdle(ctx context.Context, pid string, counts func(netip.AddrPort) bool) error {
-	for begun := time.Now(); time.Since(begun) < drainTime; {
+// waitIdle waits for a limited time until the network of a process has no clients at the addresses that count.
+func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(netip.AddrPort) bool) error {
+	for begun := time.Now(); time.Since(begun) < limit; {
 		four, _ := os.ReadFile("/proc/" + pid + "/net/tcp") // a process that has ended has no clients
 		six, _ := os.ReadFile("/proc/" + pid + "/net/tcp6")
 		if !slices.ContainsFunc(accepted(string(four)+string(six)), counts) {

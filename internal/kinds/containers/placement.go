@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"net/netip"
@@ -60,6 +61,7 @@ type placer struct {
 	taken     map[any]bool                // addresses and ports
 	address   netip.Addr                  // those before it are taken
 	port      int                         // likewise
+	readyPort int                         // those after it are taken
 	instances map[spot]int
 	reserved  map[string]int64 // by node
 	waiting   bool             // an instance waits for a spare
@@ -72,7 +74,7 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 	p := &placer{
 		d: d, before: map[string][]api.Assignment{}, last: map[string]string{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
 		addresses: map[string]string{}, taken: map[any]bool{}, instances: map[spot]int{}, reserved: map[string]int64{},
-		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort,
+		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort, readyPort: api.LastInstancePort,
 	}
 	for _, a := range current {
 		if a.Instance == nil || a.Once() {
@@ -260,9 +262,19 @@ func (p *placer) connect(i *instance) {
 	i.reach = api.Instance{Number: i.number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
 	p.claimVolumes(i)
 	i.setDisk(p.d)
-	i.reach.Ports = p.ports(i, had.Ports)
+	i.reach.Ports = portsOf(*s, had.Ports, func() int {
+		if i.server != nil {
+			return p.takePort(scattered(*i.server, i.number), 1)
+		}
+		p.port = p.takePort(p.port, 1)
+		return p.port
+	})
 	if checksFirst(*s) {
-		i.reach.ReadyPorts = p.ports(i, had.ReadyPorts)
+		// Older controllers do not know ready ports, and would give low ones to other instances.
+		i.reach.ReadyPorts = portsOf(*s, had.ReadyPorts, func() int {
+			p.readyPort = p.takePort(p.readyPort, -1)
+			return p.readyPort
+		})
 	}
 	i.unchecked = had.Ports != nil && had.ReadyPorts == nil
 }
@@ -272,27 +284,21 @@ func checksFirst(s api.Service) bool {
 	return (s.Health != nil || s.Check != nil) && len(s.Ports) > 0 && !s.Singleton
 }
 
-// ports returns a port of the node for each port of an instance. It keeps those that it had.
-func (p *placer) ports(i *instance, had map[int]int) map[int]int {
+// portsOf returns a port of the node for each port of a service: the one that it had, or a new one.
+func portsOf(s api.Service, had map[int]int, take func() int) map[int]int {
 	out := map[int]int{}
-	for _, port := range i.service.Ports {
-		switch {
-		case had[port.Target] > 0:
-			out[port.Target] = had[port.Target]
-		case i.server != nil:
-			out[port.Target] = p.takePort(scattered(*i.server, i.number))
-		default:
-			p.port = p.takePort(p.port)
-			out[port.Target] = p.port
+	for _, port := range s.Ports {
+		if out[port.Target] = cmp.Or(out[port.Target], had[port.Target]); out[port.Target] == 0 {
+			out[port.Target] = take()
 		}
 	}
 	return out
 }
 
-// takePort takes the next free port for an instance, beginning with the given one.
-func (p *placer) takePort(port int) int {
+// takePort takes the next free port for an instance, beginning with the given one. step is 1 or -1.
+func (p *placer) takePort(port, step int) int {
 	for p.taken[port] || port == api.SentinelPort {
-		port++
+		port += step
 	}
 	p.taken[port] = true
 	return port

@@ -71,6 +71,7 @@ func main() {
 		fmt.Fprintln(w, name, os.Getenv("COLOUR"))
 	})
 	http.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { time.Sleep(10 * time.Millisecond) })
+	http.HandleFunc("/report", func(http.ResponseWriter, *http.Request) { time.Sleep(5 * time.Second) })
 	http.HandleFunc("/password", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/run/secrets/password") })
 	http.HandleFunc("/note", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/data/note") })
 	http.HandleFunc("/eat", func(w http.ResponseWriter, _ *http.Request) {
@@ -95,8 +96,13 @@ func main() {
 		}
 		http.DefaultServeMux.ServeHTTP(w, r)
 	})}
-	go func() { log.Print(server.ListenAndServe()) }()
-	if <-ctx.Done(); os.Getenv("ABRUPT") != "" { // like many programs
+	boot, _ := time.ParseDuration(os.Getenv("BOOT"))
+	time.AfterFunc(boot, func() {
+		log.Print("listens")
+		log.Print(server.ListenAndServe())
+	})
+	<-ctx.Done()
+	if log.Print("stops"); os.Getenv("ABRUPT") != "" { // like many programs
 		return
 	}
 	if err := server.Shutdown(context.Background()); err != nil {
