@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -197,5 +199,52 @@ func TestUnreadyInstances(t *testing.T) {
 				t.Fatalf("%s leads to %q, want %s: %v", address, got, want, err)
 			}
 		}
+	}
+}
+
+// TestReloadWithOpenConnection sends a request over a connection from before a reload. It gets an answer, which ends the connection.
+func TestReloadWithOpenConnection(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewServer(http.NotFoundHandler())
+	defer web.Close()
+	only := Instance{Name: "web-1", Addr: "127.0.0.1", Port: web.Listener.Addr().(*net.TCPAddr).Port}
+	config := ServicesFiles([]Listener{{Service: "web", Address: "127.0.0.1", Port: 17042, HTTP: true, Instances: []Instance{only}}}, Servers{})[0].Content
+	conf, sock := filepath.Join(t.TempDir(), "haproxy.cfg"), filepath.Join(t.TempDir(), "master")
+	write(t, conf, strings.Replace(config, "close-spread-time 2500ms", "close-spread-time 1h", 1)) // the machine may be busy
+	proxy := program.Start(t, "haproxy", "-W", "-db", "-f", conf, "-S", sock)
+	var c net.Conn
+	poll.Until(t, "HAProxy listens", func() (err error) {
+		c, err = net.Dial("tcp", "127.0.0.1:17042")
+		return err
+	})
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(poll.Limit)) // or reading fails
+	answers := bufio.NewReader(c)
+	ends := func() bool {
+		fmt.Fprint(c, "POST / HTTP/1.1\r\nHost: web\r\nContent-Length: 0\r\n\r\n")
+		answer, err := http.ReadResponse(answers, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return answer.Body.Close() == nil && answer.Close
+	}
+	if ends() {
+		t.Fatal("the connection ends without a reload")
+	}
+	poll.Until(t, "the master answers", func() error {
+		_, err := switched(t.Context(), sock, ConfigID(config))
+		return err
+	})
+	if err := proxy.Process.Signal(syscall.SIGUSR2); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the old worker stops", func() error {
+		if busy, err := switched(t.Context(), sock, ConfigID(config)); !busy {
+			return fmt.Errorf("no old worker has a connection: %v", err)
+		}
+		return nil
+	})
+	if !ends() {
+		t.Error("the connection stays open, with the old routes")
 	}
 }

@@ -43,9 +43,13 @@ type Instance struct {
 //
 // Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
 // arrives while it closes an idle connection. Clients keep their connections for longer than the pools of most libraries do.
+//
+// After a reload, a client is told with its next answer that the connection ends. If HAProxy just closed it, a request could be lost.
 const balanceRequests = `    mode http
     option http-server-close
     timeout http-keep-alive 2m
+    option idle-close-on-response
+    http-after-response set-header Connection close if { stopping } !{ status 101 }
     http-request set-header X-Forwarded-For %[src]
     http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
     retry-on conn-failure empty-response
@@ -100,6 +104,8 @@ global
     nbthread 2
     # Open connections continue after a reload.
     hard-stop-after 1h
+    # HTTP connections without a request end within this time, before the old routes become wrong.
+    close-spread-time %[3]dms
 
 defaults
     mode tcp
@@ -119,7 +125,7 @@ defaults
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
     default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`, UID, GID)
+`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds())
 	var certificates []api.File
 	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})

@@ -248,10 +248,14 @@ func TestReadyPorts(t *testing.T) {
 		t.Errorf("the proxies check the ports %q, want %q", got, want)
 	}
 	checked.Instances++
-	for _, op := range apps(Assignments(running(2, service("api", 1, 81), checked), current)) {
-		if got := slices.Collect(maps.Values(op.Assignment.Instance.ReadyPorts)); op.Assignment.Unit != "app-web-3.service" || !slices.Equal(got, []int{29997}) {
-			t.Errorf("with a third instance: %s, with the ready ports %v", op, got)
+	got := map[string][]int{}
+	for _, op := range Assignments(running(2, service("api", 1, 81), checked), current) {
+		if a := op.Assignment; a.Instance != nil {
+			got[a.Unit] = slices.Collect(maps.Values(a.Instance.ReadyPorts))
 		}
+	}
+	if diff := cmp.Diff(map[string][]int{"app-web-3.service": {29997}}, got); diff != "" {
+		t.Errorf("changed instances and their ready ports, with a third one (-want +got):\n%s", diff)
 	}
 }
 
