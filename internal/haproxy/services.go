@@ -44,7 +44,7 @@ type Instance struct {
 // Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
 // arrives while it closes an idle connection. Clients keep their connections for longer than the pools of most libraries do.
 //
-// After a reload, a client is told with its next answer that the connection ends. If HAProxy just closed it, a request could be lost.
+// After a reload, the next answer says that the connection ends. If HAProxy just closed it, a request could be lost.
 const balanceRequests = `    mode http
     option http-server-close
     timeout http-keep-alive 2m

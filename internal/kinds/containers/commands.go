@@ -124,7 +124,8 @@ func listens(ctx context.Context, addresses []string) bool {
 	})
 }
 
-// drainTime is how long open connections can delay a stop, unless the unit allows more. In this time, the proxies have noticed that an instance refuses new ones.
+// drainTime is how long open connections can delay a stop, unless the unit allows more. In this time, the proxies have noticed that
+// an instance refuses new ones.
 const drainTime = 3 * time.Second
 
 // drain runs before a container is stopped. It refuses new connections, so the proxies give them to another instance, and lets the
