@@ -210,7 +210,7 @@ func TestOnlyReplicaTakesOver(t *testing.T) {
 	})
 	poll.Until(t, "the Sentinels still name the new primary", func() error {
 		for _, c := range r.copies {
-			if replaced := Replaced(ctx, r.sentinels, managerPassword, r.spec.Name, c.Address); replaced != (c == primary) {
+			if replaced, _ := Replaced(ctx, r.sentinels, managerPassword, r.spec.Name, c.Address); replaced != (c == primary) {
 				return fmt.Errorf("%s is replaced: %v", c.Address, replaced)
 			}
 		}
@@ -285,8 +285,8 @@ func TestReplicas(t *testing.T) {
 	go func() {
 		defer close(stopped)
 		for ctx.Err() == nil {
-			if n, err := client.Incr(ctx, "count").Result(); err == nil {
-				confirmed = n
+			if client.Incr(ctx, "count").Err() == nil {
+				confirmed++
 			}
 		}
 	}()

@@ -111,10 +111,12 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 	return primaries, errors.Join(errs...)
 }
 
-// Replaced reports whether a Sentinel names another primary of a server than this one (host:port), or is about to.
-func Replaced(ctx context.Context, sentinels []string, password, name, primary string) bool {
-	known, _ := askAll(ctx, sentinels, password, command{"SENTINEL", "MASTER", name}) // silent ones replace nothing
-	return slices.ContainsFunc(viewsOf(known, name), func(v view) bool { return v.replacing || v.primary != "" && v.primary != primary })
+// Replaced reports whether a Sentinel names another primary of a server than this one (host:port), or is about to. The error
+// names those that do not answer.
+func Replaced(ctx context.Context, sentinels []string, password, name, primary string) (bool, error) {
+	known, errs := askAll(ctx, sentinels, password, command{"SENTINEL", "MASTERS"})
+	other := func(v view) bool { return v.replacing || v.primary != "" && v.primary != primary }
+	return slices.ContainsFunc(viewsOf(known, name), other), errors.Join(errs...)
 }
 
 // instruct sends orders to a Sentinel one by one, for at most a second. It writes its file after each command. If this kept it busy
@@ -272,7 +274,11 @@ func HandOver(ctx context.Context, sentinels []string, password, name, primary s
 			}
 		}
 	}
-	_, unpause := once(ctx, primary, creds, command{"CLIENT", "UNPAUSE"})
+	// The failover of an earlier call may have begun meanwhile. The old primary would confirm writes that the new one never gets.
+	replaced, unpause := Replaced(ctx, sentinels, password, name, primary)
+	if !replaced && unpause == nil {
+		_, unpause = once(ctx, primary, creds, command{"CLIENT", "UNPAUSE"})
+	}
 	return errors.Join(fmt.Errorf("let another copy of %s take over: %w", name, err), unpause)
 }
 

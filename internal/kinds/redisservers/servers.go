@@ -143,8 +143,10 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 		}
 	}
 	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
-		// A primary that was replaced while it hung keeps its role for some seconds.
-		if info, _ := ask(); info["role"] != "master" || redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary]) {
+		// A primary that was replaced while it hung keeps its role for some seconds. Silent Sentinels must not keep a server from
+		// dropping lost replicas.
+		replaced, _ := redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary])
+		if info, _ := ask(); info["role"] != "master" || replaced {
 			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
 				Message: fmt.Sprintf("Redis server %s has no primary now, so only a replica may have its data", one.Name)}
 		}
