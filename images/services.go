@@ -1,21 +1,13 @@
 package images
 
 import (
-	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
-	"maps"
-	"os"
-	"path/filepath"
+	"iter"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
-	"github.com/moby/patternmatcher"
-	"github.com/moby/patternmatcher/ignorefile"
+	"devctl/internal/api"
 )
 
 // Service is the image of one of the stack's own services.
@@ -25,6 +17,10 @@ type Service struct {
 	Ref   string // its name on the nodes, see ServiceRef
 	From  string // the image to use, if it is not built
 	Build *Build
+
+	Origin     *api.Origin // what From, or the names in the Dockerfile, stand for; nil means the images of this machine
+	Dockerfile string      // the text to build instead of Build's, with digests for its bases
+	Login      string      // USER:PASSWORD for the registry of From; empty means the logins of Docker's user
 }
 
 // Build says how to build an image.
@@ -47,96 +43,40 @@ func ServiceRef(name, content string) string {
 
 // Stale reports whether the sources of a built image are no longer those that gave it its name.
 func (s Service) Stale() bool {
+	if s.Origin == nil {
+		return !s.Build.Named(s.Ref)
+	}
 	content, err := s.Build.Hash()
-	_, version, _ := strings.Cut(s.Ref, ":")
-	return err != nil || !strings.HasPrefix(content, version)
+	return err != nil || content != s.Origin.Sources
 }
 
-// Hash returns a hash of everything that the image is built from, except its parent. Files that .dockerignore names do
-// not count.
-func (b Build) Hash() (string, error) {
-	total := sha256.New()
-	fmt.Fprintf(total, "%q %q\n", b.Target, b.Inline)
-	for _, name := range slices.Sorted(maps.Keys(b.Args)) {
-		fmt.Fprintf(total, "%q %q\n", name, b.Args[name])
-	}
-	if b.Inline == "" {
-		if err := hashFile(total, "Dockerfile", b.Dockerfile, 0); err != nil {
-			return "", err
-		}
-	}
-	ignored, err := b.ignored()
-	if err != nil {
-		return "", err
-	}
-	root, err := filepath.EvalSymlinks(b.Context) // WalkDir does not follow a link
-	if err != nil {
-		return "", err
-	}
-	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, unreadable error) error {
-		name, err := filepath.Rel(root, path)
-		if err != nil || name == "." {
-			return cmp.Or(err, unreadable)
-		}
-		skip, err := ignored.MatchesOrParentMatches(name)
-		switch {
-		case err != nil:
-			return err
-		case skip && entry.IsDir() && !ignored.Exclusions(): // otherwise a later pattern may include something in it
-			return filepath.SkipDir
-		case skip: // it need not be readable, as the data of a database next to the sources
-			return nil
-		case unreadable != nil:
-			return unreadable
-		}
-		info, err := entry.Info()
-		if err != nil {
-			return err
-		}
-		if info.Mode()&fs.ModeSymlink != 0 {
-			target, err := os.Readlink(path)
-			fmt.Fprintf(total, "%q -> %q\n", name, target)
-			return err
-		}
-		if !info.Mode().IsRegular() {
-			fmt.Fprintf(total, "%q %v\n", name, info.Mode())
-			return nil
-		}
-		return hashFile(total, name, path, info.Mode().Perm())
-	})
-	return hex.EncodeToString(total.Sum(nil)), err
+// Stored is an image in the Docker of this machine.
+type Stored struct {
+	ID       string // the digest of its config
+	DockerID string // differs from ID in Docker's containerd store
+	Digest   string // in the registry of its name; empty if it was neither pulled nor pushed
+	// MaybeBuilt means that no registry may know Digest, because the containerd store gives one to every image.
+	MaybeBuilt bool
+	Created    time.Time
+	Ports      []int // see TCPPorts
 }
 
-// ignored returns the patterns of the context's .dockerignore.
-func (b Build) ignored() (*patternmatcher.PatternMatcher, error) {
-	file, err := os.Open(b.Dockerfile + ".dockerignore") // Docker prefers it
-	if b.Dockerfile == "" || errors.Is(err, fs.ErrNotExist) {
-		file, err = os.Open(filepath.Join(b.Context, ".dockerignore"))
+// AtDigest returns the name of an image with a digest instead of its tag.
+func AtDigest(name, digest string) string {
+	name, _, _ = strings.Cut(name, "@")
+	if colon := strings.LastIndex(name, ":"); colon > strings.LastIndex(name, "/") {
+		name = name[:colon]
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return patternmatcher.New(nil)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	patterns, err := ignorefile.ReadAll(file)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", file.Name(), err)
-	}
-	return patternmatcher.New(patterns)
+	return name + "@" + digest
 }
 
-func hashFile(total io.Writer, name, path string, mode fs.FileMode) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
+// TCPPorts returns the TCP ports among those that an image exposes, sorted.
+func TCPPorts(exposed iter.Seq[string]) (ports []int) {
+	for text := range exposed {
+		if port, err := strconv.Atoi(strings.TrimSuffix(text, "/tcp")); err == nil && port > 0 {
+			ports = append(ports, port)
+		}
 	}
-	defer file.Close()
-	sum := sha256.New()
-	if _, err := io.Copy(sum, file); err != nil {
-		return err
-	}
-	fmt.Fprintf(total, "%q %o %x\n", name, mode, sum.Sum(nil))
-	return nil
+	slices.Sort(ports)
+	return slices.Compact(ports)
 }

@@ -31,6 +31,8 @@ type Service struct {
 	// Image is the reference of an image that the nodes have. It names the content, so another image has another
 	// reference.
 	Image string `json:"image"`
+	// Origin says where Image comes from. It is not part of the service's version. It is nil if an older devctl deployed or stored it.
+	Origin *Origin `json:"origin,omitempty"`
 	// Archive is the URL of the image's archive, if nodes have no permission to read it without a signature. It is a
 	// placeholder for a secret.
 	Archive     string            `json:"archive,omitempty"`
@@ -267,6 +269,10 @@ func (c *Client) Services(ctx context.Context) (Assigned, error) {
 func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (DeployResponse, error) {
 	var out DeployResponse
 	err := c.call(ctx, http.MethodPut, PathServices, req, &out)
+	if RefusedField(err) == originField {
+		req.Services = WithoutOrigins(req.Services)
+		err = c.call(ctx, http.MethodPut, PathServices, req, &out)
+	}
 	return out, wrap("deploy", err)
 }
 

@@ -88,8 +88,10 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	for _, c := range s.Configs {
 		object, keep := types.FileObjectConfig(l.project.Configs[c.Source]), l.vault.show
-		if info, err := os.Stat(object.File); object.Environment != "" || l.computed[object.Content] || err == nil && private(info.Mode()) {
+		if info, err := os.Stat(object.File); object.Environment != "" || l.computed[object.Content] {
 			keep = l.vault.Hide
+		} else if err == nil {
+			keep = l.vault.byMode(info.Mode())
 		}
 		l.file(&out, path+".configs", types.FileReferenceConfig(c), object, "/", keep)
 	}
@@ -174,19 +176,13 @@ func (l *reader) public(service, name, value string) bool {
 	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
 }
 
-// private reports whether other users cannot read a file with this mode. Previews do not show such a file.
-func private(mode os.FileMode) bool { return mode&0o004 == 0 }
-
 // mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable.
 func (l *reader) mountedFile(out *Service, path string, v types.ServiceVolumeConfig, mode os.FileMode) {
-	ref, keep := types.FileReferenceConfig{Source: filepath.Base(v.Source), Target: v.Target}, l.vault.show
-	if mode&0o111 != 0 {
+	ref := types.FileReferenceConfig{Source: filepath.Base(v.Source), Target: v.Target}
+	if mode&0o100 != 0 { // as for Git
 		ref.Mode = new(types.FileMode(0o555))
 	}
-	if private(mode) {
-		keep = l.vault.Hide
-	}
-	l.file(out, path, ref, types.FileObjectConfig{File: v.Source}, "/", keep)
+	l.file(out, path, ref, types.FileObjectConfig{File: v.Source}, "/", l.vault.byMode(mode))
 }
 
 // file adds a config or a secret as a file of the service's containers. keep returns its content for the deployment.

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -23,6 +24,8 @@ type Vault struct {
 	Offline bool
 	// Deployed are the names of the secrets that were deployed last. A secret whose command does not run keeps its name.
 	Deployed []string
+	// Running are the stack's services. Their files stay hidden or shown while their content is the same.
+	Running []api.Service
 	// Values are the secrets by name. Another value has another name, so a changed secret changes its services.
 	Values map[string]string
 
@@ -112,4 +115,22 @@ func (v *Vault) show(service, key, value string) string {
 		return v.Hide(service, key, value)
 	}
 	return value
+}
+
+// byMode returns Hide for a file that other users cannot read, and show for another one. The mode depends on the umask of a
+// checkout, so it only decides about new content: otherwise each colleague would restart the service.
+func (v *Vault) byMode(mode os.FileMode) func(service, key, value string) string {
+	return func(service, key, value string) string {
+		runs := func(content string) bool {
+			return slices.ContainsFunc(v.Running, func(s api.Service) bool {
+				return s.Name == service && slices.ContainsFunc(s.Files, func(f api.File) bool { return f.Content == content })
+			})
+		}
+		trial := Vault{Key: v.Key, Hash: v.Hash}
+		hidden := !runs(value) && (mode&0o004 == 0 || len(v.Running) > 0 && runs(trial.Hide(service, key, value)))
+		if v.failed = cmp.Or(v.failed, trial.failed); hidden {
+			return v.Hide(service, key, value)
+		}
+		return v.show(service, key, value)
+	}
 }

@@ -98,9 +98,12 @@ func Split(save func(io.Writer) error) (*Archive, error) {
 	return a, nil
 }
 
-// TempFile returns a file that exists until it is closed. It is on a disk, because /tmp is often in memory.
+// TempDir returns the folder for large temporary files. It is on a disk, because /tmp is often in memory.
+func TempDir() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
+
+// TempFile returns a file in TempDir that exists until it is closed.
 func TempFile() (*os.File, error) {
-	file, err := os.CreateTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "devctl-image-")
+	file, err := os.CreateTemp(TempDir(), "devctl-image-")
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary file: %w; set TMPDIR to a writable folder", err)
 	}

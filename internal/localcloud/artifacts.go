@@ -176,7 +176,7 @@ func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string)
 
 // export writes an archive of images.
 func (c *Cloud) export(ctx context.Context, refs []string, w io.Writer) error {
-	saved, err := c.docker.ImageSave(ctx, refs)
+	saved, err := c.archiveOf(ctx, refs...)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (c *Cloud) save(ctx context.Context, image string, w io.Writer, log func(st
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	action := "save image " + image
-	saved, err := c.docker.ImageSave(ctx, []string{image})
+	saved, err := c.archiveOf(ctx, image)
 	if err != nil {
 		return c.explain(ctx, action, err)
 	}
