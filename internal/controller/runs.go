@@ -46,14 +46,6 @@ type runs struct {
 	Succeeded map[string]string        `json:"succeeded,omitempty"` // by service: the version of the last run that did
 }
 
-// versionOf returns a text that differs for different versions of a service.
-func versionOf(s api.Service) string {
-	s.Archive = "" // where the image is does not matter
-
-	text, _ := json.Marshal(s) // it is plain data
-	return revisionOf(text)
-}
-
 // ended returns the services that run once, and whose current version has ended with success.
 func (s state) ended() []string {
 	var out []string
@@ -71,9 +63,8 @@ func (s state) ended() []string {
 // succeeded reports whether this version of a service has ended with success. A rollback does not repeat the version that worked
 // last: an old migration may fail on the data of a newer one.
 func (s state) succeeded(r runs, service api.Service) bool {
-	version := versionOf(service)
-	worked := func(old api.Service) bool { return old.Name == service.Name && versionOf(old) == version }
-	return r.Succeeded[service.Name] == version || service.Trigger.Once() && s.worked != nil && slices.ContainsFunc(s.worked.Services, worked)
+	worked := func(old api.Service) bool { return old.Name == service.Name && versionOf(old) == versionOf(service) }
+	return isVersion(service, r.Succeeded[service.Name]) || service.Trigger.Once() && s.worked != nil && slices.ContainsFunc(s.worked.Services, worked)
 }
 
 // tick is the time until which a schedule was obeyed.
@@ -144,7 +135,7 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 			succeeded[service.Name] = version
 		}
 		// If another version has failed, it may run again when it is deployed again.
-		if result, known := r.Last[service.Name]; known && service.Trigger != nil && (!service.Trigger.Once() || result.Version == versionOf(service)) {
+		if result, known := r.Last[service.Name]; known && service.Trigger != nil && (!service.Trigger.Once() || isVersion(service, result.Version)) {
 			last[service.Name] = result
 		}
 	}
@@ -155,7 +146,7 @@ func (r *runs) end(s state, now time.Time) []api.Event {
 		}
 		at := slices.IndexFunc(s.assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
 		if at < 0 { // it has not started, and would now start another version than the one that it stands for
-			return service.Trigger.Once() && !run.Hold && run.Version != versionOf(*service)
+			return service.Trigger.Once() && !run.Hold && !isVersion(*service, run.Version)
 		}
 		a := s.assignments[at]
 		u, known := s.units[a.Node][a.Unit]
@@ -189,11 +180,10 @@ func (r *runs) versions(s state, now time.Time) {
 		if !service.Trigger.Once() {
 			continue
 		}
-		version := versionOf(service)
-		if s.succeeded(*r, service) || r.Last[service.Name].Version == version {
+		if s.succeeded(*r, service) || isVersion(service, r.Last[service.Name].Version) {
 			continue
 		}
-		if !slices.ContainsFunc(r.Due, func(run api.Run) bool { return run.Service == service.Name && run.Version == version }) {
+		if !slices.ContainsFunc(r.Due, func(run api.Run) bool { return run.Service == service.Name && isVersion(service, run.Version) }) {
 			r.add(s, api.Run{Service: service.Name, Time: now, Reason: "it is new"})
 		}
 	}

@@ -40,7 +40,7 @@ func (s state) changed() []string {
 	}
 	var out []string
 	for _, now := range s.deployment.Services {
-		if !slices.ContainsFunc(s.worked.Services, func(before api.Service) bool { return reflect.DeepEqual(before, now) }) {
+		if !slices.ContainsFunc(s.worked.Services, func(before api.Service) bool { return reflect.DeepEqual(itself(before), itself(now)) }) {
 			out = append(out, now.Name)
 		}
 	}
@@ -86,7 +86,7 @@ func (l *leader) judgeServices(ctx context.Context, s *state) ([]api.Event, erro
 	}
 	for _, service := range s.deployment.Services {
 		last := s.runs.Last[service.Name]
-		if service.Trigger.Once() && last.Error != "" && last.Version == versionOf(service) && slices.Contains(now.Changed, service.Name) {
+		if service.Trigger.Once() && last.Error != "" && isVersion(service, last.Version) && slices.Contains(now.Changed, service.Name) {
 			unit := units.RunName(service.Name, strconv.FormatInt(last.Number, 10))
 			return l.rollBack(ctx, s, api.Rollback{Deployed: s.deployed, Unit: unit, Node: last.Node, Log: last.Error})
 		}
