@@ -10,6 +10,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/plan"
+	"devctl/units"
 )
 
 // Levels of events.
@@ -161,7 +162,7 @@ func (n *narrator) floods() {
 // time, so this is reported once.
 func (n *narrator) units() {
 	for _, a := range n.state.assignments {
-		if a.Once() {
+		if a.Once() || units.IsHalted(a.Text) {
 			continue
 		}
 		key := a.Node + "/" + a.Unit

@@ -134,6 +134,12 @@ func (s state) volumeProblems() []string {
 			}
 		}
 	}
+	for _, op := range s.operations() {
+		a := op.Assignment
+		if _, live := s.node(a.Node); !live && op.Kind == plan.Delete && units.IsFromCompose(a.Unit) && a.Instance != nil && len(a.Instance.Volumes) > 0 {
+			out = append(out, fmt.Sprintf("%s may still write to its volume on %s, so nothing replaces it until that node is back or replaced", a.Service, a.Node))
+		}
+	}
 	return out
 }
 

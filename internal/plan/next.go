@@ -49,7 +49,7 @@ func (o Observed) down(a api.Assignment) bool {
 //   - Any other service changes node by node. The node with the endpoint is the last.
 //   - A singleton is only assigned to a node when no other node has it.
 //   - A service that is no longer wanted ends when all new and changed services are ready. Instances without clients end at once.
-//     So do those whose volume a new service takes, and that service waits.
+//   - An instance with a volume has stopped before its successor starts.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Nothing
 // changes on nodes that do not respond. A copy of a shard is only deleted while another one works.
@@ -65,7 +65,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		service := kinds.ServiceOf(op.Assignment)
 		unwanted := op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !stays[op.Assignment.Service]
 		switch {
-		case op.Notes():
+		case op.Notes(), op.Kind == Delete && now.stopped(op.Assignment):
 			out = append(out, op)
 		case waits(op, ops, current, now), interrupts(op, now) && !routed(ops, current, now):
 		case units.IsImage(op.Assignment.Unit), yields(op, ops):
@@ -97,7 +97,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 			out = append(out, nextNodes(some, started, current, now)...)
 		}
 	}
-	return out
+	return stopFirst(out, ops, current, now)
 }
 
 // reloads reports whether the operation only changes files that the unit reloads, and nothing else of its service on its node. That
@@ -163,12 +163,9 @@ func unprepared(op Operation, ops []Operation, current []api.Assignment, now Obs
 // unfenced reports whether a service becomes a singleton while an ordinary instance may still run on a silent node of the stack.
 // All of its instances then stay, and the singleton waits for them.
 func unfenced(service string, ops []Operation, current []api.Assignment, now Observed) bool {
-	inStack := func(node string) bool {
-		return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && !deletes(ops, a) })
-	}
 	return slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && o.alone() && o.Assignment.Service == service }) &&
 		slices.ContainsFunc(current, func(a api.Assignment) bool {
-			return a.Service == service && a.Instance != nil && !a.Instance.Singleton && !now.Live[a.Node] && inStack(a.Node)
+			return a.Service == service && a.Instance != nil && !a.Instance.Singleton && !now.Live[a.Node] && inStack(a.Node, ops, current)
 		})
 }
 
@@ -291,18 +288,10 @@ func yields(op Operation, ops []Operation) bool {
 	})
 }
 
-// displaces reports whether the operation creates an instance that must not run together with the one that other deletes. After a
-// service is renamed, both would write to its volume, or both would be its singleton.
+// displaces reports whether the operation creates a singleton while other deletes another one. Both may be the same service under two
+// names.
 func (o Operation) displaces(other Operation) bool {
-	if other.Kind != Delete || !o.Creates() {
-		return false
-	}
-	a, b := o.Assignment, other.Assignment
-	if a.Instance == nil || b.Instance == nil || a.Once() || b.Once() || a.Service == b.Service {
-		return false
-	}
-	shared := func(volume string) bool { return slices.Contains(b.Instance.Volumes, volume) }
-	return o.alone() && other.alone() || slices.ContainsFunc(a.Instance.Volumes, shared)
+	return o.Creates() && other.Kind == Delete && o.alone() && other.alone() && o.Assignment.Service != other.Assignment.Service
 }
 
 // succeeds reports whether the operation creates the successor of an instance that other deletes. The successor of a singleton
@@ -354,9 +343,7 @@ func routed(ops []Operation, current []api.Assignment, now Observed) bool {
 // a rollback, that service does not count as changed.
 func heirStarts(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
 	inherits := func(a api.Assignment) bool {
-		return a.Instance != nil && a.Service != op.Assignment.Service && slices.ContainsFunc(a.Instance.Listens, func(p api.ServicePort) bool {
-			return p.Published > 0 && slices.ContainsFunc(op.Assignment.Instance.Listens, func(old api.ServicePort) bool { return old.Published == p.Published })
-		})
+		return a.Instance != nil && a.Service != op.Assignment.Service && sharePort(a, op.Assignment)
 	}
 	starts := slices.ContainsFunc(ops, func(o Operation) bool { return o.Creates() && inherits(o.Assignment) })
 	for _, a := range current {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/units"
 )
 
 // healthy returns the observed state when all assignments run.
@@ -16,6 +17,9 @@ func healthy(assignments []api.Assignment) Observed {
 	for _, a := range assignments {
 		now.Live[a.Node] = true
 		set(now, a.Node, a.Unit, "active", a.Hash)
+		if units.IsHalted(a.Text) {
+			set(now, a.Node, a.Unit, "inactive", a.Hash)
+		}
 	}
 	return now
 }

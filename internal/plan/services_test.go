@@ -457,11 +457,6 @@ func TestNoGap(t *testing.T) {
 		s.Image, s.StartFirst = image, true
 		return s
 	}
-	on := func(volume string) api.Service {
-		s := web(1, 80)
-		s.Volumes = []api.Volume{{Name: volume, Target: "/data"}}
-		return s
-	}
 	otherPort := web(2, 80)
 	otherPort.Ports[0].Target++
 	twoPorts := func(name string) api.Service {
@@ -469,16 +464,11 @@ func TestNoGap(t *testing.T) {
 		s.Ports[1].Target = s.Ports[0].Target
 		return s
 	}
-	running := func(s api.Service) api.Deployment {
-		d := running(2, s)
-		d.Volumes = map[string]string{"one": "worker-1", "other": "worker-2"}
-		return d
-	}
+	running := func(s api.Service) api.Deployment { return running(2, s) }
 	for name, tc := range map[string]struct {
 		from, to api.Service
 		most     int // instances at the same time
 	}{
-		"another worker":                       {on("one"), on("other"), 2},
 		"another port in the container":        {web(2, 80), otherPort, 2},
 		"another name":                         {web(2, 80), service("shop", 2, 80), 4},
 		"another name, with two ports":         {twoPorts("web"), twoPorts("shop"), 4},

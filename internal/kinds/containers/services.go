@@ -45,7 +45,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		own, copies = all[:first], all[first:]
 	}
 	ports := serverPorts(d, copies)
-	reachable := slices.Concat(own, leaving(d, own, current))
+	old := leaving(d, own, current)
+	reachable := slices.Concat(p.withoutHeldPorts(own, old), old)
 	slices.SortStableFunc(reachable, func(a, b instance) int {
 		return cmp.Or(strings.Compare(a.service.Name, b.service.Name), cmp.Compare(a.number, b.number))
 	})
@@ -131,6 +132,30 @@ func leaving(d api.Deployment, wanted []instance, current []api.Assignment) []in
 		}
 	}
 	return out
+}
+
+// withoutHeldPorts takes a published port from a service that already runs, until the instance with a volume that had the port is
+// gone. The port would otherwise lead to both. A new service keeps it, because it only starts when that instance has stopped.
+func (p *placer) withoutHeldPorts(wanted, old []instance) []instance {
+	holders := map[int]string{} // services by published port
+	for _, i := range old {
+		for _, port := range i.service.Ports {
+			if len(i.reach.Volumes) > 0 {
+				holders[port.Published] = i.service.Name
+			}
+		}
+	}
+	wanted = slices.Clone(wanted)
+	for n, i := range wanted {
+		ports := slices.Clone(i.service.Ports)
+		for at, port := range ports {
+			if holder := holders[port.Published]; holder != "" && holder != i.service.Name && p.last[i.name()] != "" {
+				ports[at].Published = 0
+			}
+		}
+		wanted[n].service.Ports = ports
+	}
+	return wanted
 }
 
 // certificate returns the one that the proxies have for a service, or "" if they have none.

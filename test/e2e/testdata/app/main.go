@@ -102,6 +102,8 @@ func main() {
 		log.Print(server.ListenAndServe())
 	})
 	<-ctx.Done()
+	linger, _ := time.ParseDuration(os.Getenv("LINGER"))
+	time.Sleep(linger)
 	if log.Print("stops"); os.Getenv("ABRUPT") != "" { // like many programs
 		return
 	}

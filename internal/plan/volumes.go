@@ -1,0 +1,126 @@
+package plan
+
+import (
+	"slices"
+
+	"devctl/internal/api"
+	"devctl/internal/kinds"
+	"devctl/units"
+)
+
+// A deleted assignment does not show when its container has stopped. So an instance with a volume is halted first: it gets a version
+// that cannot start. When its node reports that this version does not run, the instance takes no more writes.
+
+// stopFirst returns the operations that may run without two copies of a service's data taking writes. It replaces the others with
+// halts of the instances that they wait for. due are those among all operations for which everything else is ready.
+func stopFirst(due, all []Operation, current []api.Assignment, now Observed) []Operation {
+	var out, halts []Operation
+	for _, op := range due {
+		running := slices.DeleteFunc(predecessors(op, all, current), func(a api.Assignment) bool {
+			return now.stopped(a) || !now.Live[a.Node] && !inStack(a.Node, all, current)
+		})
+		if len(running) == 0 {
+			out = append(out, op)
+			continue
+		}
+		if !now.Live[op.Assignment.Node] || !routed(all, current, now) || slices.ContainsFunc(running, func(a api.Assignment) bool { return !now.Live[a.Node] }) {
+			continue // a halt would only begin the outage early
+		}
+		for _, a := range running {
+			if _, listed := operationOn(a, halts); !listed && !units.IsHalted(a.Text) {
+				halts = append(halts, halt(a))
+			}
+		}
+	}
+	return append(slices.DeleteFunc(out, func(op Operation) bool {
+		_, halted := operationOn(op.Assignment, halts)
+		return halted
+	}), halts...)
+}
+
+func halt(a api.Assignment) Operation {
+	a.Text, a.Check = units.Halt(a.Text), nil
+	return Operation{Kind: Put, Assignment: sealed(a), Replaces: a.Hash, Reason: "it stops first, so that only one copy of its data takes writes"}
+}
+
+// stopped reports whether an instance is halted, and its node has confirmed that it does not run.
+func (o Observed) stopped(a api.Assignment) bool {
+	u := o.Units[a.Node][a.Unit]
+	return units.IsHalted(a.Text) && u.Hash == a.Hash && (u.Active == "inactive" || u.Active == "failed")
+}
+
+// predecessors returns the instances that must have stopped before the operation. Its own unit may be one of them.
+func predecessors(op Operation, all []Operation, current []api.Assignment) (out []api.Assignment) {
+	a := op.Assignment
+	switch {
+	case !fromCompose(a):
+		return nil
+	case op.Kind == Delete && (len(a.Instance.Volumes) > 0 || units.IsHalted(a.Text)):
+		return []api.Assignment{a}
+	case op.Kind == Delete, slices.ContainsFunc(current, func(b api.Assignment) bool {
+		return refOf(a) == refOf(b) && sameData(a, b) && !units.IsHalted(b.Text) // it only restarts
+	}):
+		return nil
+	}
+	for _, b := range current {
+		if fromCompose(b) && precedes(b, a, all, current) {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+// precedes reports whether next takes over the clients or a volume of old.
+func precedes(old, next api.Assignment, all []Operation, current []api.Assignment) bool {
+	if old.Service == next.Service {
+		return !sameData(old, next)
+	}
+	if len(old.Instance.Volumes) == 0 {
+		return false
+	}
+	fate, changes := operationOn(old, all)
+	if !changes {
+		return false
+	}
+	if fate.Kind == Delete && !staying(all, current)[old.Service] && !slices.ContainsFunc(all, fate.continued) {
+		// Its service is removed. With another name and another volume, nothing shows which service replaces it.
+		return len(next.Instance.Volumes) > 0 || sharePort(old, next)
+	}
+	return slices.ContainsFunc(old.Instance.Volumes, func(v string) bool {
+		return slices.Contains(next.Instance.Volumes, v) && (fate.Kind == Delete || !slices.Contains(fate.Assignment.Instance.Volumes, v))
+	})
+}
+
+// sameData reports whether two instances have the same volumes on the same node, or none.
+func sameData(a, b api.Assignment) bool {
+	mine, others := a.Instance.Volumes, b.Instance.Volumes
+	return len(mine)+len(others) == 0 ||
+		a.Node == b.Node && slices.Equal(slices.Sorted(slices.Values(mine)), slices.Sorted(slices.Values(others)))
+}
+
+// sharePort reports whether two instances have a published port in common.
+func sharePort(a, b api.Assignment) bool {
+	return slices.ContainsFunc(a.Instance.Listens, func(p api.ServicePort) bool {
+		return p.Published > 0 && slices.ContainsFunc(b.Instance.Listens, func(q api.ServicePort) bool { return p.Published == q.Published })
+	})
+}
+
+// fromCompose reports whether a unit is an instance of a deployment's service that runs all the time. Other kinds agree among
+// themselves which copy takes writes.
+func fromCompose(a api.Assignment) bool {
+	return a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent
+}
+
+// operationOn returns the operation that changes or deletes an assignment.
+func operationOn(a api.Assignment, ops []Operation) (Operation, bool) {
+	at := slices.IndexFunc(ops, func(op Operation) bool { return refOf(op.Assignment) == refOf(a) })
+	if at < 0 {
+		return Operation{}, false
+	}
+	return ops[at], true
+}
+
+// inStack reports whether a node keeps one of its units.
+func inStack(node string, ops []Operation, current []api.Assignment) bool {
+	return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && !deletes(ops, a) })
+}
