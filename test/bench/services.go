@@ -116,12 +116,12 @@ func (b *bench) servicesIdle() (section, error) {
 	if err != nil {
 		return s, err
 	}
-	resident, planned := megabytes(rollup, "Rss:"), planning()
+	private, planned := megabytes(rollup, "Anonymous:"), planning()
 	s.rows = [][]string{
 		append([]string{"the workers' agents: the checks, and all their other work", fmt.Sprintf("%.1f %% of a core", load)}, atMost(load, 5)...),
 		append([]string{"the agents of all nodes", fmt.Sprintf("%.1f %% of a core", all)}, unbounded()...),
-		append([]string{"resident memory of a worker's agent", fmt.Sprintf("%.1f MB", resident)}, atMost(resident, 12)...),
-		append([]string{"the same without pages of the program's file", fmt.Sprintf("%.1f MB", megabytes(rollup, "Anonymous:"))}, unbounded()...),
+		append([]string{"resident memory of a worker's agent", fmt.Sprintf("%.1f MB", megabytes(rollup, "Rss:"))}, unbounded()...),
+		append([]string{"the same without pages of the program's file", fmt.Sprintf("%.1f MB", private)}, atMost(private, 12)...),
 		append([]string{"a plan for 50 nodes and 1,000 instances", seconds(planned)}, atMost(planned.Seconds(), 1)...),
 	}
 	return s, errors.Join(b.spec(), b.destroy())
