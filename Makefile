@@ -29,10 +29,10 @@ STEP     := @scripts/step
 SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client plugin tools test-tools dist up test soak lint bench schemas docs clean
+.PHONY: help build devctl client plugin tools test-tools dist up test test-all soak lint bench schemas docs clean
 
 help: ## Show this list
-	@awk -F ':.*## ' '/^[a-z]+:.*## / {printf "  make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: devctl tools ## Build devctl, its daemons and the pinned tools into bin/
 
@@ -81,12 +81,15 @@ up: ## Install missing packages, build devctl, and start the local stack
 	  nice $(MAKE) --silent tools || { kill $$!; exit 1; }; }
 	@$(BIN)/devctl --stack local up --yes
 
-test: ## Install missing packages, and run all tests
+test: ## Install missing packages, and run the quick tests and one short end-to-end pass
 	@scripts/prerequisites test
 	@$(MAKE) --silent build test-tools
-	@# Many tests wait for servers, so one more package runs than there are processors. End-to-end tests need the whole machine.
-	$(BIN)/gotestsum --format testname -- -count 1 -vet off -timeout 60m -p $$(($$(nproc) + 1)) $$(go list ./... | grep -v /test/e2e$$)
-	$(BIN)/gotestsum --format testname -- -count 1 -vet off -timeout 75m ./test/e2e
+	@scripts/test quick
+
+test-all: ## Run all tests; RUN=redis picks an area, and RUN=TestDrain a test
+	@scripts/prerequisites test
+	@$(MAKE) --silent build test-tools
+	@scripts/test '$(or $(RUN),all)'
 
 soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repeats the faults of a seed
 	@scripts/prerequisites test

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/pki"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // stack is a test environment with a project folder, a data directory and a unique name.
@@ -39,6 +40,13 @@ type stack struct {
 // newStack creates a project from the shipped spec, with another name and network, and without its pages. It first destroys what
 // an earlier run of the test left. When the test ends, it destroys everything.
 func newStack(t *testing.T, name, cidr string) *stack {
+	t.Helper()
+	size.Long(t, "it needs its own stack")
+	return newQuickStack(t, name, cidr)
+}
+
+// newQuickStack is newStack for a test that is part of `make test`.
+func newQuickStack(t *testing.T, name, cidr string) *stack {
 	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
