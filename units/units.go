@@ -55,6 +55,7 @@ type Service struct {
 	StartTimeout     string
 	stopTimeout      string
 	Directory        string // in /run, created for the unit and kept when it stops
+	Urgent           bool   // it gets a processor before other services, so it must need little time
 	hardening        []setting
 }
 
@@ -142,6 +143,9 @@ func (s Service) Unit(name string) Unit {
 		// The output of containers is passed through, so it is logged under the unit's name too.
 		setting{"SyslogIdentifier", "%N"},
 	)
+	if s.Urgent { // which of them counts depends on whether the unit has its own cgroup for the processors
+		body = append(body, setting{"Nice", "-20"}, setting{"CPUWeight", "10000"})
+	}
 	if s.Directory != "" {
 		body = append(body, setting{"RuntimeDirectory", s.Directory}, setting{"RuntimeDirectoryPreserve", "yes"})
 	}

@@ -124,6 +124,8 @@ type NodeRecord struct {
 	Trust string `json:"trust,omitempty"`
 	// Layers is set if the node can download an image layer by layer. Older nodes need a whole archive.
 	Layers bool `json:"layers,omitempty"`
+	// EndpointLosses is how often the virtual IP has left this node in the last minutes, while its agent ran.
+	EndpointLosses int `json:"endpointLosses,omitempty"`
 }
 
 // ClearCounters removes what changes with every heartbeat.

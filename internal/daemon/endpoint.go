@@ -81,7 +81,7 @@ func holdWhileElected(ctx context.Context, n node, keeper endpoint.Keeper, stats
 	elect := func(ctx context.Context, elected func(context.Context) error) error {
 		return discovery.Elect(ctx, cli, discovery.EndpointKey, n.Identity.Name, elected)
 	}
-	return endpoint.WhileElected(ctx, elect, haproxy.Serves(statsPort), keeper.Hold, log)
+	return endpoint.WhileElected(ctx, keeper.HolderFirst(elect), haproxy.Serves(statsPort), keeper.Hold, log)
 }
 
 // marked reports whether keepalived wants this machine to hold the address.

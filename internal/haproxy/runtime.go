@@ -235,8 +235,8 @@ var (
 	ServicesProbe = liveness.Ask("unix", api.ServicesProxySocket, "@1 show info;quit\n")
 )
 
-// serveTimeout is how long a load balancer may take to answer a check.
-const serveTimeout = 250 * time.Millisecond
+// serveTimeout is how long a load balancer may take to answer a check. On a busy machine, one that works may need seconds.
+const serveTimeout = 5 * time.Second
 
 // Serves returns a function that checks whether HAProxy on this machine serves.
 func Serves(statsPort string) func(context.Context) error {

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -129,4 +130,12 @@ func TestServes(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+func TestServesSlowly(t *testing.T) {
+	t.Parallel()
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(2 * time.Second) })) // the fault
+	defer s.Close()
+	_, port, _ := strings.Cut(s.Listener.Addr().String(), ":")
+	poll.Until(t, "a slow answer passes the check", func() error { return Serves(port)(t.Context()) })
 }

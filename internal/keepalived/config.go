@@ -12,28 +12,28 @@ import (
 )
 
 // Files returns keepalived's configuration on the balancer self. peers are the other balancers. HAProxy answers /livez
-// on statsPort. Every balancer needs a different priority (1–254).
+// on statsPort.
 //
-// A balancer that dies is replaced after three advertisements of 0.2 s. If its HAProxy is dead or hangs, it is replaced
-// after the check has failed twice. Both take less than a second. No balancer takes the address back by itself.
+// A balancer that dies is replaced after three advertisements of 0.2 s. If its HAProxy is dead or hangs, it only lowers its
+// priority. So it keeps the address until a better balancer takes it. No balancer takes the address from an equal one.
 //
 // Where a cloud moves the address, keepalived only decides who should hold it. It marks that balancer with an address
 // that leads nowhere. This is slower, with one advertisement per second: the cloud's move takes seconds as well, and
 // cloud machines sometimes stop for a moment.
-func Files(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity, priority int) []api.File {
+func Files(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity) []api.File {
 	return []api.File{{
 		Path:    path.Join(api.ServicesDir, "keepalived.service", "keepalived.conf"),
 		Mode:    0o644,
-		Content: config(ep, statsPort, self, peers, priority),
+		Content: config(ep, statsPort, self, peers),
 	}}
 }
 
-func config(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity, priority int) string {
+func config(ep api.EndpointSpec, statsPort int, self api.Identity, peers []api.Identity) string {
 	device := cmp.Or(ep.Interface, "eth0")
-	interval, address := "0.2", fmt.Sprintf("%s/%d dev %s", ep.Address, ep.Prefix, device)
+	interval, address, place := "0.2", ep.Address, fmt.Sprintf("/%d dev %s", ep.Prefix, device)
 	if ep.Platform.Cloud() {
 		device = api.DevicePlaceholder
-		interval, address = "1", api.EndpointMarker+"/32 dev lo scope host"
+		interval, address, place = "1", api.EndpointMarker, "/32 dev lo scope host"
 	}
 	return fmt.Sprintf(`# The stack's virtual IP on %[1]s. Rendered by devctl.
 global_defs {
@@ -46,33 +46,48 @@ global_defs {
     # Neighbours that missed the first announcement of a move hear it again.
     vrrp_garp_master_delay 1
     vrrp_garp_master_refresh 10
+    # If two balancers had the address, the one that keeps it announces it last.
+    vrrp_higher_prio_send_advert true
 }
 
-# One run watches for most of a second and ends at the second failure: see the script.
+# The script decides how long HAProxy may take. Without a weight, a failure would remove the address from the last balancer too.
 vrrp_script haproxy {
-    script "/usr/local/bin/check-haproxy %[2]d"
+    script "/usr/local/bin/check-haproxy %[2]d %[5]s"
     interval 1
-    timeout 3
+    timeout 60
     fall 1
     rise 1
     init_fail
+    weight 50
+}
+
+# If advertisements were only late, the holder wins against a balancer that has just taken the address.
+vrrp_script holder {
+    script "/bin/grep -qwF %[5]s /proc/net/fib_trie"
+    interval 1
+    timeout 60
+    fall 1
+    rise 5
+    init_fail
+    weight 10
 }
 
 vrrp_instance endpoint {
     state BACKUP
-    nopreempt
     interface %[3]s
     virtual_router_id %[4]d
-    priority %[5]d
+    # With both weights, this is less than on balancers of an older devctl. So an upgrade does not take the address from them.
+    priority 80
     advert_int %[6]s
 %[7]s    virtual_ipaddress {
-        %[8]s
+        %[5]s%[8]s
     }
     track_script {
         haproxy
+        holder
     }
 }
-`, self.Name, statsPort, device, ep.RouterID, priority, interval, unicast(self, peers), address)
+`, self.Name, statsPort, device, ep.RouterID, address, interval, unicast(self, peers), place)
 }
 
 // unicast renders the list of peers, because neither clouds nor all container networks support multicast. A balancer

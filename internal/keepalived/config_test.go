@@ -25,9 +25,9 @@ func TestFiles(t *testing.T) {
 		golden string
 		files  []api.File
 	}{
-		{"two.conf", Files(ep, 7020, self, []api.Identity{{Name: "worker-2", Address: "198.18.0.22"}}, 150)},
-		{"aws.conf", Files(onAWS, 7020, self, []api.Identity{{Name: "worker-2", Address: "198.18.0.22"}}, 150)},
-		{"alone.conf", Files(onENS5, 7020, self, nil, 150)},
+		{"two.conf", Files(ep, 7020, self, []api.Identity{{Name: "worker-2", Address: "198.18.0.22"}})},
+		{"aws.conf", Files(onAWS, 7020, self, []api.Identity{{Name: "worker-2", Address: "198.18.0.22"}})},
+		{"alone.conf", Files(onENS5, 7020, self, nil)},
 	}
 	for _, tt := range tests {
 		golden := filepath.Join("testdata", tt.golden)

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,26 +16,12 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
+	"devctl/internal/haproxy"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
-const (
-	statsPort = 7020
-	// serveEnv makes the test binary a stand-in for HAProxy that responds with 200 at /livez.
-	serveEnv = "DEVCTL_TEST_SERVE"
-)
-
-func TestMain(m *testing.M) {
-	if address := os.Getenv(serveEnv); address != "" {
-		listener, err := net.Listen("tcp", address)
-		if err != nil {
-			panic(err)
-		}
-		http.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {})
-		panic(http.Serve(listener, nil))
-	}
-	os.Exit(m.Run())
-}
+const statsPort = 7020
 
 // host is a balancer in its own network namespace: keepalived and what it checks.
 type host struct {
@@ -63,10 +47,9 @@ func must(t *testing.T, name string, args ...string) string {
 }
 
 // start runs a command in the host's namespace until the test ends, in its own process group.
-func (h *host) start(env string, args ...string) *exec.Cmd {
+func (h *host) start(args ...string) *exec.Cmd {
 	h.t.Helper()
 	cmd := exec.Command("ip", append([]string{"netns", "exec", h.namespace}, args...)...)
-	cmd.Env = append(os.Environ(), env)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	log := &bytes.Buffer{}
 	cmd.Stdout, cmd.Stderr = log, log
@@ -96,11 +79,23 @@ func (h *host) signal(cmd *exec.Cmd, signal syscall.Signal) {
 }
 
 func (h *host) startHAProxy() {
-	self, err := os.Executable()
-	if err != nil {
+	conf := filepath.Join(h.dir, "haproxy.cfg")
+	content := haproxy.Files(api.BalancerSpec{StatsPort: statsPort}, h.identity)[0].Content
+	if err := os.WriteFile(conf, []byte(strings.ReplaceAll(content, haproxy.Socket, filepath.Join(h.dir, "sock"))), 0o600); err != nil {
 		h.t.Fatal(err)
 	}
-	h.haproxy = h.start(fmt.Sprintf("%s=:%d", serveEnv, statsPort), self)
+	h.haproxy = h.start("haproxy", "-db", "-f", conf)
+}
+
+// checked waits until the check of HAProxy has come to a verdict.
+func (h *host) checked(verdict string) {
+	h.t.Helper()
+	poll.Until(h.t, "the check on "+h.identity.Name+" says "+verdict, func() error {
+		if text, err := os.ReadFile(filepath.Join(h.dir, "verdict")); string(text) != verdict+"\n" {
+			return fmt.Errorf("it says %q: %v", text, err)
+		}
+		return nil
+	})
 }
 
 func (h *host) startKeepalived() {
@@ -109,12 +104,12 @@ func (h *host) startKeepalived() {
 		_ = os.Remove(path) // a new container has no such file
 		return path
 	}
-	h.keepalived = h.start("", "keepalived", "--dont-fork", "--log-console", "--vrrp", "--use-file="+h.conf,
+	h.keepalived = h.start("keepalived", "--dont-fork", "--log-console", "--vrrp", "--use-file="+h.conf,
 		"--pid="+pid("keepalived"), "--vrrp_pid="+pid("vrrp"))
 }
 
-// crash kills both processes of keepalived at once, like the end of a container.
-func (h *host) crash() {
+// advertiser returns the ID of the process that sends advertisements.
+func (h *host) advertiser() int {
 	h.t.Helper()
 	text, err := os.ReadFile(filepath.Join(h.dir, "vrrp.pid"))
 	if err != nil {
@@ -124,6 +119,13 @@ func (h *host) crash() {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+	return child
+}
+
+// crash kills both processes of keepalived at once, like the end of a container.
+func (h *host) crash() {
+	h.t.Helper()
+	child := h.advertiser()
 	h.signal(h.keepalived, syscall.SIGKILL)
 	if err := syscall.Kill(child, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) { // it may have ended with its group
 		h.t.Fatal(err)
@@ -145,12 +147,8 @@ func pair(t *testing.T, ep api.EndpointSpec) [2]*host {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(scripts) })
 	must(t, "chmod", "755", scripts)
-	script := filepath.Join(scripts, "check-haproxy")
 	check, err := os.ReadFile("../../images/keepalived/check-haproxy")
 	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(script, []byte(patient(t, string(check), "read -r -t 0.25", "read -r -t 5")), 0o755); err != nil {
 		t.Fatal(err)
 	}
 
@@ -167,11 +165,14 @@ func pair(t *testing.T, ep api.EndpointSpec) [2]*host {
 		must(t, "ip", "-n", h.namespace, "link", "set", "lo", "up")
 		must(t, "ip", "-n", h.namespace, "link", "set", "eth0", "up")
 		must(t, "ip", "-n", h.namespace, "address", "add", h.identity.Address+"/24", "dev", "eth0")
-		files := Files(ep, statsPort, h.identity, []api.Identity{hosts[1-i].identity}, 150-i)
+		script := filepath.Join(scripts, h.identity.Name)
+		if err := os.WriteFile(script, bytes.ReplaceAll(check, []byte("/run/check-haproxy"), []byte(filepath.Join(h.dir, "verdict"))), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		files := Files(ep, statsPort, h.identity, []api.Identity{hosts[1-i].identity})
 		h.conf = filepath.Join(h.dir, "keepalived.conf")
 		content := strings.ReplaceAll(files[0].Content, "/usr/local/bin/check-haproxy", script)
 		content = strings.ReplaceAll(content, api.DevicePlaceholder, "eth0") // as the agent does
-		content = patient(t, content, "    timeout 3\n", "    timeout 60\n")
 		content = patient(t, content, "advert_int "+map[bool]string{true: "1", false: "0.2"}[ep.Platform.Cloud()], "advert_int 2")
 		if err := os.WriteFile(h.conf, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
@@ -196,6 +197,7 @@ func patient(t *testing.T, text, from, to string) string {
 // TestLive moves the address between two real keepalived. It kills and stops what they depend on.
 func TestLive(t *testing.T) {
 	t.Parallel()
+	size.Long(t, "it waits for several takeovers")
 	if _, err := exec.LookPath("keepalived"); err != nil {
 		t.Fatalf("install the Debian package keepalived: %v", err)
 	}
@@ -206,14 +208,13 @@ func TestLive(t *testing.T) {
 		becomes(t, hosts, ep.Address, what, want...)
 	}
 
-	for _, h := range hosts {
-		h.startKeepalived()
-	}
-	becomes("nobody holds it while nothing is served")
+	hosts[0].startKeepalived()
+	becomes("the only balancer holds it, although it does not serve", hosts[0])
+	hosts[1].startKeepalived()
 	hosts[1].startHAProxy()
 	becomes("the only one that serves holds it", hosts[1])
 	hosts[0].startHAProxy()
-	stays(t, 2*time.Second, "the better priority does not take it", func() bool { return hosts[1].holds(ep.Address) && !hosts[0].holds(ep.Address) })
+	stays(t, 2*time.Second, "the other does not take it", func() bool { return hosts[1].holds(ep.Address) && !hosts[0].holds(ep.Address) })
 
 	hosts[1].signal(hosts[1].haproxy, syscall.SIGSTOP)
 	becomes("HAProxy hangs", hosts[0])
@@ -258,6 +259,7 @@ func becomes(t *testing.T, hosts [2]*host, address, what string, want ...*host) 
 // TestLiveOnCloud checks that the chosen balancer has the marker, and that none has the address itself.
 func TestLiveOnCloud(t *testing.T) {
 	t.Parallel()
+	size.Long(t, "it waits for several takeovers")
 	ep := api.EndpointSpec{Address: "203.0.113.9", Prefix: 32, RouterID: 78, Platform: facts.AWS}
 	hosts := pair(t, ep)
 	becomes := func(what string, want ...*host) {
@@ -270,7 +272,7 @@ func TestLiveOnCloud(t *testing.T) {
 	hosts[1].startHAProxy()
 	becomes("the only one that serves has the marker", hosts[1])
 	hosts[0].startHAProxy()
-	stays(t, 3*time.Second, "the better priority does not take it", func() bool { return hosts[1].holds(api.EndpointMarker) && !hosts[0].holds(api.EndpointMarker) })
+	stays(t, 3*time.Second, "the other does not take it", func() bool { return hosts[1].holds(api.EndpointMarker) && !hosts[0].holds(api.EndpointMarker) })
 	hosts[1].kill(hosts[1].haproxy)
 	becomes("HAProxy is killed", hosts[0])
 	hosts[1].startHAProxy()
@@ -283,6 +285,71 @@ func TestLiveOnCloud(t *testing.T) {
 		if h.holds(ep.Address) {
 			t.Errorf("%s has the public address on an interface", h.identity.Name)
 		}
+	}
+}
+
+// takeover is longer than a balancer of these tests waits for an advertisement.
+const takeover = 8 * time.Second
+
+// TestBusy checks that the address stays where it is, unless another balancer is better.
+func TestBusy(t *testing.T) {
+	t.Parallel()
+	size.Long(t, "it outlasts the patience of the checks")
+	for i, tc := range []struct {
+		name  string
+		fault func(t *testing.T, holder, other *host, kept func() bool)
+	}{
+		{"slow", func(t *testing.T, holder, _ *host, kept func() bool) {
+			for range 4 {
+				holder.signal(holder.haproxy, syscall.SIGSTOP)
+				stays(t, 4*time.Second, "a slow HAProxy does not lose it", kept)
+				holder.checked("serves")
+				holder.signal(holder.haproxy, syscall.SIGCONT)
+				must(t, "ip", "netns", "exec", holder.namespace, "bash", "-c", fmt.Sprintf("exec <>/dev/tcp/127.0.0.1/%d; echo . >&0; read", statsPort))
+			}
+		}},
+		{"both hang", func(t *testing.T, holder, other *host, kept func() bool) {
+			holder.signal(holder.haproxy, syscall.SIGSTOP)
+			other.signal(other.haproxy, syscall.SIGSTOP)
+			stays(t, 11*time.Second+takeover, "it does not leave", kept)
+			holder.checked("silent")
+			other.signal(other.haproxy, syscall.SIGCONT)
+			stays(t, 2*time.Second, "the first to recover does not take it", kept)
+			holder.signal(holder.haproxy, syscall.SIGCONT)
+		}},
+		{"the last one", func(t *testing.T, holder, other *host, kept func() bool) {
+			other.crash()
+			holder.kill(holder.haproxy)
+			holder.checked("refuses")
+		}},
+		{"late advertisements", func(t *testing.T, holder, other *host, kept func() bool) {
+			stays(t, takeover, "it does not leave", kept)
+			if err := syscall.Kill(holder.advertiser(), syscall.SIGSTOP); err != nil {
+				t.Fatal(err)
+			}
+			both := [2]*host{holder, other}
+			becomes(t, both, "198.18.77.10", "the holder seems dead", holder, other)
+			if err := syscall.Kill(holder.advertiser(), syscall.SIGCONT); err != nil {
+				t.Fatal(err)
+			}
+			becomes(t, both, "198.18.77.10", "the holder wins", holder)
+		}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			ep := api.EndpointSpec{Address: "198.18.77.10", Prefix: 24, RouterID: 80 + i}
+			hosts := pair(t, ep)
+			holder, other := hosts[0], hosts[1] // the other one would win a tie
+			for _, h := range hosts {
+				h.startHAProxy()
+				h.startKeepalived()
+				h.checked("serves")
+				becomes(t, hosts, ep.Address, "the first one holds it", holder)
+			}
+			kept := func() bool { return holder.holds(ep.Address) && !other.holds(ep.Address) }
+			tc.fault(t, holder, other, kept)
+			stays(t, takeover, "it does not leave afterwards", kept)
+		})
 	}
 }
 

@@ -24,6 +24,7 @@ func Unit(image string) units.Unit {
 	s.Documentation = "https://www.keepalived.org/manpage.html"
 	// Units stop in reverse order, so the address moves before HAProxy stops.
 	s.After = []string{haproxy.UnitName, units.ServicesProxyName}
+	s.Urgent = true // late advertisements look like a dead machine
 	s.Yield = units.Command{api.Daemon, "leave"}
 	s.Reload = units.Command{units.Podman, "kill", "--signal=HUP", "%N"}
 	return s.Unit(name)

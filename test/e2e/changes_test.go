@@ -26,7 +26,7 @@ func TestChanges(t *testing.T) {
 		s.editSpec(t, "statsPort: 7020", "statsPort: 7021")
 		previewed(t, s, secrets, "- maxmemory 67108864", "+ maxmemory 68157440",
 			"-     bind :7020", "+     bind :7021", // HAProxy
-			`-     script "/usr/local/bin/check-haproxy 7020"`, `+     script "/usr/local/bin/check-haproxy 7021"`, // keepalived
+			`-     script "/usr/local/bin/check-haproxy 7020 198.18.76.10"`, `+     script "/usr/local/bin/check-haproxy 7021 198.18.76.10"`, // keepalived
 			"users notice a short pause", "only the deployment changes")
 	})
 	t.Run("what was approved is what runs", func(t *testing.T) {

@@ -59,7 +59,8 @@ const (
 // worker is a node that may run HAProxy.
 type worker struct {
 	kind.Node
-	last sight // what was reported
+	last   sight // what was reported
+	losses losses
 }
 
 // sight is what a worker sees.
@@ -67,9 +68,11 @@ type sight struct {
 	lb     *api.LoadBalancer // nil if HAProxy does not answer
 	holds  bool              // this node has the endpoint's address
 	unheld bool              // no node reports that it has it
+	losses int               // how often the address has left this node lately
 }
 
 func (w *worker) report(now sight) {
+	now.losses = w.losses.count(time.Now(), w.last.holds && !now.holds)
 	w.Report(now.after(w.last))
 	w.last = now
 }
@@ -77,7 +80,7 @@ func (w *worker) report(now sight) {
 // after returns what to report after an earlier sight.
 func (s sight) after(last sight) kind.Report {
 	return kind.Report{
-		Fill:  func(r *api.NodeRecord) { r.LoadBalancer, r.HoldsEndpoint = s.lb, s.holds },
+		Fill:  func(r *api.NodeRecord) { r.LoadBalancer, r.HoldsEndpoint, r.EndpointLosses = s.lb, s.holds, s.losses },
 		News:  s.holds != last.holds || (s.lb == nil) != (last.lb == nil) || s.lb != nil && *s.lb != *last.lb,
 		Moves: s.lb != nil && s.lb.Up < s.lb.Backends || s.unheld && !s.holds,
 	}

@@ -99,7 +99,7 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 	var out []kind.Unit
 	reason := "keeps " + d.Endpoint.Address + " available"
-	for i, b := range balancers {
+	for _, b := range balancers {
 		if d.Endpoint.Platform.Cloud() {
 			unit := units.Endpoint(unitName)
 			files := endpoint.Files(d.Endpoint, d.Balancer.StatsPort)
@@ -111,7 +111,7 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 		}
 		unit := keepalived.Unit(d.Images.Keepalived)
 		peers := slices.DeleteFunc(slices.Clone(balancers), func(p api.Identity) bool { return p.Name == b.Name })
-		files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, b, peers, priority(i))
+		files := keepalived.Files(d.Endpoint, d.Balancer.StatsPort, b, peers)
 		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: files, Service: api.ServiceBalancer}
 		if !d.Endpoint.Platform.Cloud() {
 			a.Endpoint = d.Endpoint.Address
@@ -120,7 +120,3 @@ func movers(d api.Deployment, balancers []api.Identity) []kind.Unit {
 	}
 	return out
 }
-
-// priority returns the VRRP priority of the balancer at the given position. It only breaks ties: no balancer takes the
-// address from a working one.
-func priority(position int) int { return max(150-position, 1) }

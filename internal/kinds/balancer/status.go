@@ -48,6 +48,7 @@ func status(v kind.View) kind.Status {
 	if address == "" {
 		return out
 	}
+	out.Warnings = repeatedMoves(v)
 	held := api.Event{Level: kind.Warning}
 	switch len(v.Holders) {
 	case 0:
