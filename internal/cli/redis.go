@@ -22,25 +22,32 @@ import (
 const redisTimeout = 5 * time.Second
 
 func newRedisCommand(d *deps) *cobra.Command {
+	send := newRedisSendCommand(d)
 	cmd := newGroup(&cobra.Command{
-		Use:   "redis",
+		Use:   "redis [COMMAND [ARG...]]",
 		Short: "Create Redis servers, and send commands to Redis",
 		Long: `Creates Redis servers, each for one program, within seconds. A server has its own address, password and memory, and any
 Redis client can use it. It keeps its data if its process or its machine is replaced.
 
-"send" sends a command to one of these servers, or to the stack's Redis Cluster.`,
+"send" sends a command to one of these servers, or to the stack's Redis Cluster. You can leave out the word "send".`,
 		Example: `  devctl redis create cache --memory 256MiB
   devctl redis list
   devctl redis send GET greeting`,
 	}, newRedisCreateCommand(d), newRedisListCommand(d), newRedisShowCommand(d), newRedisUpdateCommand(d), newRedisDeleteCommand(d),
-		newRedisConnectCommand(d), newRedisSendCommand(d))
-	unknown := cmd.RunE
+		newRedisConnectCommand(d), send)
+	cmd.Flags().SetInterspersed(false)
+	cmd.Flags().AddFlagSet(send.Flags())
+	missing := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return unknown(cmd, args)
+			return missing(cmd, args)
 		}
-		return usagef(cmd, "unknown command %q for %q; to send it to Redis: %s%s", args[0], cmd.CommandPath(), d.command("redis send "+args[0]),
-			suggest.Hint(args[0], subcommandNames(cmd)))
+		err := send.RunE(cmd, args)
+		if refused, ok := errors.AsType[redis.ReplyError](err); ok && strings.HasPrefix(string(refused), "ERR unknown command") {
+			return ops.WithNext(fmt.Errorf("%q is not a command of Redis or of %q%s", args[0], cmd.CommandPath(), suggest.Hint(args[0], subcommandNames(cmd))),
+				cmd.CommandPath()+" --help")
+		}
+		return err
 	}
 	return cmd
 }

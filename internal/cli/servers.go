@@ -22,7 +22,7 @@ import (
 const serverTimeout = 2 * time.Minute
 
 // accessibleForServers is part of accessible.
-var accessibleForServers = []string{"redis create", "redis list", "redis show", "redis update", "redis delete", "redis send"}
+var accessibleForServers = []string{"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send"}
 
 // serverView is a Redis server in the output of commands.
 type serverView struct {
