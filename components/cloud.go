@@ -33,6 +33,11 @@ type NetworkArgs struct {
 	Zones []Zone
 	Rules []Rule // of the firewall
 	Disks bool   // data nodes attach disks for volumes
+
+	// Access describes the firewall if Rules is nil.
+	//
+	// Deprecated: Use Rules.
+	Access Access
 }
 
 // Zone is a failure zone.

@@ -86,7 +86,7 @@ var OfRole = map[api.Role][]string{
 
 // Load reads the sources of all images. bin contains the binaries that devctl builds itself: devctld, etcd and etcdctl.
 // packages are those of the stack, if they were written down.
-func Load(bin fs.FS, packages Packages) (*Set, error) {
+func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 	set := &Set{}
 	var err error
 	if set.Base, err = load(bin, "base", nil); err != nil {
@@ -105,7 +105,7 @@ func Load(bin fs.FS, packages Packages) (*Set, error) {
 	if set.Daemon, err = binary(bin, DaemonBinary); err != nil {
 		return nil, err
 	}
-	return set.With(packages), nil
+	return set.With(slices.Concat(packages...)), nil
 }
 
 // With returns the same images with the names that they have with other packages.

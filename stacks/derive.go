@@ -236,7 +236,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		endpoint.Platform = api.Platform(s.Provider)
 		workers = &api.ElasticWorkers{Network: s.Network.CIDR, Min: s.Nodes.Worker.Min}
 		if out != nil {
-			endpoint.Address = out.Endpoint.Address
+			endpoint.Address = out.endpoint().Address
 			for i, node := range nodes {
 				nodes[i].Address = cmp.Or(node.Address, out.Nodes[node.Name])
 			}

@@ -46,6 +46,11 @@ type Outputs struct {
 	Images map[string]string `json:"images,omitempty"`
 	// Packages are Spec.Packages of the last update, as in their file.
 	Packages string `json:"packages,omitempty"`
+
+	// Redis is a copy of Endpoint. devctl only reads it if Endpoint is empty.
+	//
+	// Deprecated: Use Endpoint.
+	Redis RedisOutput `json:"-"`
 }
 
 // ClientTLS returns how Redis clients check the endpoint, or nil if it has no TLS. mode is as in api.BalancerSpec.

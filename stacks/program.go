@@ -42,9 +42,9 @@ func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outpu
 			return err
 		}
 		id := authority.CACert.ApplyT(components.StackID).(pulumi.StringOutput)
-		network, err := cloud.Network(ctx, components.NetworkArgs{
+		network, err := cloud.Network(ctx, s.withAccess(components.NetworkArgs{
 			Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Rules: s.Firewall(), Disks: s.Nodes.Data.Disk > 0,
-		})
+		}))
 		if err != nil {
 			return fmt.Errorf("network of stack %q: %w", s.Stack, err)
 		}

@@ -8,9 +8,9 @@ import (
 )
 
 // Endpoint returns the unit that asks a cloud to move the endpoint's address to its worker, while the address should be
-// there. It is a separate process, because it has rights in the cloud and the agent has none. balancer is the unit that
-// serves the address.
-func Endpoint(balancer string) Unit {
+// there. It is a separate process, because it has rights in the cloud and the agent has none. balancers are the units that
+// serve the address; the default is devctl's own load balancer.
+func Endpoint(balancers ...string) Unit {
 	const name = "devctl-endpoint.service"
 	s := daemon("endpoint")
 	s.Description = "Keep the stack's address at this worker"
@@ -19,7 +19,10 @@ func Endpoint(balancer string) Unit {
 	s.Environment = small
 	s.environmentFiles = append(s.environmentFiles, Config(name, "endpoint.env"))
 	// Units stop in reverse order, so the address moves before the load balancer stops.
-	s.After = []string{balancer}
+	s.After = balancers
+	if len(balancers) == 0 {
+		s.After = []string{defaultBalancer}
+	}
 	s.hardening = hardening([]string{"/run/devctl"}, nil)
 	return s.Unit(name)
 }

@@ -14,6 +14,7 @@ const SlotRange = "Main and data nodes"
 
 // Network creates the VPC, a public subnet in each zone, and the security groups of the roles.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
+	args = args.WithDefaults()
 	c.id, c.current, c.ready = args.ID, nil, nil // the program runs twice with one Cloud: for the preview, and for the update
 	if err := c.openProvider(ctx); err != nil {
 		return components.Network{}, err

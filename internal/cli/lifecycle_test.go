@@ -49,16 +49,20 @@ func TestUpWithNothingToChange(t *testing.T) {
 // TestUpUpdatesOnlyWhatIsToBeUpdated checks that the engine does not run again after a preview without changes.
 func TestUpUpdatesOnlyWhatIsToBeUpdated(t *testing.T) {
 	t.Parallel()
-	moved := testOutputs()
+	same, err := decodeOutputs(engineOutputs(testOutputs())) // the program decodes them too
+	if err != nil {
+		t.Fatal(err)
+	}
+	moved := new(*same)
 	moved.StatsURL = "http://198.18.0.10:7021/stats"
 	for name, c := range map[string]struct {
 		made    *stacks.Outputs
 		preview []engine.Event
 		want    []string
 	}{
-		"nothing":        {testOutputs(), nil, []string{"open", "preview", "supervise"}},
+		"nothing":        {same, nil, []string{"open", "preview", "supervise"}},
 		"an output":      {moved, nil, []string{"open", "preview", "up", "supervise"}},
-		"a resource":     {testOutputs(), []engine.Event{event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}, []string{"open", "preview", "up", "supervise"}},
+		"a resource":     {same, []engine.Event{event(engine.KindPlanned, engine.OpUpdate, "local:NodeGroup", "worker")}, []string{"open", "preview", "up", "supervise"}},
 		"unknown values": {nil, nil, []string{"open", "preview", "up", "supervise"}},
 	} {
 		t.Run(name, func(t *testing.T) {

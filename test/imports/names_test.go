@@ -51,6 +51,9 @@ func TestNames(t *testing.T) {
 				continue
 			}
 			for _, file := range p.GoFiles {
+				if file == "deprecated.go" && !matches("internal/...", name) { // released names cannot move
+					continue
+				}
 				place := name + "/" + file
 				if slices.ContainsFunc(rule.homes, func(home string) bool { return matches(home, name) || home == place }) {
 					continue

@@ -1,0 +1,21 @@
+package units_test
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/internal/haproxy"
+	"devctl/internal/keepalived"
+	"devctl/internal/redis"
+	"devctl/units"
+)
+
+func TestDeprecatedUnitsAreTheDeployedOnes(t *testing.T) {
+	t.Parallel()
+	want := []units.Unit{redis.MemberUnit(2, "image"), haproxy.Unit("image"), keepalived.Unit("image")}
+	got := []units.Unit{units.Redis(2, "image"), units.HAProxy("image"), units.Keepalived("image")}
+	if d := cmp.Diff(want, got); d != "" {
+		t.Errorf("change deprecated.go too (-deployed +deprecated):\n%s", d)
+	}
+}
