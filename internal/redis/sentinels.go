@@ -261,10 +261,18 @@ func HandOver(ctx context.Context, sentinels []string, password, name, primary s
 			return fmt.Errorf("keep %s from taking over: %w", address, err)
 		}
 	}
+	return pauseAndFailOver(ctx, sentinels, password, name, primary, staying)
+}
+
+// pauseAndFailOver pauses the writes of a primary, and asks for a failover when the copies that stay have them all. If that fails,
+// clients may only write again while the Sentinels keep this primary.
+func pauseAndFailOver(ctx context.Context, sentinels []string, password, name, primary string, staying []string) error {
+	creds := Manager(password)
 	if _, err := once(ctx, primary, creds, command{"CLIENT", "PAUSE", "5000", "WRITE"}); err != nil {
 		return fmt.Errorf("pause the writes of %s: %w", name, err)
 	}
-	if _, err = caughtUp(ctx, creds, primary, staying); err == nil {
+	_, err := caughtUp(ctx, creds, primary, staying)
+	if err == nil {
 		for _, address := range sentinels {
 			if address == "" {
 				continue

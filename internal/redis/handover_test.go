@@ -1,0 +1,73 @@
+package redis
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+	"testing"
+
+	"devctl/internal/api"
+	"devctl/test/poll"
+)
+
+// TestRepeatedHandOver lets the failover of one HandOver happen between the two halves of the next one, which has still found the
+// successor in sync. The old primary must stay paused, because the new one would never get its writes.
+func TestRepeatedHandOver(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r.join()
+	old, next := r.whole().Address, r.copies[1].Address
+	if old == next {
+		next = r.copies[0].Address
+	}
+	ctx, creds := t.Context(), Manager(managerPassword)
+	send := func(address string, c ...string) Fields {
+		t.Helper()
+		var replies []string
+		poll.Until(t, fmt.Sprint(address, " answers ", c), func() (err error) {
+			replies, err = once(ctx, address, creds, c)
+			return err
+		})
+		return parseInfo(replies[0])
+	}
+	calls := func(name string) string { return send(old, "INFO", "commandstats")["cmdstat_client|"+name] }
+
+	poll.Until(t, "a handover without a successor ends its pause", func() error {
+		if err := pauseAndFailOver(ctx, r.sentinels, managerPassword, r.spec.Name, old, nil); calls("unpause") == "" {
+			return fmt.Errorf("it has not: %v", err)
+		}
+		return nil
+	})
+	poll.Until(t, "the first handover promotes the successor", func() error {
+		if send(next, "INFO", "replication")["role"] == "master" {
+			return nil
+		}
+		return errors.Join(errors.New("it is a replica"), HandOver(ctx, r.sentinels, managerPassword, r.spec.Name, old, []string{next}, []string{old}))
+	})
+	send(old, "CLIENT", "PAUSE", "3600000", "WRITE") // the longest pause counts, so none runs out on a slow machine
+
+	finishSecond := func(when string) {
+		t.Helper()
+		pauses, unpauses := calls("pause"), calls("unpause")
+		poll.Until(t, "the second handover reaches the old primary", func() error {
+			err := pauseAndFailOver(ctx, r.sentinels, managerPassword, r.spec.Name, old, []string{next})
+			if err == nil {
+				t.Fatalf("%s, it asks for another failover", when)
+			}
+			if calls("pause") == pauses {
+				return err
+			}
+			return nil
+		})
+		if _, err := once(ctx, old, creds, command{"SET", "key", "lost"}); err == nil {
+			t.Errorf("%s, the old primary confirms a write", when)
+		}
+		if calls("unpause") != unpauses { // this also shows if the Sentinels have made it a replica by now
+			t.Errorf("%s, the second handover ends the pause", when)
+		}
+	}
+	finishSecond("while the Sentinels answer")
+	r.signalSentinels(syscall.SIGSTOP)
+	defer r.signalSentinels(syscall.SIGCONT)
+	finishSecond("while the Sentinels are silent")
+}
