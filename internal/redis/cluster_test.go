@@ -297,7 +297,6 @@ func TestRandomFaults(t *testing.T) {
 		app := c.app()
 		write(t, app)
 		status := c.copied()
-		// Do not wipe two primaries: the remaining one of three is not a majority, and you would have to decide.
 		shard := status.Shards[random.IntN(len(status.Shards))]
 		lost, kept := shard.Primary.Address, shard.Replicas[0].Address
 		if random.IntN(3) == 0 {

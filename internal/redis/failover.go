@@ -17,6 +17,7 @@ import (
 //   - The primary came back with less data than before. Its own node detects this from its files (Attend).
 //   - No replica was in sync, because each one has just restarted or was cut off. A replica that is far behind waits
 //     for the primary.
+//   - Half of the primaries are gone for good (takeoverObstacle).
 //
 // Only a member with a complete copy takes over. Such members are open: they may serve copies.
 
@@ -27,14 +28,14 @@ type past struct {
 }
 
 // vanished reports whether no member has the ID any longer. No member answers with it. The others know no address for
-// it, or one where a member answers with another ID.
+// it, one where a member answers with another ID, or one of a deleted machine that they miss too.
 func (p *picture) vanished(id string) bool {
 	if _, answers := p.byID[id]; answers {
 		return false
 	}
 	for _, o := range p.seen {
 		for _, n := range o.nodes {
-			if _, taken := p.seen[n.address]; n.id == id && n.address != "" && !taken {
+			if _, taken := p.seen[n.address]; n.id == id && n.address != "" && !taken && !(p.moved[n.address] && n.failing) {
 				return false
 			}
 		}
@@ -133,11 +134,8 @@ func (o observation) knowsSlots(id string) bool {
 
 // failover asks successors to stand for election without waiting for the primary. They need votes from a majority of
 // the primaries. A successor that is not elected is asked again. If the majority responds but would never elect it, it
-// takes over without votes.
+// takes over without votes. It also does if the majority is gone for good.
 func (p *picture) failover() []step {
-	if alive, all := p.voters(); alive*2 <= all {
-		return nil
-	}
 	var steps []step
 	for shard := 1; shard <= p.shards(); shard++ {
 		owner, ok := p.primaryOf(shard)
@@ -150,7 +148,13 @@ func (p *picture) failover() []step {
 				reason += "; " + next.lag
 			}
 			how := "FORCE"
-			if !p.electable(next.Member, owner.id) {
+			switch {
+			case !p.canElect():
+				if p.takeoverObstacle(next.Member, owner) != "" {
+					continue
+				}
+				how, reason = "TAKEOVER", reason+"; too few primaries are left for an election"
+			case !p.electable(next.Member, owner.id):
 				how = "TAKEOVER"
 			}
 			s := step{next.Address, command{"CLUSTER", "FAILOVER", how}, reason}
@@ -250,7 +254,7 @@ func (p *picture) relieve() []step {
 
 // relief finds a replica of the shard that is in sync with its primary, can write its own log, and can be elected.
 func (p *picture) relief(shard int, of primary) (Member, bool) {
-	if alive, all := p.voters(); alive*2 <= all {
+	if !p.canElect() {
 		return Member{}, false
 	}
 	for _, m := range p.shard(shard) {

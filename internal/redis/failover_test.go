@@ -87,12 +87,12 @@ func TestFailover(t *testing.T) {
 			delete(seen, m[2].Address)
 			delete(seen, m[3].Address)
 		}, "its primary a was replaced by an empty member; data-2 (198.18.0.102:7101) can take over once a majority of the primaries is back (0 of 3 respond)", ""},
-		{"the majority was replaced too", func(m []Member, seen map[string]observation) {
+		{"the majority was replaced too, and the replica has an old epoch", func(m []Member, seen map[string]observation) {
 			for _, i := range []int{2, 3} {
 				x := node{id: fmt.Sprint("y", i), address: m[i].Address, self: true, primary: true}
 				seen[x.address] = observation{self: x, nodes: []node{x}, state: "fail"}
 			}
-		}, "its primary a was replaced by an empty member; data-2 (198.18.0.102:7101) has its keys, but too many primaries were replaced for an election: to use it, run CLUSTER FAILOVER TAKEOVER there", ""},
+		}, "its primary a was replaced by an empty member; data-2 (198.18.0.102:7101) can take over once it knows the current epoch", ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

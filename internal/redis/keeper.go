@@ -16,6 +16,7 @@ type Keeper struct {
 	hidden map[string]time.Time     // by ID of a primary: since when only the other members have reached it
 	looked time.Time                // time of the last observation
 	asked  map[string]time.Time     // by address: when a member was last asked to take over from one that serves
+	places map[string]Member        // by address: the member that had it last
 }
 
 // reign is when a member last owned slots.

@@ -32,6 +32,7 @@ type picture struct {
 	byID    map[string]Member      // answering members
 	owned   map[string][]slotRange // slots by the ID of their primary
 	formed  bool                   // a member owns slots
+	moved   map[string]bool        // by address: its machine was replaced by one with another address
 	past    past
 }
 

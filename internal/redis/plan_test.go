@@ -75,6 +75,9 @@ func (w *world) checkEnd(p *picture, status api.RedisStatus) {
 		owner, ok := p.primaryOf(shard)
 		if !ok || w.byID(owner.id) == nil {
 			lost++
+			if copies := p.copies(owner.id); ok && len(copies) > 0 {
+				w.t.Errorf("shard %d stays down although %s has a complete copy", shard, copies[0])
+			}
 		}
 	}
 	switch {

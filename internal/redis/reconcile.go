@@ -89,6 +89,7 @@ func (k *Keeper) Reconcile(
 func (k *Keeper) look(spec api.RedisSpec, members []Member, seen map[string]observation, silent map[string]error, now time.Time) *picture {
 	p := draw(spec, members, seen, silent)
 	k.note(p, now)
+	p.moved = k.trackMoves(p, now)
 	p.past = k.recall(p, now)
 	return p
 }

@@ -209,12 +209,14 @@ func (p *picture) outage(shard int, owner primary) string {
 	if len(copies) == 0 {
 		return what + p.withoutCopy(owner, silent)
 	}
-	next, chosen := p.successor(shard, owner)
-	switch alive, all := p.voters(); {
-	case alive*2 <= all && p.vanishedPrimaries()*2 >= all:
-		return what + fmt.Sprintf("; %s has its keys, but too many primaries were replaced for an election: to use it, run CLUSTER FAILOVER TAKEOVER there", copies[0])
-	case alive*2 <= all:
-		return what + fmt.Sprintf("; %s can take over once a majority of the primaries is back (%d of %d respond)", copies[0], alive, all)
+	if obstacle := p.takeoverObstacle(copies[0], owner); obstacle != "" && !p.canElect() {
+		what += fmt.Sprintf("; %s can take over once %s", copies[0], obstacle)
+		if !p.vanished(owner.id) && !p.hasMemberAt(owner.address) {
+			what += "; if the primary's machine no longer exists, run CLUSTER FAILOVER TAKEOVER on the replica"
+		}
+		return what
+	}
+	switch next, chosen := p.successor(shard, owner); {
 	case chosen && next.wait <= 0:
 		return what + fmt.Sprintf("; %s has its keys and takes over now", next)
 	case !chosen || next.lag == "" && !p.vanished(owner.id):
@@ -237,17 +239,6 @@ func (p *picture) withoutCopy(owner primary, silent []string) string {
 	default:
 		return ", and no member has a complete copy: its keys are lost, and its slots are not served until you repair the shard"
 	}
-}
-
-// vanishedPrimaries counts the primaries with slots that can never vote again.
-func (p *picture) vanishedPrimaries() int {
-	count := 0
-	for id := range p.owned {
-		if p.vanished(id) {
-			count++
-		}
-	}
-	return count
 }
 
 // silentMembers returns the members of a shard that do not respond.

@@ -130,7 +130,7 @@ func (w *world) picture() *picture {
 			silent[address] = fmt.Errorf("connection refused")
 			continue
 		}
-		o := observation{self: n.self, nodes: []node{n.self}, state: "ok", keys: n.keys, offset: n.keys, open: n.open}
+		o := observation{self: n.self, nodes: []node{n.self}, state: "ok", keys: n.keys, offset: n.keys, open: n.open, epoch: w.epoch}
 		if n.self.primary && !n.serves {
 			o.state = "fail"
 		}
@@ -339,7 +339,7 @@ func (w *world) do(s step) {
 		}
 		n.follow(target.self)
 	case "FAILOVER":
-		if slices.Contains(s.command, "TAKEOVER") && w.blank() {
+		if slices.Contains(s.command, "TAKEOVER") && w.blank() && w.byID(n.self.primaryID) != nil {
 			w.takeover(n, unsafe)
 		} else {
 			w.failover(n, strings.Join(s.command[2:], ""), unsafe)
@@ -390,6 +390,9 @@ func (w *world) failover(n *modelNode, how string, unsafe func(string)) {
 		return other.self.primaryID == n.self.primaryID && other.logged > n.keys && (other.open || other.noted) || other == p && p.noted && !p.alive
 	}):
 		unsafe("there is a better copy")
+	case how == "TAKEOVER" && w.owners(func(o *modelNode) bool { return o.alive })*2 <= w.spec.Shards &&
+		w.owners(func(o *modelNode) bool { return w.shardAt(o.address) == w.shardAt(n.address) }) > 0:
+		unsafe("there is no majority, and its shard still has a primary")
 	default:
 		if how == "TAKEOVER" {
 			w.take(n)
@@ -400,6 +403,17 @@ func (w *world) failover(n *modelNode, how string, unsafe func(string)) {
 			w.hear(p, n)
 		}
 	}
+}
+
+// owners counts the matching members that see themselves as primaries with slots, also if they do not run.
+func (w *world) owners(matches func(*modelNode) bool) int {
+	count := 0
+	for _, n := range w.nodes {
+		if len(n.self.slots) > 0 && matches(n) {
+			count++
+		}
+	}
+	return count
 }
 
 // takeover lets a replica take over without a vote. It is safe only if no client can have written to the primary.

@@ -63,6 +63,7 @@ func TestPrimaryLost(t *testing.T) {
 			l.check(t)
 		})
 	}
+	t.Run("a node with two of three primaries is removed", func(t *testing.T) { loseMostPrimaries(t, s) })
 	t.Run("a Redis that is full gives a first copy", func(t *testing.T) { copyFull(t, s) })
 }
 
