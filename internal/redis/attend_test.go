@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // formed returns a complete cluster with some keys. It has three shards with one replica each.
@@ -46,6 +47,7 @@ func (s *server) copyOf(want string) api.RedisInstance {
 // TestWithoutControllers checks that a member serves copies again at once if it starts with all the data that it had,
 // and only then.
 func TestWithoutControllers(t *testing.T) {
+	size.Long(t, "members restart one after the other")
 	t.Parallel()
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
 	follows := func(replica, primary *server) func() error {
@@ -120,6 +122,7 @@ func TestWithoutControllers(t *testing.T) {
 // TestHalfACopy stops the primary while its new replica receives the first copy. No replica may take over, and all data
 // must be there when the primary continues.
 func TestHalfACopy(t *testing.T) {
+	size.Long(t, "a copy is slowed down")
 	t.Parallel()
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 500, MaxWait: 1})
 	shard := status.Shards[0]
@@ -168,6 +171,7 @@ func TestHalfACopy(t *testing.T) {
 // TestRestartedReplicaTakesOver checks that the controllers choose a replica that has restarted and not heard from its
 // primary since. Redis itself does not elect it.
 func TestRestartedReplicaTakesOver(t *testing.T) {
+	size.Long(t, "the keeper first waits for an election")
 	t.Parallel()
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000, MaxWait: 600})
 	shard := status.Shards[2]
@@ -191,6 +195,7 @@ func TestRestartedReplicaTakesOver(t *testing.T) {
 // TestOldCopyWaits lets a replica hang while clients write. When it continues, its primary hangs for good. The replica must
 // wait for the primary, and may only take over after MaxWait.
 func TestOldCopyWaits(t *testing.T) {
+	size.Long(t, "a replica hangs, and then waits for maxWait")
 	t.Parallel()
 	const wait = 15 * time.Second
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000, MaxLag: 2, MaxWait: int(wait.Seconds())})

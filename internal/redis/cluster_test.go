@@ -17,6 +17,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // testCluster has the members of a cluster and the servers that they run on.
@@ -157,6 +158,7 @@ func primaries(status api.RedisStatus) []string {
 // TestCluster follows a real cluster from blank members through growth. The cluster then loses a primary with its disk,
 // and finally a whole shard.
 func TestCluster(t *testing.T) {
+	size.Long(t, "a cluster forms, grows and fails over")
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
@@ -279,6 +281,7 @@ func TestCluster(t *testing.T) {
 // order, and starts them again at once or later. One copy of every shard keeps its disk. In the end, all data must be
 // there.
 func TestRandomFaults(t *testing.T) {
+	size.Long(t, "a cluster recovers six times")
 	t.Parallel()
 	const seed, rounds = 10753, 6
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -368,6 +371,7 @@ func (c *testCluster) copied() api.RedisStatus {
 // TestPausedInAFailover stops a keeper after it has planned a failover, until another keeper has done it. The first one
 // must take none of its steps.
 func TestPausedInAFailover(t *testing.T) {
+	size.Long(t, "a cluster recovers while a keeper is paused")
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}

@@ -18,6 +18,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 var replicationCreds = credentials(api.RedisUserReplication, api.SecretRedisReplication)
@@ -53,6 +54,7 @@ func newPairs(t *testing.T, network string, shards int) *testCluster {
 
 // TestRestore copies a cluster of three shards and restores it into one of four, which loses a primary in the meantime.
 func TestRestore(t *testing.T) {
+	size.Long(t, "clusters are copied and restored")
 	t.Parallel()
 	from, to := newPairs(t, loopback(), 3), newPairs(t, loopback(), 4)
 	status := from.settle()

@@ -6,8 +6,11 @@ import (
 	"syscall"
 	"testing"
 
+	goredis "github.com/redis/go-redis/v9"
+
 	"devctl/internal/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // TestRepeatedHandOver lets the failover of one HandOver happen between the two halves of the next one, which has still found the
@@ -70,4 +73,34 @@ func TestRepeatedHandOver(t *testing.T) {
 	r.signalSentinels(syscall.SIGSTOP)
 	defer r.signalSentinels(syscall.SIGCONT)
 	finishSecond("while the Sentinels are silent")
+}
+
+// TestNoHandOverToAnOldPrimary wakes a primary that was replaced while it hung. It lacks the writes since then.
+func TestNoHandOverToAnOldPrimary(t *testing.T) {
+	size.Long(t, "the primary changes twice")
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	r.join()
+	old, client := r.whole(), r.client()
+	if err := old.process.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the replica takes keys", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
+	poll.Until(t, "it takes one that the old primary never sees", func() error { return client.Set(t.Context(), "later", "value", 0).Err() })
+	if err := old.process.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the old primary takes over again", func() error {
+		now, err := r.watch()
+		if err != nil || now == old {
+			return err
+		}
+		return errors.Join(errors.New(now.Address+" is the primary"),
+			HandOver(t.Context(), r.sentinels, managerPassword, r.spec.Name, now.Address, []string{old.Address}, []string{now.Address}))
+	})
+	poll.Until(t, "it has the key", func() error {
+		direct := goredis.NewClient(&goredis.Options{Addr: old.Address, Password: client.Options().Password})
+		defer direct.Close()
+		return direct.Get(t.Context(), "later").Err()
+	})
 }

@@ -11,11 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/test/size"
 )
 
 // TestPlanInAnyOrder runs plans between random crashes, lost disks, late gossip and lost commands. The model fails the
 // test at any step that could lose data. In the end, everything that is not lost for good must be complete.
 func TestPlanInAnyOrder(t *testing.T) {
+	size.Long(t, "it models 200 clusters")
 	t.Parallel()
 	whole := 0
 	for seed := range uint64(200) {
@@ -300,6 +302,7 @@ func TestStatus(t *testing.T) {
 
 // TestPlanLargest forms the largest possible cluster. No pass may have more meetings than Redis can handle.
 func TestPlanLargest(t *testing.T) {
+	size.Long(t, "it models 192 members")
 	t.Parallel()
 	w := worldOf(t, rand.New(rand.NewPCG(1, 0)), api.RedisSpec{Shards: api.MaxShards, Replicas: api.MaxMembers/api.MaxShards - 1}, api.MaxShards)
 	for pass := 1; ; pass++ {

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/test/size"
 )
 
 // TestReplacedFasterThanDetected replaces the nodes of a real cluster one by one. Each node loses all its members and
 // their disks, and gets them back at the same addresses before the other members notice. No key may be lost, and the
 // status must not be ok in between.
 func TestReplacedFasterThanDetected(t *testing.T) {
+	size.Long(t, "three nodes are replaced one by one")
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
@@ -60,6 +62,7 @@ func TestReplacedFasterThanDetected(t *testing.T) {
 // its Redis connects to the old primary's address and takes the epoch of the empty member there for the primary's. Then
 // it rejects the replica that has the keys, at every election.
 func TestVoterRestartsBesideReplacement(t *testing.T) {
+	size.Long(t, "two nodes fail, and the cluster recovers")
 	t.Parallel()
 	c, status := formed(t, api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000})
 	app := c.app()

@@ -24,6 +24,7 @@ import (
 	"devctl/internal/haproxy"
 	"devctl/test/poll"
 	"devctl/test/program"
+	"devctl/test/size"
 )
 
 // replicated is a Redis server with two replicas and three Sentinels, behind a load balancer.
@@ -179,6 +180,7 @@ func (r *replicated) client() *goredis.Client {
 
 // TestOnlyReplicaTakesOver kills a primary with its data. Its node asks for the failover, and must not start it before that.
 func TestOnlyReplicaTakesOver(t *testing.T) {
+	size.Long(t, "the old primary waits for the proxies")
 	t.Parallel()
 	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
 	r.join()
@@ -225,6 +227,7 @@ func TestOnlyReplicaTakesOver(t *testing.T) {
 // TestReplicas kills the primary of a Redis server, first with its data on disk and then without. Clients must find all data at the
 // same address. Then another copy has to take over while a client writes.
 func TestReplicas(t *testing.T) {
+	size.Long(t, "the primary changes several times")
 	t.Parallel()
 	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 2, Durable: true})
 	r.join()
@@ -316,35 +319,6 @@ func TestReplicas(t *testing.T) {
 	})
 }
 
-// TestNoHandOverToAnOldPrimary wakes a primary that was replaced while it hung. It lacks the writes since then.
-func TestNoHandOverToAnOldPrimary(t *testing.T) {
-	t.Parallel()
-	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
-	r.join()
-	old, client := r.whole(), r.client()
-	if err := old.process.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	poll.Until(t, "the replica takes keys", func() error { return client.Set(t.Context(), "new", "value", 0).Err() })
-	poll.Until(t, "it takes one that the old primary never sees", func() error { return client.Set(t.Context(), "later", "value", 0).Err() })
-	if err := old.process.Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
-	poll.Until(t, "the old primary takes over again", func() error {
-		now, err := r.watch()
-		if err != nil || now == old {
-			return err
-		}
-		return errors.Join(errors.New(now.Address+" is the primary"),
-			HandOver(t.Context(), r.sentinels, managerPassword, r.spec.Name, now.Address, []string{old.Address}, []string{now.Address}))
-	})
-	poll.Until(t, "it has the key", func() error {
-		direct := goredis.NewClient(&goredis.Options{Addr: old.Address, Password: client.Options().Password})
-		defer direct.Close()
-		return direct.Get(t.Context(), "later").Err()
-	})
-}
-
 // TestFollowerHearsOfAFailover never lets the pause end, so only the reports of the Sentinels can make the Follower ask them.
 func TestFollowerHearsOfAFailover(t *testing.T) {
 	t.Parallel()
@@ -381,6 +355,7 @@ func TestFollowerHearsOfAFailover(t *testing.T) {
 
 // TestFailoverAfterAStall holds up all Sentinels while the primary is lost for good, as on a busy machine.
 func TestFailoverAfterAStall(t *testing.T) {
+	size.Long(t, "the Sentinels pause after a stall")
 	t.Parallel()
 	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
 	r.join()
@@ -396,6 +371,7 @@ func TestFailoverAfterAStall(t *testing.T) {
 // TestEmptyPrimaryReturnsLate loses a primary with its data while no Sentinel runs. When all are back, the Sentinels find the replica
 // too old. It must take over anyway.
 func TestEmptyPrimaryReturnsLate(t *testing.T) {
+	size.Long(t, "the fault lasts 16 s")
 	t.Parallel()
 	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
 	r.join()
@@ -434,6 +410,7 @@ var refusals = regexp.MustCompile("^NOPERM |^ERR DEBUG command not allowed|^ERR 
 // TestReplicatedRights checks what clients of a server with replicas may do. They must not become its manager, nor tell the Sentinels
 // anything.
 func TestReplicatedRights(t *testing.T) {
+	size.Long(t, "the Sentinels must first doubt the primary")
 	t.Parallel()
 	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
 	poll.Until(t, "the Sentinels doubt a primary that calls itself a replica", func() error {

@@ -10,6 +10,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // TestYield hands over the slots of a primary while a client writes, as before a stop.
@@ -62,6 +63,7 @@ func TestYield(t *testing.T) {
 
 // A replica that has just restarted needs a moment before it can take over. Its primary waits for that.
 func TestYieldWaitsForReplica(t *testing.T) {
+	size.Long(t, "a primary waits for its replica")
 	t.Parallel()
 	c := &testCluster{t: t, root: t.TempDir(), servers: map[string]*server{}}
 	c.spec = api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
