@@ -2,6 +2,10 @@
 
 BIN     := bin
 
+# Where `make install` puts devctl.
+PREFIX ?= $(if $(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local)
+override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
+
 # The platforms of a release. `make dist PLATFORMS=linux/amd64` builds one archive.
 PLATFORMS := linux/amd64 linux/arm64 darwin/arm64
 
@@ -29,7 +33,7 @@ STEP     := @scripts/step
 SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client plugin tools test-tools dist up test test-all soak lint bench schemas docs clean
+.PHONY: help build devctl client plugin tools test-tools install uninstall dist up test test-all soak lint bench schemas docs clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -61,6 +65,19 @@ $(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mo
 	$(STEP) "build $*" go build -C tools -o ../$@ -ldflags "-s -w $(if $(filter pulumi,$*),\
 	  -X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=$$(sed -n 's|.*pulumi/pulumi/pkg/v3 v||p' tools/go.mod | head -n 1 | cut -d ' ' -f 1))" $($*_pkg)
 	@touch $@
+
+# devctl finds its other programs next to the target of its link, so they do not hide a pulumi or an etcd on the PATH.
+INSTALLED := devctl devctld devctl-supervisor $(TOOLS)
+
+install: build ## Install devctl in ~/.local, or as root in /usr/local; PREFIX=DIR changes that
+	@mkdir -p "$(DESTDIR)$(PREFIX)/bin" "$(DESTDIR)$(PREFIX)/lib/devctl"
+	@install -m 755 $(INSTALLED:%=$(BIN)/%) "$(DESTDIR)$(PREFIX)/lib/devctl"
+	@ln -sf ../lib/devctl/devctl "$(DESTDIR)$(PREFIX)/bin/devctl"
+	@echo "Installed $(DESTDIR)$(PREFIX)/bin/devctl."
+	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo 'To use it, run: export PATH="$(PREFIX)/bin:$$PATH"' ;; esac
+
+uninstall: ## Remove what make install has installed; stacks and their state are kept
+	rm -rf "$(DESTDIR)$(PREFIX)/bin/devctl" "$(DESTDIR)$(PREFIX)/lib/devctl"
 
 # All archives contain linux/amd64 programs for cloud machines. Only Linux can run local stacks, which need the most
 # programs.

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,19 +18,21 @@ import (
 
 	"devctl/internal/bundle"
 	"devctl/internal/layers"
+	"devctl/test/size"
 )
 
 // TestInstall runs the lines from the README that install devctl, and uses the installed devctl in an empty folder. The
-// archive is real. It contains the programs from bin/, and comes from a server on this machine. Stacks on clouds use the
+// archive is real. It contains the programs from bin/. Stacks on clouds use the
 // programs in the folder cloud.
 func TestInstall(t *testing.T) {
+	size.Long(t, "it compresses all programs")
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := regexp.MustCompile("```sh\n(curl .*\n.*\n)```").FindSubmatch(readme)
+	lines := regexp.MustCompile("```sh\n(tar .*\n.*\n)```").FindSubmatch(readme)
 	if lines == nil {
-		t.Fatal("the README has no two lines that start with curl")
+		t.Fatal("the README has no two lines that start with tar")
 	}
 	own, err := filepath.Abs("../../bin")
 	if err != nil {
@@ -44,12 +44,10 @@ func TestInstall(t *testing.T) {
 	if err := run(dist, bin, time.Unix(1e9, 0), []string{cloudPlatform}); err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewServer(http.FileServer(http.Dir(dist)))
-	defer server.Close()
 
 	home := t.TempDir()
-	script := exec.Command("sh", "-euxc", regexp.MustCompile(`https://\S+/download`).ReplaceAllString(string(lines[1]), server.URL)+`
-(cd "$DIST" && sha256sum --check SHA256SUMS)
+	script := exec.Command("sh", "-euxc", string(lines[1])+`
+sha256sum --check SHA256SUMS
 mkdir empty
 cd empty
 devctl version --client
@@ -59,8 +57,8 @@ devctl stack init prod --from aws
 devctl -s prod preview --offline
 rm ~/devctl-linux-amd64/cloud/etcd
 devctl -s prod preview --offline 2>&1 | grep "install devctl again"`)
-	script.Dir = home
-	script.Env = []string{"HOME=" + home, "DIST=" + dist, "PATH=/usr/bin:/bin"} // without Go
+	script.Dir = dist
+	script.Env = []string{"HOME=" + home, "PATH=/usr/bin:/bin"} // without Go
 	output, err := script.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v:\n%s", err, output)

@@ -21,7 +21,9 @@ const site = `services:
 // TestMainJob is the short pass of `make test`. It tries once what most users rely on.
 func TestMainJob(t *testing.T) {
 	t.Parallel()
+	binary := install(t)
 	s := newQuickStack(t, "e2emain", "198.18.50.0/24")
+	s.binary = binary
 	s.serve(t, site)
 	s.must(t, "up", "--yes")
 	writeAndReadBack(t, s.client(t), "main")
