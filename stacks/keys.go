@@ -1,10 +1,12 @@
 package stacks
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/version"
 )
 
 type key struct {
@@ -30,6 +32,9 @@ type key struct {
 }
 
 const namespace = "devctl:"
+
+// formatKey has the version of the spec's format.
+const formatKey = namespace + "format"
 
 // Limits of the address plan in derive.go, of etcd and of Redis Cluster.
 const (
@@ -65,7 +70,13 @@ const (
 )
 
 // keys returns all keys of a spec. Each mapping comes before its content.
-func keys() []key { return append(commonKeys(), cloudKeys()...) }
+func keys() []key {
+	format := key{path: formatKey, example: version.SpecFormat, min: 1, max: version.SpecFormat,
+		doc:   "Version of this file's format. Default: 1. Leave it out while devctl 0.1 must read the file.",
+		want:  "the version of the file's format, for example 1",
+		field: func(s *Spec) any { return &s.format }}
+	return slices.Concat(commonKeys(), cloudKeys(), []key{format})
+}
 
 // commonKeys returns the keys that are not specific to one provider.
 func commonKeys() []key {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"devctl/internal/suggest"
+	"devctl/internal/version"
 
 	"github.com/agext/levenshtein"
 	"go.yaml.in/yaml/v3"
@@ -32,7 +33,7 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 	if message := checkStackName(stack); message != "" {
 		l.problems = append(l.problems, Problem{File: file, Value: shorten(stack), Message: message})
 	}
-	if root := l.document(data); root != nil {
+	if root := l.document(data); root != nil && l.knowsFormat(root) {
 		l.file(root)
 		spec.fillIn()
 		l.validate()
@@ -77,6 +78,19 @@ func (l *loader) document(data []byte) *yaml.Node {
 	}
 	l.problems = append(l.problems, SyntaxProblem(l.spec.source.file, data, err))
 	return nil
+}
+
+// knowsFormat reports whether this devctl can read the file's format. If not, it adds a problem. Other problems would mislead.
+func (l *loader) knowsFormat(root *yaml.Node) bool {
+	var file struct{ Config map[string]yaml.Node }
+	var found int
+	_ = root.Decode(&file) // the other checks report wrong types
+	n := file.Config[formatKey]
+	if n.Decode(&found) != nil || found <= version.SpecFormat {
+		return true
+	}
+	l.report(&n, formatKey, n.Value, fmt.Sprintf("is %d, but devctl %s only reads formats up to %d: use a newer devctl", found, version.Version, version.SpecFormat))
+	return false
 }
 
 // file reads the top level of a stack file: Pulumi's own keys and config.

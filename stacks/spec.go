@@ -52,6 +52,7 @@ type Spec struct {
 	// Authority is not in the stack file either.
 	Authority Authority `json:"-"`
 
+	format int
 	places places // see Keep
 	source source
 }
@@ -264,6 +265,7 @@ func (d Duration) Seconds() int { return int(time.Duration(d) / time.Second) }
 // defaults returns the spec of a file with only the required keys.
 func defaults() Spec {
 	return Spec{
+		format:  1,
 		Network: Network{CIDR: "198.18.0.0/24", Zones: []string{"a", "b", "c"}},
 		Nodes:   Nodes{Main: MainNodes{Count: 3}, Worker: WorkerNodes{Min: balancers}, Data: DataNodes{Count: 3}},
 		Redis: Redis{

@@ -18,8 +18,19 @@ import (
 // wait for that, follow Events after the Seq of the response, or poll Status until it is settled.
 func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse, error) {
 	var out DeployResponse
-	err := c.call(ctx, http.MethodPut, PathDeployment+"?base="+url.QueryEscape(req.Base), req, &out)
+	err := offer(req, func(req DeployRequest) error {
+		return c.call(ctx, http.MethodPut, PathDeployment+"?base="+url.QueryEscape(req.Base), req, &out)
+	})
 	return out, wrap("deploy", err)
+}
+
+// offer sends a deployment. If a controller of the first release refuses it, it sends it again in that release's form.
+func offer(req DeployRequest, send func(DeployRequest) error) error {
+	if err := send(req); RefusedField(err) != firstRefusal {
+		return err
+	}
+	req.Deployment = req.Deployment.forFirstRelease()
+	return send(req)
 }
 
 // UnknownField returns a field of a deployment that one of the controllers does not know, or "". It asks all of them, because they
@@ -29,16 +40,18 @@ func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse,
 // ignore a new parameter that asks for a dry run, and deploy.
 func (c *Client) UnknownField(ctx context.Context, d Deployment) string {
 	d.Stack = ""
-	body, _ := json.Marshal(DeployRequest{Deployment: d}) // it is plain data
 	fields := make([]string, len(c.endpoints))
 	var all sync.WaitGroup
 	for i, endpoint := range c.endpoints {
 		all.Go(func() {
-			resp, err := c.send(ctx, endpoint, http.MethodPut, PathDeployment, body)
-			if err == nil {
-				resp.Body.Close()
-			}
-			fields[i] = RefusedField(err)
+			fields[i] = RefusedField(offer(DeployRequest{Deployment: d}, func(req DeployRequest) error {
+				body, _ := json.Marshal(req) // it is plain data
+				resp, err := c.send(ctx, endpoint, http.MethodPut, PathDeployment, body)
+				if err == nil {
+					resp.Body.Close()
+				}
+				return err
+			}))
 		})
 	}
 	all.Wait()

@@ -192,7 +192,7 @@ func (c *Client) stream(ctx context.Context, endpoint, method, path, kind string
 	if err != nil {
 		return nil, fmt.Errorf("create request: %w", err)
 	}
-	req.Header.Set(VersionHeader, version.Version)
+	SetVersion(req.Header)
 	if c.Caller != "" {
 		req.Header.Set(CallerHeader, c.Caller)
 	}
@@ -215,7 +215,7 @@ func (c *Client) stream(ctx context.Context, endpoint, method, path, kind string
 	}
 	// A server that rejects our version explains that in its own error.
 	if resp.StatusCode == http.StatusOK {
-		if err := CheckVersion("devctl", version.Version, "the controller", resp.Header.Get(VersionHeader)); err != nil {
+		if err := CheckVersion("devctl", version.Version, "the controller", VersionOf(resp.Header)); err != nil {
 			resp.Body.Close()
 			return nil, err
 		}

@@ -85,3 +85,6 @@ const KeyRoot = "/devctl/v1/"
 
 // DeploymentKey contains the Deployment.
 const DeploymentKey = KeyRoot + "deployment"
+
+// FormatKey contains the format of all keys, as a number. It is missing until a controller of version 0.2 has led.
+const FormatKey = KeyRoot + "format"

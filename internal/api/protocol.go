@@ -34,8 +34,11 @@ const (
 // ControllerName is the name in every controller's certificate. It does not depend on the address.
 const ControllerName = "controller.devctl"
 
-// VersionHeader contains the version of devctl in every request and response.
+// VersionHeader contains the version of devctl in every request and response. See SetVersion.
 const VersionHeader = "Devctl-Version"
+
+// ReleaseHeader contains the real version if VersionHeader has an older one.
+const ReleaseHeader = "Devctl-Release"
 
 // CallerHeader says who sends a request, and with which command. Nobody checks it.
 const CallerHeader = "Devctl-Caller"

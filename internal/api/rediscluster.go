@@ -26,8 +26,8 @@ type RedisSpec struct {
 	NodeTimeoutMS int   `json:"nodeTimeoutMS"`
 	// If a replica's copy is older than MaxLag seconds, the replica only takes over after the primary was away for
 	// MaxWait seconds.
-	MaxLag  int `json:"maxLag"`
-	MaxWait int `json:"maxWait"`
+	MaxLag  int `json:"maxLag,omitempty"`
+	MaxWait int `json:"maxWait,omitempty"`
 	// Endpoint is the address of the load balancers, if clients must use it for all shards. Without it, clients connect to
 	// the members directly.
 	Endpoint string `json:"endpoint,omitempty"`
@@ -43,6 +43,25 @@ const (
 func (s RedisSpec) Complete() RedisSpec {
 	s.MaxLag, s.MaxWait = cmp.Or(s.MaxLag, RedisMaxLag), cmp.Or(s.MaxWait, RedisMaxWait)
 	return s
+}
+
+// firstRefusal is the field for which the controllers of the first release refuse a later deployment.
+const firstRefusal = "maxLag"
+
+// forFirstRelease returns the deployment without the defaults that later releases have added on clouds. No spec can turn all of them
+// off. Settings that the spec asks for stay, so that the controllers refuse them.
+func (d Deployment) forFirstRelease() Deployment {
+	if d.Redis.MaxLag == RedisMaxLag {
+		d.Redis.MaxLag = 0
+	}
+	if d.Redis.MaxWait == RedisMaxWait {
+		d.Redis.MaxWait = 0
+	}
+	if d.Balancer.TLS == TLSOptional {
+		d.Balancer.TLS = ""
+	}
+	d.Redis.Endpoint, d.Balancer.Shards, d.Endpoint.Names = "", 0, nil
+	return d
 }
 
 // Names of the Redis Cluster's secrets.

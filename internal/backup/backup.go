@@ -15,12 +15,14 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/rdb"
+	"devctl/internal/version"
 )
 
 // Info describes a backup.
 type Info struct {
-	Name   string    `json:"name"` // its time, so that names sort by age: 20261121T075600.123Z
-	Time   time.Time `json:"time"` // when it was started
+	Format int       `json:"format,omitempty"` // 0 before version 0.2
+	Name   string    `json:"name"`             // its time, so that names sort by age: 20261121T075600.123Z
+	Time   time.Time `json:"time"`             // when it was started
 	Shards []File    `json:"shards"`
 	// Servers are the Redis servers on request. Stores treat their files as more shards.
 	Servers []Server `json:"servers,omitempty"`
@@ -113,7 +115,11 @@ func FileName(shard int) string { return fmt.Sprintf("shard-%d.rdb", shard+1) }
 // ParseInfo reads a description.
 func ParseInfo(text []byte) (Info, error) {
 	var i Info
-	if err := json.Unmarshal(text, &i); err != nil {
+	err := json.Unmarshal(text, &i) // it continues after a field of another type
+	if newer := version.CheckFormat("backup "+i.Name, i.Format, version.BackupFormat); newer != nil {
+		return Info{}, newer
+	}
+	if err != nil {
 		return Info{}, fmt.Errorf("read the description of a backup: %w", err)
 	}
 	if i.Name != Name(i.Time) {

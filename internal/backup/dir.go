@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"devctl/internal/atomicfile"
+	"devctl/internal/version"
 )
 
 // InfoDir is the folder in a Dir that contains the descriptions. It is small, so listing backups does not have to read
@@ -231,6 +232,9 @@ func (d Dir) find(name string) (Info, error) {
 		return Info{}, fmt.Errorf("read the description of backup %s: %w", name, err)
 	}
 	info, err := ParseInfo(text)
+	if _, newer := errors.AsType[*version.NewerError](err); newer {
+		return Info{}, err
+	}
 	if err != nil {
 		return Info{}, fmt.Errorf("%w; copy %s again, or move it away", err, d.info(name))
 	}

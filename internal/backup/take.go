@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"devctl/internal/api"
+	"devctl/internal/version"
 )
 
 // Store is a place for backups.
@@ -42,7 +43,7 @@ func Take(ctx context.Context, from Source, to Store, name string, progress func
 	if err != nil {
 		return Info{}, err
 	}
-	info := Info{Name: name, Time: begun}
+	info := Info{Format: version.BackupFormat, Name: name, Time: begun}
 	for shard := range slots {
 		file, err := info.write(ctx, to, func() (io.ReadCloser, error) { return from.Open(ctx, shard) })
 		if err != nil {

@@ -35,7 +35,7 @@ func (l *leader) bootstrapAuth(ctx context.Context) error {
 	users, each := errgroup.WithContext(ctx)
 	users.Go(func() error { return l.ensureUser(each, rootUser, rootUser, nil) })
 	for _, m := range l.mains {
-		users.Go(func() error { return l.ensureNodeUser(each, m.Name, api.RoleMain) })
+		users.Go(func() error { return l.ensureNodeUser(each, m.Name, api.RoleMain, laterRelease) })
 	}
 	if err := users.Wait(); err != nil {
 		return err
@@ -59,10 +59,14 @@ func (l *leader) bootstrapAuth(ctx context.Context) error {
 }
 
 // ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role and its
-// assignments need.
-func (c *controller) ensureNodeUser(ctx context.Context, user string, role api.Role, assignments ...api.Assignment) error {
+// assignments need. Main nodes have no assignments, so the age of their agents does not matter.
+func (c *controller) ensureNodeUser(ctx context.Context, user string, role api.Role, agent age, assignments ...api.Assignment) error {
 	node := nodeOf(user)
-	return c.ensureUser(ctx, user, roleOf(node), grants(node, role, assignments))
+	want, err := c.grantsByAge(ctx, node, role, agent, assignments)
+	if err != nil {
+		return err
+	}
+	return c.ensureUser(ctx, user, roleOf(node), want)
 }
 
 // roleOf returns the name of the etcd role of a node's user.
@@ -109,7 +113,8 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 	return out
 }
 
-// grantSecrets lets data nodes read the secrets of the units that they are about to get. keepUsers revokes old ones.
+// grantSecrets lets data nodes read the secrets of the units that they are about to get. It also lets agents of the first
+// release report such units. keepUsers revokes old grants.
 func (l *leader) grantSecrets(ctx context.Context, s *state, due []plan.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
@@ -119,11 +124,24 @@ func (l *leader) grantSecrets(ctx context.Context, s *state, due []plan.Operatio
 			coming = append(coming, op.Assignment)
 		}
 	}
+	roles := map[string]api.Role{} // of the nodes that need more
 	for node := range s.deployment.Disks {
-		if len(containers.Secrets(node, coming)) == 0 {
-			continue
+		if len(containers.Secrets(node, coming)) > 0 {
+			roles[node] = api.RoleData
 		}
-		if err := l.ensureRole(ctx, roleOf(node), grants(node, api.RoleData, slices.Concat(s.assignments, coming))); err != nil {
+	}
+	for _, n := range s.nodes {
+		role := joined.FindStringSubmatch(n.Name) // a record may have a false role
+		if role != nil && n.OfFirstRelease() && slices.ContainsFunc(coming, func(a api.Assignment) bool { return a.Node == n.Name }) {
+			roles[n.Name] = api.Role(role[1])
+		}
+	}
+	for node, role := range roles {
+		want, err := l.grantsByAge(ctx, node, role, s.ageOf(node), slices.Concat(s.assignments, coming))
+		if err != nil {
+			return err
+		}
+		if err := l.ensureRole(ctx, roleOf(node), want); err != nil {
 			return err
 		}
 	}
@@ -155,22 +173,29 @@ func (c *controller) ensureUser(ctx context.Context, user, role string, want []g
 	return nil
 }
 
-func (c *controller) ensureRole(ctx context.Context, role string, want []grant) error {
-	var have []grant
+// grantsOf returns what a role may do now.
+func (c *controller) grantsOf(ctx context.Context, role string) (have []grant, err error) {
 	got, err := c.etcd.RoleGet(ctx, role)
+	if err != nil {
+		return nil, fmt.Errorf("ask for etcd role %q: %w", role, err)
+	}
+	for _, p := range got.Perm {
+		have = append(have, grant{string(p.Key), string(p.RangeEnd), p.PermType != authpb.READ})
+	}
+	return have, nil
+}
+
+func (c *controller) ensureRole(ctx context.Context, role string, want []grant) error {
+	have, err := c.grantsOf(ctx, role)
 	switch {
 	case errors.Is(err, rpctypes.ErrRoleNotFound):
 		if _, err := c.etcd.RoleAdd(ctx, role); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
 			return fmt.Errorf("add etcd role %q: %w", role, err)
 		}
 	case err != nil:
-		return fmt.Errorf("ask for etcd role %q: %w", role, err)
+		return err
 	case role == rootUser:
 		return nil // etcd itself defines what root may do
-	default:
-		for _, p := range got.Perm {
-			have = append(have, grant{string(p.Key), string(p.RangeEnd), p.PermType != authpb.READ})
-		}
 	}
 	for _, g := range want {
 		if slices.Contains(have, g) {

@@ -205,7 +205,7 @@ func TestAuthIsRepaired(t *testing.T) {
 	if _, err := root.RoleRevokePermission(t.Context(), "node-main-1", discovery.NodeKey("main-1"), ""); err != nil {
 		t.Fatal(err)
 	}
-	if err := con.ensureNodeUser(t.Context(), "main-1", api.RoleMain); err != nil {
+	if err := con.ensureNodeUser(t.Context(), "main-1", api.RoleMain, laterRelease); err != nil {
 		t.Fatal(err)
 	}
 	main1 := c.etcd(c.issue("main-1", "devctl:main"))
@@ -219,7 +219,7 @@ func TestAuthIsRepaired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := con.ensureNodeUser(t.Context(), "main-1", api.RoleMain); err != nil {
+	if err := con.ensureNodeUser(t.Context(), "main-1", api.RoleMain, laterRelease); err != nil {
 		t.Fatal(err)
 	}
 	after, err := root.AuthStatus(t.Context())

@@ -57,7 +57,11 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 			return c.unavailable(r.Context(), err)
 		}
 	}
-	if err := c.ensureNodeUser(ctx, user, req.Role, s.assignments...); err != nil {
+	agent := laterRelease
+	if api.VersionOf(r.Header) == api.FirstVersion {
+		agent = firstRelease
+	}
+	if err := c.ensureNodeUser(ctx, user, req.Role, agent, s.assignments...); err != nil {
 		return c.unavailable(r.Context(), err)
 	}
 	c.log.Info("node has a certificate", "node", req.Name, "address", req.Address)

@@ -76,6 +76,9 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 		needed:     map[string]time.Time{},
 		switches:   make(chan map[string]bool),
 	}
+	if err := l.markFormat(ctx); err != nil {
+		return err
+	}
 	if err := l.bootstrapAuth(ctx); err != nil {
 		return err
 	}

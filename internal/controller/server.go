@@ -100,7 +100,7 @@ func (c *controller) serve(ctx context.Context, l net.Listener, handler http.Han
 }
 
 func (c *controller) serveHTTP(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set(api.VersionHeader, version.Version)
+	api.SetVersion(w.Header())
 	err := c.dispatch(w, r)
 	if err == nil {
 		return
@@ -119,7 +119,7 @@ func (c *controller) dispatch(w http.ResponseWriter, r *http.Request) error {
 	if org != orgAdmin && org != orgUser && org != orgBootstrap {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use this API", holder)}
 	}
-	if err := api.CheckVersion("the controller", version.Version, "devctl", r.Header.Get(api.VersionHeader)); err != nil {
+	if err := api.CheckVersion("the controller", version.Version, "devctl", api.VersionOf(r.Header)); err != nil {
 		return err
 	}
 	routes := slices.DeleteFunc(c.routes(), func(rt kind.Route) bool { return rt.Path != r.URL.Path })
@@ -246,6 +246,9 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 
 // unavailable returns the error for requests while etcd does not respond. It says which members do.
 func (c *controller) unavailable(ctx context.Context, cause error) error {
+	if newer, ok := errors.AsType[*version.NewerError](cause); ok { // another controller may be new enough
+		return &api.Error{Status: http.StatusServiceUnavailable, Message: c.self.Name + " is too old: " + newer.Error()}
+	}
 	out := &api.Error{Status: http.StatusServiceUnavailable, Hint: "Running services continue, but nothing can be changed. Start the missing main nodes, or check `devctl logs etcd`."}
 	members, err := c.members(ctx)
 	if err != nil {

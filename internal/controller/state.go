@@ -76,6 +76,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(endpointKey),
+		clientv3.OpGet(api.FormatKey),
 	}
 	for key := range documents {
 		own = append(own, clientv3.OpGet(key))
@@ -87,6 +88,9 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	found := map[string][]*mvccpb.KeyValue{} // by key or prefix
 	for i, op := range own {
 		found[string(op.KeyBytes())] = resp.Responses[i].GetResponseRange().Kvs
+	}
+	if err := checkFormat(found[api.FormatKey]); err != nil {
+		return state{}, err
 	}
 	for key, into := range documents {
 		if err := decodeOne(found[key], into); err != nil {

@@ -47,7 +47,7 @@ func (c *controller) enrollOnce(ctx context.Context) error {
 	if !status.Enabled {
 		return errors.New("etcd's authentication is not on yet") // the leader creates the users of all main nodes before it turns this on
 	}
-	return c.ensureNodeUser(ctx, c.self.Name, api.RoleMain)
+	return c.ensureNodeUser(ctx, c.self.Name, api.RoleMain, laterRelease)
 }
 
 // keepUsers removes the users of deleted nodes until ctx ends. Elastic workers always get new names. Without keepUsers,
@@ -95,7 +95,7 @@ func (l *leader) keepUsersOnce(ctx context.Context, absences map[string]int) err
 		if role == nil || slices.Contains(absent, name) {
 			continue
 		}
-		if err := l.ensureNodeUser(ctx, name, api.Role(role[1]), s.assignments...); err != nil {
+		if err := l.ensureNodeUser(ctx, name, api.Role(role[1]), s.ageOf(nodeOf(name)), s.assignments...); err != nil {
 			return err
 		}
 	}

@@ -95,6 +95,14 @@ func Open(ctx context.Context, o Options) (*Stack, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkSecretsFormat(); err != nil {
+		return nil, err
+	}
+	if own, isFiles := s.backend.(files); isFiles { // ask checks other states
+		if err := own.checkFormat(o.Stack); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.checkMoved(ctx); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ import (
 //
 //	state/                      the default backend: checkpoints, history, locks
 //	stacks/<project>/<stack>/   Pulumi.yaml with the location of the state; Pulumi.<stack>.yaml with imported secrets and
-//	                            how they are encrypted; secrets.json with the times when they were set
+//	                            how they are encrypted; secrets.json with the times when they were set; format with its version
 //	passphrase                  encrypts the secrets of all stacks without their own key
 //	pulumi/                     Pulumi's own folder
 //	runs/<stack>/               the log of every run

@@ -149,6 +149,7 @@ type stateResource struct {
 	Created  time.Time      `json:"created"`
 	Modified time.Time      `json:"modified"`
 	Inputs   map[string]any `json:"inputs"`
+	Outputs  map[string]any `json:"outputs"`
 }
 
 func decodeState(data []byte) (exportedState, error) {
@@ -156,7 +157,7 @@ func decodeState(data []byte) (exportedState, error) {
 	if err := json.Unmarshal(data, &state); err != nil {
 		return state, fmt.Errorf("decode state: %w", err)
 	}
-	return state, nil
+	return state, checkStateFormat("the state", state.Deployment.Resources)
 }
 
 // lockLine matches a lock in Pulumi's output.

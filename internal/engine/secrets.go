@@ -148,6 +148,9 @@ func (s *Stack) noteSecret(key string, change func(map[string]time.Time)) error 
 	if err != nil {
 		return fmt.Errorf("save when secret %s was set: %w", key, err)
 	}
+	if err := s.markSecretsFormat(); err != nil {
+		return err
+	}
 	return atomicfile.Write(s.secretTimesFile(), append(data, '\n'), 0o600)
 }
 

@@ -10,12 +10,14 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/pki"
+	"devctl/internal/version"
 	"devctl/stacks"
 )
 
 // AccessFile is all that a user needs to use a stack.
 type AccessFile struct {
-	Stack string `json:"stack"`
+	Format int    `json:"format"` // 0 before version 0.2
+	Stack  string `json:"stack"`
 	api.Access
 	Controllers []string `json:"controllers"`
 	Endpoint    string   `json:"endpoint"`
@@ -35,7 +37,11 @@ func ReadAccess(file string, now time.Time) (f AccessFile, err error) {
 	if err != nil {
 		return f, fmt.Errorf("read the file of --access: %w", err)
 	}
-	if err := json.Unmarshal(text, &f); err != nil || f.Stack == "" || len(f.Controllers) == 0 {
+	err = json.Unmarshal(text, &f) // it continues after a field of another type
+	if newer := version.CheckFormat(file, f.Format, version.AccessFormat); newer != nil {
+		return f, newer
+	}
+	if err != nil || f.Stack == "" || len(f.Controllers) == 0 {
 		return f, fmt.Errorf("%s is not a file from `devctl access grant`, or is damaged", file)
 	}
 	if !now.Before(f.Expires) {
@@ -68,7 +74,7 @@ func (s Stack) Grant(ctx context.Context, req api.AccessRequest, out *stacks.Out
 	text := json.NewEncoder(f)
 	text.SetIndent("", "  ")
 	if err := text.Encode(AccessFile{
-		Stack: s.Name, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
+		Format: version.AccessFormat, Stack: s.Name, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
 		CACert: out.CACert, Cert: granted.Certificate, Key: key,
 	}); err != nil {
 		return api.Access{}, fmt.Errorf("write the access of %s: %w", req.Name, err)

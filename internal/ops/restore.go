@@ -17,6 +17,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/snapshot"
 	"devctl/internal/snapshot/amend"
+	"devctl/internal/version"
 	"devctl/stacks"
 )
 
@@ -117,6 +118,19 @@ func (r Recovery) Run(ctx context.Context, chosen Snapshot) (st api.Status, err 
 	return st, err
 }
 
+// checkKeysFormat refuses a snapshot whose keys the new controllers could not read.
+func checkKeysFormat(file string) error {
+	text, err := amend.Value(file, api.FormatKey)
+	if err != nil || text == nil {
+		return err
+	}
+	found, err := strconv.Atoi(string(text))
+	if err != nil {
+		return fmt.Errorf("read the format of the snapshot: %w", err)
+	}
+	return version.CheckFormat("the snapshot", found, version.KeysFormat)
+}
+
 // checkOwner refuses the snapshot of another stack. The nodes would obey its assignments.
 func checkOwner(file, stack string) error {
 	text, err := amend.Value(file, api.DeploymentKey)
@@ -152,6 +166,9 @@ func (r Recovery) pack(ctx context.Context, chosen Snapshot, dir string) (map[st
 		}
 		return err
 	})
+	if err == nil {
+		err = checkKeysFormat(file)
+	}
 	if err == nil {
 		err = checkOwner(file, spec.Stack)
 	}

@@ -19,12 +19,13 @@ import (
 	"time"
 
 	"devctl/internal/atomicfile"
+	"devctl/internal/version"
 )
 
 // Format identifies plan files. Version is the newest layout that this package reads, and the one that it writes.
 const (
 	Format  = "devctl-plan"
-	Version = 1
+	Version = version.PlanFormat
 )
 
 // Sources of a plan.

@@ -1,0 +1,30 @@
+package controller
+
+import (
+	"context"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"devctl/internal/api"
+	"devctl/internal/version"
+)
+
+const etcdData = "the stack's data in etcd"
+
+// checkFormat refuses keys that a newer controller has converted. stored is what etcd has at api.FormatKey.
+func checkFormat(stored []*mvccpb.KeyValue) error {
+	var found int
+	if err := decodeOne(stored, &found); err != nil {
+		return err
+	}
+	return version.CheckFormat(etcdData, found, version.KeysFormat)
+}
+
+// markFormat stores the format of the keys. If they have a newer one, it fails, so that another controller leads.
+func (l *leader) markFormat(ctx context.Context) error {
+	return update(ctx, l.etcd, api.FormatKey, func(stored *int) error {
+		found := *stored
+		*stored = version.KeysFormat
+		return version.CheckFormat(etcdData, found, version.KeysFormat)
+	}, l.elected)
+}

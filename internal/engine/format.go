@@ -1,0 +1,64 @@
+package engine
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
+
+	"devctl/internal/atomicfile"
+	"devctl/internal/version"
+)
+
+// checkStateFormat refuses the resources of a newer devctl. This one would delete those that it does not know.
+func checkStateFormat(what string, resources []stateResource) error {
+	for _, r := range resources {
+		if r.Type == string(resource.RootStackType) {
+			found, _ := r.Outputs[version.StateOutput].(float64)
+			return version.CheckFormat(what, int(found), version.StateFormat)
+		}
+	}
+	return nil
+}
+
+// checkFormat is checkStateFormat for a stack's file. It accepts a missing or damaged one, because an import repairs that.
+func (b files) checkFormat(stack string) error {
+	var file struct {
+		Checkpoint struct {
+			Latest struct {
+				Resources []stateResource `json:"resources"`
+			} `json:"latest"`
+		} `json:"checkpoint"`
+	}
+	if data, err := os.ReadFile(b.checkpoint(stack)); err != nil || json.Unmarshal(data, &file) != nil {
+		return nil
+	}
+	return checkStateFormat(fmt.Sprintf("the state of stack %q", stack), file.Checkpoint.Latest.Resources)
+}
+
+func (s *Stack) secretsFormatFile() string {
+	return filepath.Join(s.home.stack(s.options.Project, s.options.Stack), "format")
+}
+
+// markSecretsFormat stores the format of the imported secrets.
+func (s *Stack) markSecretsFormat() error {
+	return atomicfile.Write(s.secretsFormatFile(), fmt.Appendln(nil, version.SecretsFormat), 0o600)
+}
+
+// checkSecretsFormat refuses secrets that a newer devctl has imported.
+func (s *Stack) checkSecretsFormat() error {
+	var found int
+	file := s.secretsFormatFile()
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(data, &found)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the format of the imported secrets from %s: %w", file, err)
+	}
+	return version.CheckFormat("the folder of imported secrets "+filepath.Dir(file), found, version.SecretsFormat)
+}
