@@ -66,6 +66,7 @@ func Keepalived(image string) Unit {
 	s.Description = "keepalived for the stack's virtual IP"
 	s.Documentation = "https://www.keepalived.org/manpage.html"
 	s.After = []string{defaultBalancer, ServicesProxyName}
+	s.Urgent = true
 	s.Yield = Command{api.Daemon, "leave"}
 	s.Reload = Command{Podman, "kill", "--signal=HUP", "%N"}
 	return s.Unit(name)
