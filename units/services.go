@@ -17,6 +17,7 @@ func Endpoint(balancers ...string) Unit {
 	s.Documentation = "https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_AssociateAddress.html " +
 		"https://docs.digitalocean.com/products/networking/reserved-ips/"
 	s.Environment = small
+	s.Urgent = true // where etcd elects the holder, a late sign of life moves the address
 	s.environmentFiles = append(s.environmentFiles, Config(name, "endpoint.env"))
 	// Units stop in reverse order, so the address moves before the load balancer stops.
 	s.After = balancers
