@@ -92,10 +92,11 @@ global
 defaults
     mode tcp
     timeout connect 1s
-    timeout check 500ms
+    # Two failed checks cut the connections of a primary. They take longer than the cluster needs to declare it failed.
+    timeout check 1500ms
     # Redis clients keep idle connections; dead peers are found by keepalive instead.
-    timeout client 24h
-    timeout server 24h
+    timeout client 24d
+    timeout server 24d
     option clitcpka
     clitcpka-idle 30s
     clitcpka-intvl 10s

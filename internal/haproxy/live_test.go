@@ -202,7 +202,7 @@ func configure(t *testing.T, spec api.BalancerSpec) (sock, conf string, encrypti
 	own := filepath.Join(dir, "endpoint.pem")
 	encryption = certify(t, own)
 	place := strings.NewReplacer(Socket, sock, certificate, own, "abns@", "abns@"+t.Name(),
-		"timeout check 500ms", "timeout check 30s", // a Redis on a busy machine is slow, but not gone
+		"timeout check 1500ms", "timeout check 30s", // a Redis on a busy machine is slow, but not gone
 		"bind :7101", "bind 127.0.0.1:7101") // the data nodes use the same ports on this machine
 	write(t, conf, place.Replace(fill(Files(spec, api.Identity{})[0].Content)))
 	return sock, conf, encryption

@@ -146,29 +146,6 @@ func TestFailoverAfterAReload(t *testing.T) {
 	}
 }
 
-// TestSilentInstance sends data to an instance that takes none, like one on a lost machine. The proxy must end the connection.
-func TestSilentInstance(t *testing.T) {
-	t.Parallel()
-	silent := Instance{Name: "db-1", Addr: "127.0.0.1", Port: int(greeter(t).Port())}
-	config := ServicesFiles([]Listener{{Service: "db", Address: "127.0.0.1", Port: 17039, Instances: []Instance{silent}}}, Servers{})[0].Content
-	conf := filepath.Join(t.TempDir(), "haproxy.cfg")
-	write(t, conf, strings.ReplaceAll(config, giveUp, "tcp-ut 1s"))
-	program.Start(t, "haproxy", "-db", "-f", conf)
-	var c net.Conn
-	poll.Until(t, "HAProxy listens", func() (err error) {
-		c, err = net.Dial("tcp", "127.0.0.1:17039")
-		return err
-	})
-	defer c.Close()
-	err := c.SetDeadline(time.Now().Add(poll.Limit))
-	for data := make([]byte, 1<<20); err == nil; {
-		_, err = c.Write(data)
-	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("the connection is still open: %v", err)
-	}
-}
-
 // TestUnreadyInstances starts HAProxy while most instances refuse clients at their ready ports. It has not checked any of them yet.
 func TestUnreadyInstances(t *testing.T) {
 	t.Parallel()

@@ -56,16 +56,12 @@ const balanceRequests = `    mode http
     http-request disable-l7-retry unless { method GET HEAD OPTIONS }
 `
 
-// giveUp ends connections to a lost machine, which does not close them. It also limits how long an instance may not read. HAProxy 2.6
-// accepts it in default-server too, but ignores it there.
-const giveUp = "tcp-ut 30s"
-
 // serverLine returns the line of a server. With port 0, clients reach the port to which they have connected.
 func serverLine(name, addr string, port int, options ...string) string {
 	if port > 0 {
 		addr += fmt.Sprint(":", port)
 	}
-	return "    server " + strings.Join(append([]string{name, addr, giveUp}, options...), " ") + "\n"
+	return "    server " + strings.Join(append([]string{name, addr}, options...), " ") + "\n"
 }
 
 // servers returns the lines that lead a listener's port to its instances.
@@ -111,10 +107,17 @@ defaults
     mode tcp
     timeout connect 1s
     timeout check 1s
-    timeout client 1h
-    timeout server 1h
+    # A query may take hours, so these are as long as HAProxy allows. The kernel finds the peers that are lost.
+    timeout client 24d
+    timeout server 24d
+    # These apply after one side has closed the connection.
+    timeout client-fin 1h
+    timeout server-fin 1h
     timeout http-request 10s
     option clitcpka
+    clitcpka-idle 60s
+    clitcpka-intvl 30s
+    clitcpka-cnt 8
     option srvtcpka
     srvtcpka-idle 10s
     srvtcpka-intvl 5s
