@@ -12,6 +12,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/version"
 )
 
 // Outputs are the exports of a stack: everything that you and the deploy stage need to connect to it.
@@ -156,6 +157,7 @@ func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
 	for name, value := range outputs {
 		ctx.Export(name, value)
 	}
+	ctx.Export(version.StateOutput, pulumi.Int(version.StateFormat))
 	if made == nil {
 		return
 	}

@@ -1,0 +1,79 @@
+// Package released checks that data of each release opens whole, and that data of a newer format is refused. The releases wrote the
+// files in testdata themselves: see the script record.
+package released
+
+import (
+	"bytes"
+	"compress/gzip"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// first is the first release. It had no backups, volumes or access files.
+const first = "32380fd"
+
+// stack and password are those of the script record.
+const stack, password = "released", "imported-password-of-a-test"
+
+// eachRelease runs a test on a copy of the files of each release, except one.
+func eachRelease(t *testing.T, except string, test func(t *testing.T, dir string)) {
+	t.Parallel()
+	releases, err := os.ReadDir("testdata")
+	check(t, err)
+	for _, r := range releases {
+		if r.Name() != except {
+			t.Run(r.Name(), func(t *testing.T) { test(t, unpack(t, filepath.Join("testdata", r.Name()))) })
+		}
+	}
+}
+
+// unpack copies a folder, and decompresses its large files.
+func unpack(t *testing.T, from string) string {
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS(from)))
+	check(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		plain, compressed := strings.CutSuffix(path, ".gz")
+		if err != nil || !compressed {
+			return err
+		}
+		r, err := gzip.NewReader(bytes.NewReader(read(t, path)))
+		check(t, err)
+		data, err := io.ReadAll(r)
+		check(t, err)
+		check(t, os.WriteFile(plain, data, 0o600))
+		return os.Remove(path)
+	}))
+	return dir
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t *testing.T, file string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	check(t, err)
+	return data
+}
+
+// edit replaces the first occurrence of a text in a file.
+func edit(t *testing.T, file, from, to string) {
+	t.Helper()
+	check(t, os.WriteFile(file, bytes.Replace(read(t, file), []byte(from), []byte(to), 1), 0o600))
+}
+
+// refused checks the error for data of format 99.
+func refused(t *testing.T, err error) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), " 99,") || !strings.Contains(err.Error(), "newer devctl") {
+		t.Errorf("data of a newer format: %v", err)
+	}
+}
