@@ -588,7 +588,7 @@ func leadsToReady(config string, current []api.Assignment, now Observed) bool {
 			return false
 		}
 		server := fmt.Sprintf(":%d", i.Instance.Ports[i.Instance.Listens[0].Target])
-		return strings.Contains(listener, server+" tcp-ut 30s check ") || strings.Contains(listener, server+" tcp-ut 30s\n")
+		return strings.Contains(listener, server+" check ") || strings.Contains(listener, server+"\n")
 	})
 }
 

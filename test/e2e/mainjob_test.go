@@ -50,14 +50,14 @@ func TestMainJob(t *testing.T) {
 	})
 
 	s.step(t, "a deployment fails no request", func(t *testing.T, s *stack) {
-		defer load(t, s.atWorker(web))()
+		defer load(t, web)()
 		s.write(t, "stacks/team.yaml", strings.Replace(site, "green", "blue", 1))
 		s.must(t, "deploy")
 		waitForPage(t, web, "web-2 blue\n")
 	})
 
 	s.step(t, "a broken version is rolled back", func(t *testing.T, s *stack) {
-		defer load(t, s.atWorker(web))()
+		defer load(t, web)()
 		s.write(t, "stacks/team.yaml", strings.Replace(site, "green", "none", 1))
 		if r := s.run(t, "deploy"); r.code != 1 || !strings.Contains(r.stderr, "there is no such colour") || !strings.Contains(r.stderr, "run as before") {
 			t.Errorf("deploy: exit %d\n%s", r.code, r.stderr)

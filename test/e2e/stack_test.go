@@ -94,8 +94,8 @@ func (s *stack) address(host int) string { return fmt.Sprint(strings.TrimSuffix(
 // endpoint returns the virtual IP.
 func (s *stack) endpoint() string { return s.address(10) }
 
-// atWorker replaces the virtual IP in a URL with the address of worker-1. On a busy machine, the virtual IP may move at any
-// time, which resets its connections. So requests that must not fail go to one worker.
+// atWorker replaces the virtual IP in a URL with the address of worker-1. A move of the virtual IP resets its connections,
+// so tests of something else send their requests to one worker.
 func (s *stack) atWorker(url string) string {
 	return strings.Replace(url, s.endpoint(), s.address(21), 1)
 }
@@ -292,7 +292,9 @@ func (s *stack) healthy(t *testing.T, nodes int, since ...time.Time) api.Status 
 func unwell(st api.Status, nodes int) error {
 	var lacks []error
 	lack := func(format string, args ...any) { lacks = append(lacks, fmt.Errorf(format, args...)) }
-	if !st.Healthy || !st.Settled || len(st.Problems) > 0 {
+	// The warning about moves lasts for ten minutes, and soaks force them all the time.
+	unexpected := func(problem string) bool { return !soaking() || !strings.HasPrefix(problem, "the endpoint has moved") }
+	if !st.Healthy || !st.Settled || slices.ContainsFunc(st.Problems, unexpected) {
 		lack("healthy %v, settled %v, problems %q", st.Healthy, st.Settled, st.Problems)
 	}
 	if len(st.Nodes) != nodes {
