@@ -99,7 +99,11 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 		// If podman is killed while it cleans up, its rules still lead the ports to the address of the old container.
 		before = `iptables -w -t nat -S | grep -E -- "--dport (` + strings.Join(published, "|") + `) " | sed "s/^-A/iptables -w -t nat -D/" | sh; ` + before
 	}
-	unit.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + before + "'"}
+	before = literal(prepareVolumes(s)) + before
+	if s.Singleton && len(s.Volumes) > 0 {
+		before = extendLimit + before
+	}
+	unit.StartPre = Command{"/bin/sh", "-c", "'" + before + "'"}
 	if s.Singleton {
 		unit = fenced(unit)
 	} else if len(published) > 0 {
@@ -181,14 +185,16 @@ func MonitorFile(unit string) string {
 	return path.Join(path.Dir(api.PlatformEnvFile), strings.TrimSuffix(unit, ".service")+".pid")
 }
 
+// extendLimit starts a script of a singleton that calls podman, which is slow on a busy node. It is only safe while no container runs.
+const extendLimit = "systemd-notify EXTEND_TIMEOUT_USEC=60000000; "
+
 // fenced lets systemd kill everything in a singleton's unit if `devctld fence` does not report a proof in time. While the unit
 // starts or stops, the proofs extend systemd's time limit. While it runs, they are its watchdog.
 func fenced(s Service) Service {
 	limit := fmt.Sprint(FenceTimeout.Seconds())
 	s.Start = slices.Concat(Command{api.Daemon, "fence", "%n"}, s.Start[:2], Command{"--env=" + FenceVariable, "--conmon-pidfile=" + MonitorFile("%N")}, s.Start[2:])
 	s.killMode, s.StartTimeout, s.stopTimeout = "control-group", limit, limit
-	// The container has stopped by then, so a longer limit is safe. On a busy node, podman needs it to remove the container.
-	s.stopPost = Command{"/bin/sh", "-c", "'systemd-notify EXTEND_TIMEOUT_USEC=60000000; exec " + strings.Join(s.stopPost, " ") + "'"}
+	s.stopPost = Command{"/bin/sh", "-c", "'" + extendLimit + "exec " + strings.Join(s.stopPost, " ") + "'"}
 	s.hardening = append(s.hardening, setting{"WatchdogSec", limit}, setting{"WatchdogSignal", "SIGKILL"},
 		setting{"TimeoutStartFailureMode", "kill"}, setting{"TimeoutStopFailureMode", "kill"})
 	return s
@@ -226,7 +232,7 @@ func Run(s api.Service, number int64, hold bool) Unit {
 	unit.killMode, unit.stop = "control-group", nil // podman passes the signal on
 	unit.attempts = s.Trigger.Attempts
 	unit.StartTimeout = strconv.Itoa(s.Trigger.Timeout)
-	unit.StartPre = Command{"/bin/sh", "-c", "'" + RequireDisk(s.Disk) + loadFirewall(s, name) + "'"}
+	unit.StartPre = Command{"/bin/sh", "-c", "'" + literal(prepareVolumes(s)) + loadFirewall(s, name) + "'"}
 	unit.Start = append(Command{"/bin/sh", "-c", `'[ -s "$$0" ] || { "$$@" && echo ended >"$$0"; }'`, Config(name, EndedFile)},
 		podmanRun(options, s.Image, quotedAll(s.Command))...)
 	if hold {
@@ -386,8 +392,8 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 	if terminal {
 		out = append(out, "--tty")
 	}
-	if s.Disk != "" {
-		out = append([]string{"/bin/sh", "-c", RequireDisk(s.Disk) + `exec "$@"`, "sh"}, out...)
+	if prepare := prepareVolumes(s); prepare != "" {
+		out = append([]string{"/bin/sh", "-c", prepare + `exec "$@"`, "sh"}, out...)
 	}
 	return scoped(quotas(s), slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv))
 }

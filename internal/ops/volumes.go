@@ -76,22 +76,28 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 
 // Scripts that run on the node of a volume. $1 is its name. A new machine has the data, and so does a local one that has restarted. But
 // podman only knows the volume after it was created there.
-const (
+var (
 	// copyVolume pauses the units in the other arguments. It fails if one of them did not wait: a health check may have
-	// given up. The fence of a singleton must continue, or systemd kills the unit.
-	copyVolume = `volume=$1; shift
-podman volume exists "$volume" || { [ -d "$(podman info --format '{{.Store.VolumePath}}')/$volume" ] && podman volume create "$volume" >/dev/null; } || true
+	// given up. The fence of a singleton must continue, or systemd kills the unit. podman's archive lacks the top folder, so
+	// tar writes that entry first.
+	copyVolume = units.RegisterVolumes("$1") + `volume=$1 top=` + units.VolumeFolder("$1") + `; shift
+podman volume exists "$volume" || { [ -d "$top" ] && podman volume create "$volume" >/dev/null; } || true
 pids() { systemctl show --property=MainPID --value "$@"; }
 [ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
 pkill -CONT -f "^` + api.Daemon + ` fence " || true
+tar --create --file=- --format=gnu --numeric-owner --no-recursion --directory="$top" . | head -c 512
 podman volume export "$volume"
 [ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
 	// fillVolume reads an archive of $2 bytes. It counts them, because podman also accepts one that ends between two files.
-	fillVolume = `podman volume create "$1" >/dev/null
-[ -z "$(ls -A "$(podman volume inspect --format '{{.Mountpoint}}' "$1")")" ] ||
-	{ echo "the node still has the data of a deleted volume: run \"podman volume rm $1\" there" >&2; exit 1; }
+	// It needs topFolder.variables.
+	fillVolume = `top=` + units.VolumeFolder("$1") + `
+[ ! -d "$top" ] || [ -z "$(ls -A "$top")" ] || { ` + units.RegisterVolumes("$1") + `
+	echo "the node still has the data of a deleted volume: run \"podman volume rm $1\" there" >&2; exit 1; }
+podman volume create $options "$1" >/dev/null
 got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { podman volume import "$1" - >/dev/null && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
-	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }`
+	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }
+chown "$owner" "$top"
+chmod "$mode" "$top"`
 	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
 )
 
@@ -150,11 +156,15 @@ func (v Volume) errWritten() error {
 // Restore creates a volume from a file, and returns its node. That is the node of a volume that one of the services needs with it, or
 // else the one with the fewest volumes.
 func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.Service, name, file string) (node string, err error) {
+	if !containers.VolumeName.MatchString(name) {
+		return "", inputf("invalid volume name %q: use letters and digits, and then also _ . -", name)
+	}
 	f, err := os.Open(file)
 	if err != nil {
 		return "", fmt.Errorf("restore volume %s: %w", name, err)
 	}
 	defer f.Close()
+	top := topFolderOf(f)
 	size, err := wholeArchive(f)
 	if err != nil {
 		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
@@ -174,7 +184,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
 	node = cmp.Or(containers.VolumeHome(services, homes, api.Volume{Name: name}), emptiest.Name)
-	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+fillVolume, f, io.Discard, name, fmt.Sprint(size)); err != nil {
+	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+top.variables()+fillVolume, f, io.Discard, name, fmt.Sprint(size)); err != nil {
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}
 	// Only now can a service use it.

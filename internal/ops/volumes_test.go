@@ -72,6 +72,9 @@ func TestVolumes(t *testing.T) {
 	if _, err := volumes.Restore(t.Context(), spec, nil, "half", file); err == nil || !strings.Contains(err.Error(), "its end is missing") {
 		t.Error(err)
 	}
+	if _, err := volumes.Restore(t.Context(), spec, nil, "my data", file); err == nil || !strings.Contains(err.Error(), "invalid volume name") {
+		t.Error(err)
+	}
 	did := []string{"worker-2 data app-db-1.service", "worker-1 new 3072", "worker-2 log 3072",
 		"worker-1 refused 3072", "worker-1 refused", "worker-1 unanswered 3072", "worker-2 data app-db-1.service"}
 	if diff := cmp.Diff(did, ran); diff != "" {

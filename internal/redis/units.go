@@ -43,11 +43,13 @@ const ServerSocket = "/tmp/redis.sock"
 func ServerUnit(server api.Service, number int) units.Unit {
 	name := units.InstanceName(server, number)
 	file, volume := server.Files[0].Path, server.Volumes[0]
+	// With U, podman gives the volume to Redis' user at each start. On a new machine, it would belong to root.
+	data := volume.Name + ":" + volume.Target + ":U"
 	s := units.Container{
 		Image:      server.Image,
 		Entrypoint: "redis-server",
 		Args:       []string{file, "--unixsocket", ServerSocket, "--supervised", "systemd"},
-		Volumes:    []string{units.Config(name, units.InstanceFile(0)) + ":" + file + ":ro", volume.Name + ":" + volume.Target},
+		Volumes:    []string{units.Config(name, units.InstanceFile(0)) + ":" + file + ":ro", data},
 		Notifies:   true,
 		Grace:      server.StopGrace,
 	}.Service()
