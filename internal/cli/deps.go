@@ -79,6 +79,7 @@ type deps struct {
 	credentials func(ctx context.Context, spec *stacks.Spec) error
 	leftovers   func(ctx context.Context, stack string) ([]string, error) // on this machine
 	sweep       func(ctx context.Context, stack string) error             // removes the leftovers
+	withData    func(ctx context.Context, stack string) ([]string, error) // see ops.Up.WorkersWithData
 	purge       func(ctx context.Context) error
 	// supervised returns nil if the stack's groups keep their size automatically.
 	supervised func(ctx context.Context, stack string) error

@@ -119,6 +119,7 @@ func newWorld(t *testing.T) *world {
 		preflight:   func(context.Context, localcloud.PreflightArgs) []error { return nil },
 		credentials: func(context.Context, *stacks.Spec) error { return nil },
 		leftovers:   func(context.Context, string) ([]string, error) { return nil, nil },
+		withData:    func(context.Context, string) ([]string, error) { return nil, nil },
 		checks:      func() []host.Check { return nil },
 	}
 	w.wire()
@@ -314,6 +315,10 @@ func (c *fakeCluster) RedisServers(_ context.Context, name string) ([]api.RedisS
 		}
 	}
 	return all, nil
+}
+
+func (c *fakeCluster) ServersNeeding(context.Context, string) ([]api.RedisServerStatus, error) {
+	return nil, nil
 }
 
 func (c *fakeCluster) DeleteRedis(_ context.Context, name string) error {

@@ -168,7 +168,7 @@ func bringUp(ctx context.Context, d *deps, spec *stacks.Spec, saved *planfile.Fi
 	if err != nil {
 		return now, err
 	}
-	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.leftoversOf(spec.Stack, spec, env), Last: d.last(spec.Stack), Hard: d.hard}
+	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.leftoversOf(spec.Stack, spec, env), Last: d.last(spec.Stack), Hard: d.hard, WorkersWithData: d.withData}
 	update, err := up.Approve(ctx, approval)
 	if err != nil {
 		return now, withCopies(d, err)

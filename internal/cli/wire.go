@@ -36,6 +36,7 @@ func realDeps(s Streams) *deps {
 		streams: s, program: programName(os.Args), getenv: os.Getenv, environ: os.Environ, now: time.Now, after: time.After,
 		slots: clouds.OpenSlots, exec: localcloud.Exec, ssh: remote.Exec, preflight: localcloud.Preflight, credentials: clouds.CheckCredentials,
 		leftovers: localcloud.Leftovers, sweep: localcloud.RemoveStack, purge: localcloud.PurgeCache, supervised: localcloud.Supervised,
+		withData: localcloud.WorkersWithData,
 	}
 	d.dial = d.dialControllers
 	d.images = sync.OnceValues(func() (*images.Set, error) {

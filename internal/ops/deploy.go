@@ -30,6 +30,8 @@ type Deploy struct {
 	Event   func(api.Event)  // shows what happens on the stack
 	Status  func(api.Status) // shows the status while the stack is not settled
 	Started func()           // called, perhaps more than once, when all units run and only waiting is left
+
+	previewed *api.Assigned // what ran before an update of the machines, if that is known
 }
 
 // Run waits until the stack is settled. It returns the last status and whether anything had to change.
@@ -38,11 +40,14 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	req := api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), d.Outputs), Secrets: maps.Clone(d.Outputs.Secrets)}
 	vault := vaultOf(d.Outputs)
 	var sources []images.Service
-	if len(d.Spec.Services) > 0 {
-		now, err := d.running(ctx, d.Stack.API.Assignments)
-		if err != nil {
+	var now api.Assigned
+	if len(d.Spec.Services) > 0 || d.previewed != nil {
+		if now, err = d.running(ctx, d.Stack.API.Assignments); err != nil {
 			return last, false, err
 		}
+		req.Base = now.Deployed
+	}
+	if len(d.Spec.Services) > 0 {
 		check := func(services []api.Service) error {
 			if err := checkPorts(d.Spec, services, d.Outputs); err != nil {
 				return err
@@ -56,7 +61,10 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 			return last, false, err
 		}
 		maps.Copy(req.Secrets, vault.Values)
-		req.Secrets[api.SecretServiceKey], req.Base = string(vault.Key), now.Deployed
+		req.Secrets[api.SecretServiceKey] = string(vault.Key)
+	}
+	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
+		return last, false, err
 	}
 	last, changed, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, req) })
 	if err != nil {

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,15 +92,25 @@ func (s Stack) checkRoom(ctx context.Context, st api.Status, node api.Identity) 
 }
 
 // deployWithout removes nodes from the current deployment. It returns the new revision, or "" if nothing was ever deployed.
+// If another user deploys at the same moment, it starts again from that deployment.
 func (s Stack) deployWithout(ctx context.Context, nodes ...string) (revision string, err error) {
-	now, err := s.API.Assignments(ctx)
-	if err != nil || now.Deployment == nil {
-		return "", err
-	}
-	d := *now.Deployment
 	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
-	d.Nodes, d.Spares = slices.DeleteFunc(slices.Clone(d.Nodes), goes), slices.DeleteFunc(slices.Clone(d.Spares), goes)
-	d.Services = plan.OnEachWorker(d.Services, d.Nodes)
-	deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: d})
-	return deployed.Revision, err
+	var refused error
+	for base := ""; ; {
+		now, err := s.API.Assignments(ctx)
+		if err != nil || now.Deployment == nil {
+			return "", cmp.Or(refused, err)
+		}
+		if refused != nil && now.Deployed == base { // the conflict has another reason
+			return "", refused
+		}
+		d := *now.Deployment
+		d.Nodes, d.Spares = slices.DeleteFunc(slices.Clone(d.Nodes), goes), slices.DeleteFunc(slices.Clone(d.Spares), goes)
+		d.Services = plan.OnEachWorker(d.Services, d.Nodes)
+		deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: d, Base: now.Deployed})
+		if refusal, ok := errors.AsType[*api.Error](err); !ok || refusal.Status != http.StatusConflict {
+			return deployed.Revision, err
+		}
+		base, refused = now.Deployed, err
+	}
 }

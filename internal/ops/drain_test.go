@@ -53,3 +53,29 @@ func TestVacateNeedsAnotherWorker(t *testing.T) {
 		}
 	}
 }
+
+// contested are controllers that get an operator's services just before the first deployment.
+type contested struct{ controllers }
+
+func (c *contested) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
+	if c.assigned.Deployed == "old" {
+		c.assigned.Deployed, c.assigned.Deployment.Services = "new", []api.Service{{Name: "web"}}
+	}
+	if req.Base != "" && req.Base != c.assigned.Deployed {
+		return api.DeployResponse{}, &api.Error{Status: http.StatusConflict}
+	}
+	c.assigned.Deployment = &req.Deployment
+	return api.DeployResponse{}, nil
+}
+
+func TestVacateKeepsAnotherDeploy(t *testing.T) {
+	t.Parallel()
+	node := api.Identity{Name: "worker-9", Role: api.RoleWorker}
+	c := &contested{controllers{statuses: []api.Status{{}}, assigned: api.Assigned{Deployed: "old", Deployment: &api.Deployment{Nodes: []api.Identity{node}}}}}
+	stack, _ := stackOf(&c.controllers)
+	stack.API = c
+	_, err := stack.Vacate(t.Context(), testSpec(t), node)
+	if d := c.assigned.Deployment; err != nil || len(d.Nodes) > 0 || len(d.Services) != 1 {
+		t.Errorf("the deployment has the nodes %v and %d services: %v", d.Nodes, len(d.Services), err)
+	}
+}

@@ -16,6 +16,7 @@ type controllers struct {
 	statuses        []api.Status
 	assigned        api.Assigned
 	scale           api.WorkersResponse
+	needing         []api.RedisServerStatus // each request gets the next one, and then none
 	repeated        int
 	refuse          error // of all changes
 }
@@ -34,6 +35,13 @@ func (c *controllers) Status(ctx context.Context) (api.Status, error) {
 }
 
 func (c *controllers) Assignments(context.Context) (api.Assigned, error) { return c.assigned, nil }
+
+func (c *controllers) ServersNeeding(context.Context, string) (next []api.RedisServerStatus, err error) {
+	if len(c.needing) > 0 {
+		next, c.needing = c.needing[:1], c.needing[1:]
+	}
+	return next, nil
+}
 
 func (c *controllers) UnknownField(context.Context, api.Deployment) string { return "" }
 

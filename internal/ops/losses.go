@@ -266,15 +266,17 @@ func (s Stack) checkQuorumStays(ctx context.Context, spec *stacks.Spec, losses [
 		"keep the number of main nodes until the others are replaced or repaired: %s shows them", "status")
 }
 
+// errVolumesUnknown means that no controller has listed the volumes. The spec cannot tell, because servers on request are not in it.
+var errVolumesUnknown = errors.New("find out which volumes this would delete")
+
 // checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers.
 func (s Stack) checkNoVolumes(ctx context.Context, spec *stacks.Spec) error {
 	if spec.Provider != stacks.ProviderLocal { // each disk is a loss with its own name
 		return nil
 	}
 	now, err := ask(ctx, s.API.Assignments)
-	if err != nil && len(spec.Services) > 0 { // without them, an interrupted update continues, although its controllers are gone
-		return WithNext(fmt.Errorf("replace the network, nothing was changed: find out which volumes this would delete: %w", err),
-			"%s shows why, and %s deletes the stack with its volumes", "status", "destroy")
+	if err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("replace the network, nothing was changed: %w: %w", errVolumesUnknown, err))
 	}
 	if names := slices.Sorted(maps.Keys(now.Volumes)); len(names) > 0 {
 		return WithNext(fmt.Errorf("replace the network, nothing was changed: this would delete the volumes %s", strings.Join(names, ", ")),

@@ -147,5 +147,6 @@ func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (
 	if err := a.guard(p.Spec, losses); err != nil || found.Idle {
 		return found, err
 	}
-	return found, p.Deployment(ctx).checkConfirmed(p.Spec, losses)
+	found.Deployment = p.Deployment(ctx)
+	return found, found.Deployment.checkConfirmed(p.Spec, losses)
 }

@@ -22,6 +22,8 @@ import (
 // Redeployment is how deploying a spec would change what the nodes run.
 type Redeployment struct {
 	Before, After []api.Assignment
+	// Running is the answer of the controllers, or nil without one.
+	Running *api.Assigned
 	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
 	Unknown string
 	// Incompatible is set if the version of the controllers is the reason, or if they do not know a setting.
@@ -114,6 +116,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		return Redeployment{Unknown: "the controllers do not respond"}
 	}
 	r = compare(want, now)
+	r.Running = &now
 	if spec.Provider != stacks.ProviderLocal { // there, up replaces outdated nodes
 		if st, err := ask(ctx, stack.API.Status); err == nil {
 			MarkOutdated(&st, out.Configs)

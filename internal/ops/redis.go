@@ -20,6 +20,7 @@ import (
 // Servers is the part of the controllers' API for Redis servers on request.
 type Servers interface {
 	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)
+	ServersNeeding(ctx context.Context, node string) ([]api.RedisServerStatus, error)
 	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
 	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
 	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
@@ -98,6 +99,18 @@ func (s Stack) DeleteServer(ctx context.Context, server api.RedisServer, timeout
 		case <-s.After(pollEvery):
 		}
 	}
+}
+
+// serversNeeding describes the Redis servers whose copies on other nodes cannot take over from this node yet.
+func (s Stack) serversNeeding(ctx context.Context, node api.Identity) (problems []string, err error) {
+	if node.Role == api.RoleMain {
+		return nil, nil
+	}
+	servers, err := s.API.ServersNeeding(ctx, node.Name)
+	for _, server := range servers {
+		problems = append(problems, fmt.Sprintf("Redis server %s needs %s: %s", server.Name, node.Name, server.Problem))
+	}
+	return problems, err
 }
 
 // Drain moves Redis data away from the data nodes that are about to be deleted. The controllers get the current deployment

@@ -89,3 +89,37 @@ func TestRollAfterAnInterruptedRoll(t *testing.T) {
 		}
 	}
 }
+
+// TestRollsWaitForCopies has a healthy stack in which a Redis server's other copy is not in sync yet.
+func TestRollsWaitForCopies(t *testing.T) {
+	t.Parallel()
+	const polls = 12
+	node := api.Identity{Name: "data-1", Role: api.RoleData}
+	with := func(id string) api.Status {
+		return api.Status{Healthy: true, Nodes: []api.NodeStatus{{Name: node.Name, ID: id, Role: node.Role, State: api.NodeReady}}}
+	}
+	for name, replace := range map[string]func(ops.Stack) error{
+		"roll": func(s ops.Stack) error {
+			roll := ops.Roll{Stack: s, Machines: &slots{ids: []string{"i-1"}}, Timeout: time.Hour, Hard: t.Context(), Replaced: func(api.Identity, string) {}}
+			_, _, err := roll.Run(t.Context(), []api.Identity{node})
+			return err
+		},
+		"up of a local stack": func(s ops.Stack) error {
+			_, err := s.Vacate(t.Context(), testSpec(t), node)
+			return err
+		},
+		"up on a cloud": func(s ops.Stack) error {
+			return s.Spare(t.Context(), testSpec(t), nil, []ops.Loss{{Name: node.Name, Together: true}})
+		},
+	} {
+		behind := api.RedisServerStatus{RedisServer: api.RedisServer{Name: "cache"}, Problem: "its copy on data-2 is not in sync"}
+		c := &controllers{statuses: append(slices.Repeat([]api.Status{with("i-1")}, polls+1), with("i-new")), needing: slices.Repeat([]api.RedisServerStatus{behind}, polls)}
+		stack, shown := stackOf(c)
+		if err := replace(stack); err != nil || len(c.needing) > 0 {
+			t.Errorf("%s continued %d answers early: %v", name, len(c.needing), err)
+		}
+		if !slices.Contains(*shown, "data-1: waiting until it can be replaced safely:\n  Redis server cache needs data-1: its copy on data-2 is not in sync") {
+			t.Errorf("%s says %q", name, *shown)
+		}
+	}
+}

@@ -91,6 +91,8 @@ type wait struct {
 	timeout time.Duration
 	fits    func(api.Status) bool
 	vain    func(api.Status) error // returns why waiting is useless, or nil; may be nil
+	// lacks returns problems that the status does not show. It is only called if the status fits, and may be nil.
+	lacks func(context.Context) ([]string, error)
 }
 
 // errLate means that a condition did not come true in time.
@@ -103,8 +105,14 @@ func (s Stack) wait(ctx context.Context, w wait) (last api.Status, err error) {
 	defer cancel()
 	for polls := 1; ; polls++ {
 		st, err := s.API.Status(limited)
+		fits := err == nil && w.fits(st)
+		if fits && w.lacks != nil {
+			var more []string
+			more, err = w.lacks(limited)
+			fits, st.Problems = err == nil && len(more) == 0, slices.Concat(st.Problems, more)
+		}
 		switch {
-		case err == nil && w.fits(st):
+		case fits:
 			return st, nil
 		case err == nil:
 			last = st
@@ -148,7 +156,8 @@ func problems(st api.Status) string {
 func (s Stack) WaitReplaceable(ctx context.Context, node api.Identity) (api.Status, error) {
 	return s.wait(ctx, wait{
 		who: node.Name, until: "it can be replaced safely", timeout: healTimeout,
-		fits: func(st api.Status) bool { return replaceable(st, node) },
+		fits:  func(st api.Status) bool { return replaceable(st, node) },
+		lacks: func(ctx context.Context) ([]string, error) { return s.serversNeeding(ctx, node) },
 		vain: func(st api.Status) error {
 			_, err := kinds.Needs(st, node)
 			return err

@@ -22,6 +22,8 @@ type Up struct {
 	Leftovers Leftovers
 	Last      Last
 	Hard      context.Context // ends what continues after an interrupt
+	// WorkersWithData returns the workers of a local stack whose disks have files in volumes. It needs no controller.
+	WorkersWithData func(ctx context.Context, stack string) ([]string, error)
 }
 
 // Updatable is a stack whose resources can be updated, see engine.Stack.
@@ -62,9 +64,10 @@ type Update struct {
 	up     Up
 	op     Operation
 	losses []Loss
-	basis  engine.Basis // the state that the approval is for
-	isNew  bool         // the stack has no machines
-	idle   bool         // the machines are as the spec says
+	basis  engine.Basis  // the state that the approval is for
+	ran    *api.Assigned // the deployment that the approval is for, if it is known
+	isNew  bool          // the stack has no machines
+	idle   bool          // the machines are as the spec says
 }
 
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
@@ -87,9 +90,28 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 		return Update{}, err
 	}
 	update.op, update.losses, update.idle = op, Losses(found.Events), found.Idle && !strays
+	update.ran = found.Deployment.Running
 	return update, update.makeWay(ctx, func(s Stack, last *stacks.Outputs) error {
-		return s.Spare(ctx, u.Previewer.Spec, last.Configs, update.losses)
+		err := s.Spare(ctx, u.Previewer.Spec, last.Configs, update.losses)
+		if errors.Is(err, errVolumesUnknown) {
+			return u.checkNoData(ctx, err)
+		}
+		return err
 	})
+}
+
+// checkNoData lets a local stack get a new network without its controllers, if its disks are empty. An interrupted update may have
+// deleted the main nodes already. unknown is the error of the controllers.
+func (u Up) checkNoData(ctx context.Context, unknown error) error {
+	workers, err := u.WorkersWithData(ctx, u.Previewer.Spec.Stack)
+	if err != nil {
+		return WithNext(errors.Join(unknown, err), "%s checks this machine", "doctor")
+	}
+	if len(workers) == 0 {
+		return nil
+	}
+	return WithNext(fmt.Errorf("%w\n  services or servers on request have data on %s", unknown, strings.Join(workers, ", ")),
+		"change the spec back and repair the stack with %s, or delete it with its data: %s", "up", "destroy")
 }
 
 // makeWay calls a step that protects the other nodes from the losses.
@@ -155,7 +177,7 @@ func (u Update) deploy(ctx context.Context, d Deploy, now *Running, started func
 		return false, err
 	}
 	defer d.Stack.API.Close()
-	d.Outputs, d.Started = now.Outputs, started
+	d.Outputs, d.Started, d.previewed = now.Outputs, started, u.ran
 	now.Status, changed, err = d.Run(ctx)
 	return changed, err
 }

@@ -16,11 +16,15 @@ import (
 	"devctl/internal/redis"
 )
 
-// getServers describes one Redis server with its password, or all without.
+// getServers describes one Redis server with its password, or all without, or those that need a node.
 func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
 	s, err := look(r.Context(), k.Controller)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
+	}
+	if node := r.URL.Query().Get("needing"); node != "" {
+		httpbody.WriteJSON(w, http.StatusOK, s.needing(r.Context(), node))
+		return nil
 	}
 	name := r.URL.Query().Get("name")
 	out := []api.RedisServerStatus{}
