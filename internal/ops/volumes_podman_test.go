@@ -1,6 +1,7 @@
 package ops_test
 
 import (
+	"errors"
 	"path"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
+	"devctl/test/poll"
 	"devctl/test/size"
 	"devctl/units"
 )
@@ -94,13 +96,17 @@ func (m machine) testServer(t *testing.T) {
 		if got := m.sh(t, `redis-cli INCR starts; systemctl stop "$1"`, unit.Name); got != want {
 			t.Errorf("%s counts %s, want %s", name, got, want)
 		}
-		m.expect(t, server.Name, "7100:7100 750")
 	}
 	count("cache", "1")
+	m.sh(t, `chmod 750 "$1"`, top("cache_redis"))
 	m.replace(t)
 	count("cache", "2")
+	m.expect(t, "cache_redis", "7100:7100 750")
 	m.restore(t, "copy_redis", m.backup(t, "cache_redis"))
 	count("copy", "3")
+	m.expect(t, "copy_redis", "7100:7100 750")
+	m.sh(t, `chown 0:0 "$1"`, top("copy_redis")) // as an older devctl has left it
+	count("copy", "4")
 }
 
 func top(volume string) string { return path.Join(api.VolumesDir, volume, "_data") }
@@ -141,9 +147,17 @@ func (m machine) once(t *testing.T, volume string) {
 func (m machine) instance(t *testing.T, volume string) {
 	t.Helper()
 	s := writer(volume)
-	s.Command = []string{"sleep", "1d"}
+	s.Command = []string{"sh", "-c", "mktemp -p /data; exec sleep 1d"}
 	m.start(t, units.Instance(s, "", api.Instance{Number: 1}))
-	m.sh(t, `podman exec app-app-1 "$@"`, writer(volume).Command...)
+	poll.Until(t, "the instance's answer", func() error {
+		switch log := m.sh(t, "journalctl --identifier=app-app-1"); {
+		case strings.Contains(log, "Permission denied"):
+			t.Fatal(log)
+		case !strings.Contains(log, "/data/tmp."):
+			return errors.New(log)
+		}
+		return nil
+	})
 }
 
 func (m machine) volumes(t *testing.T) ops.Volumes {
