@@ -317,7 +317,7 @@ func TestNodesThatGoAreDrainedFirst(t *testing.T) {
 		if len(w.cluster.deploys) != 2 {
 			t.Fatalf("%d deployments, want one before the machine goes and one after", len(w.cluster.deploys))
 		}
-		want := api.DeployRequest{Deployment: api.Deployment{Stack: "local", Redis: had.Redis, Nodes: had.Nodes[:1]}}
+		want := api.DeployRequest{Base: "rev1", Deployment: api.Deployment{Stack: "local", Redis: had.Redis, Nodes: had.Nodes[:1]}}
 		if d := cmp.Diff(want, w.cluster.deploys[0]); d != "" {
 			t.Errorf("the first is more than what runs without the node (-want +got):\n%s", d)
 		}
