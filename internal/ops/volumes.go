@@ -120,6 +120,9 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 		return err
 	}
 	return atomicfile.Fill(file, 0o600, func(f *os.File) error {
+		if err := markArchive(f); err != nil {
+			return fmt.Errorf("back up volume %s: %w", volume.Name, err)
+		}
 		if err := v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, f, append([]string{volume.Name}, volume.units...)...); err != nil {
 			return WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
 		}
@@ -164,8 +167,12 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 		return "", fmt.Errorf("restore volume %s: %w", name, err)
 	}
 	defer f.Close()
-	top := topFolderOf(f)
-	size, err := wholeArchive(f)
+	archive, err := unmarked(f)
+	if err != nil {
+		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
+	}
+	top := topFolderOf(archive)
+	size, err := wholeArchive(archive)
 	if err != nil {
 		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
 	}
@@ -184,7 +191,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
 	node = cmp.Or(containers.VolumeHome(services, homes, api.Volume{Name: name}), emptiest.Name)
-	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+top.variables()+fillVolume, f, io.Discard, name, fmt.Sprint(size)); err != nil {
+	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+top.variables()+fillVolume, archive, io.Discard, name, fmt.Sprint(size)); err != nil {
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}
 	// Only now can a service use it.
