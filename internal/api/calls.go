@@ -24,9 +24,14 @@ func (c *Client) Deploy(ctx context.Context, req DeployRequest) (DeployResponse,
 	return out, wrap("deploy", err)
 }
 
-// offer sends a deployment. If a controller of the first release refuses it, it sends it again in that release's form.
+// offer sends a deployment. If a controller of an older release refuses it, it sends it again in that release's form.
 func offer(req DeployRequest, send func(DeployRequest) error) error {
-	if err := send(req); RefusedField(err) != firstRefusal {
+	err := send(req)
+	if RefusedField(err) == originField {
+		req.Deployment.Services = WithoutOrigins(req.Deployment.Services)
+		err = send(req)
+	}
+	if RefusedField(err) != firstRefusal {
 		return err
 	}
 	req.Deployment = req.Deployment.forFirstRelease()

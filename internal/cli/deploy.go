@@ -34,11 +34,15 @@ func newDeployCommand(d *deps) *cobra.Command {
 		Long: `Tells the controllers what to run on the nodes, and waits until everything is ready. It does not change machines.
 "devctl up" does the same after it has updated the machines.
 
+A tag such as postgres:17 stays at the image that the stack has, also in a Dockerfile. With --pull, all tags get the
+newest images of their registries. "devctl outdated" lists these.
+
 With --preview, it only shows what would change on each node: the units and their files.
 
 With --access and the role operator, it only deploys your own services. It needs the project, but not its state.`,
 		Example: `  devctl deploy
   devctl deploy --preview
+  devctl deploy --pull
   devctl deploy --timeout 10m
   devctl --access local-bob.json deploy`,
 		Args: exactly(),
@@ -54,8 +58,13 @@ With --access and the role operator, it only deploys your own services. It needs
 	}
 	addTimeout(cmd, &opts.timeout, deployTimeout, "time limit for the deployment")
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
+	addPull(d, cmd)
 	addPreviewFormat(cmd, &opts.format)
 	return cmd
+}
+
+func addPull(d *deps, cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&d.pull, "pull", false, "use the newest images and base images for your services")
 }
 
 func addTimeout(cmd *cobra.Command, timeout *time.Duration, value time.Duration, usage string) {

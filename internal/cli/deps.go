@@ -30,6 +30,7 @@ type deps struct {
 	streams Streams
 	global  globalOptions
 	access  ops.AccessFile    // of --access, set by bind
+	pull    bool              // of --pull
 	shown   *progress.Display // the last one, or nil
 	program string            // how devctl was called, for commands to paste
 	running string            // the command, for example "devctl redis create"
@@ -220,7 +221,7 @@ func (d *deps) last(stack string) ops.Last {
 
 // services returns the stack's own services, for operations on them.
 func (d *deps) services() ops.Services {
-	return ops.Services{Environ: d.environ, Images: d.imageStore, Bundles: d.bundles, Project: d.projectFolder, Record: d.record, Buckets: d.buckets}
+	return ops.Services{Environ: d.environ, Images: d.imageStore, Bundles: d.bundles, Project: d.projectFolder, Record: d.record, Buckets: d.buckets, Pull: d.pull}
 }
 
 // projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.

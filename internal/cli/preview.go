@@ -46,7 +46,7 @@ With --offline, it compares with the saved state. It needs no credentials, plugi
 cannot know. With --against, it compares with the spec in another folder, for example a checkout of the main
 branch. It then needs no state.
 
-With --allow-replace, it shows what "up" would do with the same flag.
+With --allow-replace or --pull, it shows what "up" would do with the same flag.
 
 With --save-plan, it also writes the plan to a file. "up --plan" applies exactly that plan. If the plan deletes or
 replaces a main node, a data node, a disk or the network, --allow-replace must name it here. "up" then needs
@@ -63,6 +63,8 @@ no other permission.`,
 			switch {
 			case opts.against != "" && opts.savePlan != "":
 				return usagef(cmd, "--save-plan and --against cannot be combined: a plan must compare with the real stack")
+			case d.pull && (opts.offline || opts.against != ""):
+				return usagef(cmd, "--pull asks registries, so it cannot be combined with --offline or --against")
 			case opts.offline || opts.against != "":
 				return runOfflinePreview(cmd.Context(), d, opts)
 			}
@@ -74,6 +76,7 @@ no other permission.`,
 	cmd.Flags().BoolVar(&opts.offline, "offline", false, "compare with the saved state, without a network")
 	cmd.Flags().StringVar(&opts.against, "against", "", "compare with the spec of the project in this folder (implies --offline)")
 	cmd.Flags().StringVar(&opts.savePlan, "save-plan", "", "write the plan to `FILE`, for up --plan")
+	addPull(d, cmd)
 	addAllowReplace(d, cmd, &opts.allowReplace)
 	return cmd
 }

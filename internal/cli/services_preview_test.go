@@ -70,7 +70,9 @@ func TestPortsOfImages(t *testing.T) {
 	delete(store.ids, w.cluster.desired.Services[0].Image) // as on another machine
 	wantWords(t, preview(), "No changes")
 	delete(store.ids, "store:1")
-	wantWords(t, preview(), "Whether store gets another image", "docker pull store:1")
+	wantWords(t, preview(), "No changes")
+	w.write("stacks/team.yaml", strings.ReplaceAll(file, "store:1", "store:2"))
+	wantWords(t, preview(), "Which image store gets: only Docker reaches the registry")
 }
 
 func TestPreviewOfServices(t *testing.T) {

@@ -30,6 +30,7 @@ import (
 	"devctl/internal/layers"
 	"devctl/internal/ops"
 	"devctl/internal/plan"
+	"devctl/internal/registry"
 	"devctl/stacks"
 )
 
@@ -70,6 +71,18 @@ func (f *fakeImages) Close() error                                          { re
 func (f *fakeImages) Pull(_ context.Context, ref, _ string) error {
 	f.pulled, f.ids[ref] = append(f.pulled, ref), "sha256:0123456789abcdef"
 	return nil
+}
+
+func (f *fakeImages) StoredImage(_ context.Context, name string) (images.Stored, error) {
+	return images.Stored{ID: f.ids[name], Digest: f.ids[name], Ports: f.exposed}, nil
+}
+
+// Resolve only asks the registries of tests.
+func (*fakeImages) Resolve(ctx context.Context, image, login, architecture string) (api.Pin, error) {
+	if !strings.HasPrefix(image, "127.0.0.1:") {
+		return api.Pin{}, errors.New("only Docker reaches the registry")
+	}
+	return new(registry.Client).Resolve(ctx, image, login, architecture)
 }
 
 func (*fakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }

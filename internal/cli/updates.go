@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -11,6 +13,8 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
+	"devctl/internal/pins"
+	"devctl/stacks"
 )
 
 type outdatedOptions struct {
@@ -23,21 +27,24 @@ type outdatedOptions struct {
 type outdatedView struct {
 	Stack    string           `json:"stack"`
 	Outdated []images.Package `json:"outdated"`
-	Changed  []string         `json:"changed"` // files that --update wrote
+	Changed  []string         `json:"changed"`            // files that --update wrote
+	Images   []pins.Newer     `json:"images,omitempty"`   // of the stack's own services
+	Unknowns []string         `json:"unknowns,omitempty"` // why images were not checked
 }
 
 func newOutdatedCommand(d *deps) *cobra.Command {
 	var opts outdatedOptions
 	cmd := &cobra.Command{
 		Use:   "outdated",
-		Short: "Find newer Debian packages and Fedora CoreOS for the machines",
+		Short: "Find newer Debian packages, Fedora CoreOS and images of your services",
 		Long: `Asks Debian and Fedora for newer versions of what the stack's machines run: the Debian packages in devctl's images, and
 the release of Fedora CoreOS on clouds. No other command looks for them, so "up" stays fast and works offline.
 
 With --update, it writes the newest versions into files next to the spec. "preview" then shows them, and "up" installs
 them. Commit these files, so that other machines and CI use the same images. --update needs Docker.
 
-It does not look at the images of your own services.`,
+It also lists the images and base images of your own services whose tags have moved in their registries. This needs
+access to the running stack. "deploy --pull" installs them.`,
 		Example: `  devctl outdated
   devctl outdated --update && devctl up
   devctl outdated --detailed-exitcode        # in CI, every night: 2 means that there are newer versions
@@ -69,11 +76,20 @@ func runOutdated(ctx context.Context, d *deps, opts outdatedOptions) error {
 	show.Start("Looking for newer versions of what stack " + spec.Stack + " runs")
 	show.Wait("Debian")
 	found, err := ops.Updates{Spec: spec, Images: set, Store: d.imageStore, Newest: d.newest, Say: d.say}.Find(ctx, opts.update)
-	show.Close()
 	if err != nil {
 		return err
 	}
 	v := outdatedView{Stack: spec.Stack, Outdated: append([]images.Package{}, found.Outdated...), Changed: []string{}}
+	if len(spec.Services) > 0 {
+		show.Wait("the registries")
+		if v.Images, v.Unknowns, err = newerImages(ctx, d, spec); err != nil {
+			v.Unknowns = []string{fmt.Sprintf("The images of your services were not checked: %s.", err)}
+		}
+	}
+	show.Close()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	if opts.update {
 		changed, err := project.Update(spec, found.Packages, found.CoreOS)
 		if err != nil {
@@ -81,28 +97,58 @@ func runOutdated(ctx context.Context, d *deps, opts outdatedOptions) error {
 		}
 		v.Changed = append(v.Changed, changed...)
 	}
-	err = output.Write(d.streams.Out, opts.format, v, func(w io.Writer) error {
-		if len(v.Outdated) == 0 {
-			return nil
-		}
-		g := output.NewGrid("IMAGE", "PACKAGE", "VERSION", "NEWEST")
-		for _, p := range v.Outdated {
-			g.Row(p.Image, p.Name, p.Old, p.New)
-		}
-		return g.Write(w)
-	})
+	err = output.Write(d.streams.Out, opts.format, v, v.writeTables)
 	switch {
 	case err != nil:
 		return err
 	case len(v.Changed) > 0:
 		d.say("Wrote %s. %s shows what changes, and %s installs it.", strings.Join(v.Changed, " and "), d.command("preview"), d.command("up"))
-	case len(v.Outdated) == 0:
-		d.say("There are no newer versions than in the images for stack %s.", spec.Stack)
-	default:
+	case len(v.Outdated) > 0:
 		d.say("%s uses them from the next up on.", d.command("outdated --update"))
+	case len(v.Images) == 0:
+		d.say("There are no newer versions than in the images for stack %s.", spec.Stack)
 	}
-	if opts.detailedExitCode && len(v.Outdated) > 0 {
+	if len(v.Images) > 0 {
+		d.say("%s gives your services the newer images.", d.command("deploy --pull"))
+	}
+	for _, unknown := range v.Unknowns {
+		d.say("%s%s", d.errStyle().Warn("warning: "), unknown)
+	}
+	if opts.detailedExitCode && len(v.Outdated)+len(v.Images) > 0 {
 		return &exitError{code: exitChanges}
 	}
 	return nil
+}
+
+func newerImages(ctx context.Context, d *deps, spec *stacks.Spec) (newer []pins.Newer, unknowns []string, _ error) {
+	controllers, _, err := d.controllers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer controllers.Close()
+	return d.services().Newer(ctx, spec, controllers)
+}
+
+func (v outdatedView) writeTables(w io.Writer) error {
+	if len(v.Outdated) > 0 {
+		g := output.NewGrid("IMAGE", "PACKAGE", "VERSION", "NEWEST")
+		for _, p := range v.Outdated {
+			g.Row(p.Image, p.Name, p.Old, p.New)
+		}
+		if err := g.Write(w); err != nil || len(v.Images) == 0 {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	if len(v.Images) == 0 {
+		return nil
+	}
+	short := func(digest string) string {
+		return fmt.Sprintf("%.12s", strings.TrimPrefix(cmp.Or(digest, "unknown"), "sha256:"))
+	}
+	g := output.NewGrid("SERVICE", "IMAGE", "DIGEST", "NEWEST")
+	for _, n := range v.Images {
+		g.Row(n.Service, n.Image, short(n.Old), short(n.New))
+	}
+	return g.Write(w)
 }

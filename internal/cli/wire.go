@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -25,6 +24,7 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/pki"
 	"devctl/internal/provider"
+	"devctl/internal/registry"
 	"devctl/internal/remote"
 	"devctl/internal/updates"
 	"devctl/stacks"
@@ -95,16 +95,17 @@ func realDeps(s Streams) *deps {
 		s, err := d.engine(context.Background(), engine.Options{Stack: stack})
 		return err == nil && s.Exists()
 	}
+	registries := &registry.Client{}
 	d.imageStore = func(provider string) (ops.ImageStore, error) {
 		docker, err := localcloud.Connect()
 		if err != nil {
 			return nil, err
 		}
-		docker.Architecture = runtime.GOARCH
-		if provider != stacks.ProviderLocal {
-			docker.Architecture = "amd64" // stacks accept no other machine types
-		}
-		return docker, nil
+		docker.Architecture = ops.Architecture(provider)
+		return struct {
+			*localcloud.Cloud
+			*registry.Client
+		}{docker, registries}, nil
 	}
 	d.buckets = func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
 		return clouds.Buckets(ctx, cloud, region, d.accessKey)

@@ -10,6 +10,7 @@ import (
 // dependencies of all others. That makes no new version of these.
 func itself(s api.Service) api.Service {
 	s.DependsOn, s.Aliases = nil, nil
+	s.Origin = nil // it only describes the image
 	return s
 }
 
@@ -22,7 +23,7 @@ func isVersion(s api.Service, stored string) bool {
 }
 
 func hashOf(s api.Service) string {
-	s.Archive = "" // where the image is does not matter
+	s.Archive, s.Origin = "", nil // where the image is does not matter
 
 	text, _ := json.Marshal(s) // it is plain data
 	return revisionOf(text)

@@ -33,3 +33,15 @@ func TestStoppedDependency(t *testing.T) {
 		}
 	}
 }
+
+// TestOriginIsNoNewVersion checks that a migration does not run again when a newer devctl adds the origin of its image.
+func TestOriginIsNoNewVersion(t *testing.T) {
+	t.Parallel()
+	before := api.Service{Name: "migrate", Image: "web:1", DependsOn: []api.Dependency{{Service: "db"}}}
+	now := before
+	now.Origin = &api.Origin{Sources: "1"}
+	s := state{worked: &worked{Services: []api.Service{before}}, deployment: &api.Deployment{Services: []api.Service{now}}}
+	if !isVersion(now, versionOf(before)) || !isVersion(now, hashOf(before)) || len(s.changed()) > 0 {
+		t.Errorf("version %s became %s, and %v have changed", versionOf(before), versionOf(now), s.changed())
+	}
+}

@@ -50,6 +50,10 @@ func (*store) Close() error                                              { retur
 func (*store) ImageID(context.Context, string) (string, error)           { return "sha256:0123456789abcdef", nil }
 func (*store) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
 
+func (*store) StoredImage(context.Context, string) (images.Stored, error) {
+	return images.Stored{ID: "sha256:0123456789abcdef"}, nil
+}
+
 func (*store) ImagePorts(context.Context, string) ([]int, error) { return nil, nil }
 func (s *store) ProvideServices(_ context.Context, _ string, _ *images.Set, _ []images.Service, used func() ([]string, error), _ func(string)) (err error) {
 	s.provided++

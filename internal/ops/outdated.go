@@ -12,6 +12,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/clouds/facts"
+	"devctl/internal/pins"
 	"devctl/internal/updates"
 	"devctl/stacks"
 )
@@ -178,4 +179,24 @@ func (u Updates) coreOS(ctx context.Context) (value string, p images.Package, er
 	}
 	p = images.Package{Image: OperatingSystem, Name: "fedora-coreos", Old: old, New: release}
 	return strings.ReplaceAll(now, old, release), p, nil
+}
+
+// Newer returns the images of the running services that a deployment with Pull would replace, and what it cannot compare.
+func (own Services) Newer(ctx context.Context, spec *stacks.Spec, controllers Controllers) (newer []pins.Newer, unknowns []string, _ error) {
+	now, err := ask(ctx, controllers.Services)
+	if err != nil || now.Deployment == nil {
+		return nil, nil, err
+	}
+	store, err := own.Images(spec.Provider)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer store.Close()
+	logins := map[string]string{}
+	services, _ := own.Load(spec, vaultOf(nil)) // a machine without their secrets can still ask for public images
+	for _, s := range services {
+		logins[s.Name] = s.Login
+	}
+	newer, unknowns = pins.FindNewer(ctx, store, Architecture(spec.Provider), now.Deployment.Services, logins)
+	return newer, unknowns, nil
 }

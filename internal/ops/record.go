@@ -39,7 +39,7 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 	}
 	r.Assignments = slices.DeleteFunc(slices.Clone(r.Assignments), api.Assignment.Once) // they contain log lines
 	for _, s := range sources {
-		if s.Build == nil {
+		if s.Build == nil && !s.Origin.Image.Assumed {
 			r.Images[s.From] = s.Ref
 		}
 	}
@@ -95,7 +95,7 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	}
 	want, vault := spec.Deployment(refs, out), vaultOf(out)
 	vault.Offline, vault.Deployed = true, last.Secrets
-	services, unreadable := own.Render(ctx, spec, vault)
+	services, _, unreadable := own.render(ctx, spec, own.chooser(spec, nil, last.Deployment), vault)
 	for i := range services {
 		s := &services[i]
 		s.Image = cmp.Or(last.Images[s.Image], s.Image)
@@ -112,7 +112,7 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	r.Recorded = true
 	r.Unknowns = append(uncompared(unreadable), "Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked.")
 	if len(services) > 0 {
-		r.Unknowns = append(r.Unknowns, "New images with the same name, the ports of new images, and new secrets from commands: Docker was not asked, and no command ran.")
+		r.Unknowns = append(r.Unknowns, "New local images with the same name, the ports of new images, and new secrets from commands: Docker was not asked, and no command ran.")
 	}
 	return r
 }

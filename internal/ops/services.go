@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -18,6 +18,7 @@ import (
 	"devctl/internal/clouds/facts"
 	"devctl/internal/compose"
 	"devctl/internal/kinds/containers"
+	"devctl/internal/pins"
 	"devctl/stacks"
 )
 
@@ -32,18 +33,19 @@ type Services struct {
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
+	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
+	Pull bool
 }
 
 // ImageStore has the images of this machine, and gives them to the nodes of a stack.
 type ImageStore interface {
+	pins.Store
 	// ImageID returns the ID of an image, or "" if this machine does not have it.
 	ImageID(ctx context.Context, ref string) (string, error)
 	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
 	ImagePorts(ctx context.Context, ref string) ([]int, error)
 	// ImageEntrypoint returns the entrypoint of an image on this machine.
 	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
-	// Pull downloads an image. login is USER:PASSWORD, or empty for the logins of Docker's user.
-	Pull(ctx context.Context, ref, login string) error
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.
@@ -89,61 +91,56 @@ const maxServiceSecrets = api.EtcdMaxChanges - 100
 // Render returns the services as the nodes run them, without asking for images: those that are not built keep their
 // names.
 func (own Services) Render(ctx context.Context, spec *stacks.Spec, vault *compose.Vault) ([]api.Service, error) {
-	services, _, err := own.render(ctx, spec, nil, false, vault)
+	services, _, err := own.render(ctx, spec, own.chooser(spec, nil, nil), vault)
 	return services, err
 }
 
-// render returns the services as the nodes run them, and the source of each one's image. An image that this machine does
-// not have keeps its name, unless pull is set. Without a store, all images do.
-func (own Services) render(ctx context.Context, spec *stacks.Spec, store ImageStore, pull bool, vault *compose.Vault) ([]api.Service, []images.Service, error) {
+// Architecture returns the processor type of a provider's nodes.
+func Architecture(provider string) string {
+	if provider == stacks.ProviderLocal {
+		return runtime.GOARCH
+	}
+	return "amd64" // stacks accept no other machine types
+}
+
+// chooser returns a chooser for a preview. store and running may be nil.
+func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.Deployment) *pins.Chooser {
+	c := &pins.Chooser{Store: store, Architecture: Architecture(spec.Provider), Pull: own.Pull, Preview: true}
+	if running != nil && len(running.Services) > 0 {
+		c.Running = running.Services
+		last, _ := own.readRecord(spec.Stack) // there may be none
+		c.Recorded = last.Images
+	}
+	return c
+}
+
+// render returns the services as the nodes run them, and the source of each one's image. In a preview, an unknown image keeps its
+// name, and the chooser gets a warning.
+func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser, vault *compose.Vault) (services []api.Service, sources []images.Service, _ error) {
+	vault.Running = chooser.Running
 	found, err := own.Load(spec, vault)
 	if err != nil {
 		return nil, nil, err
 	}
-	var services []api.Service
-	var sources []images.Service
 	for _, s := range found {
-		if s.Source.Ref, err = imageRef(ctx, s, store, pull); err != nil {
-			return nil, nil, err
-		}
-		s.Service.Image, s.Source.Stack, s.Source.Name = s.Source.Ref, spec.Stack, s.Name
-		services, sources = append(services, s.Service), append(sources, s.Source)
-	}
-	return services, sources, nil
-}
-
-// imageRef returns the name of a service's image on the nodes.
-func imageRef(ctx context.Context, s compose.Service, store ImageStore, pull bool) (string, error) {
-	if s.Source.Build != nil {
-		content, err := s.Source.Build.Hash()
-		if err != nil {
-			return "", fmt.Errorf("read the sources of service %s: %w", s.Name, err)
-		}
-		return images.ServiceRef(s.Name, content), nil
-	}
-	if store == nil {
-		return s.Source.From, nil
-	}
-	id, err := store.ImageID(ctx, s.Source.From)
-	if err == nil && id == "" && pull {
-		if err := store.Pull(ctx, s.Source.From, s.Login); err != nil {
+		s.Source.Stack, s.Source.Name, s.Source.Login = spec.Stack, s.Name, s.Login
+		err := chooser.Choose(ctx, s.Service, &s.Source)
+		switch _, unknown := errors.AsType[pins.UnknownError](err); {
+		case unknown && chooser.Preview:
+			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Which image %s gets: %s.", s.Name, err))
+		case unknown:
 			login := "`docker login`"
 			if s.Login != "" {
 				login = "the secret in x-devctl.login"
 			}
-			return "", WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then %s", "deploy")
+			return nil, nil, WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then run the command again")
+		case err != nil:
+			return nil, nil, err
 		}
-		if id, err = store.ImageID(ctx, s.Source.From); err == nil && id == "" {
-			err = WithNext(fmt.Errorf("pull the image of service %s: Docker has %s for another processor than that of the nodes", s.Name, s.Source.From),
-				"remove it with `docker image rm`, or use an image for the nodes' processor; then %s", "deploy")
-		}
+		s.Image, s.Origin = s.Source.Ref, s.Source.Origin
+		services, sources = append(services, s.Service), append(sources, s.Source)
 	}
-	if err != nil || id == "" {
-		return s.Source.From, err
-	}
-	name, _, _ := strings.Cut(path.Base(s.Source.From), "@")
-	name, _, _ = strings.Cut(name, ":")
-	return images.ServiceRef(name, id), nil // services with the same image share it
+	return services, sources, nil
 }
 
 // vaultOf returns a vault for the secrets of the services on a stack that is up, or nil.
@@ -169,23 +166,36 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 	}
 	defer store.Close()
 	stack.Show.Wait("the images of the stack's own services")
-	services, sources, err := own.render(ctx, spec, store, true, vault)
+	before, err := d.running(ctx, running)
+	if err != nil {
+		return nil, nil, err
+	}
+	chooser := own.chooser(spec, store, before.Deployment)
+	chooser.Preview = false
+	services, sources, err := own.render(ctx, spec, chooser, vault)
+	for _, warning := range chooser.Warnings {
+		stack.Say("warning: %s", warning)
+	}
 	if err == nil {
 		err = check(services)
 	}
 	log := func(line string) { stack.Say("%s", line) }
 	if err == nil {
-		err = expose(ctx, store, services, sources, func(_ *api.Service, image images.Service) (bool, error) {
-			return true, store.MakeImage(ctx, image, log)
+		err = expose(ctx, store, services, sources, func(s *api.Service, image images.Service) (bool, error) {
+			err := store.MakeImage(ctx, image, log)
+			if err != nil && keepPorts(s, before.Deployment) { // only the stack has the image
+				return false, ctx.Err()
+			}
+			return true, err
 		})
 	}
 	if err == nil {
-		err = checkWatchers(ctx, store, services, sources, log)
+		err = checkWatchers(ctx, store, services, sources, before.Deployment, log)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	warnOfServers(ctx, store, services, sources, log)
+	warnOfServers(ctx, store, services, log)
 	var wanted []images.Service
 	for _, s := range sources {
 		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
@@ -226,15 +236,18 @@ func imagesOf(now api.Assigned) (refs []string) {
 }
 
 // checkWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.
-func checkWatchers(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, log func(string)) error {
+func checkWatchers(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, running *api.Deployment, log func(string)) error {
+	needsEntrypoint := func(s api.Service) bool {
+		return s.Trigger != nil && len(s.Trigger.Watches) > 0 && len(s.Command)+len(s.Entrypoint) == 0
+	}
 	for i, s := range services {
-		if s.Trigger == nil || len(s.Trigger.Watches) == 0 || len(s.Command)+len(s.Entrypoint) > 0 {
+		if old := running.Service(s.Name); !needsEntrypoint(s) || old != nil && old.Image == s.Image && needsEntrypoint(*old) {
 			continue
 		}
 		if err := store.MakeImage(ctx, sources[i], log); err != nil {
 			return err
 		}
-		entrypoint, err := store.ImageEntrypoint(ctx, cmp.Or(sources[i].From, sources[i].Ref))
+		entrypoint, err := store.ImageEntrypoint(ctx, s.Image)
 		if err != nil {
 			return err
 		}
@@ -364,15 +377,12 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 		return nil, nil, err
 	}
 	defer store.Close()
-	services, sources, err := own.render(ctx, spec, store, false, vault)
+	chooser := own.chooser(spec, store, running)
+	services, sources, err := own.render(ctx, spec, chooser, vault)
 	if err != nil {
 		return nil, nil, err
 	}
-	for i, source := range sources {
-		if source.Ref == source.From && running.Service(services[i].Name) != nil {
-			unknowns = append(unknowns, fmt.Sprintf("Whether %s gets another image: this machine does not have it. Run `docker pull %s` first.", services[i].Name, source.From))
-		}
-	}
+	unknowns = chooser.Warnings
 	var guessed []string
 	err = expose(ctx, store, services, sources, func(s *api.Service, _ images.Service) (bool, error) {
 		if !keepPorts(s, running) {
@@ -384,57 +394,4 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 		unknowns = append(unknowns, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
 	}
 	return services, unknowns, err
-}
-
-// usesImagePorts reports whether a service from a Compose file gets the ports that its image exposes.
-func usesImagePorts(s api.Service) bool { return s.Trigger == nil && len(s.Ports) == 0 }
-
-// expose gives services without ports those of their images. It calls missing for an image that is not on this machine, which
-// reports whether the image is there now.
-func expose(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, missing func(*api.Service, images.Service) (bool, error)) error {
-	for i, source := range sources {
-		s, ref := &services[i], cmp.Or(source.From, source.Ref)
-		if !usesImagePorts(*s) {
-			continue
-		}
-		id, err := store.ImageID(ctx, ref)
-		exists := id != ""
-		if err == nil && !exists {
-			exists, err = missing(s, source)
-		}
-		var ports []int
-		if err == nil && exists {
-			ports, err = store.ImagePorts(ctx, ref)
-		}
-		if err != nil {
-			return err
-		}
-		for _, port := range ports {
-			s.Ports = append(s.Ports, api.ServicePort{Target: port})
-		}
-	}
-	return nil
-}
-
-// warnOfServers names the tasks that look like servers. A deployment would wait for their end.
-func warnOfServers(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, log func(string)) {
-	for i, s := range services {
-		if !s.Trigger.Once() || s.Command != nil || s.Entrypoint != nil {
-			continue
-		}
-		if ports, _ := store.ImagePorts(ctx, cmp.Or(sources[i].From, sources[i].Ref)); len(ports) > 0 { // it may not be built yet
-			log(fmt.Sprintf("warning: devctl waits until %s ends, but its image exposes port %d. If it is a server, give it restart: always.", s.Name, ports[0]))
-		}
-	}
-}
-
-// keepPorts assumes that a service's image exposes the unpublished ports of the running version. It reports whether this version
-// has the same image.
-func keepPorts(s *api.Service, running *api.Deployment) bool {
-	old := running.Service(s.Name)
-	if old == nil {
-		return false
-	}
-	s.Ports = slices.DeleteFunc(slices.Clone(old.Ports), func(p api.ServicePort) bool { return p.Published > 0 })
-	return old.Image == s.Image
 }

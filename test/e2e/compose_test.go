@@ -271,7 +271,22 @@ func TestCompose(t *testing.T) {
 	})
 
 	t.Run("only new layers travel through a bucket", func(t *testing.T) {
-		s.sendThroughBucket(t, node(t, machines, "main-1").ID, image)
+		s.sendThroughBucket(t, node(t, machines, "main-1").ID, newestImage(t, "localhost/devctl-services/private"))
+	})
+
+	t.Run("a tag stays until --pull, whatever the umask", func(t *testing.T) {
+		s.push(t, image)
+		if out, err := exec.Command("chmod", "-R", "go=", filepath.Join(s.dir, "stacks")).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		before := s.status(t).Deployed
+		says(t, "deploy", 0)
+		if now := s.status(t).Deployed; now != before {
+			t.Errorf("deployment %s became %s", before, now)
+		}
+		says(t, "preview --pull", 0, "app-private-1")
+		says(t, "deploy --pull", 0, "1 sent to the workers")
+		waitForPage(t, private+"/note", "second")
 	})
 
 	t.Run("changed secrets update their services", func(t *testing.T) {
@@ -384,11 +399,17 @@ auth: {htpasswd: {realm: test, path: users}}`)
 	})
 	s.write(t, "registry/config.json", fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, address, base64.StdEncoding.EncodeToString([]byte(user+":"+password))))
 	image := address + "/private:1"
+	s.push(t, image)
+	return image
+}
+
+// push gives a name in the registry of pushPrivate to a new image of the folder web.
+func (s *stack) push(t *testing.T, image string) {
+	t.Helper()
 	id := docker(t, "build", "--quiet", "--label=test="+rand.Text(), "--tag="+image, filepath.Join(s.dir, "stacks", "web"))
 	t.Cleanup(func() { _ = exec.Command("docker", "rmi", "--force", id[strings.LastIndex(id, ":")+1:]).Run() }) // it may not have been pulled
-	docker(t, "--config", dir, "push", image)
+	docker(t, "--config", filepath.Join(s.dir, "registry"), "push", image)
 	docker(t, "rmi", "--force", image)
-	return image
 }
 
 // sendThroughBucket sends an image with two layers to a node's podman as on a cloud, and then the site's image with one other layer.

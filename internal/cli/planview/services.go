@@ -123,7 +123,7 @@ func (d *Deployment) serviceConfigs() []Config {
 // settings returns what the differences of the services' units do not show. That is everything for a new service, and for a task,
 // which only has a unit while it runs.
 func (d *Deployment) settings(services []api.Service) (out diff.Config) {
-	for _, s := range services {
+	for _, s := range api.WithoutOrigins(services) {
 		part := diff.Part{Kind: kindService, Name: s.Name}
 		set := func(name string, value any) {
 			part.Attributes = append(part.Attributes, diff.Attribute{Name: name, Value: fmt.Sprint(value)})
