@@ -1,67 +1,167 @@
 package e2e
 
 import (
-	_ "embed" // the commit to upgrade from
+	"errors"
+	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/version"
+	"devctl/test/poll"
+	"devctl/test/size"
 )
 
-//go:embed testdata/upgrade-from
-var upgradeFrom string
+// release is a released commit.
+type release struct {
+	commit   string
+	services bool // it runs Compose files
+}
 
-// TestUpgrade creates a stack with an older devctl, and lets this one replace all nodes under load. No request may fail, and
-// no shard may pause for more than 2 s.
+// TestUpgrade creates a stack with each release, and lets this devctl replace all nodes under load. No request may fail. When
+// soaking, no shard may pause for more than 2 s. It needs the whole machine, so it does not run in parallel.
 func TestUpgrade(t *testing.T) {
-	if !soaking() {
-		t.Skip("it builds an older devctl and needs the whole machine: run `make soak`")
+	size.Long(t, "it builds each release and replaces all nodes of its stack")
+	for _, from := range []release{{commit: "32380fd"}, {commit: "f13d7ef7", services: true}} {
+		t.Run(from.commit, from.upgrade)
 	}
+}
+
+func (r release) upgrade(t *testing.T) {
 	s := newStack(t, "e2eupgrade", "198.18.64.0/24")
-	const endpoint = "http://198.18.64.10"
-	s.serve(t, strings.ReplaceAll(drained, "WARM_UP", "UNUSED")) // the old version sends clients to instances that warm up
-	old := *s
-	old.binary = buildCommit(t, strings.TrimSpace(upgradeFrom))
+	endpoint := "http://" + s.endpoint()
+	old := r.prepare(t, s)
 	old.must(t, "up", "--yes")
-	old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
+	if r.services {
+		old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
+	}
 	s.healthy(t, 8)
+	writeAndReadBack(t, s.client(t), "before")
+	s.must(t, "status")
+	s.must(t, "images") // building them may take longer than a test waits for a condition
 
 	// On clouds, this devctl deploys before the main nodes are replaced.
 	started := s.started(t)
-	s.must(t, "deploy")
+	s.deployToOld(t)
 	maps.DeleteFunc(started, func(unit, _ string) bool { return !strings.Contains(unit, " redis-") })
 	if sameProcesses(t, started, s.started(t)); len(started) == 0 {
 		t.Error("no node runs Redis")
 	}
 
 	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t), "upgrade-"))
-	stop := mixedLoad(t, endpoint)
-	s.allowKey(t, "one") // up then also replaces nodes whose programs have not changed
+	stop := func() {}
+	if r.services {
+		stop = mixedLoad(t, endpoint)
+	}
+	s.keepOldNodes(t, "main-3", "worker-2", "data-3")
+	s.allowKey(t, "one") // up then also replaces the nodes that are new already
 	s.roll(t)
 	stop()
-	if writer.faultless(t); writer.pause > 2*time.Second {
+	if writer.faultless(t); soaking() && writer.pause > 2*time.Second {
 		t.Errorf("a shard paused for %v", writer.pause)
 	}
 
-	waitForPage(t, endpoint+":8082/note", "kept")
+	readBack(t, s.client(t), "before")
+	if r.services {
+		waitForPage(t, endpoint+":8082/note", "kept")
+	}
+	if state := s.must(t, "stack", "export", "-").stdout; !strings.Contains(state, fmt.Sprintf("%q: %d", version.StateOutput, version.StateFormat)) {
+		t.Error("the state does not say its format")
+	}
 	s.unchanged(t)
 	old.must(t, "status") // the new controllers accept the older devctl
 }
 
-// buildCommit builds a commit of this repository, and returns the path of its devctl.
-func buildCommit(t *testing.T, commit string) string {
+// prepare builds the release, and gives the stack the release's own spec. It returns the stack with the release's devctl.
+func (r release) prepare(t *testing.T, s *stack) *stack {
 	t.Helper()
-	dir := t.TempDir()
-	for _, command := range [][]string{
-		{"git", "clone", "--quiet", "--shared", "../..", dir},
-		{"git", "-C", dir, "checkout", "--quiet", commit},
-		{"make", "-C", dir, "build"},
-	} {
-		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
+	if out, err := exec.Command("../released/build", r.commit).CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", r.commit, err, out)
+	}
+	dir := filepath.Join(filepath.Dir(s.binary), "releases", r.commit)
+	spec, err := os.ReadFile(filepath.Join(dir, "stacks", "Pulumi.local.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.write(t, s.specFile(), string(spec))
+	s.editSpec(t, "198.18.0.0/24", s.cidr)
+	if r.services {
+		s.editSpec(t, "{port: 8080}", "{port: 8090}") // a service has the page's port
+		s.serve(t, drained)
+	}
+	old := *s
+	old.binary = filepath.Join(dir, "bin", "devctl")
+	return &old
+}
+
+// deployToOld sends this devctl's deployment to the old controllers. Local nodes only get new images with a new machine. So if
+// devctl's own images have changed, it sends the running deployment with today's defaults.
+func (s *stack) deployToOld(t *testing.T) {
+	t.Helper()
+	r := s.run(t, "deploy")
+	if r.code == 0 {
+		return
+	}
+	if !strings.Contains(r.stderr, "the nodes need new images") {
+		t.Fatalf("deploy: exit %d: %s", r.code, r.stderr)
+	}
+	now, err := s.controllers.Assignments(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	now.Deployment.Redis = now.Deployment.Redis.Complete()
+	if _, err := s.controllers.Deploy(t.Context(), api.DeployRequest{Deployment: *now.Deployment}); err != nil {
+		t.Fatal(err)
+	}
+	s.healthy(t, 8)
+}
+
+// oldNodesStay is longer than a new leader takes to correct the nodes' permissions in etcd, and a record to expire after that.
+const oldNodesStay = 90 * time.Second
+
+// keepOldNodes stops an upgrade after its first nodes, and lets the new controller lead old nodes, as on clouds. The last of the
+// names also joins again.
+func (s *stack) keepOldNodes(t *testing.T, names ...string) {
+	t.Helper()
+	before, first := s.complete(t), s.machines(t, "main-1")
+	up := s.start(t, "up", "--yes")
+	up.until("it replaces main-1", func() bool { return !slices.Equal(s.machines(t, "main-1"), first) })
+	up.signal(syscall.SIGINT)
+	up.end(130)
+
+	for _, name := range []string{"main-2", "main-3"} { // the controller that has waited longest leads next
+		docker(t, "exec", "devctl-"+s.name+"-"+name, "systemctl", "restart", "devctl-controller")
+	}
+	poll.Until(t, "the new controller leads", func() error {
+		c, err := s.dial() // it asks main-1 first
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		if h, err := c.Health(t.Context()); err != nil || !h.Leader || h.Version != version.Version {
+			return errors.Join(err, fmt.Errorf("%+v", h))
+		}
+		return nil
+	})
+	started := s.started(t)
+	maps.DeleteFunc(started, func(unit, _ string) bool { return !strings.Contains(unit, " devctl-agent") })
+	after := s.healthy(t, 8, time.Now().Add(oldNodesStay))
+	if sameProcesses(t, started, s.started(t)); len(started) != 8 { // an agent restarts if etcd refuses its heartbeats
+		t.Errorf("the agents are %v", started)
+	}
+	for _, name := range names {
+		if node(t, after, name).ID != node(t, before, name).ID {
+			t.Errorf("%s has not stayed", name)
 		}
 	}
-	return filepath.Join(dir, "bin", "devctl")
+
+	docker(t, "exec", node(t, after, names[len(names)-1]).ID, "sh", "-ec", "rm "+api.NodePKIDir+"/node.*; systemctl restart devctl-agent")
+	s.healthy(t, 8, time.Now())
 }
