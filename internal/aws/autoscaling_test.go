@@ -28,7 +28,7 @@ func scaling(t *testing.T, status int, answer string) (aws.Client, *url.Values) 
 		if problem := signed(r, body, "autoscaling"); problem != "" {
 			t.Error(problem)
 		}
-		if r.Method != http.MethodPost || r.URL.Path != "/" || r.Header.Get("Content-Type") != "application/x-www-form-urlencoded; charset=utf-8" {
+		if r.Method != http.MethodPost || r.URL.Path != "/" || r.Header.Get("Content-Type") != "application/x-www-form-urlencoded" {
 			t.Errorf("%s %s of %q", r.Method, r.URL, r.Header.Get("Content-Type"))
 		}
 		if *asked, err = url.ParseQuery(string(body)); err != nil {
@@ -88,7 +88,7 @@ func TestGroup(t *testing.T) {
 func TestTerminate(t *testing.T) {
 	t.Parallel()
 	for _, fewer := range []bool{false, true} {
-		client, asked := scaling(t, http.StatusOK, `<TerminateInstanceInAutoScalingGroupResponse/>`)
+		client, asked := scaling(t, http.StatusOK, `<R><TerminateInstanceInAutoScalingGroupResult/></R>`)
 		if err := client.Terminate(t.Context(), "i-0123", fewer); err != nil {
 			t.Fatal(err)
 		}

@@ -85,7 +85,7 @@ func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if volume := r.FormValue("VolumeId"); r.FormValue("Action") == "AttachVolume" && r.FormValue("Device") != "" {
 			if c.disks[volume] != "" {
-				refuse(w, http.StatusBadRequest, "VolumeInUse", "already attached")
+				http.Error(w, "<Response><Errors><Error><Code>VolumeInUse</Code><Message>already attached</Message></Error></Errors></Response>", http.StatusBadRequest)
 				return
 			}
 			c.disks[volume] = r.FormValue("InstanceId")
@@ -156,7 +156,7 @@ func signed(r *http.Request, body []byte, service string) string {
 	}
 	sum := sha256.Sum256(body)
 	hash := hex.EncodeToString(sum[:])
-	if r.Header.Get("X-Amz-Content-Sha256") != hash {
+	if service == "s3" && r.Header.Get("X-Amz-Content-Sha256") != hash {
 		return "its hash is not the body's"
 	}
 	credentials := sdk.Credentials{AccessKeyID: "ASIA1", SecretAccessKey: secret, SessionToken: "t0ken"}

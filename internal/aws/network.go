@@ -2,9 +2,6 @@ package aws
 
 import (
 	"context"
-	"encoding/xml"
-	"fmt"
-	"net/http"
 	"net/url"
 )
 
@@ -49,27 +46,4 @@ type Reservation struct {
 // Reservations returns the reserved IPv4 ranges of a subnet.
 func (c Client) Reservations(ctx context.Context, subnet string) ([]Reservation, error) {
 	return describe[Reservation](ctx, c, "GetSubnetCidrReservations", "subnetIpv4CidrReservationSet", url.Values{"SubnetId": {subnet}})
-}
-
-// Addresses returns the addresses in a name's A record. There are none if the record or the zone is missing or cannot be read.
-func (c Client) Addresses(ctx context.Context, zone, name string) ([]string, error) {
-	c.Region = globalRegion
-	query := url.Values{"name": {name}, "type": {"A"}, "maxitems": {"1"}}
-	answer, err := c.do(ctx, route53, http.MethodGet, c.endpoint(route53)+"/2013-04-01/hostedzone/"+zone+"/rrset?"+query.Encode(), nil, nil)
-	var page struct {
-		First struct {
-			Name, Type string
-			Values     []string `xml:"ResourceRecords>ResourceRecord>Value"`
-		} `xml:"ResourceRecordSets>ResourceRecordSet"`
-	}
-	if err == nil {
-		err = xml.Unmarshal(answer, &page)
-	}
-	if err != nil && !refusedForGood(err) {
-		return nil, fmt.Errorf("look up %s in Route 53: %w", name, err)
-	}
-	if page.First.Name != name+"." || page.First.Type != "A" { // the list starts at the next record
-		return nil, nil
-	}
-	return page.First.Values, nil
 }

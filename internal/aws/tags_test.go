@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/aws"
+	"devctl/internal/aws/awsdriver"
 )
 
 // TestTags reads the answers of three services, which differ.
@@ -54,6 +55,7 @@ func TestTags(t *testing.T) {
 			return sdk.Credentials{AccessKeyID: "ASIA1", SecretAccessKey: secret}, nil
 		}),
 	}
+	account := awsdriver.Account{Client: client}
 	const key = "devctl:made"
 	got, err := client.Resources(t.Context(), key, "0123/")
 	if d := cmp.Diff([]aws.Resource{{Type: "vpc", ID: "vpc-1", Value: "0123/network"}}, got); d != "" || err != nil {
@@ -65,9 +67,9 @@ func TestTags(t *testing.T) {
 		want string
 		fail bool
 	}{
-		{"ours", client.RoleTag, "0123/main", false},
-		{"missing", client.RoleTag, "", false},
-		{"missing", client.ProfileTag, "", false},
+		{"ours", account.RoleTag, "0123/main", false},
+		{"missing", account.RoleTag, "", false},
+		{"missing", account.ProfileTag, "", false},
 		{"ours", client.BucketTag, "0123/artifacts", false},
 		{"missing", client.BucketTag, "", false},
 		{"down", client.BucketTag, "", true},

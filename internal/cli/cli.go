@@ -16,6 +16,7 @@ import (
 
 	_ "devctl/internal/cli/background"
 	"devctl/internal/cli/output"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/version"
 )
@@ -33,8 +34,9 @@ func Run(ctx context.Context, s Streams, args []string) int {
 	ctx, hard, stop := interruptible(ctx)
 	defer stop()
 	d := realDeps(s)
-	d.hard = hard
-	return run(ctx, d, args)
+	session := d.newSession(ctx)
+	d.hard = driver.WithSession(hard, session)
+	return run(driver.WithSession(ctx, session), d, args)
 }
 
 func run(ctx context.Context, d *deps, args []string) int {

@@ -69,7 +69,10 @@ func (d *deps) listStacks(ctx context.Context) ([]engine.StackInfo, error) {
 		if err != nil {
 			return nil, err
 		}
-		infos, err := engine.List(ctx, o)
+		var infos []engine.StackInfo
+		if o.Env, err = d.signIn(ctx, o); err == nil {
+			infos, err = engine.List(ctx, o)
+		}
 		if err != nil && backend == "" {
 			return nil, err
 		}

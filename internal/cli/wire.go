@@ -108,7 +108,7 @@ func realDeps(s Streams) *deps {
 		}{docker, registries}, nil
 	}
 	d.buckets = func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
-		return clouds.Buckets(ctx, cloud, region, d.accessKey)
+		return clouds.Buckets(d.inSession(ctx), cloud, region, d.accessKey)
 	}
 	d.newest = updates.Public()
 	d.list, d.state = d.listStacks, d.openState
@@ -160,6 +160,9 @@ func (d *deps) engineOptions(o engine.Options) (engine.Options, error) {
 func (d *deps) engine(ctx context.Context, o engine.Options) (*engine.Stack, error) {
 	o, err := d.engineOptions(o)
 	if err != nil {
+		return nil, err
+	}
+	if o.Env, err = d.signIn(ctx, o); err != nil {
 		return nil, err
 	}
 	return engine.Open(ctx, o)

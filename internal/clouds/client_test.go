@@ -3,21 +3,24 @@ package clouds_test
 import (
 	"context"
 	"errors"
-	"os"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"devctl/internal/api"
 	"devctl/internal/aws"
+	"devctl/internal/aws/awstest"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
 )
 
 func TestBuckets(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	awstest.Use(t, server.URL, "")
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	spacesKey := func(context.Context, driver.Key) (id, secret string, err error) { return "DO00TEST", "secret", nil }
 	for cloud, want := range map[api.Platform]string{facts.AWS: "AKIATEST", facts.DigitalOcean: "DO00TEST"} {
 		opened, err := clouds.Buckets(t.Context(), cloud, "fra1", spacesKey)
@@ -34,7 +37,9 @@ func TestBuckets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := client.Exists(t.Context(), "s3://bucket/key"); !errors.Is(err, missing) {
+	spaces := client.(aws.Client)
+	spaces.Endpoint = func(string) string { return server.URL }
+	if _, err := spaces.Exists(t.Context(), "s3://bucket/key"); !errors.Is(err, missing) {
 		t.Errorf("error = %v, want %v", err, missing)
 	}
 	if _, err := clouds.Buckets(t.Context(), "azure", "", nil); err == nil || err.Error() != `cloud "azure" has no buckets` {

@@ -7,6 +7,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"devctl/components"
 	"devctl/components/local"
@@ -46,6 +48,27 @@ func CheckCredentials(ctx context.Context, spec *stacks.Spec) error {
 		return check(ctx, spec)
 	}
 	return nil
+}
+
+// Environment returns the variables that Pulumi needs for the cloud of a spec, and for the URLs of a state's backend and secrets
+// provider. It may ask the user, see driver.Session. spec is empty if Pulumi only uses the state.
+func Environment(ctx context.Context, spec *stacks.Spec, urls ...string) ([]string, error) {
+	var all []string
+	for name, d := range drivers {
+		serves := func(url string) bool {
+			scheme, _, _ := strings.Cut(url, "://")
+			return slices.Contains(d.Schemes, scheme)
+		}
+		if d.Environment == nil || name != spec.Provider && !slices.ContainsFunc(urls, serves) {
+			continue
+		}
+		own, err := d.Environment(ctx, spec)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, own...)
+	}
+	return all, nil
 }
 
 // OpenSlots returns the slots of a stack.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/aws/awstest"
 	"devctl/internal/clouds"
 	"devctl/stacks"
 )
@@ -19,7 +20,7 @@ func TestCheckCredentials(t *testing.T) {
 		closed      bool
 		says        string // start of the error, or "" for none
 	}{
-		"taken":     {key: "AKIATEST", status: http.StatusOK, answer: "<GetCallerIdentityResponse/>"},
+		"taken":     {key: "AKIATEST", status: http.StatusOK, answer: "<R><GetCallerIdentityResult/></R>"},
 		"none":      {says: "no AWS credentials found; sign in with `aws sso login`, "},
 		"refused":   {key: "AKIATEST", status: http.StatusForbidden, answer: refused, says: "AWS rejects the credentials: InvalidClientTokenId (403): The security token included in the request is invalid.; sign in with "},
 		"broken":    {key: "AKIATEST", status: http.StatusBadGateway, says: "AWS does not respond; `preview --offline` works without it: Bad Gateway (502)"},
@@ -37,12 +38,9 @@ func TestCheckCredentials(t *testing.T) {
 			if tc.closed {
 				server.Close()
 			}
-			for key, value := range map[string]string{
-				"AWS_ENDPOINT_URL": server.URL, "AWS_ACCESS_KEY_ID": tc.key, "AWS_SECRET_ACCESS_KEY": tc.key, "AWS_PROFILE": "",
-				"AWS_CONFIG_FILE": "/nonexistent", "AWS_SHARED_CREDENTIALS_FILE": "/nonexistent", "AWS_EC2_METADATA_DISABLED": "true",
-			} {
-				t.Setenv(key, value)
-			}
+			awstest.Use(t, server.URL, "[default]\nmax_attempts = 1")
+			t.Setenv("AWS_ACCESS_KEY_ID", tc.key)
+			t.Setenv("AWS_SECRET_ACCESS_KEY", tc.key)
 			err := clouds.CheckCredentials(t.Context(), &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1"}})
 			switch {
 			case tc.says == "" && err != nil:

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/aws/awstest"
 	"devctl/internal/clouds"
 	"devctl/stacks"
 )
@@ -16,6 +17,8 @@ const group = `<R><DescribeAutoScalingGroupsResult><AutoScalingGroups><member><A
 <member><Key>Name</Key><Value>devctl-prod-data-2</Value></member><member><Key>devctl:stack</Key><Value>prod</Value></member>
 <member><Key>devctl:role</Key><Value>data</Value></member><member><Key>devctl:node</Key><Value>data-2</Value></member></Tags>
 <Instances>INSTANCES</Instances></member></AutoScalingGroups></DescribeAutoScalingGroupsResult></R>`
+
+const noGroups = "<R><DescribeAutoScalingGroupsResult><AutoScalingGroups/></DescribeAutoScalingGroupsResult></R>"
 
 func instance(id, state string) string {
 	return "<member><InstanceId>" + id + "</InstanceId><LifecycleState>" + state + "</LifecycleState></member>"
@@ -29,7 +32,7 @@ func TestMachineOfASlot(t *testing.T) {
 		"old and new":   {answer: strings.Replace(group, "INSTANCES", instance("i-1", "Terminating")+instance("i-2", "Pending"), 1), id: "i-2", state: "Pending"},
 		"two":           {answer: strings.Replace(group, "INSTANCES", instance("i-1", "InService")+instance("i-2", "Pending"), 1), err: "autoscaling group devctl-prod-data-2 has more than one instance: i-1 (InService), i-2 (Pending)"},
 		"another stack": {answer: strings.Replace(group, "<Value>prod<", "<Value>dev<", 1), err: `autoscaling group devctl-prod-data-2 does not belong to data-2: its tag devctl:stack is "dev", not "prod"`},
-		"no group":      {answer: "<R/>", err: "look up autoscaling group devctl-prod-data-2: not found in eu-west-1"},
+		"no group":      {answer: noGroups, err: "look up autoscaling group devctl-prod-data-2: not found in eu-west-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -39,7 +42,7 @@ func TestMachineOfASlot(t *testing.T) {
 				_, _ = io.WriteString(w, tc.answer)
 			}))
 			defer server.Close()
-			t.Setenv("AWS_ENDPOINT_URL", server.URL+"/")
+			awstest.Use(t, server.URL+"/", "")
 			t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 			t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 			slots, err := clouds.OpenSlots(t.Context(), &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1"}})

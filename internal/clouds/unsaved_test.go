@@ -38,6 +38,7 @@ func answering(t *testing.T, answers map[string]string) (awsdriver.Account, dodr
 	}))
 	t.Cleanup(server.Close)
 	client := aws.Client{
+		Region:   "eu-west-1",
 		Endpoint: func(string) string { return server.URL },
 		Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
 			return sdk.Credentials{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
@@ -55,7 +56,7 @@ func TestPartsOfOthers(t *testing.T) {
 	answers := map[string]string{
 		"DescribeTags/": "<R><tagSet>" + tagged("security-group", "sg-1", "data") + tagged("subnet", "subnet-1", "a") +
 			tagged("route-table", "rtb-1", "public") + tagged("elastic-ip", "eipalloc-1", "endpoint") + "</tagSet></R>",
-		"DescribeAutoScalingGroups/": "<R/>",
+		"DescribeAutoScalingGroups/": noGroups,
 		"DescribeSecurityGroupRules/": `<R><securityGroupRuleSet>
 <item><isEgress>true</isEgress><ipProtocol>-1</ipProtocol><fromPort>-1</fromPort><toPort>-1</toPort><cidrIpv4>0.0.0.0/0</cidrIpv4></item>
 <item><description>office</description><ipProtocol>tcp</ipProtocol><cidrIpv4>192.0.2.0/24</cidrIpv4></item></securityGroupRuleSet></R>`,
@@ -74,7 +75,7 @@ func TestPartsOfOthers(t *testing.T) {
 		return driver.Resource{Type: "aws:route53/record:Record", Name: "endpoint", ID: id}
 	}
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, Domain: "a.example.com"}
-	spec.AWS.HostedZone = "Z1"
+	spec.AWS.HostedZone, spec.AWS.Bucket = "Z1", "missing"
 	for name, tc := range map[string]struct {
 		saved           []driver.Resource
 		record, address string
@@ -140,7 +141,6 @@ func TestUntaggedOfOthers(t *testing.T) {
 		"/v2/vpcs": "{}", "/v2/images": "{}", "/v2/spaces/keys": "{}", "/v2/firewalls": "{}",
 		"/v2/projects": `{"projects": [{"id": "p", "description": "0123", "created_at": "2025-01-01T00:00:00Z"},
 			{"id": "q", "description": "Stack prod of devctl, 89ab", "created_at": "2027-01-01T00:00:00Z"}]}`,
-		"/v2/domains": `{"domains": [{"name": "example.com"}]}`,
 
 		"/v2/domains/example.com/records": `{"domain_records": [{"id": 1, "data": "192.0.2.1"}, {"id": 2, "data": "192.0.2.1"}, {"id": 3, "data": "192.0.2.9"}]}`,
 
@@ -166,7 +166,7 @@ func TestUntaggedOfOthers(t *testing.T) {
 		"our second record":              {"0123", "", "example.com", "example.com,2"},
 		"a missing zone":                 {"0123", "", "example.org", ""},
 	} {
-		spec := &stacks.Spec{Stack: "prod", DigitalOcean: stacks.DigitalOcean{Region: "fra1", Bucket: tc.bucket, HostedZone: tc.zone}}
+		spec := &stacks.Spec{Stack: "prod", Domain: "a." + tc.zone, DigitalOcean: stacks.DigitalOcean{Region: "fra1", Bucket: tc.bucket, HostedZone: tc.zone}}
 		found, err := account.Unsaved(t.Context(), spec, tc.id, saved)
 		var got []string
 		for _, r := range found {
@@ -197,11 +197,11 @@ func TestUntaggedBucket(t *testing.T) {
 		"another account's bucket":   {ours, "", "", "", false},
 		"a bucket with another name": {"photos", later, "", "", false},
 		"a bucket with data":         {ours, later, "<Contents><Key>data</Key></Contents>", "", false},
-		"our tag":                    {"photos", "", "<Tag><Key>devctl:made</Key><Value>0123/artifacts</Value></Tag>", "", true},
-		"another stack's tag":        {ours, later, "<Tag><Key>devctl:made</Key><Value>89ab/artifacts</Value></Tag>", "", false},
+		"our tag":                    {"photos", "", "<TagSet><Tag><Key>devctl:made</Key><Value>0123/artifacts</Value></Tag></TagSet>", "", true},
+		"another stack's tag":        {ours, later, "<TagSet><Tag><Key>devctl:made</Key><Value>89ab/artifacts</Value></Tag></TagSet>", "", false},
 	} {
 		answers := map[string]string{
-			"DescribeAutoScalingGroups/": "<R/>", "DescribeTags/": "<R/>", "/" + tc.bucket: "<R>" + tc.answer + "</R>",
+			"DescribeAutoScalingGroups/": noGroups, "DescribeTags/": "<R/>", "/" + tc.bucket: "<R>" + tc.answer + "</R>",
 			"DescribeTags/devctl:stack": "<R><tagSet><item><resourceType>vpc</resourceType><resourceId>vpc-9</resourceId><value>" +
 				tc.neighbour + "</value></item></tagSet></R>",
 		}

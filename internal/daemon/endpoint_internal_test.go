@@ -89,6 +89,7 @@ func (m *moving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		say("203.0.113.9")
 	case "/v2/reserved_ips/203.0.113.9/actions":
 		move(http.StatusCreated)
+		say(`{"action":{"id":1}}`)
 	default:
 		m.t.Errorf("nobody serves %s", r.URL.Path)
 	}

@@ -33,7 +33,7 @@ func TestCloudsOpenImages(t *testing.T) {
 		t.Errorf("got %q, %v", text, err)
 	}
 	const want = "ask the metadata service for /latest/api/token: 503 Service Unavailable"
-	onAWS := awsnode.Cloud{Client: aws.Client{Metadata: aws.Metadata{Base: s.URL}}}
+	onAWS := awsnode.Cloud{Client: aws.Client{Metadata: aws.Metadata{Base: s.URL}, Endpoint: func(string) string { return s.URL }}}
 	if _, err := onAWS.Open(t.Context(), "s3://machines/images/redis-1.tar.gz"); err == nil || err.Error() != want {
 		t.Errorf("error = %v, want %s", err, want)
 	}

@@ -36,6 +36,8 @@ type Options struct {
 	// SecretsProvider encrypts the secrets of a new stack: a URL such as awskms://alias/devctl, or "" for the
 	// passphrase in Home.
 	SecretsProvider string
+	// Env has variables for pulumi and its plugins, as NAME=value. They replace those of this process.
+	Env []string
 
 	// Program is the program for Preview and Up. Other methods do not need it.
 	Program pulumi.RunFunc

@@ -73,6 +73,7 @@ func (h home) stateDir(backend string) (dir string, isFiles bool) {
 // backend or a passphrase.
 func (h home) environment(o Options) []string {
 	env := slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "PULUMI_") })
+	env = append(env, o.Env...)
 	backend := o.Backend
 	if dir, isFiles := h.stateDir(backend); isFiles {
 		// Do not use attribute files next to the state. They are not written atomically, and an empty one makes the

@@ -11,6 +11,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/hashicorp/go-retryablehttp"
 )
 
 // DefaultBase is the URL of the clouds' services.
@@ -45,17 +47,20 @@ const (
 // ErrNone means that the requested value does not exist.
 var ErrNone = errors.New("not found")
 
-// client never uses a proxy, because the service is for this machine only.
-var client = &http.Client{
-	Transport:     &http.Transport{Proxy: nil, MaxIdleConns: 1, IdleConnTimeout: 5 * time.Second},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+// client never uses a proxy, because the service is for this machine only. It retries, because the service limits its rate.
+var client = &retryablehttp.Client{
+	RetryMax: 2, RetryWaitMin: 100 * time.Millisecond, RetryWaitMax: time.Second,
+	CheckRetry: retryablehttp.DefaultRetryPolicy, Backoff: retryablehttp.DefaultBackoff, ErrorHandler: retryablehttp.PassthroughErrorHandler,
+	HTTPClient: &http.Client{
+		Timeout:       requestTimeout,
+		Transport:     &http.Transport{Proxy: nil, MaxIdleConns: 1, IdleConnTimeout: 5 * time.Second},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	},
 }
 
-// Ask sends one request and returns the text of the response.
+// Ask sends a request and returns the text of the response.
 func Ask(ctx context.Context, method, url string, header http.Header) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, url, nil)
+	req, err := retryablehttp.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return "", fmt.Errorf("ask the metadata service: %w", err)
 	}

@@ -60,11 +60,11 @@ func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "DescribeAutoScalingGroups":
 		answer = a.describeGroups()
 	case "ListRoleTags":
-		answer = a.tagsOf("Role", r.Form.Get("RoleName"))
+		answer = a.tagsOf("ListRoleTagsResult>Tags", "member", "Role", r.Form.Get("RoleName"))
 	case "ListInstanceProfileTags":
-		answer = a.tagsOf("InstanceProfile", r.Form.Get("InstanceProfileName"))
+		answer = a.tagsOf("ListInstanceProfileTagsResult>Tags", "member", "InstanceProfile", r.Form.Get("InstanceProfileName"))
 	default:
-		answer = a.tagsOf("BucketV2", strings.TrimPrefix(r.URL.Path, "/"))
+		answer = a.tagsOf("TagSet", "Tag", "BucketV2", strings.TrimPrefix(r.URL.Path, "/"))
 	}
 	if answer == nil {
 		http.Error(w, "<Error><Code>NoSuchEntity</Code></Error>", http.StatusNotFound)
@@ -110,6 +110,9 @@ func (a account) list(kind string) []map[string]any {
 		"id": foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
 		"created_at": "2100-02-01T00:00:00Z", "ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
 	}}
+	if kind == "images" {
+		all[0]["id"] = json.Number(foreign)
+	}
 	for _, t := range a.world.Things() {
 		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {
 			continue
@@ -183,14 +186,18 @@ func (a account) describeGroups() any {
 	return answer
 }
 
-// tagsOf returns the tags of a resource, or nil if it does not exist.
-func (a account) tagsOf(kind, id string) any {
+// tagsOf returns the tags of a resource as items of a list, or nil if it does not exist.
+func (a account) tagsOf(list, item, kind, id string) any {
 	for _, t := range a.world.Things() {
 		if shortType(t.Type) == kind && t.ID == id {
+			text := ""
+			for _, one := range tags(t) {
+				text += element(item, element("Key", one.Key)+element("Value", one.Value))
+			}
 			return struct {
-				XMLName xml.Name `xml:"Tags"`
-				Tags    []tag    `xml:"member"`
-			}{Tags: tags(t)}
+				XMLName xml.Name `xml:"Response"`
+				Content string   `xml:",innerxml"`
+			}{Content: element(list, text)}
 		}
 	}
 	return nil
@@ -208,8 +215,7 @@ func input(t standin.Thing, name string) string {
 func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind string) {
 	type object = map[string]any
 	lists := map[string][]object{
-		"keys":    {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": foreign}},
-		"domains": {{"name": "example.com"}},
+		"keys": {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": foreign}},
 	}
 	for _, t := range a.world.Things() {
 		if r.Method == http.MethodDelete && slices.Contains(strings.Split(kind, "/"), t.ID) {
@@ -235,7 +241,7 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 				object{"ip": foreign, "region": region, "droplet": object{"id": 7}}, object{"ip": foreign, "region": object{"slug": "syd1"}})
 		}
 	}
-	if kind != "droplets" && kind != "reserved_ips" && kind != "domains" {
+	if kind != "droplets" && kind != "reserved_ips" {
 		lists[kind] = a.list(kind)
 	}
 	_ = json.NewEncoder(w).Encode(lists)
@@ -267,7 +273,7 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 			return element("item", element("subnetCidrReservationId", t.ID)+element("description", input(t, "description")))
 		}), true
 	}
-	if r.Method == http.MethodGet && r.URL.RequestURI() == "/" {
+	if r.Method == http.MethodGet && r.URL.Path == "/" {
 		for _, t := range a.world.Things() {
 			if kind := shortType(t.Type); kind == "SpacesBucket" || kind == "BucketV2" {
 				answer += element("Bucket", element("Name", t.ID)+element("CreationDate", created))
@@ -281,7 +287,7 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 				element("ResourceRecords>ResourceRecord>Value", t.Inputs.Get("records").AsArray().Get(0).AsString()))
 		}), true
 	}
-	return "", a.tagsOf("SpacesBucket", strings.TrimPrefix(r.URL.Path, "/")) != nil
+	return "", a.tagsOf("TagSet", "Tag", "SpacesBucket", strings.TrimPrefix(r.URL.Path, "/")) != nil
 }
 
 // describeRule returns an item for each source of a rule, in another order than the program's.

@@ -69,8 +69,8 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 	all := []named{{driver.Resource{Type: typeBucket, Name: "artifacts", ID: spec.AWS.Bucket}, client.BucketTag}}
 	for _, role := range api.Roles() {
 		name := api.ResourceName(spec.Stack, string(role))
-		all = append(all, named{driver.Resource{Type: "aws:iam/role:Role", Name: string(role), ID: name}, client.RoleTag},
-			named{driver.Resource{Type: "aws:iam/instanceProfile:InstanceProfile", Name: string(role), ID: name}, client.ProfileTag})
+		all = append(all, named{driver.Resource{Type: "aws:iam/role:Role", Name: string(role), ID: name}, a.RoleTag},
+			named{driver.Resource{Type: "aws:iam/instanceProfile:InstanceProfile", Name: string(role), ID: name}, a.ProfileTag})
 	}
 	for _, r := range all {
 		if driver.Has(saved, r.Type, r.Name) {

@@ -28,6 +28,8 @@ var Driver = driver.Driver{
 	Types:            types,
 	Remedies:         remedies,
 	CheckCredentials: checkCredentials,
+	Environment:      environment,
+	Schemes:          []string{"s3", "awskms"},
 	Places:           places,
 	Slots:            openSlots,
 	Snapshots:        listSnapshots,

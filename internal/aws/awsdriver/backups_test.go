@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"devctl/internal/aws/awsdriver"
+	"devctl/internal/aws/awstest"
 	"devctl/stacks"
 )
 
@@ -28,7 +29,7 @@ func TestBackupsInABucket(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	t.Setenv("AWS_ENDPOINT_URL", server.URL)
+	awstest.Use(t, server.URL, "")
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1"}}

@@ -117,7 +117,7 @@ func (a Account) reservations(ctx context.Context, subnet driver.Resource) (foun
 
 // record returns the DNS name of the stack, if it only points to the stack's own address.
 func (a Account) record(ctx context.Context, spec *stacks.Spec, endpoint driver.Resource) ([]driver.Resource, error) {
-	addresses, err := a.Client.Addresses(ctx, spec.AWS.HostedZone, spec.Domain)
+	addresses, err := a.addresses(ctx, spec.AWS.HostedZone, spec.Domain)
 	if own, _ := endpoint.Properties["publicIp"].(string); !slices.Equal(addresses, []string{own}) {
 		return nil, err
 	}

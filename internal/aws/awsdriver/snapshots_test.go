@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/internal/aws/awsdriver"
+	"devctl/internal/aws/awstest"
 	"devctl/stacks"
 )
 
@@ -23,7 +24,7 @@ func TestSnapshotsInABucket(t *testing.T) {
 			<Contents><Key>snapshots/somebody's notes</Key><Size>7</Size></Contents></ListBucketResult>`)
 	}))
 	defer server.Close()
-	t.Setenv("AWS_ENDPOINT_URL", server.URL)
+	awstest.Use(t, server.URL, "")
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIATEST")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	spec := &stacks.Spec{Stack: "prod", Provider: stacks.ProviderAWS, AWS: stacks.AWS{Region: "eu-west-1", Bucket: "machines"}}

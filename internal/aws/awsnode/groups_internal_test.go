@@ -40,7 +40,7 @@ func TestScalingGroup(t *testing.T) {
 			<member><InstanceId>i-1</InstanceId><LifecycleState>InService</LifecycleState></member>
 			<member><InstanceId>i-2</InstanceId><LifecycleState>Pending</LifecycleState></member>
 			<member><InstanceId>i-3</InstanceId><LifecycleState>Terminating:Wait</LifecycleState></member>
-			</Instances></member></AutoScalingGroups></DescribeAutoScalingGroupsResult></R>`)
+			</Instances></member></AutoScalingGroups></DescribeAutoScalingGroupsResult><TerminateInstanceInAutoScalingGroupResult/></R>`)
 	}))
 	t.Cleanup(server.Close)
 	group := scalingGroup{client: aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL + "/aws" }}, name: "devctl-prod-worker"}

@@ -34,7 +34,7 @@ func TestSparesOnAWS(t *testing.T) {
 			r.Form.Del("Version")
 			changes = append(changes, r.Form.Encode())
 		case groups[name] == "":
-			_, _ = io.WriteString(w, "<R/>")
+			_, _ = io.WriteString(w, "<R><DescribeAutoScalingGroupsResult><AutoScalingGroups/></DescribeAutoScalingGroupsResult></R>")
 		default:
 			_, _ = fmt.Fprintf(w, `<R><DescribeAutoScalingGroupsResult><AutoScalingGroups><member><AutoScalingGroupName>%s</AutoScalingGroupName>%s
 				</member></AutoScalingGroups></DescribeAutoScalingGroupsResult></R>`, name, groups[name])

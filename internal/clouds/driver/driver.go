@@ -32,6 +32,10 @@ type Driver struct {
 	Token Credential
 	// CheckCredentials checks credentials that are not secrets of the stack. Its error says what to do.
 	CheckCredentials func(ctx context.Context, spec *stacks.Spec) error
+	// Environment signs in where Pulumi cannot, and returns the variables that give it the credentials.
+	Environment func(ctx context.Context, spec *stacks.Spec) ([]string, error)
+	// Schemes start the URLs of the state backends and secrets providers that need Environment.
+	Schemes []string
 	// Places finds the ranges of zones and the addresses of nodes in a state. Clouds with facts.Cloud.Zones need it.
 	Places func(saved []Resource) (ranges, addresses map[string]string)
 	// Slots opens the slots of a stack. Clouds with facts.Cloud.Slots need it.

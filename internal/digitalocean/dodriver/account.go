@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/digitalocean/godo"
 
 	program "devctl/components/digitalocean"
 	"devctl/internal/api"
@@ -38,7 +41,7 @@ func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver
 	}
 	addresses, err := a.API.ReservedIPs(ctx)
 	for _, r := range addresses {
-		if r.Droplet == nil && r.Region.Slug == region && !driver.HasID(known, r.IP) {
+		if r.Droplet == nil && r.Region != nil && r.Region.Slug == region && !driver.HasID(known, r.IP) {
 			found = append(found, driver.Unmarked{
 				Name:   "the unassigned reserved IP " + r.IP,
 				Remedy: "delete it in DigitalOcean's control panel, under Networking, Reserved IPs. DigitalOcean charges for it until then",
@@ -50,31 +53,34 @@ func (a Account) Unmarked(ctx context.Context, spec *stacks.Spec, known []driver
 
 // Unsaved finds resources by their descriptions. Droplets are found by their network.
 func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, saved []driver.Resource) ([]driver.Resource, error) {
-	type kind struct{ list, typ, name string }
+	type kind struct {
+		list      func(context.Context) ([]digitalocean.Resource, error)
+		typ, name string
+	}
 	kinds := []kind{
-		{"vpcs", "digitalocean:index/vpc:Vpc", "network"},
-		{"projects", "digitalocean:index/project:Project", "project"},
-		{"images", "digitalocean:index/customImage:CustomImage", "coreos"},
+		{a.API.VPCs, "digitalocean:index/vpc:Vpc", "network"},
+		{a.API.Projects, "digitalocean:index/project:Project", "project"},
+		{a.API.Images, "digitalocean:index/customImage:CustomImage", "coreos"},
 	}
 	if spec.Nodes.Data.Disk > 0 { // other stacks' tokens need no scope for them
-		kinds = append(kinds, kind{"volumes", "digitalocean:index/volume:Volume", ""})
+		kinds = append(kinds, kind{a.API.Volumes, "digitalocean:index/volume:Volume", ""})
 	}
 	var made []driver.Resource
 	var ranges []string
 	for _, k := range kinds {
-		all, err := a.API.List(ctx, k.list)
+		all, err := k.list(ctx)
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range all {
 			if strings.HasSuffix(r.Description, id) {
 				name, _, _ := strings.Cut(r.Description, ":") // of a disk
-				made = append(made, driver.Resource{Type: k.typ, Name: cmp.Or(k.name, name), ID: string(r.ID)})
+				made = append(made, driver.Resource{Type: k.typ, Name: cmp.Or(k.name, name), ID: r.ID})
 				ranges = append(ranges, r.Range)
 			}
 		}
 	}
-	keys, err := a.API.List(ctx, "spaces/keys")
+	keys, err := a.API.Keys(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -85,17 +91,24 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 		}
 	}
 	// Firewalls have no description. But they name the range of their VPC, which no other VPC of the account can have.
-	firewalls, err := a.API.List(ctx, "firewalls")
+	firewalls, err := a.API.Firewalls(ctx)
 	for _, f := range firewalls {
 		for _, role := range api.Roles() {
-			if f.Name == api.ResourceName(spec.Stack, string(role)) && slices.ContainsFunc(ranges, f.Reaches) {
-				made = append(made, driver.Resource{Type: "digitalocean:index/firewall:Firewall", Name: string(role), ID: string(f.ID)})
+			if f.Name == api.ResourceName(spec.Stack, string(role)) && reaches(f, ranges) {
+				made = append(made, driver.Resource{Type: "digitalocean:index/firewall:Firewall", Name: string(role), ID: f.ID})
 			}
 		}
 	}
 	bucket, bucketErr := a.bucket(ctx, spec, id, saved)
 	records, recordsErr := a.records(ctx, spec, saved)
 	return driver.Unsaved(slices.Concat(made, bucket, records), saved), errors.Join(err, bucketErr, recordsErr)
+}
+
+// reaches reports whether a firewall has an outgoing rule for one of these ranges.
+func reaches(f godo.Firewall, ranges []string) bool {
+	return slices.ContainsFunc(f.OutboundRules, func(rule godo.OutboundRule) bool {
+		return rule.Destinations != nil && slices.ContainsFunc(rule.Destinations.Addresses, func(to string) bool { return slices.Contains(ranges, to) })
+	})
 }
 
 // bucketID returns the ID by which the provider imports the stack's bucket.
@@ -117,7 +130,7 @@ func (a Account) bucket(ctx context.Context, spec *stacks.Spec, id string, saved
 	if err != nil {
 		return nil, err
 	}
-	projects, err := a.API.List(ctx, "projects")
+	projects, err := a.API.Projects(ctx)
 	for _, p := range projects {
 		switch {
 		case p.Created.After(created):
@@ -138,8 +151,8 @@ func (a Account) records(ctx context.Context, spec *stacks.Spec, saved []driver.
 	}
 	all, err := a.API.Records(ctx, zone, spec.Domain)
 	for _, r := range all {
-		if driver.HasID(saved, r.Address) && !driver.HasID(saved, string(r.ID)) { // the ID of a reserved IP is its address
-			found = append(found, driver.Resource{Type: typeRecord, Name: "endpoint", ID: zone + "," + string(r.ID)})
+		if driver.HasID(saved, r.Data) && !driver.HasID(saved, strconv.Itoa(r.ID)) { // the ID of a reserved IP is its address
+			found = append(found, driver.Resource{Type: typeRecord, Name: "endpoint", ID: zone + "," + strconv.Itoa(r.ID)})
 		}
 	}
 	return found, err

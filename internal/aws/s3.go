@@ -1,0 +1,200 @@
+package aws
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+func newS3(config aws.Config) *s3.Client {
+	return s3.NewFromConfig(config, func(o *s3.Options) {
+		o.UsePathStyle = true
+		// The signature covers an object's SHA-256. Not every service with S3's protocol accepts further checksums.
+		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
+		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
+	})
+}
+
+func (c Client) s3() *s3.Client { return newS3(c.Config("s3")) }
+
+// split returns the parts of s3://bucket/key.
+func split(object string) (bucket, key string, err error) {
+	path, isS3 := strings.CutPrefix(object, "s3://")
+	bucket, key, ok := strings.Cut(path, "/")
+	if !ok || !isS3 {
+		return "", "", errors.New("it does not have the form s3://bucket/key")
+	}
+	return bucket, key, nil
+}
+
+// Claim writes text to an object (s3://bucket/key) if the object does not exist. It returns the object's content, which
+// is always the text of the first caller.
+func (c Client) Claim(ctx context.Context, object, text string) (string, error) {
+	bucket, key, err := split(object)
+	if err == nil {
+		_, err = c.s3().PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, IfNoneMatch: new("*"), Body: strings.NewReader(text)})
+	}
+	if err == nil {
+		return text, nil
+	}
+	if !refusedWith(err, http.StatusPreconditionFailed) {
+		return "", fmt.Errorf("claim %s: %w", object, Cause(err))
+	}
+	there, err := c.s3().GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
+	if err != nil {
+		return "", fmt.Errorf("read %s: %w", object, Cause(err))
+	}
+	defer func() { _ = there.Body.Close() }()
+	first, err := io.ReadAll(there.Body)
+	return string(first), err
+}
+
+// Open requests an object (s3://bucket/key). Its content may be large, so it arrives while the caller reads the body,
+// until ctx ends. The caller closes the body.
+func (c Client) Open(ctx context.Context, object string) (*http.Response, error) {
+	bucket, key, err := split(object)
+	if err != nil {
+		return nil, err
+	}
+	found, err := newS3(c.transferConfig("s3")).GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
+	if err != nil {
+		return nil, Cause(err)
+	}
+	return awsmiddleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response).Response, nil
+}
+
+// Put writes an object (s3://bucket/key) of the given size and SHA-256, in hex. An incomplete upload creates no object.
+// header has settings of the object, or is empty. A retry needs a body that can seek.
+func (c Client) Put(ctx context.Context, object string, header http.Header, body io.Reader, size int64, hash string) error {
+	bucket, key, err := split(object)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", object, err)
+	}
+	input := &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: body, ContentLength: &size}
+	_, err = newS3(c.transferConfig("s3")).PutObject(ctx, input, func(o *s3.Options) {
+		o.APIOptions = append(o.APIOptions, signHash(hash))
+		for name := range header {
+			o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(name, header.Get(name)))
+		}
+	})
+	// If only the answer to an attempt was lost, If-None-Match refuses the next one.
+	if err == nil || refusedWith(err, http.StatusPreconditionFailed) && c.hasHash(ctx, object, hash) {
+		return nil
+	}
+	return fmt.Errorf("write %s: %w", object, Cause(err))
+}
+
+// signHash makes S3 refuse a body with another SHA-256. Over TLS, the SDK would not sign the body.
+func signHash(hash string) func(*middleware.Stack) error {
+	set := func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+		return next.HandleInitialize(v4.SetPayloadHash(ctx, hash), in)
+	}
+	return func(stack *middleware.Stack) error {
+		return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("SignHash", set), middleware.After)
+	}
+}
+
+// hasHash reports whether an object can be read and has this SHA-256.
+func (c Client) hasHash(ctx context.Context, object, hash string) bool {
+	resp, err := c.Open(ctx, object)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = resp.Body.Close() }()
+	sum := sha256.New()
+	_, err = io.Copy(sum, resp.Body)
+	return err == nil && hex.EncodeToString(sum.Sum(nil)) == hash
+}
+
+// Exists reports whether there is an object (s3://bucket/key).
+func (c Client) Exists(ctx context.Context, object string) (bool, error) {
+	bucket, key, err := split(object)
+	if err == nil {
+		_, err = c.s3().HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+	}
+	if refusedWith(err, http.StatusNotFound) {
+		return false, nil
+	}
+	return err == nil, Cause(err)
+}
+
+// Object is an object that List has found.
+type Object struct {
+	Key  string
+	Size int64 // bytes
+}
+
+// List lists the objects in a folder (s3://bucket/folder/), by key.
+func (c Client) List(ctx context.Context, folder string) ([]Object, error) {
+	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(folder, "s3://"), "/")
+	var all []Object
+	for pages := s3.NewListObjectsV2Paginator(c.s3(), &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &prefix}); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", folder, Cause(err))
+		}
+		for _, o := range page.Contents {
+			all = append(all, Object{aws.ToString(o.Key), aws.ToInt64(o.Size)})
+		}
+	}
+	return all, nil
+}
+
+// EmptyBucket reports whether a bucket exists, can be read, and has no objects.
+func (c Client) EmptyBucket(ctx context.Context, bucket string) (bool, error) {
+	objects, err := c.List(ctx, "s3://"+bucket)
+	if RefusedForGood(err) {
+		return false, nil
+	}
+	return err == nil && len(objects) == 0, err
+}
+
+// BucketCreated returns when the account created a bucket. It returns the zero time if the account does not own it.
+func (c Client) BucketCreated(ctx context.Context, bucket string) (time.Time, error) {
+	for pages := s3.NewListBucketsPaginator(c.s3(), nil); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if RefusedForGood(err) {
+			break
+		}
+		if err != nil {
+			return time.Time{}, fmt.Errorf("list the buckets: %w", Cause(err))
+		}
+		for _, b := range page.Buckets {
+			if aws.ToString(b.Name) == bucket {
+				return aws.ToTime(b.CreationDate), nil
+			}
+		}
+	}
+	return time.Time{}, nil
+}
+
+// BucketTag returns the value of a bucket's tag. It is empty if the bucket or the tag does not exist, or if the bucket is
+// in another account.
+func (c Client) BucketTag(ctx context.Context, bucket, key string) (string, error) {
+	found, err := c.s3().GetBucketTagging(ctx, &s3.GetBucketTaggingInput{Bucket: &bucket})
+	if RefusedForGood(err) {
+		return "", nil
+	}
+	if err != nil {
+		return "", fmt.Errorf("look up the tag %s: %w", key, Cause(err))
+	}
+	for _, tag := range found.TagSet {
+		if aws.ToString(tag.Key) == key {
+			return aws.ToString(tag.Value), nil
+		}
+	}
+	return "", nil
+}

@@ -1,0 +1,159 @@
+package digitalocean
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/digitalocean/godo"
+)
+
+// list returns the resources from all pages. It also continues after a full page without a link.
+func list[T any](c Client, what string, get func(*godo.Client, *godo.ListOptions) ([]T, *godo.Response, error)) ([]T, error) {
+	var all []T
+	err := c.call(func(api *godo.Client) error {
+		for page := (godo.ListOptions{PerPage: maxListed}); ; page.Page = max(page.Page, 1) + 1 {
+			found, resp, err := get(api, &page)
+			all = append(all, found...)
+			if err != nil || len(found) < maxListed && (resp.Links == nil || resp.Links.IsLastPage()) {
+				return err
+			}
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the %s: %w", what, err)
+	}
+	return all, nil
+}
+
+// Droplet is a machine.
+type Droplet struct {
+	ID      int64
+	Name    string
+	Network string
+}
+
+// Pool creates droplets and keeps their number.
+type Pool struct {
+	ID       string
+	Name     string
+	Template struct {
+		Network string
+	}
+}
+
+// Droplets returns all droplets with a tag.
+func (c Client) Droplets(ctx context.Context, tag string) (all []Droplet, err error) {
+	found, err := list(c, "droplets", func(api *godo.Client, page *godo.ListOptions) ([]godo.Droplet, *godo.Response, error) {
+		return api.Droplets.ListByTag(ctx, tag, page)
+	})
+	for _, r := range found {
+		all = append(all, Droplet{int64(r.ID), r.Name, r.VPCUUID})
+	}
+	return all, err
+}
+
+// Pools returns the pools of the account.
+func (c Client) Pools(ctx context.Context) (all []Pool, err error) {
+	found, err := list(c, "droplet pools", func(api *godo.Client, page *godo.ListOptions) ([]*godo.DropletAutoscalePool, *godo.Response, error) {
+		return api.DropletAutoscale.List(ctx, page)
+	})
+	for _, r := range found {
+		pool := Pool{ID: r.ID, Name: r.Name}
+		if r.DropletTemplate != nil {
+			pool.Template.Network = r.DropletTemplate.VpcUUID
+		}
+		all = append(all, pool)
+	}
+	return all, err
+}
+
+// Resource is a resource whose description shows its owner.
+type Resource struct {
+	ID, Description string
+	Range           string    // of a VPC
+	Created         time.Time // of a project
+}
+
+// VPCs returns the VPCs of the account.
+func (c Client) VPCs(ctx context.Context) (all []Resource, err error) {
+	found, err := list(c, "VPCs", func(api *godo.Client, page *godo.ListOptions) ([]*godo.VPC, *godo.Response, error) {
+		return api.VPCs.List(ctx, page)
+	})
+	for _, r := range found {
+		all = append(all, Resource{ID: r.ID, Description: r.Description, Range: r.IPRange})
+	}
+	return all, err
+}
+
+// Projects returns the projects of the account.
+func (c Client) Projects(ctx context.Context) (all []Resource, err error) {
+	found, err := list(c, "projects", func(api *godo.Client, page *godo.ListOptions) ([]godo.Project, *godo.Response, error) {
+		return api.Projects.List(ctx, page)
+	})
+	for _, r := range found {
+		created, err := time.Parse(time.RFC3339, r.CreatedAt)
+		if err != nil {
+			return nil, fmt.Errorf("read project %s: %w", r.ID, err)
+		}
+		all = append(all, Resource{ID: r.ID, Description: r.Description, Created: created})
+	}
+	return all, err
+}
+
+// Images returns the account's own images.
+func (c Client) Images(ctx context.Context) (all []Resource, err error) {
+	found, err := list(c, "images", func(api *godo.Client, page *godo.ListOptions) ([]godo.Image, *godo.Response, error) {
+		return api.Images.ListUser(ctx, page)
+	})
+	for _, r := range found {
+		all = append(all, Resource{ID: strconv.Itoa(r.ID), Description: r.Description})
+	}
+	return all, err
+}
+
+// Volumes returns the disks of the account.
+func (c Client) Volumes(ctx context.Context) (all []Resource, err error) {
+	found, err := list(c, "volumes", func(api *godo.Client, page *godo.ListOptions) ([]godo.Volume, *godo.Response, error) {
+		return api.Storage.ListVolumes(ctx, &godo.ListVolumeParams{ListOptions: page})
+	})
+	for _, r := range found {
+		all = append(all, Resource{ID: r.ID, Description: r.Description})
+	}
+	return all, err
+}
+
+// Keys returns the account's keys for Spaces.
+func (c Client) Keys(ctx context.Context) ([]*godo.SpacesKey, error) {
+	return list(c, "keys", func(api *godo.Client, page *godo.ListOptions) ([]*godo.SpacesKey, *godo.Response, error) {
+		return api.SpacesKeys.List(ctx, page)
+	})
+}
+
+// Firewalls returns the firewalls of the account.
+func (c Client) Firewalls(ctx context.Context) ([]godo.Firewall, error) {
+	return list(c, "firewalls", func(api *godo.Client, page *godo.ListOptions) ([]godo.Firewall, *godo.Response, error) {
+		return api.Firewalls.List(ctx, page)
+	})
+}
+
+// ReservedIPs returns the reserved addresses of the account.
+func (c Client) ReservedIPs(ctx context.Context) ([]godo.ReservedIP, error) {
+	return list(c, "reserved IPs", func(api *godo.Client, page *godo.ListOptions) ([]godo.ReservedIP, *godo.Response, error) {
+		return api.ReservedIPs.List(ctx, page)
+	})
+}
+
+// Records returns the A records of a full name. There are none if the account does not have the zone.
+func (c Client) Records(ctx context.Context, zone, name string) ([]godo.DomainRecord, error) {
+	found, err := list(c, "DNS records", func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {
+		return api.Domains.RecordsByTypeAndName(ctx, zone, "A", name, page)
+	})
+	if errors.Is(err, statusError(http.StatusNotFound)) {
+		return nil, nil
+	}
+	return found, err
+}
