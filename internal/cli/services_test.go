@@ -23,6 +23,7 @@ import (
 	"devctl/images"
 	"devctl/internal/api"
 	"devctl/internal/aws"
+	"devctl/internal/aws/awstest"
 	"devctl/internal/bundle"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/facts"
@@ -169,7 +170,8 @@ func TestServicesOnClouds(t *testing.T) {
 	memory := s3mem.New()
 	server := httptest.NewServer(gofakes3.New(memory).Server())
 	t.Cleanup(server.Close)
-	for name, value := range map[string]string{"AWS_ENDPOINT_URL": server.URL, "AWS_ACCESS_KEY_ID": "AKIATEST", "AWS_SECRET_ACCESS_KEY": "secret"} {
+	awstest.Use(t, server.URL, "")
+	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "AKIATEST", "AWS_SECRET_ACCESS_KEY": "secret"} {
 		t.Setenv(name, value)
 	}
 	for _, provider := range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
