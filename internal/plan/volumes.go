@@ -53,6 +53,8 @@ func (o Observed) stopped(a api.Assignment) bool {
 func predecessors(op Operation, all []Operation, current []api.Assignment) (out []api.Assignment) {
 	a := op.Assignment
 	switch {
+	case a.Once() && op.Creates():
+		return sources(a, all, current)
 	case !fromCompose(a):
 		return nil
 	case op.Kind == Delete && (len(a.Instance.Volumes) > 0 || units.IsHalted(a.Text)):
@@ -70,6 +72,24 @@ func predecessors(op Operation, all []Operation, current []api.Assignment) (out 
 	return out
 }
 
+// sources returns the instances that give up a volume of a task for which the deployment waits. The task may copy or convert their
+// data, and would miss later writes. Those on which it depends must run.
+func sources(task api.Assignment, all []Operation, current []api.Assignment) (out []api.Assignment) {
+	if !slices.ContainsFunc(all, func(op Operation) bool { return op.Kind == Put && dependsOn(op.Assignment, task) }) {
+		return nil
+	}
+	for _, old := range current {
+		if fromCompose(old) && !dependsOn(task, old) && givesUp(old, task.Instance.Volumes, all) {
+			out = append(out, old)
+		}
+	}
+	return out
+}
+
+func dependsOn(a, other api.Assignment) bool {
+	return slices.ContainsFunc(a.After, func(d api.Dependency) bool { return d.Service == other.Service })
+}
+
 // precedes reports whether next takes over the clients or a volume of old.
 func precedes(old, next api.Assignment, all []Operation, current []api.Assignment) bool {
 	if old.Service == next.Service {
@@ -78,16 +98,18 @@ func precedes(old, next api.Assignment, all []Operation, current []api.Assignmen
 	if len(old.Instance.Volumes) == 0 {
 		return false
 	}
-	fate, changes := operationOn(old, all)
-	if !changes {
-		return false
-	}
-	if fate.Kind == Delete && !staying(all, current)[old.Service] && !slices.ContainsFunc(all, fate.continued) {
+	if fate, _ := operationOn(old, all); fate.Kind == Delete && !staying(all, current)[old.Service] && !slices.ContainsFunc(all, fate.continued) {
 		// Its service is removed. With another name and another volume, nothing shows which service replaces it.
 		return len(next.Instance.Volumes) > 0 || sharePort(old, next)
 	}
+	return givesUp(old, next.Instance.Volumes, all)
+}
+
+// givesUp reports whether an instance has one of the volumes now, but not after the operations.
+func givesUp(old api.Assignment, volumes []string, all []Operation) bool {
 	return slices.ContainsFunc(old.Instance.Volumes, func(v string) bool {
-		return slices.Contains(next.Instance.Volumes, v) && (fate.Kind == Delete || !slices.Contains(fate.Assignment.Instance.Volumes, v))
+		fate, changes := operationOn(old, all)
+		return changes && slices.Contains(volumes, v) && (fate.Kind == Delete || !slices.Contains(fate.Assignment.Instance.Volumes, v))
 	})
 }
 

@@ -27,6 +27,9 @@ func TestSuccessorWithVolume(t *testing.T) {
 	t.Parallel()
 	newImage := database("db", "data")
 	newImage.Image = "db:2"
+	copied := stored(withVolume(service("copy", 0), "data", "near"), database("db", "near"))
+	copied.Services[0].Trigger, copied.Runs = &api.Trigger{Attempts: 1}, []api.Run{{Service: "copy", Number: 1, Node: "worker-1"}}
+	copied.Services[1].DependsOn = []api.Dependency{{Service: "copy", Ended: true}}
 	for name, tc := range map[string]struct {
 		to     api.Deployment
 		silent string
@@ -38,6 +41,7 @@ func TestSuccessorWithVolume(t *testing.T) {
 		"another image":   {stored(newImage), "", []string{"put app-db-1 worker-1"}},
 		"none":            {stored(), "", []string{"halt app-db-1 worker-1", "delete app-db-1 worker-1"}},
 
+		"a task copies its data":   {copied, "", []string{"halt app-db-1 worker-1", "put app-copy_run-1 worker-1"}},
 		"the old worker is silent": {stored(database("db", "far")), "worker-1", nil},
 		"the new worker is silent": {stored(database("db", "far")), "worker-2", nil},
 		"the old worker has left the stack": {
