@@ -238,7 +238,7 @@ func TestReadyPorts(t *testing.T) {
 		current = apply(current, Next(Assignments(d, current), current, healthy(current)))
 		proxy := current[slices.IndexFunc(current, func(a api.Assignment) bool { return a.Service == api.ServiceProxy })]
 		step := ""
-		for _, server := range regexp.MustCompile(`:(\d+) .* check `).FindAllStringSubmatch(proxy.Files[0].Content, -1) {
+		for _, server := range regexp.MustCompile(`:(\d+) check `).FindAllStringSubmatch(proxy.Files[0].Content, -1) {
 			step += " " + server[1]
 		}
 		steps = append(steps, step[1:])
