@@ -25,6 +25,8 @@ type Pin struct {
 	// Local means that the image is from a user's Docker, and not from a registry.
 	Local   bool      `json:"local,omitempty"`
 	Created time.Time `json:"created,omitzero"` // of a local image
+	// Unsure means that the image only counts as local because its registry did not respond.
+	Unsure bool `json:"unsure,omitempty"`
 	// Assumed means that an older devctl may have chosen the image for another tag.
 	Assumed bool `json:"assumed,omitempty"`
 }

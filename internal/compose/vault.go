@@ -22,6 +22,8 @@ type Vault struct {
 	Hash func(text string) (string, error)
 	// Offline means that no command runs. The command itself then takes the place of the secret.
 	Offline bool
+	// HideFiles means that files are hidden whatever their mode, so the result is the same in every checkout.
+	HideFiles bool
 	// Deployed are the names of the secrets that were deployed last. A secret whose command does not run keeps its name.
 	Deployed []string
 	// Running are the stack's services. Their files stay hidden or shown while their content is the same.
@@ -120,6 +122,9 @@ func (v *Vault) show(service, key, value string) string {
 // byMode returns Hide for a file that other users cannot read, and show for another one. The mode depends on the umask of a
 // checkout, so it only decides about new content: otherwise each colleague would restart the service.
 func (v *Vault) byMode(mode os.FileMode) func(service, key, value string) string {
+	if v.HideFiles {
+		return v.Hide
+	}
 	return func(service, key, value string) string {
 		runs := func(content string) bool {
 			return slices.ContainsFunc(v.Running, func(s api.Service) bool {

@@ -30,10 +30,11 @@ func (d Deploy) checkNotOvertaken(ctx context.Context, now api.Assigned, want []
 		"%s shows who; get their changes, then run %s again", "logs devctl-controller", "up")
 }
 
-// sameServices reports whether two lists differ at most in the number of workers that run the global services.
+// sameServices reports whether two lists differ at most in the number of workers that run the global services, and in
+// their origins, which older controllers drop.
 func sameServices(a, b []api.Service) bool {
 	encode := func(services []api.Service) []byte {
-		text, _ := json.Marshal(plan.OnEachWorker(services, nil)) // it is plain data
+		text, _ := json.Marshal(plan.OnEachWorker(api.WithoutOrigins(services), nil)) // it is plain data
 		return text
 	}
 	return len(a)+len(b) == 0 || bytes.Equal(encode(a), encode(b))

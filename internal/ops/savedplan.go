@@ -87,9 +87,9 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 }
 
 // serviceDigests returns a digest of each service in the Compose files, or nil if this machine cannot read them. It runs no commands
-// for secrets. Without a key, the digests do not depend on secrets.
+// for secrets. Without a key, the digests do not depend on secrets or on the content of files.
 func (p Previewer) serviceDigests(ctx context.Context, key string) map[string]string {
-	vault := &compose.Vault{Offline: true, Hash: func(text string) (string, error) {
+	vault := &compose.Vault{Offline: true, HideFiles: true, Hash: func(text string) (string, error) {
 		return api.ServiceHash(nil, secretDigest(key, text)), nil
 	}}
 	services, err := p.Services.Render(ctx, p.Spec, vault)

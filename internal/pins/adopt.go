@@ -2,6 +2,7 @@ package pins
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -42,6 +43,25 @@ func (c *Chooser) adopt(ctx context.Context, w wanted, running string) (_ *api.P
 		return nil, nil
 	}
 	return &api.Pin{Name: w.name, Assumed: true}, nil
+}
+
+// base is pin for a base of a build. devctl 0.1 built on the copy in the user's Docker and did not store which one it was, so
+// that copy is the best guess for what has written a volume.
+func (c *Chooser) base(ctx context.Context, w wanted, old api.Service) (api.Pin, error) {
+	unknown := old.Origin == nil || slices.ContainsFunc(old.Origin.Pins(), func(p api.Pin) bool { return p.Name == w.name && p.ID == "" })
+	if !unknown || !w.volume || c.Pull || c.Store == nil || strings.Contains(w.name, "@") {
+		return c.pin(ctx, w, c.pinned(w.name, old))
+	}
+	here, err := c.local(ctx, w)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	if here.ID == "" {
+		return api.Pin{}, fmt.Errorf("build service %s: its volume may need the version of %s that an older devctl used, and this machine has no copy: "+
+			"write that version's digest in the Dockerfile, or add --pull to take the newest one", w.service, w.name)
+	}
+	c.warn("Service %s is built on this machine's copy of %s, which may not be the one that an older devctl used. --pull takes the newest one.", w.service, w.name)
+	return here.Pin, nil
 }
 
 // namedAfter reports whether an image on the nodes has its name from one of the digests.

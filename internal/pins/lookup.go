@@ -40,13 +40,16 @@ func (c *Chooser) pin(ctx context.Context, w wanted, before *api.Pin) (api.Pin, 
 	switch {
 	case err != nil:
 		return api.Pin{}, err
+	case before != nil && before.Unsure && (here.Unsure || !here.Local):
+		return c.followUnsure(ctx, w, *before, here.Pin)
 	case before != nil && before.Local:
+		here.Unsure = false // the name is known to be that of a local image
 		return c.followLocal(ctx, w, *before, here.Pin)
-	case here.Local && !(here.unsure && c.Pull):
+	case here.Local && !(here.Unsure && c.Pull):
 		return here.Pin, nil
 	}
 	pin, err := c.fromRegistry(ctx, w)
-	if err != nil && here.ID != "" && !c.Pull && ctx.Err() == nil {
+	if err != nil && here.ID != "" && (!c.Pull || here.Unsure && before == nil && !w.data) && ctx.Err() == nil {
 		c.warn("The registry does not provide %s now, so the stack gets this machine's copy, which may be old.", w.name)
 		return here.Pin, nil
 	}
@@ -69,11 +72,29 @@ func (c *Chooser) followLocal(ctx context.Context, w wanted, before, here api.Pi
 	return here, nil
 }
 
+// followUnsure is pin for a name whose image may be a user's build, or a cached copy from a registry.
+func (c *Chooser) followUnsure(ctx context.Context, w wanted, before, here api.Pin) (api.Pin, error) {
+	if !c.Pull {
+		if here.ID == before.ID {
+			return here, nil // the registry may have confirmed it now
+		}
+		return before, nil
+	}
+	pin, err := c.fromRegistry(ctx, w)
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return pin, err
+	case here.Unsure && !here.Created.Before(before.Created):
+		return here, nil
+	}
+	c.warn("Service %s keeps its version of %s, because neither the registry nor this machine provides a newer one.", w.service, w.name)
+	return before, nil
+}
+
 // localCopy is an image on this machine.
 type localCopy struct {
 	api.Pin
 	dockerID string
-	unsure   bool // it only counts as local because its registry does not respond
 }
 
 // local returns this machine's image of a name. Its ID is empty if there is none.
@@ -85,15 +106,16 @@ func (c *Chooser) local(ctx context.Context, w wanted) (localCopy, error) {
 	if err != nil || stored.ID == "" {
 		return localCopy{}, err
 	}
-	here := localCopy{dockerID: stored.DockerID}
+	here, unsure := localCopy{dockerID: stored.DockerID}, false
 	if stored.MaybeBuilt && strings.HasPrefix(w.name, "localhost/") {
 		stored.Digest = ""
 	} else if stored.MaybeBuilt && stored.Digest != "" {
 		if _, err := c.Store.Resolve(ctx, images.AtDigest(w.name, stored.Digest), w.login, c.Architecture); err != nil {
-			stored.Digest, here.unsure = "", !errors.Is(err, registry.ErrNotFound)
+			stored.Digest, unsure = "", !errors.Is(err, registry.ErrNotFound)
 		}
 	}
 	here.Pin = pinOf(w.name, stored)
+	here.Unsure = unsure
 	c.copies[w.name] = here
 	return here, ctx.Err()
 }

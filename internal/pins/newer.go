@@ -2,18 +2,20 @@ package pins
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/registry"
 )
 
 // Newer is a tag that stands for another image in its registry than on the stack.
 type Newer struct {
 	Service string `json:"service"`
 	Image   string `json:"image"` // the service's own, or a base of its build
-	Old     string `json:"old"`   // digest; empty if an older devctl chose the image
+	Old     string `json:"old"`   // digest; empty if the stack does not know it
 	New     string `json:"new"`
 }
 
@@ -26,10 +28,13 @@ func FindNewer(ctx context.Context, registries Registries, architecture string, 
 			continue
 		}
 		for _, pin := range s.Origin.Pins() {
-			if pin.Local || strings.Contains(pin.Name, "@") {
+			if pin.Local && !pin.Unsure || strings.Contains(pin.Name, "@") {
 				continue
 			}
 			now, err := registries.Resolve(ctx, pin.Name, logins[s.Name], architecture)
+			if pin.Unsure && errors.Is(err, registry.ErrNotFound) { // it is local
+				continue
+			}
 			found := Newer{Service: s.Name, Image: pin.Name, Old: pin.Digest, New: now.Digest}
 			if err != nil {
 				unknowns = append(unknowns, fmt.Sprintf("Service %s was not checked: %s.", s.Name, err))

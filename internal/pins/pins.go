@@ -47,18 +47,27 @@ func (c *Chooser) Choose(ctx context.Context, s api.Service, source *images.Serv
 	}
 	old := c.predecessor(s)
 	// A task with the image of a database, such as its backup, needs the same version.
-	data := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && len(r.Volumes) > 0 })
-	w := wanted{service: s.Name, name: canonical(source.From), login: source.Login, data: data}
+	volume := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && len(r.Volumes) > 0 })
+	once := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && r.Trigger.Once() })
+	w := wanted{service: s.Name, name: canonical(source.From), login: source.Login, volume: volume, data: volume || once}
+	choose := c.image
 	if source.Build != nil {
-		return c.build(ctx, w, old, source)
+		choose = c.build
 	}
-	return c.image(ctx, w, old, source)
+	err := choose(ctx, w, old, source)
+	for _, pin := range source.Origin.Pins() {
+		if pin.Unsure {
+			c.warn("The stack uses a copy of %s that its registry has not confirmed, and keeps it until --pull. If you build it yourself, start its name with localhost/.", pin.Name)
+		}
+	}
+	return err
 }
 
 // wanted is an image that a service names.
 type wanted struct {
 	service, name, login string
-	data                 bool // another version may harm the data in a volume
+	volume               bool // the running image is used with a volume
+	data                 bool // another version may harm the data in a volume, or run a task again
 	anyPlatform          bool
 }
 
@@ -142,7 +151,7 @@ func (c *Chooser) build(ctx context.Context, w wanted, old api.Service, source *
 	var names, ids []string
 	for _, base := range file.Bases {
 		w.name, w.anyPlatform = canonical(base.Name), base.OwnPlatform
-		pin, err := c.pin(ctx, w, c.pinned(w.name, old))
+		pin, err := c.base(ctx, w, old)
 		if err != nil {
 			return err
 		}

@@ -32,6 +32,7 @@ type world struct {
 	tag     string      // in the registry
 	stop    func()      // stops the registry
 	warned  string
+	wrap    func(Store) Store // may be nil
 }
 
 func newWorld(t *testing.T) *world {
@@ -101,6 +102,9 @@ func (w *world) try(source images.Service, pull bool) (images.Service, error) {
 		*localcloud.Cloud
 		*registry.Client
 	}{w.engine, &registry.Client{}}
+	if w.wrap != nil {
+		c.Store = w.wrap(c.Store)
+	}
 	source.Stack, source.Name = "test", s.Name
 	err := c.Choose(w.Context(), s, &source)
 	if s.Image, s.Origin = source.Ref, source.Origin; err == nil {
