@@ -45,8 +45,7 @@ func (c *Chooser) adopt(ctx context.Context, w wanted, running string) (_ *api.P
 	return &api.Pin{Name: w.name, Assumed: true}, nil
 }
 
-// base is pin for a base of a build. devctl 0.1 built on the copy in the user's Docker and did not store which one it was, so
-// that copy is the best guess for what has written a volume.
+// base is pin for a base of a build. devctl 0.1 stored no bases, so a service with a volume gets the copy on this machine.
 func (c *Chooser) base(ctx context.Context, w wanted, old api.Service) (api.Pin, error) {
 	unknown := old.Origin == nil || slices.ContainsFunc(old.Origin.Pins(), func(p api.Pin) bool { return p.Name == w.name && p.ID == "" })
 	if !unknown || !w.volume || c.Pull || c.Store == nil || strings.Contains(w.name, "@") {
