@@ -33,7 +33,7 @@ STEP     := @scripts/step
 SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client plugin tools test-tools install uninstall dist up test test-all soak lint bench schemas docs clean
+.PHONY: help build devctl client plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -130,9 +130,6 @@ bench: ## Measure speed and memory, and write docs/benchmarks.md
 	@scripts/prerequisites test
 	@$(MAKE) --silent build
 	go run ./test/bench -o docs/benchmarks.md
-
-schemas: ## Compare our schemas of the clouds with the providers' Go SDKs; this takes minutes
-	cd tools/schemas && go test .
 
 docs: devctl ## Generate the command reference, docs/cli.md
 	$(BIN)/devctl docs > docs/cli.md

@@ -1,6 +1,8 @@
 package aws
 
 import (
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/s3"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -22,10 +24,10 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 	if err != nil {
 		return components.Artifacts{}, err
 	}
-	daemon, err := c.object(ctx, "daemon", pulumi.Map{
-		"key":         pulumi.String(c.options.Daemon.Key()),
-		"source":      pulumi.NewFileAsset(c.options.Daemon.Path),
-		"contentType": pulumi.String("application/octet-stream"),
+	daemon, err := c.object(ctx, "daemon", &s3.BucketObjectv2Args{
+		Key:         pulumi.String(c.options.Daemon.Key()),
+		Source:      pulumi.NewFileAsset(c.options.Daemon.Path),
+		ContentType: pulumi.String("application/octet-stream"),
 	}, guards)
 	if err != nil {
 		return components.Artifacts{}, err
@@ -47,75 +49,80 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 // returns what must exist before the first object.
 func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Resource, err error) {
 	const name = "artifacts"
-	bucket, err := c.register(ctx, "aws:s3/bucketV2:BucketV2", name, pulumi.Map{
-		"bucket": pulumi.String(c.options.Bucket),
+	bucket, err := s3.NewBucketV2(ctx, name, &s3.BucketV2Args{
+		Bucket: pulumi.String(c.options.Bucket),
 		// Machines create objects that the program does not know. Otherwise every version would have to be deleted one
 		// by one.
-		"forceDestroy": pulumi.Bool(true),
-		"tags":         tags(components.NewTags(stack, name)),
-	})
+		ForceDestroy: pulumi.Bool(true),
+		Tags:         c.tags(name, components.NewTags(stack, name)),
+	}, c.provider)
 	if err != nil {
 		return nil, err
 	}
 	c.bucket = bucket.Bucket
-	access, err := c.register(ctx, "aws:s3/bucketPublicAccessBlock:BucketPublicAccessBlock", name, pulumi.Map{
-		"bucket":                c.bucket,
-		"blockPublicAcls":       pulumi.Bool(true),
-		"blockPublicPolicy":     pulumi.Bool(true),
-		"ignorePublicAcls":      pulumi.Bool(true),
-		"restrictPublicBuckets": pulumi.Bool(true),
-	})
+	access, err := s3.NewBucketPublicAccessBlock(ctx, name, &s3.BucketPublicAccessBlockArgs{
+		Bucket:                c.bucket,
+		BlockPublicAcls:       pulumi.Bool(true),
+		BlockPublicPolicy:     pulumi.Bool(true),
+		IgnorePublicAcls:      pulumi.Bool(true),
+		RestrictPublicBuckets: pulumi.Bool(true),
+	}, c.provider)
 	if err != nil {
 		return nil, err
 	}
 	// Create these one after the other. AWS refuses concurrent changes of a bucket's access settings.
-	ownership, err := c.register(ctx, "aws:s3/bucketOwnershipControls:BucketOwnershipControls", name, pulumi.Map{
-		"bucket": c.bucket,
-		"rule":   pulumi.StringMap{"objectOwnership": pulumi.String("BucketOwnerEnforced")},
-	}, pulumi.DependsOn([]pulumi.Resource{access}))
+	ownership, err := s3.NewBucketOwnershipControls(ctx, name, &s3.BucketOwnershipControlsArgs{
+		Bucket: c.bucket,
+		Rule:   s3.BucketOwnershipControlsRuleArgs{ObjectOwnership: pulumi.String("BucketOwnerEnforced")},
+	}, c.provider, pulumi.DependsOn([]pulumi.Resource{access}))
 	if err != nil {
 		return nil, err
 	}
-	const encryptionToken = "aws:s3/bucketServerSideEncryptionConfigurationV2:BucketServerSideEncryptionConfigurationV2"
-	encryption, err := c.register(ctx, encryptionToken, name, pulumi.Map{
-		"bucket": c.bucket,
-		"rules": pulumi.Array{pulumi.Map{
-			"applyServerSideEncryptionByDefault": pulumi.StringMap{"sseAlgorithm": pulumi.String("AES256")},
+	encryption, err := s3.NewBucketServerSideEncryptionConfigurationV2(ctx, name, &s3.BucketServerSideEncryptionConfigurationV2Args{
+		Bucket: c.bucket,
+		Rules: s3.BucketServerSideEncryptionConfigurationV2RuleArray{s3.BucketServerSideEncryptionConfigurationV2RuleArgs{
+			ApplyServerSideEncryptionByDefault: s3.BucketServerSideEncryptionConfigurationV2RuleApplyServerSideEncryptionByDefaultArgs{
+				SseAlgorithm: pulumi.String("AES256"),
+			},
 		}},
-	})
+	}, c.provider)
 	if err != nil {
 		return nil, err
 	}
-	versions, err := c.register(ctx, "aws:s3/bucketVersioningV2:BucketVersioningV2", name, pulumi.Map{
-		"bucket":                  c.bucket,
-		"versioningConfiguration": pulumi.StringMap{"status": pulumi.String("Enabled")},
-	})
+	versions, err := s3.NewBucketVersioningV2(ctx, name, &s3.BucketVersioningV2Args{
+		Bucket:                  c.bucket,
+		VersioningConfiguration: s3.BucketVersioningV2VersioningConfigurationArgs{Status: pulumi.String("Enabled")},
+	}, c.provider)
 	if err != nil {
 		return nil, err
 	}
-	expiry, err := c.register(ctx, "aws:s3/bucketLifecycleConfigurationV2:BucketLifecycleConfigurationV2", name, pulumi.Map{
-		"bucket": c.bucket,
-		"rules": pulumi.Array{pulumi.Map{
-			"id":                             pulumi.String("old-versions"),
-			"status":                         pulumi.String("Enabled"),
-			"filter":                         pulumi.Map{"prefix": pulumi.String("")}, // all objects; without a key, the provider warns
-			"noncurrentVersionExpiration":    pulumi.Map{"noncurrentDays": pulumi.Int(oldVersionDays)},
-			"expiration":                     pulumi.Map{"expiredObjectDeleteMarker": pulumi.Bool(true)},
-			"abortIncompleteMultipartUpload": pulumi.Map{"daysAfterInitiation": pulumi.Int(oldVersionDays)},
-		}, pulumi.Map{
-			"id":         pulumi.String("snapshots"),
-			"status":     pulumi.String("Enabled"),
-			"filter":     pulumi.Map{"prefix": pulumi.String(api.BucketSnapshots + "/")},
-			"expiration": pulumi.Map{"days": pulumi.Int(snapshotDays)},
+	expiry, err := s3.NewBucketLifecycleConfigurationV2(ctx, name, &s3.BucketLifecycleConfigurationV2Args{
+		Bucket: c.bucket,
+		Rules: s3.BucketLifecycleConfigurationV2RuleArray{s3.BucketLifecycleConfigurationV2RuleArgs{
+			Id:     pulumi.String("old-versions"),
+			Status: pulumi.String("Enabled"),
+			Filter: s3.BucketLifecycleConfigurationV2RuleFilterArgs{Prefix: pulumi.String("")}, // all objects; without a key, the provider warns
+			NoncurrentVersionExpiration: s3.BucketLifecycleConfigurationV2RuleNoncurrentVersionExpirationArgs{
+				NoncurrentDays: pulumi.Int(oldVersionDays),
+			},
+			Expiration: s3.BucketLifecycleConfigurationV2RuleExpirationArgs{ExpiredObjectDeleteMarker: pulumi.Bool(true)},
+			AbortIncompleteMultipartUpload: s3.BucketLifecycleConfigurationV2RuleAbortIncompleteMultipartUploadArgs{
+				DaysAfterInitiation: pulumi.Int(oldVersionDays),
+			},
+		}, s3.BucketLifecycleConfigurationV2RuleArgs{
+			Id:         pulumi.String("snapshots"),
+			Status:     pulumi.String("Enabled"),
+			Filter:     s3.BucketLifecycleConfigurationV2RuleFilterArgs{Prefix: pulumi.String(api.BucketSnapshots + "/")},
+			Expiration: s3.BucketLifecycleConfigurationV2RuleExpirationArgs{Days: pulumi.Int(snapshotDays)},
 		}},
-	}, pulumi.DependsOn([]pulumi.Resource{versions}))
+	}, c.provider, pulumi.DependsOn([]pulumi.Resource{versions}))
 	if err != nil {
 		return nil, err
 	}
-	encrypted, err := c.register(ctx, "aws:s3/bucketPolicy:BucketPolicy", name, pulumi.Map{
-		"bucket": c.bucket,
-		"policy": pulumi.String(bucketPolicy(c.options.Bucket)),
-	}, pulumi.DependsOn([]pulumi.Resource{ownership}))
+	encrypted, err := s3.NewBucketPolicy(ctx, name, &s3.BucketPolicyArgs{
+		Bucket: c.bucket,
+		Policy: pulumi.String(bucketPolicy(c.options.Bucket)),
+	}, c.provider, pulumi.DependsOn([]pulumi.Resource{ownership}))
 	if err != nil {
 		return nil, err
 	}
@@ -128,9 +135,9 @@ const snapshotDays = 7
 // oldVersionDays is how many days overwritten and deleted objects can be restored.
 const oldVersionDays = 30
 
-func (c *Cloud) object(ctx *pulumi.Context, name string, inputs pulumi.Map, after []pulumi.Resource) (*cloudResource, error) {
-	inputs["bucket"] = c.bucket
-	return c.register(ctx, "aws:s3/bucketObjectv2:BucketObjectv2", name, inputs, pulumi.DependsOn(after))
+func (c *Cloud) object(ctx *pulumi.Context, name string, inputs *s3.BucketObjectv2Args, after []pulumi.Resource) (*s3.BucketObjectv2, error) {
+	inputs.Bucket = c.bucket
+	return s3.NewBucketObjectv2(ctx, name, inputs, c.provider, pulumi.DependsOn(after))
 }
 
 // fedora is the account that publishes Fedora CoreOS. It also publishes other images, so the name must match too.
@@ -141,15 +148,9 @@ func imageName(release string) string { return "fedora-coreos-" + release + "-x8
 
 // image returns the ID of an image in the region. This is the program's only request to AWS.
 func (c *Cloud) image(ctx *pulumi.Context, name string) pulumi.StringOutput {
-	return pulumi.String(name).ToStringOutput().ApplyT(func(name string) (string, error) {
-		var found struct {
-			ID string `pulumi:"imageId"`
-		}
-		err := ctx.Invoke("aws:ec2/getAmi:getAmi", map[string]any{
-			"owners":            []string{fedora},
-			"includeDeprecated": true, // AWS marks images as deprecated after two years, but the stack may still use the release
-			"filters":           []any{map[string]any{"name": "name", "values": []string{name}}},
-		}, &found, pulumi.Provider(c.provider))
-		return found.ID, err
-	}).(pulumi.StringOutput)
+	return ec2.LookupAmiOutput(ctx, ec2.LookupAmiOutputArgs{
+		Owners:            pulumi.ToStringArray([]string{fedora}),
+		IncludeDeprecated: pulumi.Bool(true), // AWS marks images as deprecated after two years, but the stack may still use the release
+		Filters:           ec2.GetAmiFilterArray{ec2.GetAmiFilterArgs{Name: pulumi.String("name"), Values: pulumi.ToStringArray([]string{name})}},
+	}, c.provider).ImageId()
 }

@@ -17,8 +17,7 @@
 package aws
 
 import (
-	"maps"
-
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -44,12 +43,12 @@ type Options struct {
 // Cloud registers the resources of one stack during one run.
 type Cloud struct {
 	options  Options
-	provider pulumi.ProviderResource
+	provider pulumi.ResourceOrInvokeOption
 	id       pulumi.StringInput // of the stack
 
 	vpc     pulumi.IDOutput
 	subnets map[string]pulumi.IDOutput // by zone
-	current pulumi.Array               // subnets of the zones in the spec, for workers
+	current pulumi.StringArray         // subnets of the zones in the spec, for workers
 	groups  map[api.Role]pulumi.IDOutput
 	out     pulumi.Resource     // the internet connection
 	s3      pulumi.StringOutput // ID of the list with S3's addresses in the region
@@ -73,39 +72,12 @@ func (c *Cloud) Boot() components.Boot {
 	return components.BucketBoot(facts.AWS, url, c.options.CIDR, c.options.Daemon)
 }
 
-// cloudResource is a resource of any type, with all outputs that the program uses. Each type has some of them.
-type cloudResource struct {
-	pulumi.CustomResourceState
-
-	AllocationID  pulumi.StringOutput `pulumi:"allocationId"`
-	Arn           pulumi.StringOutput `pulumi:"arn"`
-	Bucket        pulumi.StringOutput `pulumi:"bucket"`
-	LatestVersion pulumi.IntOutput    `pulumi:"latestVersion"`
-	Name          pulumi.StringOutput `pulumi:"name"`
-	PrefixListID  pulumi.StringOutput `pulumi:"prefixListId"`
-	PublicIP      pulumi.StringOutput `pulumi:"publicIp"`
-}
-
-// register registers a resource. All resources use one provider, which contains the region. Each additional provider
-// would cost seconds and hundreds of megabytes.
-func (c *Cloud) register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, opts ...pulumi.ResourceOption) (*cloudResource, error) {
-	if tags, tagged := inputs["tags"]; tagged {
-		inputs["tags"] = c.made(tags, name)
-	}
-	var r cloudResource
-	return &r, components.Register(ctx, token, name, inputs, &r, append(opts, pulumi.Provider(c.provider))...)
-}
-
-// made adds the tag that finds a resource if an interrupted run has not saved it in the state. Machines do not have it:
-// their groups replace them.
-func (c *Cloud) made(tags pulumi.Input, name string) pulumi.Input {
-	value := c.mark(name)
-	if list, ofGroup := tags.(pulumi.Array); ofGroup {
-		return append(list, pulumi.Map{"key": pulumi.String(components.TagMade), "value": value, "propagateAtLaunch": pulumi.Bool(false)})
-	}
-	more := maps.Clone(tags.(pulumi.StringMap)) // resources may share the others
-	more[components.TagMade] = value
-	return more
+// tags returns the tags of the resource with this name. One more tag finds it if an interrupted run has not saved it in the
+// state. Machines do not have that tag: their groups replace them.
+func (c *Cloud) tags(name string, owned components.Tags) pulumi.StringMap {
+	all := pulumi.ToStringMap(owned)
+	all[components.TagMade] = c.mark(name)
+	return all
 }
 
 // mark returns the text that shows whose resource this is, and its name in the program.
@@ -113,18 +85,19 @@ func (c *Cloud) mark(name string) pulumi.StringOutput {
 	return c.id.ToStringOutput().ApplyT(func(id string) string { return components.Made(id, name) }).(pulumi.StringOutput)
 }
 
-// ProviderVersion is the version of the provider's plugin. Package internal/standin has a part of its schema.
+// ProviderVersion is the version of the provider's SDK and plugin. Package internal/standin has a part of its schema.
 const ProviderVersion = "6.83.2"
 
 // openProvider registers the provider. It uses the same credentials as the AWS CLI.
+// All resources share it, because each additional provider would cost seconds and hundreds of megabytes.
 func (c *Cloud) openProvider(ctx *pulumi.Context) error {
-	var p struct{ pulumi.ProviderResourceState }
-	c.provider = &p
-	return components.Register(ctx, "pulumi:providers:aws", "aws", pulumi.Map{
-		"region":                    pulumi.String(c.options.Region),
-		"skipCredentialsValidation": pulumi.Bool(false),
-		"skipRegionValidation":      pulumi.Bool(true), // the plugin does not know regions that are newer
-	}, &p, pulumi.Version(ProviderVersion))
+	provider, err := aws.NewProvider(ctx, "aws", &aws.ProviderArgs{
+		Region:               pulumi.String(c.options.Region),
+		SkipRegionValidation: pulumi.Bool(true), // the plugin does not know regions that are newer
+	})
+	if err != nil {
+		return err
+	}
+	c.provider = pulumi.Provider(provider)
+	return nil
 }
-
-func tags(t components.Tags) pulumi.StringMap { return pulumi.ToStringMap(t) }

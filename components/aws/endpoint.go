@@ -1,6 +1,8 @@
 package aws
 
 import (
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/route53"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -9,24 +11,24 @@ import (
 // Endpoint reserves an Elastic IP, and a DNS name if there is a hosted zone. The program does not assign the address to
 // a load balancer. The load balancers do that themselves, and the next run must not undo it.
 func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
-	ip, err := c.register(ctx, "aws:ec2/eip:Eip", "endpoint", pulumi.Map{
-		"domain": pulumi.String("vpc"),
-		"tags":   tags(components.NewTags(args.Stack, "endpoint")),
-	}, pulumi.IgnoreChanges([]string{"instance", "networkInterface", "associateWithPrivateIp"}))
+	ip, err := ec2.NewEip(ctx, "endpoint", &ec2.EipArgs{
+		Domain: pulumi.String("vpc"),
+		Tags:   c.tags("endpoint", components.NewTags(args.Stack, "endpoint")),
+	}, c.provider, pulumi.IgnoreChanges([]string{"instance", "networkInterface", "associateWithPrivateIp"}))
 	if err != nil {
 		return components.Endpoint{}, err
 	}
 	if c.options.HostedZone != "" {
-		_, err := c.register(ctx, "aws:route53/record:Record", "endpoint", pulumi.Map{
-			"zoneId":  pulumi.String(c.options.HostedZone),
-			"name":    pulumi.String(args.Domain),
-			"type":    pulumi.String("A"),
-			"ttl":     pulumi.Int(components.NameTTL),
-			"records": pulumi.Array{ip.PublicIP},
-		})
+		_, err := route53.NewRecord(ctx, "endpoint", &route53.RecordArgs{
+			ZoneId:  pulumi.String(c.options.HostedZone),
+			Name:    pulumi.String(args.Domain),
+			Type:    pulumi.String("A"),
+			Ttl:     pulumi.Int(components.NameTTL),
+			Records: pulumi.StringArray{ip.PublicIp},
+		}, c.provider)
 		if err != nil {
 			return components.Endpoint{}, err
 		}
 	}
-	return components.Endpoint{Address: ip.PublicIP, ID: ip.AllocationID}, nil
+	return components.Endpoint{Address: ip.PublicIp, ID: ip.AllocationId}, nil
 }

@@ -10,6 +10,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/autoscaling"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ebs"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/iam"
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/s3"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -32,10 +37,10 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 	if err := c.identity(ctx, g); err != nil {
 		return components.NodeGroup{}, err
 	}
-	secrets, err := c.object(ctx, string(args.Role)+"-secrets", pulumi.Map{
-		"key":         pulumi.String(secretsKey(args.Role)),
-		"content":     pulumi.ToSecret(args.Secrets),
-		"contentType": pulumi.String(components.TypeIgnition),
+	secrets, err := c.object(ctx, string(args.Role)+"-secrets", &s3.BucketObjectv2Args{
+		Key:         pulumi.String(secretsKey(args.Role)),
+		Content:     pulumi.ToSecret(args.Secrets).(pulumi.StringOutput),
+		ContentType: pulumi.String(components.TypeIgnition),
 	}, c.guards)
 	if err != nil {
 		return components.NodeGroup{}, err
@@ -67,15 +72,15 @@ func secretsKey(role api.Role) string { return folderConfig + "/" + string(role)
 func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 	name := string(g.Role)
 	physical := pulumi.String(api.ResourceName(g.Stack, name))
-	owned := tags(components.NewTags(g.Stack, name).OfRole(g.Role))
-	role, err := c.register(ctx, "aws:iam/role:Role", name, pulumi.Map{
-		"name":             physical,
-		"description":      pulumi.String("The " + name + " nodes of stack " + g.Stack),
-		"assumeRolePolicy": pulumi.String(assumePolicy()),
-		"tags":             owned,
+	owned := components.NewTags(g.Stack, name).OfRole(g.Role)
+	role, err := iam.NewRole(ctx, name, &iam.RoleArgs{
+		Name:             physical,
+		Description:      pulumi.String("The " + name + " nodes of stack " + g.Stack),
+		AssumeRolePolicy: pulumi.String(assumePolicy()),
+		Tags:             c.tags(name, owned),
 		// AWS does not delete a role with a policy, and an interrupted run may not have saved the policy.
-		"forceDetachPolicies": pulumi.Bool(true),
-	})
+		ForceDetachPolicies: pulumi.Bool(true),
+	}, c.provider)
 	if err != nil {
 		return err
 	}
@@ -92,11 +97,13 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		}
 		allowed = pulumi.String(rolePolicy(c.options, g.Stack, g.Role, "", more...)).ToStringOutput()
 	}
-	rights, err := c.register(ctx, "aws:iam/rolePolicy:RolePolicy", name, pulumi.Map{"name": physical, "role": role.Name, "policy": allowed})
+	rights, err := iam.NewRolePolicy(ctx, name, &iam.RolePolicyArgs{Name: physical, Role: role.Name, Policy: allowed}, c.provider)
 	if err != nil {
 		return err
 	}
-	profile, err := c.register(ctx, "aws:iam/instanceProfile:InstanceProfile", name, pulumi.Map{"name": physical, "role": role.Name, "tags": owned})
+	profile, err := iam.NewInstanceProfile(ctx, name, &iam.InstanceProfileArgs{
+		Name: physical, Role: role.Name, Tags: c.tags(name, owned),
+	}, c.provider)
 	if err != nil {
 		return err
 	}
@@ -108,36 +115,36 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 // address of a main node.
 func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address pulumi.StringOutput, err error) {
 	owned := components.NewTags(g.Stack, node.Name).OfNode(node)
-	nic, err := c.register(ctx, "aws:ec2/networkInterface:NetworkInterface", node.Name, pulumi.Map{
-		"description":    pulumi.String(api.ResourceName(g.Stack, node.Name)),
-		"subnetId":       c.subnets[node.Zone],
-		"privateIps":     pulumi.ToStringArray([]string{node.Address}),
-		"securityGroups": pulumi.Array{c.groups[g.Role]},
-		"tags":           tags(owned),
-	})
+	nic, err := ec2.NewNetworkInterface(ctx, node.Name, &ec2.NetworkInterfaceArgs{
+		Description:    pulumi.String(api.ResourceName(g.Stack, node.Name)),
+		SubnetId:       c.subnets[node.Zone],
+		PrivateIps:     pulumi.ToStringArray([]string{node.Address}),
+		SecurityGroups: pulumi.StringArray{c.groups[g.Role]},
+		Tags:           c.tags(node.Name, owned),
+	}, c.provider)
 	if err != nil {
 		return address, err
 	}
 	if g.Role == api.RoleMain {
-		ip, err := c.register(ctx, "aws:ec2/eip:Eip", node.Name, pulumi.Map{
-			"domain": pulumi.String("vpc"),
-			"tags":   tags(owned),
-		})
+		ip, err := ec2.NewEip(ctx, node.Name, &ec2.EipArgs{
+			Domain: pulumi.String("vpc"),
+			Tags:   c.tags(node.Name, owned),
+		}, c.provider)
 		if err != nil {
 			return address, err
 		}
 		// Do not set the interface of the Eip itself. If the interface is replaced, the provider would also send the
 		// old machine. AWS then refuses the request, and the node has no public address.
-		association, err := c.register(ctx, "aws:ec2/eipAssociation:EipAssociation", node.Name, pulumi.Map{
-			"allocationId":       ip.ID(),
-			"networkInterfaceId": nic.ID(),
-			"allowReassociation": pulumi.Bool(true),
-		}, pulumi.DependsOn([]pulumi.Resource{c.out}), // AWS only assigns a public address if the network has an internet gateway
+		association, err := ec2.NewEipAssociation(ctx, node.Name, &ec2.EipAssociationArgs{
+			AllocationId:       ip.ID(),
+			NetworkInterfaceId: nic.ID(),
+			AllowReassociation: pulumi.Bool(true),
+		}, c.provider, pulumi.DependsOn([]pulumi.Resource{c.out}), // AWS only assigns a public address if the network has an internet gateway
 			pulumi.DeleteBeforeReplace(true))
 		if err != nil {
 			return address, err
 		}
-		address = ip.PublicIP
+		address = ip.PublicIp
 		g.ready = append(g.ready, association)
 	}
 	if g.DiskGiB > 0 {
@@ -145,34 +152,32 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 			return address, err
 		}
 	}
-	template, err := c.template(ctx, g, node, owned, pulumi.Map{
-		"deviceIndex":         pulumi.Int(0),
-		"networkInterfaceId":  nic.ID(),
-		"deleteOnTermination": pulumi.String("false"),
+	template, err := c.template(ctx, g, node, owned, ec2.LaunchTemplateNetworkInterfaceArgs{
+		DeviceIndex:         pulumi.Int(0),
+		NetworkInterfaceId:  nic.ID(),
+		DeleteOnTermination: pulumi.String("false"),
 	})
 	if err != nil {
 		return address, err
 	}
-	inputs := pulumi.Map{
-		"name":            pulumi.String(api.ResourceName(g.Stack, node.Name)),
-		"minSize":         pulumi.Int(1),
-		"maxSize":         pulumi.Int(1),
-		"desiredCapacity": pulumi.Int(1),
+	inputs := &autoscaling.GroupArgs{
+		Name:            pulumi.String(api.ResourceName(g.Stack, node.Name)),
+		MinSize:         pulumi.Int(1),
+		MaxSize:         pulumi.Int(1),
+		DesiredCapacity: pulumi.Int(1),
 		// Set zones, not subnets, because the interface already has a subnet.
-		"availabilityZones":  pulumi.ToStringArray([]string{node.Zone}),
-		"launchTemplate":     template,
-		"protectFromScaleIn": pulumi.Bool(true),
-		"suspendedProcesses": pulumi.ToStringArray([]string{"AZRebalance"}),
-		"tags":               groupTags(owned),
+		AvailabilityZones:  pulumi.ToStringArray([]string{node.Zone}),
+		LaunchTemplate:     template,
+		ProtectFromScaleIn: pulumi.Bool(true),
+		SuspendedProcesses: pulumi.ToStringArray([]string{"AZRebalance"}),
 	}
 	var ignored []string
 	if slices.Contains(g.Spares, node) { // the controllers set its size, as for the elastic group
 		owned[tagSpare], ignored = "true", []string{"desiredCapacity"}
-		maps.Copy(inputs, pulumi.Map{
-			"minSize": pulumi.Int(0), "desiredCapacity": pulumi.Int(0), "waitForCapacityTimeout": pulumi.String("0"), "tags": groupTags(owned),
-		})
+		inputs.MinSize, inputs.DesiredCapacity, inputs.WaitForCapacityTimeout = pulumi.Int(0), pulumi.Int(0), pulumi.String("0")
 	}
-	_, err = c.register(ctx, "aws:autoscaling/group:Group", node.Name, inputs, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges(ignored),
+	inputs.Tags = c.groupTags(node.Name, owned)
+	_, err = autoscaling.NewGroup(ctx, node.Name, inputs, c.provider, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges(ignored),
 		// A new network requires a new interface. AWS does not delete the old one while a machine uses it, and does not
 		// stop a group's machine because of a change. Therefore delete the group with its machine first.
 		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.DeleteBeforeReplace(true),
@@ -185,13 +190,13 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 // volume registers the disk for a slot's volumes. Each machine of the slot attaches it itself.
 func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pulumi.Resource) error {
 	name := api.DiskPrefix + node.Name
-	volume, err := c.register(ctx, "aws:ebs/volume:Volume", name, pulumi.Map{
-		"availabilityZone": pulumi.String(node.Zone),
-		"type":             pulumi.String("gp3"),
-		"size":             pulumi.Int(g.DiskGiB),
-		"encrypted":        pulumi.Bool(true),
-		"tags":             tags(components.NewTags(g.Stack, name).OfNode(node)),
-	}, pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
+	volume, err := ebs.NewVolume(ctx, name, &ebs.VolumeArgs{
+		AvailabilityZone: pulumi.String(node.Zone),
+		Type:             pulumi.String("gp3"),
+		Size:             pulumi.Int(g.DiskGiB),
+		Encrypted:        pulumi.Bool(true),
+		Tags:             c.tags(name, components.NewTags(g.Stack, name).OfNode(node)),
+	}, c.provider, pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
 	if err != nil {
 		return err
 	}
@@ -207,37 +212,37 @@ func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pul
 func (c *Cloud) elastic(ctx *pulumi.Context, g *group) error {
 	name := string(g.Role)
 	owned := components.NewTags(g.Stack, name).OfRole(g.Role)
-	template, err := c.template(ctx, g, api.Identity{Stack: g.Stack, Role: g.Role}, owned, pulumi.Map{
-		"deviceIndex": pulumi.Int(0),
+	template, err := c.template(ctx, g, api.Identity{Stack: g.Stack, Role: g.Role}, owned, ec2.LaunchTemplateNetworkInterfaceArgs{
+		DeviceIndex: pulumi.Int(0),
 		// A worker needs a public address to ask AWS for the endpoint's address.
-		"associatePublicIpAddress": pulumi.String("true"),
-		"deleteOnTermination":      pulumi.String("true"),
-		"securityGroups":           pulumi.Array{c.groups[g.Role]},
+		AssociatePublicIpAddress: pulumi.String("true"),
+		DeleteOnTermination:      pulumi.String("true"),
+		SecurityGroups:           pulumi.StringArray{c.groups[g.Role]},
 	})
 	if err != nil {
 		return err
 	}
-	_, err = c.register(ctx, "aws:autoscaling/group:Group", name, pulumi.Map{
-		"name":               pulumi.String(api.ResourceName(g.Stack, name)),
-		"minSize":            pulumi.Int(g.Elastic.Min),
-		"maxSize":            pulumi.Int(g.Elastic.Max),
-		"desiredCapacity":    pulumi.Int(g.Elastic.Min),
-		"vpcZoneIdentifiers": c.current,
-		"launchTemplate":     template,
+	_, err = autoscaling.NewGroup(ctx, name, &autoscaling.GroupArgs{
+		Name:               pulumi.String(api.ResourceName(g.Stack, name)),
+		MinSize:            pulumi.Int(g.Elastic.Min),
+		MaxSize:            pulumi.Int(g.Elastic.Max),
+		DesiredCapacity:    pulumi.Int(g.Elastic.Min),
+		VpcZoneIdentifiers: c.current,
+		LaunchTemplate:     template,
 		// Otherwise, the provider waits ten minutes for exactly the number in the state. The controllers may have changed
 		// it. devctl itself waits until the workers have joined.
-		"waitForCapacityTimeout": pulumi.String("0"),
+		WaitForCapacityTimeout: pulumi.String("0"),
 		// A change of the template replaces the workers. Each is only removed after its replacement has started.
-		"instanceRefresh": pulumi.Map{
-			"strategy": pulumi.String("Rolling"),
-			"preferences": pulumi.Map{
-				"minHealthyPercentage": pulumi.Int(100),
-				"maxHealthyPercentage": pulumi.Int(110),
-				"instanceWarmup":       pulumi.String(strconv.Itoa(warmup)),
+		InstanceRefresh: autoscaling.GroupInstanceRefreshArgs{
+			Strategy: pulumi.String("Rolling"),
+			Preferences: autoscaling.GroupInstanceRefreshPreferencesArgs{
+				MinHealthyPercentage: pulumi.Int(100),
+				MaxHealthyPercentage: pulumi.Int(110),
+				InstanceWarmup:       pulumi.String(strconv.Itoa(warmup)),
 			},
 		},
-		"tags": groupTags(owned),
-	}, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges([]string{"desiredCapacity"}))
+		Tags: c.groupTags(name, owned),
+	}, c.provider, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges([]string{"desiredCapacity"}))
 	return err
 }
 
@@ -247,7 +252,7 @@ const warmup = 120
 // template registers the launch template of machines. Each change creates a new version. The returned value names the
 // version, because AWS does not start a refresh if the version is "latest".
 func (c *Cloud) template(ctx *pulumi.Context, g *group, id api.Identity, owned components.Tags,
-	nic pulumi.Map) (pulumi.Map, error) {
+	nic ec2.LaunchTemplateNetworkInterfaceArgs) (*autoscaling.GroupLaunchTemplateArgs, error) {
 	name := id.Name
 	if name == "" {
 		name = string(id.Role)
@@ -260,35 +265,35 @@ func (c *Cloud) template(ctx *pulumi.Context, g *group, id api.Identity, owned c
 	if g.Role == api.RoleData {
 		size = c.options.DataGiB
 	}
-	var made pulumi.Array
+	var made ec2.LaunchTemplateTagSpecificationArray
 	for _, kind := range []string{"instance", "network-interface", "volume"} {
 		if kind == "network-interface" && g.Elastic == nil {
 			continue // the interface of a slot has its own tags and is kept when a machine is replaced
 		}
-		made = append(made, pulumi.Map{"resourceType": pulumi.String(kind), "tags": tags(owned)})
+		made = append(made, ec2.LaunchTemplateTagSpecificationArgs{ResourceType: pulumi.String(kind), Tags: pulumi.ToStringMap(owned)})
 	}
-	template, err := c.register(ctx, "aws:ec2/launchTemplate:LaunchTemplate", name, pulumi.Map{
-		"name":                 pulumi.String(api.ResourceName(g.Stack, name)),
-		"updateDefaultVersion": pulumi.Bool(true),
-		"imageId":              g.Artifacts.NodeImage,
-		"instanceType":         pulumi.String(g.MachineType),
-		"iamInstanceProfile":   pulumi.Map{"arn": g.profile},
-		"userData":             pulumi.String(base64.StdEncoding.EncodeToString(data)),
-		"blockDeviceMappings":  pulumi.Array{disk(size)},
-		"networkInterfaces":    pulumi.Array{nic},
+	template, err := ec2.NewLaunchTemplate(ctx, name, &ec2.LaunchTemplateArgs{
+		Name:                 pulumi.String(api.ResourceName(g.Stack, name)),
+		UpdateDefaultVersion: pulumi.Bool(true),
+		ImageId:              g.Artifacts.NodeImage,
+		InstanceType:         pulumi.String(g.MachineType),
+		IamInstanceProfile:   ec2.LaunchTemplateIamInstanceProfileArgs{Arn: g.profile},
+		UserData:             pulumi.String(base64.StdEncoding.EncodeToString(data)),
+		BlockDeviceMappings:  ec2.LaunchTemplateBlockDeviceMappingArray{disk(size)},
+		NetworkInterfaces:    ec2.LaunchTemplateNetworkInterfaceArray{nic},
 		// With one hop, a program in a container with its own network cannot get the machine's credentials.
-		"metadataOptions": pulumi.Map{
-			"httpEndpoint":            pulumi.String("enabled"),
-			"httpTokens":              pulumi.String("required"),
-			"httpPutResponseHopLimit": pulumi.Int(1),
+		MetadataOptions: ec2.LaunchTemplateMetadataOptionsArgs{
+			HttpEndpoint:            pulumi.String("enabled"),
+			HttpTokens:              pulumi.String("required"),
+			HttpPutResponseHopLimit: pulumi.Int(1),
 		},
-		"tagSpecifications": made,
-		"tags":              tags(owned),
-	})
+		TagSpecifications: made,
+		Tags:              c.tags(name, owned),
+	}, c.provider)
 	if err != nil {
 		return nil, err
 	}
-	return pulumi.Map{"id": template.ID(), "version": template.LatestVersion.ApplyT(strconv.Itoa)}, nil
+	return &autoscaling.GroupLaunchTemplateArgs{Id: template.ID(), Version: pulumi.Sprintf("%d", template.LatestVersion)}, nil
 }
 
 // userData returns the user data of a machine. If it is too large even when compressed, the config goes to the bucket,
@@ -305,10 +310,10 @@ func (c *Cloud) userData(ctx *pulumi.Context, g *group, id api.Identity, name st
 	if err != nil || data.Form != ignition.Pointer {
 		return data.Data, err
 	}
-	object, err := c.object(ctx, name+"-config", pulumi.Map{
-		"key":         pulumi.String(key),
-		"content":     pulumi.String(config),
-		"contentType": pulumi.String(components.TypeIgnition),
+	object, err := c.object(ctx, name+"-config", &s3.BucketObjectv2Args{
+		Key:         pulumi.String(key),
+		Content:     pulumi.String(config),
+		ContentType: pulumi.String(components.TypeIgnition),
 	}, c.guards)
 	if err != nil {
 		return nil, err
@@ -325,27 +330,24 @@ const rootDevice = "/dev/xvda"
 //     anyway.
 //   - A disk that is deleted with the machine would be hard to find, because the names of disks are not known in
 //     advance.
-func disk(gib int) pulumi.Map {
-	return pulumi.Map{
-		"deviceName": pulumi.String(rootDevice),
-		"ebs": pulumi.Map{
-			"volumeType":          pulumi.String("gp3"),
-			"volumeSize":          pulumi.Int(gib),
-			"encrypted":           pulumi.String("true"),
-			"deleteOnTermination": pulumi.String("true"),
+func disk(gib int) ec2.LaunchTemplateBlockDeviceMappingArgs {
+	return ec2.LaunchTemplateBlockDeviceMappingArgs{
+		DeviceName: pulumi.String(rootDevice),
+		Ebs: ec2.LaunchTemplateBlockDeviceMappingEbsArgs{
+			VolumeType:          pulumi.String("gp3"),
+			VolumeSize:          pulumi.Int(gib),
+			Encrypted:           pulumi.String("true"),
+			DeleteOnTermination: pulumi.String("true"),
 		},
 	}
 }
 
 // groupTags returns the tags of a group. Its machines get their tags from the template.
-func groupTags(owned components.Tags) pulumi.Array {
-	var list pulumi.Array
-	for _, key := range sortedKeys(owned) {
-		list = append(list, pulumi.Map{
-			"key": pulumi.String(key), "value": pulumi.String(owned[key]), "propagateAtLaunch": pulumi.Bool(false),
-		})
+func (c *Cloud) groupTags(name string, owned components.Tags) autoscaling.GroupTagArray {
+	all := c.tags(name, owned)
+	var list autoscaling.GroupTagArray
+	for _, key := range append(slices.Sorted(maps.Keys(owned)), components.TagMade) {
+		list = append(list, autoscaling.GroupTagArgs{Key: pulumi.String(key), Value: all[key], PropagateAtLaunch: pulumi.Bool(false)})
 	}
 	return list
 }
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

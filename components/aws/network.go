@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -19,12 +20,12 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err := c.openProvider(ctx); err != nil {
 		return components.Network{}, err
 	}
-	vpc, err := c.register(ctx, "aws:ec2/vpc:Vpc", "network", pulumi.Map{
-		"cidrBlock":          pulumi.String(args.CIDR),
-		"enableDnsSupport":   pulumi.Bool(true),
-		"enableDnsHostnames": pulumi.Bool(true),
-		"tags":               tags(components.NewTags(args.Stack)),
-	})
+	vpc, err := ec2.NewVpc(ctx, "network", &ec2.VpcArgs{
+		CidrBlock:          pulumi.String(args.CIDR),
+		EnableDnsSupport:   pulumi.Bool(true),
+		EnableDnsHostnames: pulumi.Bool(true),
+		Tags:               c.tags("network", components.NewTags(args.Stack)),
+	}, c.provider)
 	if err != nil {
 		return components.Network{}, err
 	}
@@ -49,10 +50,10 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 
 // routes registers the routes to the internet, and to the bucket for machines without a public address.
 func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput, err error) {
-	gateway, err := c.register(ctx, "aws:ec2/internetGateway:InternetGateway", "network", pulumi.Map{
-		"vpcId": c.vpc,
-		"tags":  tags(components.NewTags(stack)),
-	},
+	gateway, err := ec2.NewInternetGateway(ctx, "network", &ec2.InternetGatewayArgs{
+		VpcId: c.vpc,
+		Tags:  c.tags("network", components.NewTags(stack)),
+	}, c.provider,
 		// AWS does not detach a gateway from a network with public addresses in use. A new network therefore gets a new
 		// gateway.
 		pulumi.ReplaceOnChanges([]string{"vpcId"}),
@@ -60,34 +61,34 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 	if err != nil {
 		return table, err
 	}
-	routes, err := c.register(ctx, "aws:ec2/routeTable:RouteTable", "public", pulumi.Map{
-		"vpcId": c.vpc,
-		"tags":  tags(components.NewTags(stack, "public")),
-	})
+	routes, err := ec2.NewRouteTable(ctx, "public", &ec2.RouteTableArgs{
+		VpcId: c.vpc,
+		Tags:  c.tags("public", components.NewTags(stack, "public")),
+	}, c.provider)
 	if err != nil {
 		return table, err
 	}
 	table = routes.ID()
-	c.out, err = c.register(ctx, "aws:ec2/route:Route", "internet", pulumi.Map{
-		"routeTableId":         table,
-		"destinationCidrBlock": pulumi.String(anywhere),
-		"gatewayId":            gateway.ID(),
-	})
+	c.out, err = ec2.NewRoute(ctx, "internet", &ec2.RouteArgs{
+		RouteTableId:         table,
+		DestinationCidrBlock: pulumi.String(anywhere),
+		GatewayId:            gateway.ID(),
+	}, c.provider)
 	if err != nil {
 		return table, err
 	}
-	endpoint, err := c.register(ctx, "aws:ec2/vpcEndpoint:VpcEndpoint", "s3", pulumi.Map{
-		"vpcId":           c.vpc,
-		"serviceName":     pulumi.String("com.amazonaws." + c.options.Region + ".s3"),
-		"vpcEndpointType": pulumi.String("Gateway"),
-		"routeTableIds":   pulumi.Array{table},
-		"policy":          pulumi.String(endpointPolicy(c.options)),
-		"tags":            tags(components.NewTags(stack, "s3")),
-	})
+	endpoint, err := ec2.NewVpcEndpoint(ctx, "s3", &ec2.VpcEndpointArgs{
+		VpcId:           c.vpc,
+		ServiceName:     pulumi.String("com.amazonaws." + c.options.Region + ".s3"),
+		VpcEndpointType: pulumi.String("Gateway"),
+		RouteTableIds:   pulumi.StringArray{table},
+		Policy:          pulumi.String(endpointPolicy(c.options)),
+		Tags:            c.tags("s3", components.NewTags(stack, "s3")),
+	}, c.provider)
 	if err != nil {
 		return table, err
 	}
-	c.s3 = endpoint.PrefixListID
+	c.s3 = endpoint.PrefixListId
 	c.ready = append(c.ready, c.out, endpoint)
 	return table, nil
 }
@@ -95,12 +96,12 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 // subnet registers one zone's part of the network. AWS only assigns addresses from its upper half, because the lower
 // half is for slots.
 func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, table pulumi.IDOutput) error {
-	subnet, err := c.register(ctx, "aws:ec2/subnet:Subnet", zone.Name, pulumi.Map{
-		"vpcId":            c.vpc,
-		"availabilityZone": pulumi.String(zone.Name),
-		"cidrBlock":        pulumi.String(zone.CIDR),
-		"tags":             tags(components.NewTags(stack, zone.Name)),
-	})
+	subnet, err := ec2.NewSubnet(ctx, zone.Name, &ec2.SubnetArgs{
+		VpcId:            c.vpc,
+		AvailabilityZone: pulumi.String(zone.Name),
+		CidrBlock:        pulumi.String(zone.CIDR),
+		Tags:             c.tags(zone.Name, components.NewTags(stack, zone.Name)),
+	}, c.provider)
 	if err != nil {
 		return err
 	}
@@ -108,19 +109,19 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 	if !zone.Old {
 		c.current = append(c.current, subnet.ID())
 	}
-	route, err := c.register(ctx, "aws:ec2/routeTableAssociation:RouteTableAssociation", zone.Name, pulumi.Map{
-		"subnetId":     subnet.ID(),
-		"routeTableId": table,
-	})
+	route, err := ec2.NewRouteTableAssociation(ctx, zone.Name, &ec2.RouteTableAssociationArgs{
+		SubnetId:     subnet.ID(),
+		RouteTableId: table,
+	}, c.provider)
 	if err != nil {
 		return err
 	}
-	reservation, err := c.register(ctx, "aws:ec2/subnetCidrReservation:SubnetCidrReservation", zone.Name, pulumi.Map{
-		"subnetId":        subnet.ID(),
-		"cidrBlock":       pulumi.String(zone.Slots),
-		"reservationType": pulumi.String("explicit"),
-		"description":     pulumi.String(SlotRange),
-	})
+	reservation, err := ec2.NewSubnetCidrReservation(ctx, zone.Name, &ec2.SubnetCidrReservationArgs{
+		SubnetId:        subnet.ID(),
+		CidrBlock:       pulumi.String(zone.Slots),
+		ReservationType: pulumi.String("explicit"),
+		Description:     pulumi.String(SlotRange),
+	}, c.provider)
 	c.ready = append(c.ready, route, reservation)
 	return err
 }
@@ -129,12 +130,12 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error {
 	for _, role := range api.Roles() {
 		name := string(role)
-		group, err := c.register(ctx, "aws:ec2/securityGroup:SecurityGroup", name, pulumi.Map{
-			"name":        pulumi.String(api.ResourceName(args.Stack, name)),
-			"description": pulumi.String("The " + name + " nodes of stack " + args.Stack),
-			"vpcId":       c.vpc,
-			"tags":        tags(components.NewTags(args.Stack, name).OfRole(role)),
-		},
+		group, err := ec2.NewSecurityGroup(ctx, name, &ec2.SecurityGroupArgs{
+			Name:        pulumi.String(api.ResourceName(args.Stack, name)),
+			Description: pulumi.String("The " + name + " nodes of stack " + args.Stack),
+			VpcId:       c.vpc,
+			Tags:        c.tags(name, components.NewTags(args.Stack, name).OfRole(role)),
+		}, c.provider,
 			// The name is free in the new network, and a group cannot be deleted while machines use it. By default, the
 			// provider first deletes resources with a fixed name.
 			pulumi.DeleteBeforeReplace(false),
@@ -150,19 +151,19 @@ func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error
 		}
 	}
 	for _, r := range args.Rules {
-		in := pulumi.Map{
-			"type":     pulumi.String("ingress"),
-			"protocol": pulumi.String(protocols[r.Protocol]),
-			"fromPort": pulumi.Int(r.First),
-			"toPort":   pulumi.Int(r.Last),
+		in := &ec2.SecurityGroupRuleArgs{
+			Type:     pulumi.String("ingress"),
+			Protocol: pulumi.String(protocols[r.Protocol]),
+			FromPort: pulumi.Int(r.First),
+			ToPort:   pulumi.Int(r.Last),
 		}
 		switch r.From {
 		case "":
-			in["cidrBlocks"] = pulumi.ToStringArray(r.CIDRs)
+			in.CidrBlocks = pulumi.ToStringArray(r.CIDRs)
 		case r.Role:
-			in["self"] = pulumi.Bool(true)
+			in.Self = pulumi.Bool(true)
 		default:
-			in["sourceSecurityGroupId"] = c.groups[r.From]
+			in.SourceSecurityGroupId = c.groups[r.From]
 		}
 		if err := c.rule(ctx, r.Role, r.Name, in); err != nil {
 			return err
@@ -175,20 +176,20 @@ func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error
 // none for some minutes, but it may have to take the endpoint back. With disks, data nodes use it to attach theirs.
 func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error {
 	const name = "ec2"
-	group, err := c.register(ctx, "aws:ec2/securityGroup:SecurityGroup", name, pulumi.Map{
-		"name":        pulumi.String(api.ResourceName(stack, name)),
-		"description": pulumi.String("The API of EC2 for workers of stack " + stack),
-		"vpcId":       c.vpc,
-		"tags":        tags(components.NewTags(stack, name)),
-	}, pulumi.DeleteBeforeReplace(false)) // as for the roles' groups
+	group, err := ec2.NewSecurityGroup(ctx, name, &ec2.SecurityGroupArgs{
+		Name:        pulumi.String(api.ResourceName(stack, name)),
+		Description: pulumi.String("The API of EC2 for workers of stack " + stack),
+		VpcId:       c.vpc,
+		Tags:        c.tags(name, components.NewTags(stack, name)),
+	}, c.provider, pulumi.DeleteBeforeReplace(false)) // as for the roles' groups
 	if err != nil {
 		return err
 	}
 	allow := func(name string, from api.Role) error {
-		rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", name, pulumi.Map{
-			"type": pulumi.String("ingress"), "protocol": pulumi.String("tcp"), "fromPort": pulumi.Int(443), "toPort": pulumi.Int(443),
-			"securityGroupId": group.ID(), "sourceSecurityGroupId": c.groups[from], "description": c.mark(name),
-		})
+		rule, err := ec2.NewSecurityGroupRule(ctx, name, &ec2.SecurityGroupRuleArgs{
+			Type: pulumi.String("ingress"), Protocol: pulumi.String("tcp"), FromPort: pulumi.Int(443), ToPort: pulumi.Int(443),
+			SecurityGroupId: group.ID(), SourceSecurityGroupId: c.groups[from], Description: c.mark(name),
+		}, c.provider)
 		c.ready = append(c.ready, rule)
 		return err
 	}
@@ -198,15 +199,15 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error 
 	if err != nil {
 		return err
 	}
-	_, err = c.register(ctx, "aws:ec2/vpcEndpoint:VpcEndpoint", name, pulumi.Map{
-		"vpcId":             c.vpc,
-		"serviceName":       pulumi.String("com.amazonaws." + c.options.Region + ".ec2"),
-		"vpcEndpointType":   pulumi.String("Interface"),
-		"subnetIds":         c.current,
-		"securityGroupIds":  pulumi.Array{group.ID()},
-		"privateDnsEnabled": pulumi.Bool(true), // workers use the API's usual name
-		"tags":              tags(components.NewTags(stack, name)),
-	}, pulumi.DependsOn(c.ready)) // it gets addresses that are not reserved
+	_, err = ec2.NewVpcEndpoint(ctx, name, &ec2.VpcEndpointArgs{
+		VpcId:             c.vpc,
+		ServiceName:       pulumi.String("com.amazonaws." + c.options.Region + ".ec2"),
+		VpcEndpointType:   pulumi.String("Interface"),
+		SubnetIds:         c.current,
+		SecurityGroupIds:  pulumi.StringArray{group.ID()},
+		PrivateDnsEnabled: pulumi.Bool(true), // workers use the API's usual name
+		Tags:              c.tags(name, components.NewTags(stack, name)),
+	}, c.provider, pulumi.DependsOn(c.ready)) // it gets addresses that are not reserved
 	return err
 }
 
@@ -217,35 +218,35 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error 
 // AWS services for that, whose addresses are not known in advance. DNS and time servers do not need a rule, because
 // security groups do not apply to their addresses.
 func (c *Cloud) outbound(ctx *pulumi.Context, role api.Role, cidr string) error {
-	err := c.rule(ctx, role, "to-nodes", pulumi.Map{
-		"type":       pulumi.String("egress"),
-		"protocol":   pulumi.String("-1"), // all protocols
-		"fromPort":   pulumi.Int(0),
-		"toPort":     pulumi.Int(0),
-		"cidrBlocks": pulumi.ToStringArray([]string{cidr}),
+	err := c.rule(ctx, role, "to-nodes", &ec2.SecurityGroupRuleArgs{
+		Type:       pulumi.String("egress"),
+		Protocol:   pulumi.String("-1"), // all protocols
+		FromPort:   pulumi.Int(0),
+		ToPort:     pulumi.Int(0),
+		CidrBlocks: pulumi.ToStringArray([]string{cidr}),
 	})
 	if err != nil {
 		return err
 	}
-	https := pulumi.Map{
-		"type": pulumi.String("egress"), "protocol": pulumi.String("tcp"), "fromPort": pulumi.Int(443), "toPort": pulumi.Int(443),
+	https := &ec2.SecurityGroupRuleArgs{
+		Type: pulumi.String("egress"), Protocol: pulumi.String("tcp"), FromPort: pulumi.Int(443), ToPort: pulumi.Int(443),
 	}
 	if role != api.RoleData {
-		https["cidrBlocks"] = pulumi.ToStringArray([]string{anywhere})
+		https.CidrBlocks = pulumi.ToStringArray([]string{anywhere})
 		return c.rule(ctx, role, "to-https", https)
 	}
-	https["prefixListIds"] = pulumi.Array{c.s3}
+	https.PrefixListIds = pulumi.StringArray{c.s3}
 	return c.rule(ctx, role, "to-s3", https)
 }
 
 // protocols are the names of protocols in security groups.
 var protocols = map[components.Protocol]string{components.TCP: "tcp", components.VRRP: "112"}
 
-func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, name string, inputs pulumi.Map) error {
-	inputs["securityGroupId"] = c.groups[role]
+func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, name string, inputs *ec2.SecurityGroupRuleArgs) error {
+	inputs.SecurityGroupId = c.groups[role]
 	name = string(role) + "-" + name
-	inputs["description"] = c.mark(name) // this type has no tags
-	rule, err := c.register(ctx, "aws:ec2/securityGroupRule:SecurityGroupRule", name, inputs)
+	inputs.Description = c.mark(name) // this type has no tags
+	rule, err := ec2.NewSecurityGroupRule(ctx, name, inputs, c.provider)
 	c.ready = append(c.ready, rule)
 	return err
 }

@@ -10,6 +10,7 @@
 package digitalocean
 
 import (
+	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -44,9 +45,9 @@ type Cloud struct {
 	id      pulumi.StringInput // of the stack
 	// description ends with the stack's ID. It finds a resource if an interrupted run has not saved it in the state.
 	description pulumi.StringOutput
-	project     *cloudResource
-	bucket      *cloudResource
-	reader      *cloudResource // access key that signs URLs for machines
+	project     *do.Project
+	bucket      *do.SpacesBucket
+	reader      *do.SpacesKey // access key that signs URLs for machines
 	// ready must exist before the first machine boots.
 	ready []pulumi.Resource
 }
@@ -61,29 +62,8 @@ func (c *Cloud) Boot() components.Boot {
 	return components.BucketBoot(facts.DigitalOcean, c.bucketURL(), c.options.CIDR, c.options.Daemon)
 }
 
-// cloudResource is a resource of any type, with all outputs that the program uses. Each type has some of them.
-type cloudResource struct {
-	pulumi.CustomResourceState
-
-	AccessKey  pulumi.StringOutput `pulumi:"accessKey"`
-	BucketURN  pulumi.StringOutput `pulumi:"bucketUrn"`
-	DropletURN pulumi.StringOutput `pulumi:"dropletUrn"`
-	ImageID    pulumi.IntOutput    `pulumi:"imageId"`
-	IP         pulumi.StringOutput `pulumi:"ipAddress"`
-	Name       pulumi.StringOutput `pulumi:"name"`
-	PrivateIP  pulumi.StringOutput `pulumi:"ipv4AddressPrivate"`
-	PublicIP   pulumi.StringOutput `pulumi:"ipv4Address"`
-	SecretKey  pulumi.StringOutput `pulumi:"secretKey"`
-	VolumeURN  pulumi.StringOutput `pulumi:"volumeUrn"`
-}
-
-// ProviderVersion is the version of the provider's plugin. Package internal/standin has a part of its schema.
+// ProviderVersion is the version of the provider's SDK and plugin. Package internal/standin has a part of its schema.
 const ProviderVersion = "4.57.0"
-
-func register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, opts ...pulumi.ResourceOption) (*cloudResource, error) {
-	var r cloudResource
-	return &r, components.Register(ctx, token, name, inputs, &r, append(opts, pulumi.Version(ProviderVersion))...)
-}
 
 // afterID delays a resource that cannot contain the stack's ID until the project exists, which does. devctl only looks for
 // unsaved resources if the state has this ID.
@@ -97,10 +77,10 @@ func (c *Cloud) afterID() pulumi.ResourceOption {
 func roleTag(stack string, role api.Role) string { return api.ResourceName(stack, string(role)) }
 
 // show adds resources to the stack's project.
-func (c *Cloud) show(ctx *pulumi.Context, name string, urns ...pulumi.Input) error {
-	_, err := register(ctx, "digitalocean:index/projectResources:ProjectResources", name, pulumi.Map{
-		"project":   c.project.ID(),
-		"resources": pulumi.Array(urns),
+func (c *Cloud) show(ctx *pulumi.Context, name string, urns ...pulumi.StringInput) error {
+	_, err := do.NewProjectResources(ctx, name, &do.ProjectResourcesArgs{
+		Project:   c.project.ID(),
+		Resources: pulumi.StringArray(urns),
 	})
 	return err
 }

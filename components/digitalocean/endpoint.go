@@ -3,6 +3,7 @@ package digitalocean
 import (
 	"strings"
 
+	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -14,8 +15,8 @@ import (
 // The address is not in the stack's project: DigitalOcean lists it there under another name than its own, so each run
 // would add it again.
 func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
-	ip, err := register(ctx, "digitalocean:index/reservedIp:ReservedIp", "endpoint", pulumi.Map{
-		"region": pulumi.String(c.options.Region),
+	ip, err := do.NewReservedIp(ctx, "endpoint", &do.ReservedIpArgs{
+		Region: pulumi.String(c.options.Region),
 	}, pulumi.IgnoreChanges([]string{"dropletId"}), c.afterID())
 	if err != nil {
 		return components.Endpoint{}, err
@@ -25,16 +26,16 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 		if !below {
 			name = "@" // the zone itself
 		}
-		_, err := register(ctx, "digitalocean:index/dnsRecord:DnsRecord", "endpoint", pulumi.Map{
-			"domain": pulumi.String(zone),
-			"name":   pulumi.String(name),
-			"type":   pulumi.String("A"),
-			"ttl":    pulumi.Int(components.NameTTL),
-			"value":  ip.IP,
+		_, err := do.NewDnsRecord(ctx, "endpoint", &do.DnsRecordArgs{
+			Domain: pulumi.String(zone),
+			Name:   pulumi.String(name),
+			Type:   pulumi.String("A"),
+			Ttl:    pulumi.Int(components.NameTTL),
+			Value:  ip.IpAddress,
 		})
 		if err != nil {
 			return components.Endpoint{}, err
 		}
 	}
-	return components.Endpoint{Address: ip.IP, ID: ip.IP}, nil
+	return components.Endpoint{Address: ip.IpAddress, ID: ip.IpAddress}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -21,21 +22,21 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	args = args.WithDefaults()
 	c.id, c.description = args.ID, pulumi.Sprintf("%s, %s", Description(args.Stack), args.ID)
 	var err error
-	c.project, err = register(ctx, "digitalocean:index/project:Project", "project", pulumi.Map{
-		"name":        pulumi.String(c.options.Project),
-		"description": c.description,
-		"purpose":     pulumi.String("Service or API"),
+	c.project, err = do.NewProject(ctx, "project", &do.ProjectArgs{
+		Name:        pulumi.String(c.options.Project),
+		Description: c.description,
+		Purpose:     pulumi.String("Service or API"),
 	})
 	if err != nil {
 		return components.Network{}, err
 	}
 	// The range is part of the name, because names are unique. A VPC with a new range must exist before the old one can
 	// be deleted. By default, the provider first deletes resources with a fixed name.
-	vpc, err := register(ctx, "digitalocean:index/vpc:Vpc", "network", pulumi.Map{
-		"name":        pulumi.String(api.ResourceName(args.Stack, components.Hyphens(args.CIDR))),
-		"description": c.description,
-		"ipRange":     pulumi.String(args.CIDR),
-		"region":      pulumi.String(c.options.Region),
+	vpc, err := do.NewVpc(ctx, "network", &do.VpcArgs{
+		Name:        pulumi.String(api.ResourceName(args.Stack, components.Hyphens(args.CIDR))),
+		Description: c.description,
+		IpRange:     pulumi.String(args.CIDR),
+		Region:      pulumi.String(c.options.Region),
 	}, pulumi.DeleteBeforeReplace(false))
 	if err != nil {
 		return components.Network{}, err
@@ -50,7 +51,7 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 	made := []pulumi.Resource{vpc} // its range shows whose firewalls they are, if they are in no state
 	for _, role := range api.Roles() {
 		// Deleting a tag would take the firewall from another stack's droplets with this tag. `devctl destroy` checks that first.
-		tag, err := register(ctx, "digitalocean:index/tag:Tag", string(role), pulumi.Map{"name": pulumi.String(roleTag(args.Stack, role))},
+		tag, err := do.NewTag(ctx, string(role), &do.TagArgs{Name: pulumi.String(roleTag(args.Stack, role))},
 			pulumi.RetainOnDelete(true))
 		if err != nil {
 			return err
@@ -62,11 +63,11 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 		if over := len(in) + len(out) - maxRules; over > 0 {
 			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports", role, maxRules+over, maxRules, over)
 		}
-		firewall, err := register(ctx, "digitalocean:index/firewall:Firewall", string(role), pulumi.Map{
-			"name":          pulumi.String(api.ResourceName(args.Stack, string(role))),
-			"tags":          pulumi.ToStringArray([]string{roleTag(args.Stack, role)}),
-			"inboundRules":  in,
-			"outboundRules": out,
+		firewall, err := do.NewFirewall(ctx, string(role), &do.FirewallArgs{
+			Name:          pulumi.String(api.ResourceName(args.Stack, string(role))),
+			Tags:          pulumi.ToStringArray([]string{roleTag(args.Stack, role)}),
+			InboundRules:  in,
+			OutboundRules: out,
 		}, pulumi.DependsOn(made))
 		if err != nil {
 			return err
@@ -83,7 +84,7 @@ const maxRules = 50
 //
 // VRRP is not included, because the firewall only supports TCP, UDP and ICMP. On DigitalOcean, VRRP does not decide
 // which node has the endpoint's address.
-func inbound(stack string, role api.Role, rules []components.Rule) pulumi.Array {
+func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallInboundRuleArray {
 	type ports struct{ first, last int }
 	type from struct{ tags, cidrs []string }
 	opened := map[ports]from{}
@@ -104,14 +105,14 @@ func inbound(stack string, role api.Role, rules []components.Rule) pulumi.Array 
 		order = append(order, key)
 	}
 	slices.SortFunc(order, func(a, b ports) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last)) })
-	var out pulumi.Array
+	var out do.FirewallInboundRuleArray
 	for _, key := range order {
-		rule := pulumi.Map{"protocol": pulumi.String(components.TCP), "portRange": pulumi.String(portRange(key.first, key.last))}
+		rule := do.FirewallInboundRuleArgs{Protocol: pulumi.String(components.TCP), PortRange: pulumi.String(portRange(key.first, key.last))}
 		if who := opened[key]; len(who.tags) > 0 {
-			rule["sourceTags"] = sorted(who.tags)
+			rule.SourceTags = sorted(who.tags)
 		}
 		if who := opened[key]; len(who.cidrs) > 0 {
-			rule["sourceAddresses"] = sorted(who.cidrs)
+			rule.SourceAddresses = sorted(who.cidrs)
 		}
 		out = append(out, rule)
 	}
@@ -121,15 +122,15 @@ func inbound(stack string, role api.Role, rules []components.Rule) pulumi.Array 
 // outbound returns the outgoing rules of all machines. They can reach the others in the VPC, which only accept TCP, and
 // the necessary services outside. A firewall blocks everything without a rule, including DHCP. Without DHCP, a droplet
 // with a custom image loses its address.
-func outbound(cidr string) pulumi.Array {
+func outbound(cidr string) do.FirewallOutboundRuleArray {
 	const metadata = "169.254.169.254/32"
 	anywhere := []string{"0.0.0.0/0"}
-	rule := func(protocol, ports string, to []string) pulumi.Map {
-		return pulumi.Map{
-			"protocol": pulumi.String(protocol), "portRange": pulumi.String(ports), "destinationAddresses": pulumi.ToStringArray(to),
+	rule := func(protocol, ports string, to []string) do.FirewallOutboundRuleArgs {
+		return do.FirewallOutboundRuleArgs{
+			Protocol: pulumi.String(protocol), PortRange: pulumi.String(ports), DestinationAddresses: pulumi.ToStringArray(to),
 		}
 	}
-	return pulumi.Array{
+	return do.FirewallOutboundRuleArray{
 		rule("tcp", "1-65535", []string{cidr}),
 		rule("tcp", "80", []string{metadata}), // user data and the machine's identity
 		rule("tcp", "443", anywhere),          // Spaces and DigitalOcean's API

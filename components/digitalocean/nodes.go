@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 	"golang.org/x/crypto/ssh"
 
@@ -69,8 +70,8 @@ const shutdown = "5m"
 
 func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup, error) {
 	group := components.NodeGroup{Disks: pulumi.Map{}}
-	var droplets []*cloudResource
-	var urns pulumi.Array
+	var droplets []*do.Droplet
+	var urns pulumi.StringArray
 	for _, node := range m.Nodes {
 		opts := []pulumi.ResourceOption{
 			m.after,
@@ -81,18 +82,18 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 		if c.options.Keep != nil && c.options.Keep(node.Name) {
 			opts = append(opts, pulumi.IgnoreChanges(madeFrom))
 		}
-		inputs := pulumi.Map{
-			"name":         pulumi.String(api.ResourceName(m.Stack, node.Name)),
-			"region":       pulumi.String(c.options.Region),
-			"size":         pulumi.String(m.MachineType),
-			"image":        m.Artifacts.NodeImage,
-			"vpcUuid":      m.Network.ID,
-			"sshKeys":      m.keys,
-			"tags":         pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
-			"userData":     c.userData(m, node),
-			"dropletAgent": pulumi.Bool(false), // it does not support custom images
+		inputs := &do.DropletArgs{
+			Name:         pulumi.String(api.ResourceName(m.Stack, node.Name)),
+			Region:       pulumi.String(c.options.Region),
+			Size:         pulumi.String(m.MachineType),
+			Image:        m.Artifacts.NodeImage,
+			VpcUuid:      m.Network.ID,
+			SshKeys:      m.keys,
+			Tags:         pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
+			UserData:     c.userData(m, node),
+			DropletAgent: pulumi.Bool(false), // it does not support custom images
 			// A member of a cluster must shut down cleanly.
-			"gracefulShutdown": pulumi.Bool(true),
+			GracefulShutdown: pulumi.Bool(true),
 		}
 		if m.DiskGiB > 0 {
 			volume, err := c.volume(ctx, m, node)
@@ -100,16 +101,16 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 				return components.NodeGroup{}, err
 			}
 			// A separate attachment would be deleted before the droplet has shut down.
-			inputs["volumeIds"], urns = pulumi.Array{volume.ID()}, append(urns, volume.VolumeURN)
+			inputs.VolumeIds, urns = pulumi.StringArray{volume.ID()}, append(urns, volume.VolumeUrn)
 			group.Disks[node.Name] = components.Disk(volume.ID(), pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name), m.DiskGiB)
 		}
-		droplet, err := register(ctx, "digitalocean:index/droplet:Droplet", node.Name, inputs, opts...)
+		droplet, err := do.NewDroplet(ctx, node.Name, inputs, opts...)
 		if err != nil {
 			return components.NodeGroup{}, err
 		}
-		droplets, urns = append(droplets, droplet), append(urns, droplet.DropletURN)
-		group.Addresses = append(group.Addresses, droplet.PublicIP)
-		group.Inside = append(group.Inside, droplet.PrivateIP)
+		droplets, urns = append(droplets, droplet), append(urns, droplet.DropletUrn)
+		group.Addresses = append(group.Addresses, droplet.Ipv4Address)
+		group.Inside = append(group.Inside, droplet.Ipv4AddressPrivate)
 	}
 	if m.Role == api.RoleMain {
 		if err := c.register(ctx, m.Nodes, droplets); err != nil {
@@ -121,13 +122,13 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 
 // volume registers the disk for a node's volumes. Its name depends on the network, because the controllers of a new one would not
 // know which volumes it has.
-func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*cloudResource, error) {
+func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.Volume, error) {
 	name := api.DiskPrefix + node.Name
-	return register(ctx, "digitalocean:index/volume:Volume", name, pulumi.Map{
-		"name":        pulumi.String(api.ResourceName(m.Stack, name, components.Hyphens(c.options.CIDR))),
-		"description": pulumi.Sprintf("%s: %s", name, c.description),
-		"region":      pulumi.String(c.options.Region),
-		"size":        pulumi.Int(m.DiskGiB),
+	return do.NewVolume(ctx, name, &do.VolumeArgs{
+		Name:        pulumi.String(api.ResourceName(m.Stack, name, components.Hyphens(c.options.CIDR))),
+		Description: pulumi.Sprintf("%s: %s", name, c.description),
+		Region:      pulumi.String(c.options.Region),
+		Size:        pulumi.Int(m.DiskGiB),
 	}, pulumi.DeleteBeforeReplace(false), // its droplet still uses it
 		pulumi.IgnoreChanges([]string{"description", "initialFilesystemType", "initialFilesystemLabel"})) // each would replace it
 }
@@ -135,19 +136,19 @@ func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*clo
 // pool registers an elastic group. Pools that scale by load need an agent that does not support custom images, and the
 // controllers cannot resize a pool. The program therefore sets its size to Elastic.Min and ignores Elastic.Max.
 func (c *Cloud) pool(ctx *pulumi.Context, m machines) error {
-	_, err := register(ctx, "digitalocean:index/dropletAutoscale:DropletAutoscale", string(m.Role), pulumi.Map{
-		"name":   pulumi.String(api.ResourceName(m.Stack, string(m.Role))),
-		"config": pulumi.Map{"targetNumberInstances": pulumi.Int(m.Elastic.Min)},
-		"dropletTemplate": pulumi.Map{
-			"region":           pulumi.String(c.options.Region),
-			"size":             pulumi.String(m.MachineType),
-			"image":            m.Artifacts.NodeImage,
-			"vpcUuid":          m.Network.ID,
-			"projectId":        c.project.ID(),
-			"sshKeys":          m.keys,
-			"tags":             pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
-			"userData":         c.userData(m, api.Identity{Stack: m.Stack, Role: m.Role, Zone: c.options.Region}),
-			"withDropletAgent": pulumi.Bool(false),
+	_, err := do.NewDropletAutoscale(ctx, string(m.Role), &do.DropletAutoscaleArgs{
+		Name:   pulumi.String(api.ResourceName(m.Stack, string(m.Role))),
+		Config: do.DropletAutoscaleConfigArgs{TargetNumberInstances: pulumi.Int(m.Elastic.Min)},
+		DropletTemplate: do.DropletAutoscaleDropletTemplateArgs{
+			Region:           pulumi.String(c.options.Region),
+			Size:             pulumi.String(m.MachineType),
+			Image:            m.Artifacts.NodeImage,
+			VpcUuid:          m.Network.ID,
+			ProjectId:        c.project.ID(),
+			SshKeys:          m.keys,
+			Tags:             pulumi.ToStringArray([]string{roleTag(m.Stack, m.Role)}),
+			UserData:         c.userData(m, api.Identity{Stack: m.Stack, Role: m.Role, Zone: c.options.Region}),
+			WithDropletAgent: pulumi.Bool(false),
 		},
 	}, m.after,
 		// A VPC cannot be deleted while it contains a machine, and an updated pool keeps its machines until it has new

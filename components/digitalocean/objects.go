@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 
+	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
@@ -43,45 +44,45 @@ func (c *Cloud) bucketURL() string {
 	return facts.Of(facts.DigitalOcean).BucketURL(c.options.Region, c.options.Bucket)
 }
 
-func (c *Cloud) object(ctx *pulumi.Context, name string, inputs pulumi.Map, opts ...pulumi.ResourceOption) (*cloudResource, error) {
-	inputs["bucket"], inputs["region"] = c.bucket.Name, pulumi.String(c.options.Region)
-	if inputs["acl"] == nil {
-		inputs["acl"] = pulumi.String(aclPublicRead)
+func (c *Cloud) object(ctx *pulumi.Context, name string, inputs *do.SpacesBucketObjectArgs,
+	opts ...pulumi.ResourceOption) (*do.SpacesBucketObject, error) {
+	inputs.Bucket, inputs.Region = c.bucket.Name, pulumi.String(c.options.Region)
+	if inputs.Acl == nil {
+		inputs.Acl = pulumi.String(aclPublicRead)
 	}
-	return register(ctx, "digitalocean:index/spacesBucketObject:SpacesBucketObject", name, inputs, opts...)
+	return do.NewSpacesBucketObject(ctx, name, inputs, opts...)
 }
 
 // Artifacts creates the bucket with the files that machines download, and imports their machine image.
 func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (components.Artifacts, error) {
 	var err error
-	c.bucket, err = register(ctx, "digitalocean:index/spacesBucket:SpacesBucket", "bucket", pulumi.Map{
-		"name":   pulumi.String(c.options.Bucket),
-		"region": pulumi.String(c.options.Region),
-		"acl":    pulumi.String(aclPrivate),
+	c.bucket, err = do.NewSpacesBucket(ctx, "bucket", &do.SpacesBucketArgs{
+		Name:   pulumi.String(c.options.Bucket),
+		Region: pulumi.String(c.options.Region),
+		Acl:    pulumi.String(aclPrivate),
 		// The program does not know older images.
-		"forceDestroy": pulumi.Bool(true),
+		ForceDestroy: pulumi.Bool(true),
 	}, c.afterID())
 	if err != nil {
 		return components.Artifacts{}, err
 	}
-	if err := c.show(ctx, "bucket", c.bucket.BucketURN); err != nil {
+	if err := c.show(ctx, "bucket", c.bucket.BucketUrn); err != nil {
 		return components.Artifacts{}, err
 	}
-	c.reader, err = register(ctx, "digitalocean:index/spacesKey:SpacesKey", "reader", pulumi.Map{
-		"name":   pulumi.Sprintf("%s-%s", api.ResourceName(args.Stack, "reader"), c.id),
-		"grants": pulumi.Array{pulumi.Map{"bucket": c.bucket.Name, "permission": pulumi.String("read")}},
-	}, pulumi.AdditionalSecretOutputs([]string{"secretKey"}),
-		pulumi.IgnoreChanges([]string{"name"})) // the key of an older devctl has no ID in its name, and machines depend on it
+	c.reader, err = do.NewSpacesKey(ctx, "reader", &do.SpacesKeyArgs{
+		Name:   pulumi.Sprintf("%s-%s", api.ResourceName(args.Stack, "reader"), c.id),
+		Grants: do.SpacesKeyGrantArray{do.SpacesKeyGrantArgs{Bucket: c.bucket.Name, Permission: pulumi.String("read")}},
+	}, pulumi.IgnoreChanges([]string{"name"})) // the key of an older devctl has no ID in its name, and machines depend on it
 	if err != nil {
 		return components.Artifacts{}, err
 	}
 	// The resource's name also contains the hash. The local path differs between machines, which is not a reason to
 	// upload the file again.
-	daemon, err := c.object(ctx, c.options.Daemon.Name(), pulumi.Map{
-		"key":          pulumi.String(c.options.Daemon.Key()),
-		"source":       pulumi.String(c.options.Daemon.Path),
-		"contentType":  pulumi.String(typeBinary),
-		"cacheControl": pulumi.String(neverChanges),
+	daemon, err := c.object(ctx, c.options.Daemon.Name(), &do.SpacesBucketObjectArgs{
+		Key:          pulumi.String(c.options.Daemon.Key()),
+		Source:       pulumi.String(c.options.Daemon.Path),
+		ContentType:  pulumi.String(typeBinary),
+		CacheControl: pulumi.String(neverChanges),
 	}, pulumi.IgnoreChanges([]string{"source"}))
 	if err != nil {
 		return components.Artifacts{}, err
@@ -107,17 +108,17 @@ func (c *Cloud) image(ctx *pulumi.Context, stack string) (pulumi.StringOutput, e
 	if c.options.ImageID != "" {
 		return pulumi.String(c.options.ImageID).ToStringOutput(), nil
 	}
-	image, err := register(ctx, "digitalocean:index/customImage:CustomImage", "coreos", pulumi.Map{
-		"name":         pulumi.String(api.ResourceName(stack, "coreos")),
-		"description":  c.description,
-		"distribution": pulumi.String("Fedora"),
-		"url":          pulumi.String(c.options.ImageURL),
-		"regions":      pulumi.ToStringArray([]string{c.options.Region}),
+	image, err := do.NewCustomImage(ctx, "coreos", &do.CustomImageArgs{
+		Name:         pulumi.String(api.ResourceName(stack, "coreos")),
+		Description:  c.description,
+		Distribution: pulumi.String("Fedora"),
+		Url:          pulumi.String(c.options.ImageURL),
+		Regions:      pulumi.ToStringArray([]string{c.options.Region}),
 	}, pulumi.DeleteBeforeReplace(false)) // create the new one first, because machines that this run keeps use the ID of the old one
 	if err != nil {
 		return pulumi.StringOutput{}, err
 	}
-	return pulumi.Sprintf("%d", image.ImageID), nil
+	return pulumi.Sprintf("%d", image.ImageId), nil
 }
 
 // configKey returns the path of a role's config in the bucket.
@@ -129,22 +130,22 @@ func configKey(role api.Role, config string) string {
 // For the key files, it returns a signed URL.
 func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (ready []pulumi.Resource, secrets pulumi.StringOutput, err error) {
 	role := string(args.Role)
-	public, err := c.object(ctx, role+"-config", pulumi.Map{
-		"key":          pulumi.String(configKey(args.Role, args.Config)),
-		"content":      pulumi.String(args.Config),
-		"contentType":  pulumi.String(components.TypeIgnition),
-		"cacheControl": pulumi.String(neverChanges),
+	public, err := c.object(ctx, role+"-config", &do.SpacesBucketObjectArgs{
+		Key:          pulumi.String(configKey(args.Role, args.Config)),
+		Content:      pulumi.String(args.Config),
+		ContentType:  pulumi.String(components.TypeIgnition),
+		CacheControl: pulumi.String(neverChanges),
 	})
 	if err != nil {
 		return nil, secrets, err
 	}
 	key := folderSecrets + "/" + role + ".ign"
-	secret, err := c.object(ctx, role+"-secrets", pulumi.Map{
-		"key":          pulumi.String(key),
-		"content":      pulumi.ToSecret(args.Secrets),
-		"acl":          pulumi.String(aclPrivate),
-		"contentType":  pulumi.String(components.TypeIgnition),
-		"cacheControl": pulumi.String(alwaysAskAgain),
+	secret, err := c.object(ctx, role+"-secrets", &do.SpacesBucketObjectArgs{
+		Key:          pulumi.String(key),
+		Content:      pulumi.ToSecret(args.Secrets).(pulumi.StringOutput),
+		Acl:          pulumi.String(aclPrivate),
+		ContentType:  pulumi.String(components.TypeIgnition),
+		CacheControl: pulumi.String(alwaysAskAgain),
 	})
 	if err != nil {
 		return nil, secrets, err
@@ -161,10 +162,10 @@ func sum(text string) string {
 }
 
 // register uploads what main nodes can only know after they are created. Other nodes find them there as well.
-func (c *Cloud) register(ctx *pulumi.Context, mains []api.Identity, droplets []*cloudResource) error {
+func (c *Cloud) register(ctx *pulumi.Context, mains []api.Identity, droplets []*do.Droplet) error {
 	var values []any
 	for _, d := range droplets {
-		values = append(values, d.PrivateIP, d.ID().ToStringOutput())
+		values = append(values, d.Ipv4AddressPrivate, d.ID().ToStringOutput())
 	}
 	all := pulumi.All(values...)
 	text := func(write func(peers []api.Peer, ids []string) (string, error)) pulumi.StringOutput {
@@ -186,11 +187,11 @@ func (c *Cloud) register(ctx *pulumi.Context, mains []api.Identity, droplets []*
 		// even if an object is replaced, so an object in another folder must be another resource.
 		{"founders-" + sum(c.bucketURL() + "/" + components.Registry(c.options.CIDR))[:components.HashLength], api.RegistryFounders, text(ignition.FoundersEnv), []pulumi.ResourceOption{pulumi.IgnoreChanges([]string{"content"})}},
 	} {
-		_, err := c.object(ctx, entry.name, pulumi.Map{
-			"key":          pulumi.String(components.Registry(c.options.CIDR) + "/" + entry.key),
-			"content":      entry.content,
-			"contentType":  pulumi.String(typeEnv),
-			"cacheControl": pulumi.String(alwaysAskAgain),
+		_, err := c.object(ctx, entry.name, &do.SpacesBucketObjectArgs{
+			Key:          pulumi.String(components.Registry(c.options.CIDR) + "/" + entry.key),
+			Content:      entry.content,
+			ContentType:  pulumi.String(typeEnv),
+			CacheControl: pulumi.String(alwaysAskAgain),
 		}, entry.opts...)
 		if err != nil {
 			return err

@@ -1,6 +1,4 @@
-// Package schemas checks the schemas in internal/standin/schemas. It is a separate module, because the SDKs take
-// minutes to compile. Run it after you change a schema or the version of a provider.
-package schemas
+package clouds
 
 import (
 	"encoding/json"
@@ -108,6 +106,7 @@ func (f field) inputs(into map[string]string, path string) {
 
 // TestSchemas checks that the schemas have the same inputs and the same version as the SDKs.
 func TestSchemas(t *testing.T) {
+	t.Parallel()
 	for pkg, types := range arguments {
 		data, err := os.ReadFile("../../internal/standin/schemas/" + pkg + ".json")
 		if err != nil {

@@ -1,3 +1,0 @@
-module google.golang.org/genproto
-
-go 1.26.0

@@ -1,2 +1,0 @@
-// Package color exists because a test of a library imports it, which `go mod tidy` checks.
-package color

@@ -1,3 +1,0 @@
-module gocloud.dev/secrets/hashivault
-
-go 1.26.0

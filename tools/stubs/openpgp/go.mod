@@ -1,3 +1,0 @@
-module github.com/ProtonMail/go-crypto
-
-go 1.26.0
