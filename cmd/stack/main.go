@@ -11,7 +11,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/images"
-	"devctl/internal/clouds"
+	"devctl/internal/clouds/program"
 	"devctl/internal/compose"
 	"devctl/stacks"
 )
@@ -44,5 +44,5 @@ func run(ctx *pulumi.Context, dir, bin string) error {
 	if err != nil {
 		return fmt.Errorf("load programs from %s: %w; run `make build`", bin, err)
 	}
-	return stacks.Program(spec, clouds.Of(spec, set, bin, nil), set.Etcd(), nil)(ctx)
+	return stacks.Program(spec, program.Cloud(spec, set, bin, nil), set.Etcd(), nil)(ctx)
 }

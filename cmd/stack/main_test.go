@@ -44,8 +44,8 @@ func (*mocks) Call(pulumi.MockCallArgs) (resource.PropertyMap, error) {
 	return resource.PropertyMap{"id": resource.NewStringProperty("ami-1"), "imageId": resource.NewStringProperty("ami-1")}, nil
 }
 
-// program runs the program for a stack of this repository, like Pulumi does in this folder.
-func program(stack string) (map[string]int, error) {
+// runProgram runs the program for a stack of this repository, like Pulumi does in this folder.
+func runProgram(stack string) (map[string]int, error) {
 	m := &mocks{types: map[string]int{}}
 	err := pulumi.RunErr(func(ctx *pulumi.Context) error { return run(ctx, ".", "") }, pulumi.WithMocks("devctl", stack, m))
 	return m.types, err
@@ -61,7 +61,7 @@ func TestCloudStacks(t *testing.T) {
 	} {
 		t.Run(stack, func(t *testing.T) {
 			t.Parallel()
-			types, err := program(stack)
+			types, err := runProgram(stack)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -80,7 +80,7 @@ func TestOtherStacks(t *testing.T) {
 		"local":   "only devctl can manage the local stack \"local\": use `devctl -s local preview`",
 		"nowhere": `stack "nowhere" does not exist`,
 	} {
-		if types, err := program(stack); err == nil || !strings.Contains(err.Error(), want) || len(types) > 0 {
+		if types, err := runProgram(stack); err == nil || !strings.Contains(err.Error(), want) || len(types) > 0 {
 			t.Errorf("%s: %v, want %q in it; registered %v", stack, err, want, types)
 		}
 	}

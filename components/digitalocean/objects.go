@@ -11,6 +11,7 @@ import (
 	"devctl/ignition"
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
+	"devctl/internal/digitalocean"
 )
 
 // Machines have no credentials for Spaces, so they download objects without them. Nobody can list the bucket.
@@ -154,6 +155,11 @@ func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (rea
 		return SignedURL(c.bucketURL(), key, v[0].(string), v[1].(string))
 	})
 	return []pulumi.Resource{public, secret}, pulumi.ToSecret(signed).(pulumi.StringOutput), nil
+}
+
+// SignedURL returns a URL that gives access to a private object until the access key is deleted. bucket is the bucket's URL.
+func SignedURL(bucket, object, accessKey, secretKey string) string {
+	return digitalocean.SignedURL(bucket, object, accessKey, secretKey)
 }
 
 func sum(text string) string {

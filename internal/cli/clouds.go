@@ -10,6 +10,7 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/program"
 	"devctl/internal/engine"
 	"devctl/internal/host"
 	"devctl/internal/ops"
@@ -19,7 +20,7 @@ import (
 // cloudOf returns the cloud of a spec. allowed are the names given with --allow-replace. Where devctl cannot replace
 // machines one by one, up replaces only these.
 func (d *deps) cloudOf(spec *stacks.Spec, set *images.Set, allowed []string) components.Cloud {
-	return clouds.Of(spec, set, host.NodeDir(host.BinDir(d.getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
+	return program.Cloud(spec, set, host.NodeDir(host.BinDir(d.getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
 }
 
 // leftoversOf returns what handles the resources of a cloud stack that are not in its state.

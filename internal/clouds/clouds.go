@@ -3,36 +3,15 @@ package clouds
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"devctl/components"
-	"devctl/components/local"
-	"devctl/images"
 	"devctl/internal/api"
 	"devctl/internal/bundle"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
-
-// Of returns the cloud of a spec for machines that run the images in set. It sends no requests and changes nothing.
-//
-// bin is the folder with the daemon, which is uploaded to the stack's bucket. keep reports whether a main or data node
-// must not be replaced. Otherwise all nodes with a changed configuration would be replaced at once. If keep is nil, no
-// node is kept.
-func Of(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud {
-	d, found := drivers[spec.Provider]
-	if !found {
-		return local.New(set)
-	}
-	sum := sha256.Sum256(set.Daemon.Data)
-	daemon := components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: hex.EncodeToString(sum[:])}
-	return d.Resources(spec, daemon, set, keep)
-}
 
 // Buckets returns the client for the buckets in a region of a cloud.
 func Buckets(ctx context.Context, cloud api.Platform, region string, keys driver.Keys) (bundle.Client, error) {

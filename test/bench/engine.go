@@ -14,7 +14,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/workspace"
 
 	"devctl/images"
-	"devctl/internal/clouds"
+	"devctl/internal/clouds/program"
 	"devctl/internal/localcloud"
 	"devctl/internal/provider"
 	"devctl/internal/standin"
@@ -87,7 +87,7 @@ func runBareEngine(ctx context.Context, bin, stack string) (err error) {
 	if err != nil {
 		return err
 	}
-	s, err := auto.UpsertStackInlineSource(ctx, stack, project.Name, stacks.Program(spec, clouds.Of(spec, set, bin, nil), set.Etcd(), nil),
+	s, err := auto.UpsertStackInlineSource(ctx, stack, project.Name, stacks.Program(spec, program.Cloud(spec, set, bin, nil), set.Etcd(), nil),
 		auto.Pulumi(pulumi), auto.WorkDir(home), auto.PulumiHome(home), auto.SecretsProvider("passphrase"), auto.EnvVars(env),
 		auto.Project(workspace.Project{
 			Name: tokens.PackageName(project.Name), Runtime: workspace.NewProjectRuntimeInfo("go", nil), Backend: &workspace.ProjectBackend{URL: "file://" + home},

@@ -36,7 +36,7 @@ var names = []struct {
 		pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
 		homes: []string{
 			"stacks", "components/aws", "components/digitalocean", "internal/aws/...", "internal/digitalocean/...",
-			"internal/clouds/facts", "internal/clouds/drivers.go", "internal/daemon/clouds.go",
+			"internal/clouds/facts", "internal/clouds/drivers.go", "internal/clouds/program", "internal/daemon/clouds.go",
 		},
 	},
 }

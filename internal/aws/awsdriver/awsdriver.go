@@ -4,9 +4,6 @@ package awsdriver
 import (
 	"context"
 
-	"devctl/components"
-	program "devctl/components/aws"
-	"devctl/images"
 	"devctl/internal/bundle"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/facts"
@@ -17,7 +14,6 @@ var about = facts.Of(facts.AWS)
 
 // Driver is the driver for AWS.
 var Driver = driver.Driver{
-	Resources: resources,
 	Buckets: func(ctx context.Context, region string, _ driver.Keys) (bundle.Client, error) {
 		return newClient(ctx, region)
 	},
@@ -34,14 +30,6 @@ var Driver = driver.Driver{
 	Slots:            openSlots,
 	Snapshots:        listSnapshots,
 	Backups:          listBackups,
-}
-
-func resources(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func(string) bool) components.Cloud {
-	return program.New(program.Options{
-		Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release, HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
-		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
-		Daemon: daemon, Images: set.Refs(),
-	})
 }
 
 func places(saved []driver.Resource) (ranges, addresses map[string]string) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	program "devctl/components/aws"
+	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
@@ -108,7 +108,7 @@ func (a Account) routes(ctx context.Context, table driver.Resource, made, saved 
 func (a Account) reservations(ctx context.Context, subnet driver.Resource) (found []driver.Resource, err error) {
 	all, err := a.Client.Reservations(ctx, subnet.ID)
 	for _, r := range all {
-		if r.Description == program.SlotRange {
+		if r.Description == aws.SlotRange {
 			found = append(found, driver.Resource{Type: typeReservation, Name: subnet.Name, ID: subnet.ID + ":" + r.ID})
 		}
 	}

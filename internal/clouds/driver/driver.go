@@ -4,8 +4,6 @@ package driver
 import (
 	"context"
 
-	"devctl/components"
-	"devctl/images"
 	"devctl/internal/api"
 	"devctl/internal/backup"
 	"devctl/internal/bundle"
@@ -15,8 +13,6 @@ import (
 
 // Driver is what commands do on one cloud.
 type Driver struct {
-	// Resources returns the cloud for the Pulumi program, see clouds.Of.
-	Resources func(spec *stacks.Spec, daemon components.Daemon, set *images.Set, keep func(node string) bool) components.Cloud
 	// Buckets returns the client for the buckets in a region.
 	Buckets func(ctx context.Context, region string, keys Keys) (bundle.Client, error)
 	// Account opens the account of a stack. token is the value of Token.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/digitalocean/godo"
 
-	program "devctl/components/digitalocean"
 	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
@@ -136,7 +135,7 @@ func (a Account) bucket(ctx context.Context, spec *stacks.Spec, id string, saved
 		case p.Created.After(created):
 		case strings.HasSuffix(p.Description, id):
 			found = []driver.Resource{{Type: typeBucket, Name: "bucket", ID: bucketID(spec)}}
-		case strings.HasPrefix(p.Description, program.Description(spec.Stack)):
+		case strings.HasPrefix(p.Description, digitalocean.Description(spec.Stack)):
 			return nil, nil
 		}
 	}

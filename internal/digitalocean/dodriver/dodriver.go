@@ -6,9 +6,6 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 
-	"devctl/components"
-	program "devctl/components/digitalocean"
-	"devctl/images"
 	"devctl/internal/aws"
 	"devctl/internal/bundle"
 	"devctl/internal/clouds/driver"
@@ -21,7 +18,6 @@ var about = facts.Of(facts.DigitalOcean)
 
 // Driver is the driver for DigitalOcean.
 var Driver = driver.Driver{
-	Resources: resources,
 	Buckets: func(_ context.Context, region string, keys driver.Keys) (bundle.Client, error) {
 		return spaces(region, keys), nil
 	},
@@ -31,19 +27,8 @@ var Driver = driver.Driver{
 	Types:     types,
 	Remedies:  remedies,
 	Token:     driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
-	SignedURL: program.SignedURL,
+	SignedURL: digitalocean.SignedURL,
 	Sweeper:   func(token string) driver.Sweeper { return Sweeper{newClient(token)} },
-}
-
-func resources(spec *stacks.Spec, daemon components.Daemon, set *images.Set, keep func(node string) bool) components.Cloud {
-	do := spec.DigitalOcean
-	return program.New(program.Options{
-		Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
-		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID, HostedZone: do.HostedZone,
-		Daemon: daemon,
-		Images: set.On(facts.Of(spec.Provider)).Refs(),
-		Keep:   keep,
-	})
 }
 
 func newClient(token string) digitalocean.Client {
