@@ -1,0 +1,139 @@
+package clouds
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+
+	"devctl/components"
+	"devctl/internal/standin"
+	"devctl/stacks"
+)
+
+// released has a spec for each cloud, and the state that release f13d7ef7 exported after `up` with it. The release ran
+// newReleasedStack from this file. Never write these states again with newer code.
+const released = "testdata/f13d7ef7"
+
+// fixedConfig is a cloud whose machines get the same Ignition config in all releases. A new config must change machines.
+type fixedConfig struct{ components.Cloud }
+
+func (c fixedConfig) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
+	args.Config = `{"ignition":{"version":"3.3.0"}}`
+	return c.Cloud.NodeGroup(ctx, args)
+}
+
+// newReleasedStack returns a stack without a state, and a setting that uses every type of resource.
+func newReleasedStack(t *testing.T, pkg string) (*stack, setting) {
+	t.Helper()
+	cloud := digitalOcean
+	if pkg == stacks.ProviderAWS {
+		cloud = amazon
+	}
+	s := newStack(t, pkg, map[string]string{awsImage: ami}, func(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
+		return fixedConfig{cloud(t, spec, images)}
+	})
+	if err := os.WriteFile(filepath.Join(s.options.Home, "passphrase"), []byte("only for tests\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	spec, err := os.ReadFile(filepath.Join(released, pkg+".yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := publishing(shipped(t, pkg))
+	v.spec = string(spec)
+	return s, v
+}
+
+// TestReleasedState checks that the program changes no resource of a released stack.
+func TestReleasedState(t *testing.T) {
+	t.Parallel()
+	for _, pkg := range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
+		t.Run(pkg, func(t *testing.T) {
+			t.Parallel()
+			s, v := newReleasedStack(t, pkg)
+			// Without a world, the stand-in assumes that everything in the state exists, and refuses all changes.
+			served, err := standin.Serve(t.Context(), standin.Options{Packages: []string{pkg}, Known: map[string]string{awsImage: ami}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			maps.Copy(s.options.Providers, served.Ports)
+			before := unzip(t, filepath.Join(released, pkg+".json.gz"))
+			if err := s.open(v).Import(t.Context(), before, false); err != nil {
+				t.Fatal(err)
+			}
+			s.plans("the released stack", v)
+			s.does("up of the released stack", up, v)
+
+			// A preview does not show providers, options, dependencies, or which values are secret.
+			after, err := s.open(v).Export(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			varying := cmpopts.IgnoreMapEntries(func(key string, _ any) bool {
+				return slices.Contains([]string{"ciphertext", "path"}, key) // of a secret, and of the daemon's file
+			})
+			unordered := cmpopts.SortSlices(func(a, b string) bool { return a < b })
+			if diff := cmp.Diff(savedResources(t, before), savedResources(t, after), varying, unordered, cmpopts.EquateEmpty()); diff != "" {
+				t.Errorf("state (-released +now):\n%s", diff)
+			}
+		})
+	}
+}
+
+// savedResource is the part of a resource's state that decides what later runs do with it.
+type savedResource struct {
+	URN, ID, Parent, Provider                                  string
+	Custom, Protect, RetainOnDelete                            bool
+	Inputs, Outputs, CustomTimeouts                            map[string]any
+	Dependencies, IgnoreChanges, ReplaceOnChanges, ReplaceWith []string
+	PropertyDependencies                                       map[string][]string
+	ReplacementTrigger                                         any
+}
+
+// savedResources returns the providers and their resources in an exported state, by URN.
+func savedResources(t *testing.T, exported []byte) map[string]savedResource {
+	t.Helper()
+	var state struct {
+		Deployment struct{ Resources []savedResource }
+	}
+	if err := json.Unmarshal(exported, &state); err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]savedResource{}
+	for _, r := range state.Deployment.Resources {
+		if r.Custom {
+			all[r.URN] = r
+		}
+	}
+	if len(all) == 0 {
+		t.Fatal("the state has no resources")
+	}
+	return all
+}
+
+func unzip(t *testing.T, path string) []byte {
+	t.Helper()
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	r, err := gzip.NewReader(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := io.ReadAll(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
