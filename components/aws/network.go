@@ -6,13 +6,13 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/aws"
+	"devctl/internal/clouds/facts"
 )
 
 const anywhere = "0.0.0.0/0"
 
 // SlotRange is the description of the range that each subnet reserves for slots.
-const SlotRange = aws.SlotRange
+const SlotRange = facts.SlotRange
 
 // Network creates the VPC, a public subnet in each zone, and the security groups of the roles.
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {

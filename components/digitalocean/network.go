@@ -11,11 +11,11 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/digitalocean"
+	"devctl/internal/clouds/facts"
 )
 
 // Description returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.
-func Description(stack string) string { return digitalocean.Description(stack) }
+func Description(stack string) string { return facts.StackDescription(stack) }
 
 // Network creates the VPC, the project, and a firewall for each role. A firewall applies to all machines with the
 // role's tag. This includes machines that a pool creates later, and traffic inside the VPC.

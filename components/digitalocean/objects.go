@@ -11,7 +11,6 @@ import (
 	"devctl/ignition"
 	"devctl/internal/api"
 	"devctl/internal/clouds/facts"
-	"devctl/internal/digitalocean"
 )
 
 // Machines have no credentials for Spaces, so they download objects without them. Nobody can list the bucket.
@@ -159,7 +158,7 @@ func (c *Cloud) fetched(ctx *pulumi.Context, args components.NodeGroupArgs) (rea
 
 // SignedURL returns a URL that gives access to a private object until the access key is deleted. bucket is the bucket's URL.
 func SignedURL(bucket, object, accessKey, secretKey string) string {
-	return digitalocean.SignedURL(bucket, object, accessKey, secretKey)
+	return facts.SignedURL(bucket, object, accessKey, secretKey)
 }
 
 func sum(text string) string {

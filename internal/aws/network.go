@@ -47,6 +47,3 @@ type Reservation struct {
 func (c Client) Reservations(ctx context.Context, subnet string) ([]Reservation, error) {
 	return describe[Reservation](ctx, c, "GetSubnetCidrReservations", "subnetIpv4CidrReservationSet", url.Values{"SubnetId": {subnet}})
 }
-
-// SlotRange is the description of the range that each subnet reserves for slots.
-const SlotRange = "Main and data nodes"

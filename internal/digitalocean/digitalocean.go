@@ -99,6 +99,3 @@ func (c Client) Assign(ctx context.Context, address, droplet string) error {
 	}
 	return nil
 }
-
-// Description returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.
-func Description(stack string) string { return "Stack " + stack + " of devctl" }

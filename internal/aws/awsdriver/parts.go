@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 
@@ -108,7 +108,7 @@ func (a Account) routes(ctx context.Context, table driver.Resource, made, saved 
 func (a Account) reservations(ctx context.Context, subnet driver.Resource) (found []driver.Resource, err error) {
 	all, err := a.Client.Reservations(ctx, subnet.ID)
 	for _, r := range all {
-		if r.Description == aws.SlotRange {
+		if r.Description == facts.SlotRange {
 			found = append(found, driver.Resource{Type: typeReservation, Name: subnet.Name, ID: subnet.ID + ":" + r.ID})
 		}
 	}

@@ -12,3 +12,6 @@ var aws = Cloud{
 	UserData:   16 << 10,
 	BucketURL:  func(_, bucket string) string { return "s3://" + bucket },
 }
+
+// SlotRange is the description of the range that each subnet reserves for slots.
+const SlotRange = "Main and data nodes"

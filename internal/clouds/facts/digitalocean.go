@@ -20,3 +20,6 @@ var digitalOcean = Cloud{
 		return "https://" + bucket + "." + region + ".digitaloceanspaces.com"
 	},
 }
+
+// StackDescription returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.
+func StackDescription(stack string) string { return "Stack " + stack + " of devctl" }

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/aws"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/facts"
 	"devctl/internal/digitalocean"
 	"devctl/stacks"
 )
@@ -135,7 +136,7 @@ func (a Account) bucket(ctx context.Context, spec *stacks.Spec, id string, saved
 		case p.Created.After(created):
 		case strings.HasSuffix(p.Description, id):
 			found = []driver.Resource{{Type: typeBucket, Name: "bucket", ID: bucketID(spec)}}
-		case strings.HasPrefix(p.Description, digitalocean.Description(spec.Stack)):
+		case strings.HasPrefix(p.Description, facts.StackDescription(spec.Stack)):
 			return nil, nil
 		}
 	}

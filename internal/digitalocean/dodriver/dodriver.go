@@ -27,7 +27,7 @@ var Driver = driver.Driver{
 	Types:     types,
 	Remedies:  remedies,
 	Token:     driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
-	SignedURL: digitalocean.SignedURL,
+	SignedURL: facts.SignedURL,
 	Sweeper:   func(token string) driver.Sweeper { return Sweeper{newClient(token)} },
 }
 

@@ -1,4 +1,4 @@
-package digitalocean
+package facts
 
 import "testing"
 
