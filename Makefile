@@ -111,7 +111,7 @@ test-all: ## Run all tests; RUN=redis picks an area, and RUN=TestDrain a test
 soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repeats the faults of a seed
 	@scripts/prerequisites test
 	@$(MAKE) --silent build test-tools
-	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcdmember -flood 10m)
+	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcd/etcdmember -flood 10m)
 	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
 	$(SOAK) $(if $(SEED),-run TestFaults/several,-skip 'TestUpgrade|TestDrain|TestRedisServers')
 	@# These need the whole machine.

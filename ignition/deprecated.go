@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // Limits of user data in bytes, before any base64 encoding for an API.

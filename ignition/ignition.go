@@ -21,7 +21,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/units"
 )
 

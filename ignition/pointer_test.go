@@ -10,7 +10,7 @@ import (
 
 	"devctl/ignition/ignitiontest"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // sourceOfRole returns the location of a role's config on DigitalOcean.

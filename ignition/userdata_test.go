@@ -15,7 +15,7 @@ import (
 
 	"devctl/ignition/ignitiontest"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // bigConfig returns the config of an AWS main node with an additional file of n bytes. Random bytes cannot be

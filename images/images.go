@@ -17,7 +17,7 @@ import (
 	"sync"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // Suite is the Debian release of all images.

@@ -11,7 +11,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // The address plan: offsets from the first address of the network. The gateway is at 1. Offsets are part of the

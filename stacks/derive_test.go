@@ -8,7 +8,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 func parse(t *testing.T, file string) *Spec {

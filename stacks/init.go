@@ -16,7 +16,7 @@ import (
 	"devctl"
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // Providers returns the providers with an example stack.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 type key struct {

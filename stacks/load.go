@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/suggest"
-	"devctl/internal/version"
+	"devctl/internal/base/suggest"
+	"devctl/internal/base/version"
 
 	"github.com/agext/levenshtein"
 	"go.yaml.in/yaml/v3"

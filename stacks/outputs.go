@@ -12,7 +12,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 // Outputs are the exports of a stack: everything that you and the deploy stage need to connect to it.

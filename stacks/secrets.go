@@ -10,8 +10,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi/config"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/suggest"
+	"devctl/internal/api/facts"
+	"devctl/internal/base/suggest"
 )
 
 // SecretNamespace is the namespace of imported passwords in Pulumi's configuration.

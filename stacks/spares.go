@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // Spares returns the nodes that only run while Redis servers need them, in slot order. They are the workers beyond min on a local

@@ -13,7 +13,7 @@ import (
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // The providers that a spec can name.

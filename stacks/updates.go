@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"devctl/images"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // packagesName returns the name of the file with the packages in a stack's images.

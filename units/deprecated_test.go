@@ -5,8 +5,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/haproxy"
-	"devctl/internal/keepalived"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/keepalived"
 	"devctl/internal/redis"
 	"devctl/units"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/haproxy"
-	"devctl/internal/keepalived"
+	"devctl/internal/api/facts"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/keepalived"
 	"devctl/internal/redis"
 	. "devctl/units"
 )

@@ -14,7 +14,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
 )
 
 const usage = `usage: devctl-supervisor keep STACK [CAPABILITY…]   replace missing nodes of the stack; nodes do not get the capabilities

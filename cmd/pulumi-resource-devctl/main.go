@@ -14,11 +14,11 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/bundle"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/localcloud"
-	"devctl/internal/provider"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/provider"
+	"devctl/internal/image/bundle"
 	"devctl/stacks"
 )
 

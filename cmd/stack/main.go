@@ -12,7 +12,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/clouds/program"
-	"devctl/internal/compose"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

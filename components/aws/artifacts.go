@@ -7,7 +7,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // folderConfig is a bucket folder with one folder for each role. These contain the role's key files, and configs that

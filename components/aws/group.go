@@ -20,7 +20,7 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // group contains what the machines of a role have in common.

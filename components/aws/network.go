@@ -6,7 +6,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 const anywhere = "0.0.0.0/0"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"devctl/ignition/ignitiontest"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

@@ -21,7 +21,7 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

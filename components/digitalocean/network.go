@@ -11,7 +11,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // Description returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.

@@ -10,7 +10,7 @@ import (
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // Machines have no credentials for Spaces, so they download objects without them. Nobody can list the bucket.

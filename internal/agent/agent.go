@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/etcdmember"
+	"devctl/internal/base/liveness"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/etcdmember"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/liveness"
 	"devctl/internal/pki"
 	"devctl/units"
 )

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

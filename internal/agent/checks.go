@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/liveness"
+	"devctl/internal/base/liveness"
 )
 
 const (

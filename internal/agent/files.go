@@ -16,7 +16,7 @@ import (
 	"syscall"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // placeholder is ${secret:NAME} or ${secret-sha256:NAME}.

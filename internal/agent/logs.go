@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 	"devctl/internal/pki"
 )
 

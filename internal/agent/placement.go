@@ -10,8 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
 )
 
 // followPlacement calls changed with the placement that the leading controller has written: at the start, and after

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/discovery/etcdtest"
 )
 
 // TestFollowPlacement has older controllers at first. Later ones write a placement. Then somebody restores an etcd

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"devctl/internal/api"
+	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/liveness"
 	"devctl/units"
 )
 

@@ -17,8 +17,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/backoff"
-	"devctl/internal/version"
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/version"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/internal/base/version"
 	"devctl/internal/pki"
-	"devctl/internal/version"
 )
 
 // authority is a stack's CA with the TLS settings of both sides.

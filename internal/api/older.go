@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"net/http"
 
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 // FirstVersion is the version of the first two releases.

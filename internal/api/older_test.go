@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 // TestControllerOfTheFirstRelease deploys what an unchanged spec on a cloud has become since. That controller only accepts its own

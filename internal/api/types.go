@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // Role is the purpose of a node.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/rdb"
-	"devctl/internal/version"
+	"devctl/internal/backup/rdb"
+	"devctl/internal/base/version"
 )
 
 // Info describes a backup.

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/atomicfile"
-	"devctl/internal/version"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/version"
 )
 
 // InfoDir is the folder in a Dir that contains the descriptions. It is small, so listing backups does not have to read

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"devctl/internal/api"
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 // Store is a place for backups.

@@ -13,9 +13,9 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/backup"
 	"devctl/internal/cli/output"
-	"devctl/internal/host"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
+	"devctl/internal/ops/host"
 )
 
 // localBackups are the backups in Docker volumes.

@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"devctl/internal/base/version"
 	_ "devctl/internal/cli/background"
 	"devctl/internal/cli/output"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
-	"devctl/internal/version"
 )
 
 // Main is Run on the process's own streams.

@@ -12,8 +12,8 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/program"
 	"devctl/internal/engine"
-	"devctl/internal/host"
 	"devctl/internal/ops"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 

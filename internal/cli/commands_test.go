@@ -17,9 +17,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
-	"devctl/internal/host"
-	"devctl/internal/localcloud"
+	"devctl/internal/ops/host"
 )
 
 func TestOutputs(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/compose"
+	"devctl/internal/base/suggest"
 	"devctl/internal/ops"
-	"devctl/internal/suggest"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

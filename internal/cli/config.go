@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/compose"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

@@ -13,14 +13,14 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/bundle"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
-	"devctl/internal/host"
-	"devctl/internal/localcloud"
+	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
-	"devctl/internal/remote"
+	"devctl/internal/ops/host"
+	"devctl/internal/ops/remote"
 	"devctl/stacks"
 )
 

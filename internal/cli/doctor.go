@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
-	"devctl/internal/compose"
-	"devctl/internal/host"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
-	"devctl/internal/host"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/ops"
-	"devctl/internal/snapshot"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/engine"
-	"devctl/internal/host"
 	"devctl/internal/ops"
+	"devctl/internal/ops/host"
 )
 
 type restoreOptions struct {

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"devctl/internal/api"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/ops"
-	"devctl/internal/snapshot"
 	"devctl/stacks"
 )
 

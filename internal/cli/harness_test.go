@@ -19,8 +19,8 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/host"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 

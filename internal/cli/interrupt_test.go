@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
-	"devctl/internal/localcloud"
 )
 
 func TestInterruptedRuns(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/cli/planview"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
-	"devctl/internal/localcloud"
-	"devctl/internal/remote"
+	"devctl/internal/ops/remote"
 	"devctl/stacks"
 	"devctl/test/poll"
 )

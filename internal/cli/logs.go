@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/compose"
-	"devctl/internal/localcloud"
+	"devctl/internal/base/suggest"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
-	"devctl/internal/suggest"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 	"devctl/units"
 )

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/compose"
-	"devctl/internal/host"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
-	"devctl/internal/remote"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/host"
+	"devctl/internal/ops/remote"
 	"devctl/stacks"
 )
 

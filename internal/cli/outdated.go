@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/internal/ops"
 )
 

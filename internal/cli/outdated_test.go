@@ -12,8 +12,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
-	"devctl/internal/plan"
 	"devctl/stacks"
 )
 

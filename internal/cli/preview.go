@@ -14,10 +14,10 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
-	"devctl/internal/compose"
 	"devctl/internal/engine"
-	"devctl/internal/offline"
 	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/offline"
 	"devctl/stacks"
 )
 

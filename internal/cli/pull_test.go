@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
-	"devctl/internal/registry/registrytest"
+	"devctl/internal/image/registry/registrytest"
 )
 
 func TestPull(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
+	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
-	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 func newRefreshCommand(d *deps) *cobra.Command {

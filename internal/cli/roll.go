@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
+	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/ops"
-	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 

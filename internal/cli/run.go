@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
+	"devctl/internal/base/suggest"
 	"devctl/internal/ops"
-	"devctl/internal/suggest"
 	"devctl/stacks"
 )
 

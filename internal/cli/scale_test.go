@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )

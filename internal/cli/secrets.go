@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/output"
-	"devctl/internal/host"
 	"devctl/internal/ops"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 

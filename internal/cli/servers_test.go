@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
-	"devctl/internal/localcloud"
-	"devctl/internal/remote"
+	"devctl/internal/ops/remote"
 	"devctl/stacks"
 )
 

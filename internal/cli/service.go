@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
+	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
-	"devctl/internal/compose"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
-	"devctl/internal/plan"
-	"devctl/internal/suggest"
+	"devctl/internal/ops/compose"
 )
 
 func newServiceCommand(d *deps) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 	"devctl/stacks"
 )
 

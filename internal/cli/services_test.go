@@ -22,16 +22,16 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/aws"
-	"devctl/internal/aws/awstest"
-	"devctl/internal/bundle"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/engine"
-	"devctl/internal/layers"
+	"devctl/internal/image/bundle"
+	"devctl/internal/image/layers"
+	"devctl/internal/image/registry"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
-	"devctl/internal/plan"
-	"devctl/internal/registry"
 	"devctl/stacks"
 )
 

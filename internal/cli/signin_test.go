@@ -11,7 +11,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"devctl/internal/aws/awstest"
+	"devctl/internal/clouds/aws/awstest"
 )
 
 // TestPulumiGetsTheSignIn lets the real pulumi look for a state in a bucket that needs MFA.

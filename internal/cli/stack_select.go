@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/atomicfile"
-	"devctl/internal/host"
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/ops"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 

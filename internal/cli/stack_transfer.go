@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
 	"devctl/internal/ops"

@@ -14,8 +14,8 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/cli/output"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
-	"devctl/internal/plan"
 )
 
 type statusOptions struct {

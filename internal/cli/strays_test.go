@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/digitalocean"
-	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"

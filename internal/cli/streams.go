@@ -10,7 +10,7 @@ import (
 
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/progress"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
 )
 
 // Streams are a command's input and outputs, and their properties.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/suggest"
+	"devctl/internal/base/suggest"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

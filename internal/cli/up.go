@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
-	"devctl/internal/planfile"
+	"devctl/internal/ops/planfile"
 	"devctl/stacks"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"devctl/images"
 	"devctl/internal/cli/output"
+	"devctl/internal/image/pins"
 	"devctl/internal/ops"
-	"devctl/internal/pins"
 	"devctl/stacks"
 )
 

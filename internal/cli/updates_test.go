@@ -13,7 +13,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/ops"
-	"devctl/internal/updates"
+	"devctl/internal/ops/updates"
 	"devctl/stacks"
 )
 

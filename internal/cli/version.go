@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/internal/base/version"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
-	"devctl/internal/version"
 	"devctl/stacks"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
-	"devctl/internal/compose"
 	"devctl/internal/ops"
-	"devctl/internal/suggest"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

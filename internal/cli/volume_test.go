@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/localcloud"
-	"devctl/internal/remote"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops/remote"
 	"devctl/stacks"
 	"devctl/units"
 )

@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
-	"devctl/internal/aws/awstest"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 )
 
 func TestBuckets(t *testing.T) {

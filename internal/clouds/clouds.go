@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/bundle"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/image/bundle"
 	"devctl/stacks"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 )
 
 func TestDriversFitTheFacts(t *testing.T) {

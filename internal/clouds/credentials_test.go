@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/aws/awstest"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/stacks"
 )
 

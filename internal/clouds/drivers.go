@@ -1,10 +1,10 @@
 package clouds
 
 import (
-	"devctl/internal/aws/awsdriver"
+	"devctl/internal/api/facts"
+	"devctl/internal/clouds/aws/awsdriver"
+	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/digitalocean/dodriver"
 )
 
 // drivers has a driver for each of facts.Clouds.

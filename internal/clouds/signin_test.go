@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/aws"
-	"devctl/internal/aws/awstest"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 

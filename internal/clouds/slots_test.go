@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/aws/awstest"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/aws/awstest"
 	"devctl/stacks"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/components"
-	"devctl/internal/aws"
-	"devctl/internal/aws/awsdriver"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awsdriver"
+	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/digitalocean"
-	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/pki"
 	"devctl/stacks"
 )

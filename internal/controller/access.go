@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
 )
 

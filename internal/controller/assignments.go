@@ -13,8 +13,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/plan"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
 )
 
 // storedAssignment is an assignment with etcd's revisions of it.

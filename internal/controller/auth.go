@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/containers"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // rootUser is the common name of the controllers' certificates. In etcd this user may do everything.

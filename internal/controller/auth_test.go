@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/discovery"
+	"devctl/internal/api/facts"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/pki"
 	"devctl/test/poll"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
 )
 
 // Machines are all machines of the stack. Each belongs to a group of the cloud, which replaces it when it is reported.

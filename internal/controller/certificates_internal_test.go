@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

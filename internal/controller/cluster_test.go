@@ -21,14 +21,14 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
-	"devctl/internal/discovery"
-	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/base/version"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/discovery/etcdtest"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/pki"
 	"devctl/internal/redis"
-	"devctl/internal/snapshot"
-	"devctl/internal/version"
 	"devctl/test/poll"
 )
 

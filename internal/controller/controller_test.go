@@ -14,8 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/plan"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/redis"
 	"devctl/test/poll"
 )

@@ -15,10 +15,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // revisionOf returns the revision of a deployment: the first 12 hex digits of the SHA-256 of its JSON as stored.

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
-	"devctl/internal/plan"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
 )
 
 // drained returns the workers that instances should leave. The next machine of the same name takes instances again.

@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"devctl/internal/api"
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 const etcdData = "the stack's data in etcd"

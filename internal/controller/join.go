@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
-	"devctl/internal/plan"
 )
 
 // postJoin issues a certificate to a new node and creates its etcd user.

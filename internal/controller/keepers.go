@@ -12,10 +12,10 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // keepersOf returns the keepers of the kinds that have one.

@@ -9,7 +9,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 	"devctl/units"
 )
 

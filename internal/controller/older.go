@@ -11,7 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 )
 
 // maxObserved is how many keys below observedOf a node may write. Any node can claim to be old, and must not fill etcd that way.

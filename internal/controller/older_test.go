@@ -12,10 +12,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/base/version"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
-	"devctl/internal/plan"
-	"devctl/internal/version"
 )
 
 func putJSON(t *testing.T, cli *clientv3.Client, key string, value any) {

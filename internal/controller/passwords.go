@@ -14,10 +14,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // replacement is how a password changes while clients use it. A new password is valid on all copies of the shards before

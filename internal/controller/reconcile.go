@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
-	"devctl/internal/plan"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // TestFirstWrites checks that large assignments are written in more transactions. etcd would refuse the same one in every pass.

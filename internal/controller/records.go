@@ -15,10 +15,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/balancer"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 var zoneName = regexp.MustCompile(`^[\w.-]{1,63}$`)

@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/etcd/discovery"
 )
 
 // revocation says which certificates of a node are no longer valid.

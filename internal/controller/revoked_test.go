@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/etcdmember"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/etcdmember"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

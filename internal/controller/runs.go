@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/containers"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // maxDue is how many runs may wait. It keeps the record small if a service goes up and down all the time.

@@ -11,9 +11,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/discovery/etcdtest"
-	"devctl/internal/plan"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/discovery/etcdtest"
+	"devctl/internal/kinds/plan"
 	"devctl/test/poll"
 )
 

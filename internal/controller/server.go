@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
-	"devctl/internal/version"
+	"devctl/internal/kinds/plan"
 )
 
 const (

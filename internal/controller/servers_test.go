@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/api/facts"
+	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisservers"
 	"devctl/test/poll"

@@ -19,11 +19,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/snapshot"
 	"devctl/units"
 )
 

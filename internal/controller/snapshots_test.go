@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/snapshot"
 	"devctl/test/poll"
 	"devctl/units"
 )

@@ -11,10 +11,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/containers"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // Spares starts and stops the machines of spare nodes. Their volumes always stay.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // spareStack is a state with two spares. Each node has 1000 MiB for Redis servers.

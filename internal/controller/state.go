@@ -17,11 +17,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
-	"devctl/internal/plan"
 )
 
 // etcdTimeout is the time limit for one read or write of etcd.

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 	"devctl/units"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/rediscluster"
-	"devctl/internal/plan"
 )
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)

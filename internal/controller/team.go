@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/containers"
 )
 

@@ -12,8 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/backoff"
-	"devctl/internal/discovery"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/test/poll"
 )
 

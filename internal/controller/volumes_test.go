@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/discovery"
+	"devctl/internal/api/facts"
+	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )
 

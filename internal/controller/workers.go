@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/httpbody"
-	"devctl/internal/plan"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/plan"
 )
 
 // Workers is the cloud's group of elastic workers. The cloud stores how many there should be, and replaces a worker

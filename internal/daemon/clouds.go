@@ -2,9 +2,9 @@ package daemon
 
 import (
 	"devctl/internal/api"
-	"devctl/internal/aws/awsnode"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/digitalocean/donode"
+	"devctl/internal/api/facts"
+	"devctl/internal/clouds/aws/awsnode"
+	"devctl/internal/clouds/digitalocean/donode"
 )
 
 // clouds returns the cloud of this machine for each platform.

@@ -18,9 +18,9 @@ import (
 
 	"devctl/internal/agent"
 	"devctl/internal/api"
+	"devctl/internal/base/version"
 	"devctl/internal/controller"
-	"devctl/internal/etcdmember"
-	"devctl/internal/version"
+	"devctl/internal/etcd/etcdmember"
 	"devctl/units"
 )
 

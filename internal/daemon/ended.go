@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 	"devctl/units"
 )
 

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/discovery"
-	"devctl/internal/endpoint"
-	"devctl/internal/haproxy"
+	"devctl/internal/api/facts"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/proxy/endpoint"
+	"devctl/internal/proxy/haproxy"
 )
 
 // runEndpoint keeps the stack's address at this worker while it should be there. keepalived decides that.

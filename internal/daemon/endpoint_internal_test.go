@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
-	"devctl/internal/aws/awsnode"
-	"devctl/internal/digitalocean"
-	"devctl/internal/digitalocean/donode"
-	"devctl/internal/endpoint"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awsnode"
+	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/clouds/digitalocean/donode"
+	"devctl/internal/proxy/endpoint"
 	"devctl/test/poll"
 )
 

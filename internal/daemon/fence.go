@@ -14,8 +14,8 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
-	"devctl/internal/discovery"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/etcd/discovery"
 	"devctl/units"
 )
 

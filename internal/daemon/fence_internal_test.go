@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/discovery"
-	"devctl/internal/discovery/etcdtest"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/test/poll"
 )
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/etcdmember"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/etcdmember"
 	"devctl/internal/pki"
 )
 

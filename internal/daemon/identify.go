@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/metadata"
+	"devctl/internal/base/backoff"
+	"devctl/internal/clouds/metadata"
 )
 
 // identifier tells a machine who it is and which main nodes there are.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/metadata"
+	"devctl/internal/clouds/metadata"
 )
 
 // fakeCloud returns the configured answers.

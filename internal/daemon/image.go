@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/imageload"
+	"devctl/internal/base/backoff"
+	"devctl/internal/image/imageload"
 	"devctl/units"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/aws"
-	"devctl/internal/aws/awsnode"
-	"devctl/internal/digitalocean/donode"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awsnode"
+	"devctl/internal/clouds/digitalocean/donode"
 	"devctl/units"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
-	"devctl/internal/backoff"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/backoff"
 	"devctl/units"
 )
 

@@ -9,8 +9,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/backup"
 	"devctl/internal/controller"
-	"devctl/internal/endpoint"
-	"devctl/internal/snapshot"
+	"devctl/internal/etcd/snapshot"
+	"devctl/internal/proxy/endpoint"
 )
 
 // cloud is what a node needs from the cloud that it runs on.

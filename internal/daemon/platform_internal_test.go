@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/internal/controller"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"devctl/internal/agent"
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
-	"devctl/internal/etcdmember"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/etcd/etcdmember"
 	"devctl/units"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 func write(t *testing.T, path, text string) string {

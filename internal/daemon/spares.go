@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // sparesFile is the path of the file that the supervisor of a local stack reads.

@@ -17,7 +17,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // decrypted returns the resources in a state file with their secrets in plain text. `pulumi stack export --show-secrets`

@@ -10,8 +10,8 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 
-	"devctl/internal/atomicfile"
-	"devctl/internal/version"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/version"
 )
 
 // checkStateFormat refuses the resources of a newer devctl. This one would delete those that it does not know.

@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // home is devctl's data folder.

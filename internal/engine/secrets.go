@@ -15,7 +15,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"go.yaml.in/yaml/v3"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // SetSecret saves a value in the stack's configuration, encrypted by the stack's secrets provider. The key is a key of

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/base/version"
 	"devctl/internal/pki"
-	"devctl/internal/version"
 	"devctl/stacks"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 	"devctl/stacks"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/remote"
-	"devctl/internal/suggest"
+	"devctl/internal/base/suggest"
+	"devctl/internal/ops/remote"
 	"devctl/stacks"
 	"devctl/units"
 )

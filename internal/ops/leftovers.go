@@ -10,11 +10,11 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )
 

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
+	"devctl/internal/base/suggest"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
-	"devctl/internal/resources"
-	"devctl/internal/suggest"
+	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"devctl/components"
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/pki"
 	"devctl/stacks"

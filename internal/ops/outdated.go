@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/images"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/pins"
-	"devctl/internal/updates"
+	"devctl/internal/api/facts"
+	"devctl/internal/image/pins"
+	"devctl/internal/ops/updates"
 	"devctl/stacks"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"devctl/internal/api"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // checkNotOvertaken refuses to replace services that another user has deployed since the preview of an update. It compares

@@ -12,7 +12,7 @@ import (
 	"devctl/images"
 	"devctl/internal/api"
 	"devctl/internal/engine"
-	"devctl/internal/planfile"
+	"devctl/internal/ops/planfile"
 	"devctl/stacks"
 )
 

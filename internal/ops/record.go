@@ -14,8 +14,8 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
-	"devctl/internal/compose"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/compose"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

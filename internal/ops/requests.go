@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

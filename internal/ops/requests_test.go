@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 func TestScale(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/base/version"
 	"devctl/internal/engine"
-	"devctl/internal/snapshot"
-	"devctl/internal/snapshot/amend"
-	"devctl/internal/version"
+	"devctl/internal/etcd/snapshot"
+	"devctl/internal/etcd/snapshot/amend"
 	"devctl/stacks"
 )
 

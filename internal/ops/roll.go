@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/stacks"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/compose"
+	"devctl/internal/base/version"
 	"devctl/internal/engine"
-	"devctl/internal/planfile"
-	"devctl/internal/resources"
-	"devctl/internal/version"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/planfile"
+	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )
 

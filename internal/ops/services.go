@@ -13,12 +13,12 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/bundle"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/compose"
+	"devctl/internal/image/bundle"
+	"devctl/internal/image/pins"
 	"devctl/internal/kinds/containers"
-	"devctl/internal/pins"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/clouds"
-	"devctl/internal/snapshot"
+	"devctl/internal/etcd/snapshot"
 	"devctl/stacks"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
 	"devctl/internal/kinds"
 )

@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 )
 
 // volumeMark starts the archive of a volume. It is a comment in a global pax header, which programs that unpack archives ignore.

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 	"devctl/units"

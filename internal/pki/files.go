@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // Load reads dir/name.crt and dir/name.key, and checks that they belong together. The error wraps fs.ErrNotExist if one

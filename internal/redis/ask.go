@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 // Ask sends one command to a cluster through any member, follows redirections to other shards, and waits for a failover

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // A member with a complete copy of its shard may serve copies to others (openCommand). Redis forgets this permission

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 // Behind the endpoint, a shard has one address. A primary that has handed over would redirect its clients to this address, and so

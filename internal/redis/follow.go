@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 // ServerCopy is one of the copies of a Redis server, as its node knows it.

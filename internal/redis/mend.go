@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
 )
 
 // Redis 7.0 leaves holes in its log when the disk is full. It cuts off the part of a command that it could write. Later

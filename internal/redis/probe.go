@@ -4,7 +4,7 @@ import (
 	"net"
 	"strconv"
 
-	"devctl/internal/liveness"
+	"devctl/internal/base/liveness"
 )
 
 // Probe returns the probe of a Redis or a Sentinel. QUIT needs no password, and works while Redis loads its data or runs a script.

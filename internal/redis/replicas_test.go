@@ -21,7 +21,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
+	"devctl/internal/proxy/haproxy"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"

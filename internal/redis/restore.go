@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/backoff"
-	"devctl/internal/rdb"
+	"devctl/internal/backup/rdb"
+	"devctl/internal/base/backoff"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 // Group is a Redis server with replicas, as its Sentinels must know it.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 const (

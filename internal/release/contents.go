@@ -20,8 +20,8 @@ import (
 	"strings"
 
 	"devctl/images"
-	"devctl/internal/bundle"
-	"devctl/internal/version"
+	"devctl/internal/base/version"
+	"devctl/internal/image/bundle"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"devctl/images"
-	"devctl/internal/layers"
-	"devctl/internal/localcloud"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/image/layers"
 )
 
 // saveImages writes the images of cloud machines to a new folder, as bundle.CopyShipped reads them. Docker builds

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/bundle"
-	"devctl/internal/layers"
+	"devctl/internal/image/bundle"
+	"devctl/internal/image/layers"
 	"devctl/test/size"
 )
 

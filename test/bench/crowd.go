@@ -15,7 +15,7 @@ import (
 
 	"devctl/internal/api"
 
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 const (

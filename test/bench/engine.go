@@ -14,10 +14,10 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/workspace"
 
 	"devctl/images"
+	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/program"
-	"devctl/internal/localcloud"
-	"devctl/internal/provider"
-	"devctl/internal/standin"
+	"devctl/internal/clouds/provider"
+	"devctl/internal/engine/standin"
 	"devctl/stacks"
 )
 

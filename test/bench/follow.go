@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 const (

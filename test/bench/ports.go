@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"devctl/internal/haproxy"
+	"devctl/internal/proxy/haproxy"
 )
 
 // ports measures the HAProxy in front of Redis servers and of services from Compose files.

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/backoff"
+	"devctl/internal/base/backoff"
 )
 
 const (

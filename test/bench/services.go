@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/digitalocean"
-	"devctl/internal/standin"
+	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/engine/standin"
 )
 
 // account serves the parts of the clouds' APIs that find resources.

@@ -13,7 +13,7 @@ import (
 
 	"devctl/components"
 	"devctl/components/aws"
-	"devctl/internal/standin"
+	"devctl/internal/engine/standin"
 	"devctl/stacks"
 )
 

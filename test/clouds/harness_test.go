@@ -21,10 +21,10 @@ import (
 	"devctl/components/aws"
 	"devctl/components/digitalocean"
 	"devctl/internal/api"
-	"devctl/internal/bundle"
+	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
-	"devctl/internal/provider"
-	"devctl/internal/standin"
+	"devctl/internal/engine/standin"
+	"devctl/internal/image/bundle"
 	"devctl/stacks"
 )
 

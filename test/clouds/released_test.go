@@ -15,7 +15,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
-	"devctl/internal/standin"
+	"devctl/internal/engine/standin"
 	"devctl/stacks"
 )
 

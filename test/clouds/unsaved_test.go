@@ -17,15 +17,15 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
 	"devctl/components"
-	amazonapi "devctl/internal/aws"
-	"devctl/internal/aws/awsdriver"
+	"devctl/internal/api/facts"
+	amazonapi "devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/awsdriver"
+	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/digitalocean"
-	"devctl/internal/digitalocean/dodriver"
 	"devctl/internal/engine"
+	"devctl/internal/engine/standin"
 	"devctl/internal/ops"
-	"devctl/internal/standin"
 	"devctl/stacks"
 )
 

@@ -24,10 +24,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/base/version"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/pki"
-	"devctl/internal/version"
 	"devctl/test/poll"
 )
 

@@ -25,10 +25,10 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"devctl/internal/api"
-	"devctl/internal/aws"
-	"devctl/internal/bundle"
-	"devctl/internal/digitalocean"
-	"devctl/internal/imageload"
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/digitalocean"
+	"devctl/internal/image/bundle"
+	"devctl/internal/image/imageload"
 	"devctl/test/poll"
 )
 

@@ -36,7 +36,7 @@ func TestFaults(t *testing.T) {
 	}{
 		{"HAProxy hangs on the holder of the virtual IP", hangBalancer, ""},
 		{"HAProxy misses a reload", missReload, ""},
-		{"an agent hangs", hangAgent, "internal/discovery: TestAliveWithoutEtcd"},
+		{"an agent hangs", hangAgent, "internal/etcd/discovery: TestAliveWithoutEtcd"},
 		{"the holder of the virtual IP is killed", killHolder, "a zone is killed"},
 		{"the other worker is removed", removing(otherWorker), ""},
 		{"the leader of etcd is killed", killing(leader), "the leader of etcd is removed"},

@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

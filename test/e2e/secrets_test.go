@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
+	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )
 

@@ -21,9 +21,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/internal/api"
-	"devctl/internal/discovery"
-	"devctl/internal/snapshot"
-	"devctl/internal/snapshot/amend"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/snapshot"
+	"devctl/internal/etcd/snapshot/amend"
 	"devctl/test/poll"
 )
 

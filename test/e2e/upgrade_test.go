@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/version"
+	"devctl/internal/base/version"
 	"devctl/test/poll"
 	"devctl/test/size"
 )

@@ -21,7 +21,7 @@ var names = []struct {
 		homes: []string{
 			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/containers", "internal/kinds/rediscluster",
 			"internal/kinds/redisservers", "internal/kinds/redisbackups",
-			"internal/redis", "internal/rdb", "internal/haproxy", "internal/keepalived", "internal/getaredis", "internal/mrredis",
+			"internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
 			"internal/api/rediscluster.go", "internal/api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
 			"internal/cli/redis.go", "internal/cli/redis_views.go", "internal/cli/servers.go", "internal/cli/backup.go",
@@ -35,8 +35,8 @@ var names = []struct {
 	{
 		pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
 		homes: []string{
-			"stacks", "components/aws", "components/digitalocean", "internal/aws/...", "internal/digitalocean/...",
-			"internal/clouds/facts", "internal/clouds/drivers.go", "internal/clouds/program", "internal/daemon/clouds.go",
+			"stacks", "components/aws", "components/digitalocean", "internal/clouds/aws/...", "internal/clouds/digitalocean/...",
+			"internal/api/facts", "internal/clouds/drivers.go", "internal/clouds/program", "internal/daemon/clouds.go",
 		},
 	},
 }

@@ -12,11 +12,11 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
-	"devctl/internal/discovery"
+	"devctl/internal/backup/rdb"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/etcd/snapshot"
+	"devctl/internal/etcd/snapshot/amend"
 	"devctl/internal/ops"
-	"devctl/internal/rdb"
-	"devctl/internal/snapshot"
-	"devctl/internal/snapshot/amend"
 	"devctl/stacks"
 	"devctl/test/program"
 )

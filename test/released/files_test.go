@@ -13,8 +13,8 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/planfile"
 	"devctl/internal/pki"
-	"devctl/internal/planfile"
 	"devctl/stacks"
 	"devctl/test/program"
 )

@@ -16,7 +16,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 const (

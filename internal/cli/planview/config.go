@@ -8,7 +8,7 @@ import (
 
 	"devctl/ignition/diff"
 	"devctl/internal/api"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 // Config is a difference in the configuration of some nodes. It is the same on all of them.

@@ -10,7 +10,7 @@ import (
 	"devctl/ignition/diff"
 	"devctl/internal/api"
 	"devctl/internal/ops"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 	"devctl/units"
 )
 

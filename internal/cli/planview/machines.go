@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"devctl/internal/api"
+	"devctl/internal/api/facts"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/facts"
 	"devctl/internal/engine"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 // Action is what happens to machines.

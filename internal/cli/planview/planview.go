@@ -18,7 +18,7 @@ import (
 	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 // Format is the version of a plan's JSON. It increases if a field is removed or changes its meaning, but not for new

@@ -20,7 +20,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

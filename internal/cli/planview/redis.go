@@ -8,8 +8,8 @@ import (
 	"devctl/ignition/diff"
 	"devctl/internal/api"
 	"devctl/internal/engine"
+	"devctl/internal/ops/resources"
 	"devctl/internal/redis"
-	"devctl/internal/resources"
 	"devctl/stacks"
 )
 

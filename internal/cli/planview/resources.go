@@ -7,7 +7,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 const groupDeployment = "deployment"

@@ -7,7 +7,7 @@ import (
 
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/resources"
+	"devctl/internal/ops/resources"
 )
 
 // row describes one kind of change, for all resources that have it. It has one or more lines.

@@ -8,7 +8,7 @@ import (
 
 	"devctl/ignition/diff"
 	"devctl/internal/api"
-	"devctl/internal/plan"
+	"devctl/internal/kinds/plan"
 )
 
 // kindService is the kind of the settings of a service that are in none of its units.

@@ -6,8 +6,8 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/backup"
-	"devctl/internal/bundle"
-	"devctl/internal/snapshot"
+	"devctl/internal/etcd/snapshot"
+	"devctl/internal/image/bundle"
 	"devctl/stacks"
 )
 

@@ -12,7 +12,7 @@ import (
 	"devctl/components/digitalocean"
 	"devctl/components/local"
 	"devctl/images"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

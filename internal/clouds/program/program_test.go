@@ -7,7 +7,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

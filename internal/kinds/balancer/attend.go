@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/endpoint"
-	"devctl/internal/haproxy"
+	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/liveness"
+	"devctl/internal/proxy/endpoint"
+	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 

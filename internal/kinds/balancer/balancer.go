@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
-	"devctl/internal/endpoint"
-	"devctl/internal/haproxy"
-	"devctl/internal/keepalived"
+	"devctl/internal/api/facts"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/endpoint"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/keepalived"
 	"devctl/units"
 )
 

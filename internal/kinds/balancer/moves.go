@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 	"devctl/internal/kinds/kind"
 )
 

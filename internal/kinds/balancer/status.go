@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
 )
 
 func status(v kind.View) kind.Status {

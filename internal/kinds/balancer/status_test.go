@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
 )
 
 func TestStatusWaitsForTheReload(t *testing.T) {

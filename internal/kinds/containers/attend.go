@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
+	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/liveness"
+	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
 	"devctl/units"
 )

@@ -74,7 +74,7 @@ func TakenPorts(d api.Deployment) map[int]string {
 
 // Refusals returns why an operator may not run these services instead of those in d, one sentence each. A client can send
 // anything. So Refusals checks all that could give a service rights on its node, show it the secrets of others, or stop a
-// controller. Only internal/compose checks what harms nothing but the services themselves.
+// controller. Only internal/ops/compose checks what harms nothing but the services themselves.
 func Refusals(d api.Deployment, services []api.Service) []string {
 	var out []string
 	taken, open, ports := TakenPorts(d), published(d.Services), 0

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"devctl/internal/api"
-	"devctl/internal/clouds/facts"
+	"devctl/internal/api/facts"
 )
 
 // TestRefusals sends what devctl itself never sends: services that would control their node, read the secrets of others or stop a

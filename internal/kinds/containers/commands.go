@@ -16,10 +16,10 @@ import (
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
-	"devctl/internal/backoff"
-	"devctl/internal/haproxy"
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/liveness"
+	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
 	"devctl/units"
 )

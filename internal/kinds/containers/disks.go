@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 

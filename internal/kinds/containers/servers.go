@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
 	"devctl/units"
 )

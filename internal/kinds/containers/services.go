@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/haproxy"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
 	"devctl/units"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/liveness"
+	"devctl/internal/base/liveness"
 )
 
 // Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. Units, Obstacles

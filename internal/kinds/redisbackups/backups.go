@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
 	"devctl/internal/backup"
+	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/kinds/redisservers"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
-	"devctl/internal/httpbody"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/redis"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
-	"devctl/internal/httpbody"
 )
 
 // postBackup creates a task for the leader to take a backup. It responds with the task. It replaces an older task that still

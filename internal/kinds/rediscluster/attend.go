@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/atomicfile"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/liveness"
 	"devctl/internal/redis"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
-	"devctl/internal/httpbody"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )

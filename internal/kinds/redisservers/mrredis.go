@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/api"
-	"devctl/internal/mrredis"
 	"devctl/internal/redis"
+	"devctl/internal/redis/mrredis"
 )
 
 const (

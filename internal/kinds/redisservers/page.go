@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/backoff"
-	"devctl/internal/getaredis"
-	"devctl/internal/mrredis"
+	"devctl/internal/base/backoff"
 	"devctl/internal/redis"
+	"devctl/internal/redis/getaredis"
+	"devctl/internal/redis/mrredis"
 )
 
 // pageTimeout is how long a visitor of the page waits for a server. It takes seconds, unless the machines are very busy.

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/mrredis"
 	"devctl/internal/redis"
+	"devctl/internal/redis/mrredis"
 )
 
 // server is a Redis server on request, with its password. Only controllers can read it.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"devctl/internal/api"
-	"devctl/internal/getaredis"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/redis/getaredis"
 )
 
 func TestPageLimits(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"devctl/internal/api"
-	"devctl/internal/httpbody"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/redis"
 )
 

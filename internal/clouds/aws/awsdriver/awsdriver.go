@@ -1,0 +1,63 @@
+// Package awsdriver is what commands do on AWS. It uses the same credentials as the AWS CLI.
+package awsdriver
+
+import (
+	"context"
+
+	"devctl/internal/api/facts"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/image/bundle"
+	"devctl/stacks"
+)
+
+var about = facts.Of(facts.AWS)
+
+// Driver is the driver for AWS.
+var Driver = driver.Driver{
+	Buckets: func(ctx context.Context, region string, _ driver.Keys) (bundle.Client, error) {
+		return newClient(ctx, region)
+	},
+	Account: func(ctx context.Context, spec *stacks.Spec, _ string, _ driver.Keys) (driver.Account, error) {
+		client, err := newClient(ctx, spec.AWS.Region)
+		return Account{client}, err
+	},
+	Types:            types,
+	Remedies:         remedies,
+	CheckCredentials: checkCredentials,
+	Environment:      environment,
+	Schemes:          []string{"s3", "awskms"},
+	Places:           places,
+	Slots:            openSlots,
+	Snapshots:        listSnapshots,
+	Backups:          listBackups,
+}
+
+func places(saved []driver.Resource) (ranges, addresses map[string]string) {
+	ranges, addresses = map[string]string{}, map[string]string{}
+	for _, r := range saved {
+		switch r.Type {
+		case ec2Types["subnet"]:
+			ranges[r.Name], _ = r.Properties["cidrBlock"].(string)
+		case ec2Types["network-interface"]:
+			if own, _ := r.Properties["privateIps"].([]any); len(own) == 1 {
+				addresses[r.Name], _ = own[0].(string)
+			}
+		}
+	}
+	return ranges, addresses
+}
+
+const deleteUnsaved = "if an interrupted update has left this resource behind, delete it in AWS's console: "
+
+var remedies = map[string]string{
+	"VolumeInUse": driver.DetachDisk,
+	// devctl does not continue with these if you created them, or if it cannot delete them.
+	"InvalidPermission.Duplicate": deleteUnsaved + "under VPC, Security groups, the rule that the error names",
+	"RouteAlreadyExists":          deleteUnsaved + "under VPC, Route tables, the route to 0.0.0.0/0 in the stack's new table",
+	"Resource.AlreadyAssociated":  deleteUnsaved + "under VPC, Route tables, the association of this subnet",
+	"InvalidSubnet.Conflict":      deleteUnsaved + "under VPC, Subnets, the one with this range in the stack's new VPC",
+	"InvalidGroup.Duplicate":      deleteUnsaved + "under VPC, Security groups, the one with this name in the VPC that the error names",
+	"InvalidIPAddress.InUse":      deleteUnsaved + "under EC2, Network interfaces, the one with this node's name and the status Available",
+	"but it already exists":       "if nothing uses this DNS name, delete its record in Route 53; otherwise, choose another devctl:domain",
+	"BucketAlready":               driver.FreeBucket,
+}

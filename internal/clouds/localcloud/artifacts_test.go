@@ -1,0 +1,135 @@
+package localcloud
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/volume"
+
+	"devctl/images"
+	"devctl/internal/clouds/localcloud/localcloudtest"
+)
+
+func TestArtifactsAreMadeOnce(t *testing.T) {
+	c := connect(t)
+	set, err := localcloudtest.Set()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Use a separate store, so that no nodes of other tests use it.
+	set.Store = strings.Replace(set.Store, "lctest-", "lctest2-", 1)
+	old := "lctest2-artifacts-000000000000"
+	for _, name := range []string{set.Store, old} {
+		if err := c.docker.VolumeRemove(t.Context(), name, true); err != nil && !errdefs.IsNotFound(err) {
+			t.Fatal(err)
+		}
+		// Create it without content, like an interrupted run.
+		if _, err := c.docker.VolumeCreate(t.Context(), volume.CreateOptions{Name: name, Labels: map[string]string{labelCache: "true"}}); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if err := c.docker.VolumeRemove(context.Background(), name, true); err != nil && !errdefs.IsNotFound(err) {
+				t.Error(err)
+			}
+		})
+	}
+	ensure := func() (filled int) {
+		t.Helper()
+		var lines []string
+		if err := c.EnsureArtifacts(t.Context(), set, func(line string) { lines = append(lines, line) }); err != nil {
+			t.Fatal(err)
+		}
+		for _, l := range lines {
+			if strings.HasPrefix(l, "image store: filled in ") {
+				filled++
+			}
+		}
+		return filled
+	}
+	if filled := ensure(); filled != 1 {
+		t.Errorf("a half-filled store was filled %d times, want 1", filled)
+	}
+	if filled := ensure(); filled != 0 {
+		t.Errorf("a complete store was filled %d times, want 0", filled)
+	}
+	found, err := c.docker.VolumeList(t.Context(), volume.ListOptions{Filters: labelled(labelCache + "=true")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if slices.ContainsFunc(found.Volumes, func(v *volume.Volume) bool { return v.Name == old }) {
+		t.Error("the store of earlier sources is still there")
+	}
+	if exists, err := c.HasArtifacts(t.Context(), set.Node.Ref, set.Store); err != nil || !exists {
+		t.Errorf("HasArtifacts: %v, %v, want true", exists, err)
+	}
+	if exists, err := c.HasArtifacts(t.Context(), set.Node.Ref, old); err != nil || exists {
+		t.Errorf("HasArtifacts of a volume that is gone: %v, %v, want false", exists, err)
+	}
+}
+
+// TestStacksWithOtherImages lets a stack stay with its images while another one gets newer ones twice. Each of them must then be
+// able to change to the other's store, where its new nodes first run its old images.
+func TestStacksWithOtherImages(t *testing.T) {
+	c := connect(t)
+	shared, err := localcloudtest.Set()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const repository, stores = "localhost/lctest3/service", "lctest3-artifacts-"
+	t.Cleanup(func() {
+		_, err := c.removeStores(context.Background(), stores, "")
+		if err := errors.Join(err, c.removeImages(context.Background(), repository)); err != nil {
+			t.Error(err)
+		}
+	})
+	ensure := func(version string, want ...string) *images.Set {
+		t.Helper()
+		set := *shared
+		set.Store = stores + version
+		set.Services = []images.Image{{Name: "service", Ref: repository + ":" + version, Files: []images.File{
+			{Name: "Containerfile", Mode: 0o644, Data: []byte("FROM scratch\nCOPY Containerfile /" + version + "\n")},
+		}}}
+		if err := c.EnsureArtifacts(t.Context(), &set, func(line string) { t.Log(line) }); err != nil {
+			t.Fatal(err)
+		}
+		stored, err := c.storedImages(t.Context(), &set)
+		slices.Sort(stored)
+		if got := strings.Fields(strings.ReplaceAll(strings.Join(stored, " "), repository+":", "")); err != nil || !slices.Equal(got, want) {
+			t.Errorf("store %s has the versions %v, want %v: %v", version, got, want, err)
+		}
+		return &set
+	}
+	err = c.withHelper(t.Context(), ensure("1", "1"), nil, func(string) error { // it uses the store, like a node
+		ensure("2", "1", "2")
+		ensure("3", "1", "2", "3")
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ensure("1", "1", "3") // no stack has version 2
+}
+
+// TestWaitForOwnBuild checks that the message does not blame another devctl, because the same one may hold the lock.
+func TestWaitForOwnBuild(t *testing.T) {
+	var c Cloud
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var said []string
+	log := func(line string) {
+		said = append(said, line)
+		cancel()
+	}
+	unlock, err := c.lockCache(t.Context(), func(string) {}) // another test may build images
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
+	if _, err := c.lockCache(ctx, log); !errors.Is(err, context.Canceled) || !slices.Equal(said, []string{"waiting until other images are built"}) {
+		t.Errorf("the second build says %q: %v", said, err)
+	}
+}

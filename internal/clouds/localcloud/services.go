@@ -1,0 +1,159 @@
+package localcloud
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
+
+	"devctl/images"
+	"devctl/internal/api"
+	"devctl/internal/image/layers"
+)
+
+// servicesDir is where workers mount the image store of the stack's own services.
+const servicesDir = "/usr/lib/devctl-services"
+
+// servicesScript loads images from stdin, see fillScript. It removes those that are not in $KEEP last, because the new ones
+// may need their layers.
+const servicesScript = `set -eu
+store() { podman --root ` + servicesDir + ` --runroot /run/fill --storage-opt "" "$@"; }
+store load --quiet
+for image in $(store images --filter dangling=false --format '{{.Repository}}:{{.Tag}}'); do
+	case " $KEEP " in *" $image "*) ;; *) store rmi "$image" ;; esac
+done
+sync`
+
+// servicesMount returns the mount of the volume with the images of a stack's own services. All workers share it, and it
+// is deleted with the stack. It starts as the empty store in the node image.
+func servicesMount(stack string, readOnly bool) mount.Mount {
+	return stackVolume(stack, api.ResourceName(stack, "services"), servicesDir, readOnly)
+}
+
+// volumesMount returns the mount of the disk with the volumes of services. It belongs to the worker's name, so the next
+// machine with this name has the same data. It is deleted with the stack. The node's containers.conf has its path.
+func volumesMount(node api.Identity) mount.Mount {
+	return stackVolume(node.Stack, api.ResourceName(node.Stack, "volumes", node.Name), api.VolumesDir, false)
+}
+
+// ProvideServices makes the images available on the stack's workers. It builds and sends only what is missing, and removes
+// images that are neither wanted nor in use. It asks for those as late as it can. set contains the node image.
+func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used func() ([]string, error), log func(string)) error {
+	if err := c.ensureNodeImage(ctx, set, log); err != nil {
+		return err
+	}
+	var index []struct{ Names []string }
+	isNew := func(image images.Service) bool {
+		return !slices.ContainsFunc(index, func(i struct{ Names []string }) bool { return slices.Contains(i.Names, image.Ref) })
+	}
+	var known []struct {
+		Digest string `json:"diff-digest"`
+		Flags  struct{ Incomplete bool }
+	}
+	err := c.withStore(ctx, stack, set, nil, func(helper string) error {
+		read := func(file string, into any) error {
+			return c.readMounted(ctx, helper, servicesMount(stack, false), file, func(_ string, r io.Reader) error { return json.NewDecoder(r).Decode(into) })
+		}
+		if err := read("overlay-images/images.json", &index); err != nil || !slices.ContainsFunc(wanted, isNew) {
+			return err
+		}
+		return read("overlay-layers/layers.json", &known)
+	})
+	if err != nil && !errors.Is(err, errNotInVolume) {
+		return err
+	}
+	var missing, keep []string
+	for _, image := range wanted {
+		keep = append(keep, image.Ref)
+		if !isNew(image) {
+			continue
+		}
+		if err := c.MakeImage(ctx, image, log); err != nil {
+			return err
+		}
+		missing = append(missing, image.Ref)
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	running, err := used()
+	if err != nil {
+		return err
+	}
+	stored := map[string]bool{}
+	for _, layer := range known {
+		stored[layer.Digest] = !layer.Flags.Incomplete
+	}
+	loading, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	err = c.withStore(loading, stack, set, append(keep, running...), func(helper string) error { return c.sendLayers(loading, helper, missing, stored, log) })
+	return c.explain(ctx, "send images to the workers", err)
+}
+
+// ensureNodeImage builds the image for withStore. A new devctl may have another one than the stack's machines.
+func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(string)) error {
+	if exists, err := c.imageExists(ctx, set.Node.Ref); err != nil || exists {
+		return err
+	}
+	unlock, err := c.lockCache(ctx, log)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return c.ensureImages(ctx, set.Base, []images.Image{set.Node}, log)
+}
+
+// sendLayers loads images into the helper's store, without the layers that are stored there.
+func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, stored map[string]bool, log func(string)) error {
+	started := time.Now()
+	archive, err := layers.Split(func(w io.Writer) error { return c.export(ctx, refs, w) })
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	var count, size int64
+	err = c.load(ctx, helper, func(w io.Writer) error {
+		return layers.Join(w, archive.Images, stored, func(digest string) (*io.SectionReader, error) {
+			layer := archive.Layer(digest)
+			count, size = count+1, size+layer.Size()
+			return layer, nil
+		})
+	})
+	if err == nil {
+		log(fmt.Sprintf("service images: %d sent to the workers in %s (new layers: %d, %.1f MiB)", len(refs), seconds(started), count, float64(size)/(1<<20)))
+	}
+	return err
+}
+
+// withStore calls use with a container that can read and fill the image store of a stack's own services. If it is started, it
+// removes the images that are not in keep.
+func (c *Cloud) withStore(ctx context.Context, stack string, set *images.Set, keep []string, use func(helper string) error) (err error) {
+	host := c.nodeHostConfig()
+	host.NetworkMode = "none"
+	host.Mounts = []mount.Mount{servicesMount(stack, false)}
+	helper := ""
+	err = c.call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
+		helper, err = c.createMachine(ctx, &container.Config{
+			Image:       set.Node.Ref,
+			Entrypoint:  []string{"/bin/sh", "-c", servicesScript},
+			Env:         []string{"KEEP=" + strings.Join(keep, " ")},
+			Labels:      map[string]string{labelStack: stack, labelNode: "reader"}, // as in createReader
+			AttachStdin: true,
+			OpenStdin:   true,
+			StdinOnce:   true,
+		}, host, nil, "")
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), helper)) }()
+	return use(helper)
+}

@@ -1,0 +1,154 @@
+package localcloud
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/images"
+	"devctl/internal/clouds/localcloud/localcloudtest"
+	"devctl/internal/image/layers"
+)
+
+// TestProvideServices checks that podman refuses wrong layers, and that an image can use those of the image that it replaces.
+func TestProvideServices(t *testing.T) {
+	const stack = "lclayers"
+	c, ctx, dir := connect(t), t.Context(), t.TempDir()
+	var last string
+	log := func(line string) { last = line }
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	set, err := localcloudtest.Set()
+	must(err)
+	must(c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log))
+	clean := func() {
+		ctx := context.Background()
+		must(errors.Join(c.removeImages(ctx, images.ServicesRepository+stack+"*"), c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
+	}
+	clean()
+	t.Cleanup(clean)
+	for _, name := range []string{"a", "b", "c"} {
+		must(os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644))
+	}
+	version := func(file string) []images.Service {
+		build := &images.Build{Context: dir, Inline: "FROM scratch\nCOPY a /\nCOPY " + file + " /a\nCOPY a /\n"} // one layer is there twice
+		return []images.Service{named(t, stack, stack, build)}
+	}
+	none := func() ([]string, error) { return nil, nil }
+
+	first := version("b")[0]
+	archive, err := layers.Split(func(w io.Writer) error { return c.SaveImage(ctx, first, w, log) })
+	must(err)
+	defer archive.Close()
+	wrong := func(string) (*io.SectionReader, error) { return archive.Layer(archive.Images[0].Layers[0]), nil }
+	for _, stored := range []map[string]bool{nil, {archive.Images[0].Layers[1]: true}} {
+		err = c.withStore(ctx, stack, set, nil, func(helper string) error {
+			return c.load(ctx, helper, func(w io.Writer) error { return layers.Join(w, archive.Images, stored, wrong) })
+		})
+		if err == nil || !strings.Contains(err.Error(), "Digest did not match") {
+			t.Errorf("load a wrong layer, stored %v: %v", stored, err)
+		}
+	}
+
+	must(c.ProvideServices(ctx, stack, set, version("b"), none, log))
+	for _, file := range []string{"c", "b"} { // each removes the other
+		last = ""
+		must(c.ProvideServices(ctx, stack, set, version(file), none, log))
+		if !strings.Contains(last, "new layers: 1,") {
+			t.Errorf("version %s: %q", file, last)
+		}
+	}
+
+	must(c.ProvideServices(ctx, stack, set, version("c"), func() ([]string, error) { return []string{first.Ref}, nil }, log))
+	last = ""
+	if must(c.ProvideServices(ctx, stack, set, version("b"), none, log)); last != "" {
+		t.Errorf("an image that is in use was removed: %q", last)
+	}
+
+	edited := version("a")[0]
+	must(os.WriteFile(filepath.Join(dir, "a"), []byte("saved during a deployment"), 0o644))
+	err = c.MakeImage(ctx, edited, log)
+	if exists, _ := c.imageExists(ctx, edited.Ref); exists || err == nil || !strings.Contains(err.Error(), "its files have changed") {
+		t.Errorf("the name of the old sources exists: %v, and the error is %v", exists, err)
+	}
+}
+
+// named returns the image that a stack builds for a service.
+func named(t *testing.T, stack, service string, build *images.Build) images.Service {
+	t.Helper()
+	content, err := build.Hash()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return images.Service{Stack: stack, Ref: images.ServiceRef(service, content), Build: build}
+}
+
+// TestStacksKeepTheirImages has two stacks whose services have the same name.
+func TestStacksKeepTheirImages(t *testing.T) {
+	const service = "lcshared"
+	c, dir := connect(t), t.TempDir()
+	t.Cleanup(func() {
+		if err := c.removeImages(context.Background(), images.ServicesRepository+service+"*"); err != nil {
+			t.Error(err)
+		}
+	})
+	image := func(stack, version string) images.Service {
+		return named(t, stack, service, &images.Build{Context: dir, Inline: "FROM scratch\nENV VERSION=" + version})
+	}
+	for _, step := range []struct{ stack, version, left string }{
+		{"one", "a", "a"}, {"one", "a", "a"}, {"two", "a", "a"}, {"one", "b", "ab"}, {"one", "c", "ac"}, {"two", "c", "c"},
+	} {
+		if err := c.MakeImage(t.Context(), image(step.stack, step.version), func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		for _, version := range []string{"a", "b", "c"} {
+			if exists, err := c.imageExists(t.Context(), image(step.stack, version).Ref); err != nil || exists != strings.Contains(step.left, version) {
+				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
+			}
+		}
+	}
+}
+
+// TestOldVersionsOfAnImageGo has two services that take different versions of an image, which devctl does not build.
+func TestOldVersionsOfAnImageGo(t *testing.T) {
+	const name = "lctaken"
+	c, dir := connect(t), t.TempDir()
+	t.Cleanup(func() {
+		if err := c.removeImages(context.Background(), images.ServicesRepository+name+"*"); err != nil {
+			t.Error(err)
+		}
+	})
+	ref := func(version string) string { return images.ServiceRef(name, strings.Repeat(version, 12)) }
+	for _, step := range []struct{ service, version, left string }{{"one", "a", "a"}, {"two", "b", "ab"}, {"one", "c", "bc"}} {
+		from := images.ServicesRepository + name + "-source:latest"
+		if err := c.buildImage(t.Context(), from, images.Build{Context: dir, Inline: "FROM scratch\nENV TAKEN=" + step.version}); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.MakeImage(t.Context(), images.Service{Stack: "local", Name: step.service, Ref: ref(step.version), From: from}, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		for _, version := range []string{"a", "b", "c"} {
+			if exists, err := c.imageExists(t.Context(), ref(version)); err != nil || exists != strings.Contains(step.left, version) {
+				t.Errorf("after %+v, version %s exists: %v, %v", step, version, exists, err)
+			}
+		}
+	}
+}
+
+// TestDockersOwn checks that no build argument that may hold a secret appears in the list of processes.
+func TestDockersOwn(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{"HOME": true, "DOCKER_HOST": true, "DOCKER_PASSWORD": false, "BUILDX_TOKEN": false, "NPM_TOKEN": false} {
+		if got := dockersOwn.MatchString(name); got != want {
+			t.Errorf("%s is passed as an argument: %v, want %v", name, got, want)
+		}
+	}
+}

@@ -1,0 +1,180 @@
+package localcloud
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/distribution/reference"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/registry"
+	"github.com/docker/docker/api/types/versions"
+	"github.com/docker/docker/client"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"devctl/images"
+	"devctl/internal/api"
+	"devctl/internal/image/layers"
+)
+
+// usesContainerd reports whether Docker keeps its images in containerd. A name can then stand for images of several processors.
+func (c *Cloud) usesContainerd(ctx context.Context) (bool, error) {
+	info, err := c.docker.Info(ctx)
+	return slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}), err
+}
+
+// platform returns the nodes' platform for a request that accepts one since a version of Docker's API, or nil. Without it, the
+// containerd store answers for this machine's processor.
+func (c *Cloud) platform(ctx context.Context, since string) *ocispec.Platform {
+	if c.Architecture == "" {
+		return nil
+	}
+	if engine, err := c.docker.ServerVersion(ctx); err != nil || engine.Arch == c.Architecture || versions.LessThan(c.docker.ClientVersion(), since) {
+		return nil
+	}
+	return &ocispec.Platform{OS: "linux", Architecture: c.Architecture}
+}
+
+// inspect describes an image on this machine. Its ID is empty if there is none, or only one for other processors.
+func (c *Cloud) inspect(ctx context.Context, ref string) (found image.InspectResponse, err error) {
+	foreign := func() bool { return c.Architecture != "" && c.Architecture != found.Architecture }
+	err = c.call(ctx, fmt.Sprintf("look for image %q", ref), func(ctx context.Context) error {
+		found, err = c.docker.ImageInspect(ctx, ref)
+		if id := found.ID; err == nil && foreign() {
+			if platform := c.platform(ctx, "1.49"); platform != nil {
+				found, err = c.docker.ImageInspect(ctx, ref, client.ImageInspectWithPlatform(platform))
+				found.ID = id
+			}
+		}
+		if errdefs.IsNotFound(err) || err == nil && foreign() {
+			found, err = image.InspectResponse{}, nil
+		}
+		return err
+	})
+	return found, err
+}
+
+// ImageID returns Docker's ID of an image on this machine. It is empty if there is none, or only one for other processors.
+func (c *Cloud) ImageID(ctx context.Context, ref string) (string, error) {
+	found, err := c.inspect(ctx, ref)
+	return found.ID, err
+}
+
+// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
+func (c *Cloud) ImagePorts(ctx context.Context, ref string) ([]int, error) {
+	found, err := c.inspect(ctx, ref)
+	return exposedPorts(found), err
+}
+
+func exposedPorts(found image.InspectResponse) []int {
+	if found.Config == nil {
+		return nil
+	}
+	return images.TCPPorts(maps.Keys(found.Config.ExposedPorts))
+}
+
+// ImageEntrypoint returns the entrypoint of an image on this machine.
+func (c *Cloud) ImageEntrypoint(ctx context.Context, ref string) ([]string, error) {
+	found, err := c.inspect(ctx, ref)
+	if found.Config == nil {
+		return nil, err
+	}
+	return found.Config.Entrypoint, err
+}
+
+// StoredImage describes an image on this machine. Its ID is the same in both of Docker's image stores, and empty as for ImageID.
+func (c *Cloud) StoredImage(ctx context.Context, name string) (images.Stored, error) {
+	found, err := c.inspect(ctx, name)
+	if err != nil || found.ID == "" {
+		return images.Stored{}, err
+	}
+	stored := images.Stored{ID: found.ID, DockerID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found)}
+	stored.Created, _ = time.Parse(time.RFC3339Nano, found.Created) // it is optional
+	reading, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	if stored.MaybeBuilt, err = c.usesContainerd(reading); stored.MaybeBuilt {
+		stored.ID, err = c.configDigest(reading, name)
+	}
+	return stored, c.explain(ctx, fmt.Sprintf("read image %q", name), err)
+}
+
+// repoDigest returns the digest that an image has in the repository of a name, or "".
+func repoDigest(name string, all []string) string {
+	parsed, err := reference.ParseNormalizedNamed(name)
+	if err != nil { // it is an ID
+		return ""
+	}
+	for _, one := range all {
+		if digest, found := strings.CutPrefix(one, reference.FamiliarName(parsed)+"@"); found {
+			return digest
+		}
+	}
+	return ""
+}
+
+// configDigest returns the digest of an image's config. The containerd store only reveals it in an archive.
+func (c *Cloud) configDigest(ctx context.Context, name string) (string, error) {
+	archive, err := layers.Split(func(w io.Writer) error { return c.export(ctx, []string{name}, w) })
+	if err != nil {
+		return "", err
+	}
+	defer archive.Close()
+	return "sha256:" + api.HashOf(string(archive.Images[0].Config)), nil
+}
+
+// archiveOf returns an archive of images for the nodes' processor.
+func (c *Cloud) archiveOf(ctx context.Context, refs ...string) (io.ReadCloser, error) {
+	if platform := c.platform(ctx, "1.48"); platform != nil {
+		return c.docker.ImageSave(ctx, refs, client.ImageSaveWithPlatforms(*platform))
+	}
+	return c.docker.ImageSave(ctx, refs)
+}
+
+// Pull downloads an image. login is USER:PASSWORD. Without it, Docker's own program pulls, because it has the logins of its user.
+func (c *Cloud) Pull(ctx context.Context, ref, login string) error {
+	action := fmt.Sprintf("pull image %q", ref)
+	if login == "" {
+		return c.explain(ctx, action, runDocker(ctx, c.environ(), "pull", "--quiet", ref))
+	}
+	return c.explain(ctx, action, c.pullAs(ctx, ref, login))
+}
+
+// pullAs sends the login in a request to Docker's engine, so it is in no file and no argument.
+func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
+	name, err := reference.ParseNormalizedNamed(ref)
+	if err != nil {
+		return err
+	}
+	var options image.PullOptions
+	if c.Architecture != "" {
+		options.Platform = "linux/" + c.Architecture
+	}
+	user, password, _ := strings.Cut(login, ":")
+	options.RegistryAuth, err = registry.EncodeAuthConfig(registry.AuthConfig{Username: user, Password: password, ServerAddress: reference.Domain(name)})
+	if err != nil {
+		return err
+	}
+	progress, err := c.docker.ImagePull(ctx, ref, options)
+	if err != nil {
+		return err
+	}
+	defer progress.Close()
+	for messages := json.NewDecoder(progress); ; {
+		var message struct{ ErrorDetail struct{ Message string } }
+		switch err := messages.Decode(&message); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case message.ErrorDetail.Message != "":
+			return errors.New(message.ErrorDetail.Message)
+		}
+	}
+}

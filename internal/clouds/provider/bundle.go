@@ -1,0 +1,84 @@
+package provider
+
+import (
+	"context"
+
+	p "github.com/pulumi/pulumi-go-provider"
+	"github.com/pulumi/pulumi-go-provider/infer"
+	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
+
+	"devctl/internal/api"
+	"devctl/internal/image/bundle"
+)
+
+// Bundles store archives of service images in cloud buckets: a *bundle.Store, or Paper.
+type Bundles interface {
+	Upload(ctx context.Context, at bundle.Location, image string, log func(string)) error
+	Exists(ctx context.Context, at bundle.Location) (bool, error)
+}
+
+var (
+	_ Bundles = (*bundle.Store)(nil)
+	_ Bundles = Paper{}
+)
+
+// bundleArgs name the content. A preview then shows what changes, and only a change causes a build.
+type bundleArgs struct {
+	Region string `pulumi:"region"`
+	Bucket string `pulumi:"bucket"`
+	Key    string `pulumi:"key"`
+	Image  string `pulumi:"image"`
+}
+
+type bundleState struct{ bundleArgs }
+
+// imageBundle is a bundle in a cloud bucket. It has no Delete, because running services may still use an old image, and
+// a replacement machine must be able to download it. Bundles are deleted with their bucket.
+type imageBundle struct {
+	bundles  Bundles
+	platform api.Platform
+}
+
+func (b imageBundle) at(args bundleArgs) bundle.Location {
+	return bundle.Location{Platform: b.platform, Region: args.Region, Bucket: args.Bucket, Key: args.Key}
+}
+
+func (b imageBundle) Create(ctx context.Context, req infer.CreateRequest[bundleArgs]) (infer.CreateResponse[bundleState], error) {
+	resp := infer.CreateResponse[bundleState]{ID: b.at(req.Inputs).String(), Output: bundleState{req.Inputs}}
+	if req.DryRun {
+		return resp, nil
+	}
+	return resp, b.bundles.Upload(ctx, b.at(req.Inputs), req.Inputs.Image, reporter(ctx))
+}
+
+// Diff replaces a changed bundle. A bundle's content belongs to its name, and machines that boot in the meantime need
+// the old one.
+func (b imageBundle) Diff(_ context.Context, req infer.DiffRequest[bundleArgs, bundleState]) (infer.DiffResponse, error) {
+	differences := map[string]p.PropertyDiff{}
+	for name, same := range map[string]bool{
+		"region": req.Inputs.Region == req.State.Region,
+		"bucket": req.Inputs.Bucket == req.State.Bucket,
+		"key":    req.Inputs.Key == req.State.Key,
+		"image":  req.Inputs.Image == req.State.Image,
+	} {
+		if !same {
+			differences[name] = replaced()
+		}
+	}
+	return infer.DiffResponse{HasChanges: len(differences) > 0, DetailedDiff: differences}, nil
+}
+
+func (b imageBundle) Read(ctx context.Context, req infer.ReadRequest[bundleArgs, bundleState]) (infer.ReadResponse[bundleArgs, bundleState], error) {
+	found, err := b.bundles.Exists(ctx, b.at(req.State.bundleArgs))
+	if err != nil || !found {
+		return infer.ReadResponse[bundleArgs, bundleState]{}, err
+	}
+	return infer.ReadResponse[bundleArgs, bundleState](req), nil
+}
+
+// Annotate gives each cloud its own type, so the names of a stack's resources show the cloud.
+func (b *imageBundle) Annotate(a infer.Annotator) {
+	if b.platform != "" { // infer also calls it on a zero value
+		a.SetToken(tokens.ModuleName(b.platform), "Bundle")
+	}
+}

@@ -1,0 +1,124 @@
+package discovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/internal/api"
+	"devctl/internal/base/backoff"
+)
+
+// pause is the minimum time between two calls of changed. A node that writes fast must not keep its followers busy.
+const pause = 50 * time.Millisecond
+
+// resync is how often Follow lists everything again in addition to the watch. A watch on a member that hangs is silent.
+const resync = 15 * time.Second
+
+// Follow calls changed with everything under prefix: at the start, after changes, and every 15 s. It only returns when
+// ctx ends. While etcd does not respond, it does not call changed, and the last values stay valid.
+//
+// Every call gets its own map. Calls do not overlap.
+func Follow(ctx context.Context, cli *clientv3.Client, prefix string, log *slog.Logger, changed func(Snapshot)) error {
+	var retry backoff.Backoff
+	var failing bool
+	for {
+		err := follow(ctx, cli, prefix, func(s Snapshot) {
+			if failing {
+				log.Info("etcd watch works again", "prefix", prefix)
+			}
+			failing = false
+			retry.Reset()
+			changed(s)
+		})
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err == nil {
+			continue
+		}
+		if !failing && !refusedByLearner(err) {
+			failing = true
+			log.Warn("etcd watch failed, keeping the last state", "prefix", prefix, "error", err)
+		}
+		if err := retry.Wait(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// FollowRevoked calls revoked whenever the certificates of a node were revoked, until ctx ends. It also calls it at the start, if that
+// has ever happened.
+func FollowRevoked(ctx context.Context, cli *clientv3.Client, log *slog.Logger, revoked func()) error {
+	last := ""
+	return Follow(ctx, cli, RevokedKey, log, func(s Snapshot) {
+		if now := string(s.Values[""]); now != last {
+			last = now
+			revoked()
+		}
+	})
+}
+
+// FollowNodes is like Follow, for node records, sorted by name.
+func FollowNodes(ctx context.Context, cli *clientv3.Client, log *slog.Logger, changed func([]api.NodeRecord)) error {
+	return Follow(ctx, cli, NodesPrefix, log, func(s Snapshot) { changed(ParseNodes(s.Values)) })
+}
+
+// follow lists everything once and watches from there on, until it is time to list again.
+func follow(ctx context.Context, cli *clientv3.Client, prefix string, changed func(Snapshot)) error {
+	snap, err := List(ctx, cli, prefix)
+	if err != nil {
+		return err
+	}
+	// The watch starts at the revision after the list, so no change is lost. RequireLeader ends the watch when its member
+	// has lost the others.
+	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), resync)
+	defer cancel()
+	events := cli.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(snap.Revision+1))
+	var told time.Time
+	var due <-chan time.Time // when the next call is due; nil while nothing has changed
+	tell := func() {
+		told, due = time.Now(), nil
+		changed(Snapshot{Revision: snap.Revision, Values: maps.Clone(snap.Values)})
+	}
+	tell()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-due:
+			tell()
+		case resp, ok := <-events:
+			if !ok {
+				if ctx.Err() != nil {
+					return nil
+				}
+				return fmt.Errorf("watch %s: %w", prefix, errors.New("the stream ended"))
+			}
+			if err := resp.Err(); err != nil {
+				return fmt.Errorf("watch %s: %w", prefix, err)
+			}
+			if len(resp.Events) == 0 {
+				continue
+			}
+			for _, e := range resp.Events {
+				name := string(e.Kv.Key[len(prefix):])
+				if e.Type == mvccpb.DELETE {
+					delete(snap.Values, name)
+				} else {
+					snap.Values[name] = e.Kv.Value
+				}
+			}
+			snap.Revision = resp.Events[len(resp.Events)-1].Kv.ModRevision // more events may be on their way
+			if due == nil {
+				due = time.After(pause - time.Since(told))
+			}
+		}
+	}
+}

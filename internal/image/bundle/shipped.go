@@ -1,0 +1,73 @@
+package bundle
+
+import (
+	"archive/tar"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+
+	"devctl/internal/image/layers"
+)
+
+// Shipped returns the images in a folder of an installed devctl. The folder has the same files as an archive with all
+// images, so that they share their layers. Without the folder, there are no images.
+func Shipped(folder fs.FS) ([]layers.Manifest, error) {
+	text, err := fs.ReadFile(folder, layers.ManifestFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var all []layers.Manifest
+	if err == nil {
+		err = json.Unmarshal(text, &all)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the list of shipped images: %w", err)
+	}
+	return all, nil
+}
+
+// CopyShipped writes the archive of a shipped image. It reports whether the folder has the image.
+func CopyShipped(folder fs.FS, image string, w io.Writer) (found bool, err error) {
+	all, err := Shipped(folder)
+	i := slices.IndexFunc(all, func(m layers.Manifest) bool { return slices.Contains(m.RepoTags, image) })
+	if err != nil || i < 0 {
+		return false, err
+	}
+	archive := tar.NewWriter(w)
+	text, err := json.Marshal(all[i : i+1])
+	if err != nil {
+		return true, err
+	}
+	if err := archive.WriteHeader(&tar.Header{Name: layers.ManifestFile, Mode: 0o644, Size: int64(len(text))}); err != nil {
+		return true, err
+	}
+	if _, err := archive.Write(text); err != nil {
+		return true, err
+	}
+	for _, name := range append([]string{all[i].Config}, all[i].Layers...) {
+		if err := copyFile(archive, folder, name); err != nil {
+			return true, fmt.Errorf("read shipped image %s: %w", image, err)
+		}
+	}
+	return true, archive.Close()
+}
+
+func copyFile(archive *tar.Writer, folder fs.FS, name string) error {
+	file, err := folder.Open(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	if err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: info.Size()}); err != nil {
+		return err
+	}
+	_, err = io.Copy(archive, file)
+	return err
+}

@@ -1,0 +1,313 @@
+// Package imageload loads a container image from a stack's bucket into podman's store. It is meant for a process that
+// exits afterwards. An archive has more than a hundred megabytes, and goes through the disk, not through memory.
+package imageload
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"net/http"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/image/layers"
+)
+
+// headerSHA256 is the header with the checksum that package bundle adds to an archive as metadata.
+const headerSHA256 = "X-Amz-Meta-Sha256"
+
+const (
+	ownImages = "localhost/devctl/"   // the start of the names of devctl's own images
+	ourImages = "localhost/devctl*/*" // matches their repositories, and those of services
+)
+
+// kept is how many images of one service stay in the store: the wanted one, and the one that it replaces.
+const kept = 2
+
+// Loader loads images.
+type Loader struct {
+	// Open requests an object. The body arrives while it is read, until the context ends.
+	Open   func(ctx context.Context, url string) (*http.Response, error)
+	Podman string        // program
+	Dir    string        // for an archive until it is loaded
+	Stall  time.Duration // maximum time without new data
+	// Units are the files of the units that load images, as a pattern. The images that they name stay.
+	Units string
+	Log   *slog.Logger
+}
+
+// Load ensures that podman has the image. If podman already has it, Load sends no requests. url is the URL of its archive
+// or index, which may be a secret. If Load fails, you can try again. If the disk is full, it makes room for that.
+func (l Loader) Load(ctx context.Context, image, url string) error {
+	err := l.ensure(ctx, image, url)
+	if err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()) { // podman reports it as text
+		return errors.Join(err, l.prune(ctx, image, ourImages, 0))
+	}
+	return err
+}
+
+func (l Loader) ensure(ctx context.Context, image, url string) error {
+	found, err := l.has(ctx, image)
+	if err != nil || found {
+		return err
+	}
+	started := time.Now()
+	archive := api.ImageArchive(image)
+	file := filepath.Join(l.Dir, strings.TrimSuffix(archive, ".gz")) // another process may load another version
+	if err := os.MkdirAll(l.Dir, 0o700); err != nil {
+		return fmt.Errorf("create a folder for archives: %w", err)
+	}
+	lock, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return fmt.Errorf("fetch %s: %w", archive, err)
+	}
+	defer func() { _ = lock.Close() }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return fmt.Errorf("fetch %s: another unit is loading it: %w", archive, err)
+	}
+	defer func() { _ = os.Remove(file) }() // if this fails, only space is lost
+	var index *layers.Index
+	if err = l.fetch(ctx, url, file); err == nil {
+		index, err = layers.ReadIndex(lock)
+	}
+	if err != nil {
+		return fmt.Errorf("fetch %s: %w", archive, err)
+	}
+	l.Log.Info("loading", "image", image)
+	// Operators may upload the images of services. With other names, they could replace those of devctl.
+	switch {
+	case index != nil:
+		index.Names = []string{image}
+		err = l.loadLayers(ctx, *index, url, file)
+	case strings.HasPrefix(image, ownImages):
+		err = l.load(ctx, file)
+	default:
+		if err = rename(lock, image); err == nil {
+			err = l.load(ctx, file)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if found, err = l.has(ctx, image); err == nil && !found {
+		err = fmt.Errorf("%s does not contain image %s", archive, image)
+	}
+	if err != nil {
+		return err
+	}
+	l.Log.Info("loaded", "image", image, "took", time.Since(started).Round(time.Second))
+	return l.prune(ctx, image, image[:strings.LastIndex(image, ":")], kept)
+}
+
+// rename replaces an archive with one that only has its first image, under the given name.
+func rename(file *os.File, image string) error {
+	archive, err := layers.Split(func(w io.Writer) error {
+		_, err := io.Copy(w, io.NewSectionReader(file, 0, math.MaxInt64))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	if err := file.Truncate(0); err != nil {
+		return err
+	}
+	archive.Images[0].Names = []string{image}
+	return layers.Join(io.NewOffsetWriter(file, 0), archive.Images[:1], nil, func(digest string) (*io.SectionReader, error) {
+		return archive.Layer(digest), nil
+	})
+}
+
+func (l Loader) load(ctx context.Context, file string) error {
+	_, err := l.podman(ctx, "load", "--quiet", "--input="+file)
+	return err
+}
+
+// loadLayers loads the image of the index at url. It only downloads the layers that podman does not have.
+func (l Loader) loadLayers(ctx context.Context, index layers.Index, url, file string) error {
+	stored, err := l.storedLayers(ctx)
+	if err == nil {
+		if err := l.join(ctx, index, stored, url, file); err != nil {
+			return err
+		}
+		if err = l.load(ctx, file); err == nil || len(stored) == 0 {
+			return err
+		}
+	}
+	// Another unit may just have removed an image.
+	l.Log.Info("cannot use the stored layers, fetching all", "error", err)
+	if err := l.join(ctx, index, nil, url, file); err != nil {
+		return err
+	}
+	return l.load(ctx, file)
+}
+
+// storedLayers returns the digests of the layers that podman has.
+func (l Loader) storedLayers(ctx context.Context) (map[string]bool, error) {
+	ids, err := l.podman(ctx, "image", "ls", "--quiet")
+	if err != nil || ids == "" {
+		return nil, err
+	}
+	list, err := l.podman(ctx, append([]string{"image", "inspect", "--format={{range .RootFS.Layers}}{{.}} {{end}}"}, strings.Fields(ids)...)...)
+	stored := map[string]bool{}
+	for digest := range strings.FieldsSeq(list) {
+		stored[digest] = true
+	}
+	return stored, err
+}
+
+// join downloads the layers that are not stored, and writes the image's archive to a file.
+func (l Loader) join(ctx context.Context, index layers.Index, stored map[string]bool, url, file string) error {
+	url, _, signed := strings.Cut(url, "?")
+	folder, _ := path.Split(url)
+	layer, err := os.Create(file + ".layer")
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = layer.Close(), os.Remove(layer.Name()) }()
+	out, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	err = layers.Join(out, []layers.Image{index.Image}, stored, func(digest string) (*io.SectionReader, error) {
+		url := folder + layers.Object(digest)
+		if signed {
+			url += "?" + index.Queries[digest]
+		}
+		if err := l.fetch(ctx, url, layer.Name()); err != nil {
+			return nil, err
+		}
+		size, err := layer.Seek(0, io.SeekEnd)
+		return io.NewSectionReader(layer, 0, size), err
+	})
+	if err = errors.Join(err, out.Close()); err != nil {
+		return fmt.Errorf("fetch %s: %w", path.Base(url), err)
+	}
+	return nil
+}
+
+func (l Loader) has(ctx context.Context, image string) (bool, error) {
+	_, err := l.podman(ctx, "image", "exists", image)
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok && failed.ExitCode() == 1 {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+var errStalled = errors.New("the download stalled")
+
+// fetch writes an object to a file, unpacked, and checks the hash of what it has received.
+func (l Loader) fetch(ctx context.Context, url, file string) (err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(l.Stall, func() { cancel(errStalled) })
+	defer stalled.Stop()
+	defer func() {
+		if cause := context.Cause(ctx); err != nil && cause != nil {
+			err = cause
+		}
+	}()
+	resp, err := l.Open(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	want := resp.Header.Get(headerSHA256)
+	if want == "" {
+		return errors.New("its SHA-256 is missing")
+	}
+	out, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, out.Close()) }()
+	hash := sha256.New()
+	arriving := io.MultiWriter(hash, l.progress(resp.ContentLength, func() { stalled.Reset(l.Stall) }))
+	// Unpack the archive here, because podman 4.3 did not accept a packed one from a file.
+	unpacked, err := gzip.NewReader(io.TeeReader(resp.Body, arriving))
+	if err != nil {
+		return err
+	}
+	if _, err := io.Copy(out, unpacked); err != nil {
+		return err
+	}
+	if got := hex.EncodeToString(hash.Sum(nil)); got != want {
+		return fmt.Errorf("its SHA-256 is %s, expected %s", got, want)
+	}
+	return nil
+}
+
+// progress logs after each quarter how much has arrived. size is -1 if it is unknown. moved is called whenever data
+// arrives.
+func (l Loader) progress(size int64, moved func()) io.Writer {
+	l.Log.Info("fetching", "of", mebibytes(size))
+	var done, told int64
+	return writer(func(p []byte) (int, error) {
+		moved()
+		done += int64(len(p))
+		if quarter := done * 4 / max(size, 1); size > 0 && quarter > told && done < size {
+			told = quarter
+			l.Log.Info("fetching", "done", mebibytes(done), "of", mebibytes(size))
+		}
+		return len(p), nil
+	})
+}
+
+func mebibytes(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
+
+type writer func(p []byte) (int, error)
+
+func (w writer) Write(p []byte) (int, error) { return w(p) }
+
+// prune removes the oldest images of the repositories that match a pattern, until keep are left with the wanted one. It also keeps
+// those that are in use or that another unit has loaded.
+func (l Loader) prune(ctx context.Context, image, repositories string, keep int) error {
+	list, err := l.podman(ctx, "image", "ls", "--sort=created", "--filter=reference="+repositories, "--format={{.Repository}}:{{.Tag}}")
+	if err != nil {
+		return err
+	}
+	files, _ := filepath.Glob(l.Units) // only a wrong pattern fails
+	var wanted []byte
+	for _, file := range files {
+		text, _ := os.ReadFile(file) // the agent may have just removed it
+		wanted = append(wanted, text...)
+	}
+	stay := 1
+	for _, old := range strings.Fields(list) { // newest first
+		// podman also lists the other names of these images.
+		if matches, _ := path.Match(repositories+":*", old); old == image || !matches || bytes.Contains(wanted, []byte(old)) {
+			continue
+		}
+		if stay++; stay <= keep {
+			continue
+		}
+		if _, err := l.podman(ctx, "image", "rm", old); err != nil {
+			l.Log.Info("cannot remove an old image", "error", err)
+		}
+	}
+	return nil
+}
+
+// podman runs podman and returns its output.
+func (l Loader) podman(ctx context.Context, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, l.Podman, args...)
+	var out, wrong bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &wrong
+	if err := cmd.Run(); err != nil {
+		return "", fmt.Errorf("podman %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(wrong.String()))
+	}
+	return out.String(), nil
+}

@@ -1,0 +1,221 @@
+package host
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"devctl/images"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/engine"
+	"devctl/stacks"
+)
+
+// Verdicts of a check.
+const (
+	VerdictOK   = "ok"
+	VerdictWarn = "warn"
+	VerdictFail = "fail"
+)
+
+// Finding is the result of a check.
+type Finding struct {
+	Check   string `json:"check"`
+	Verdict string `json:"verdict"` // ok | warn | fail
+	Detail  string `json:"detail"`
+	Fix     string `json:"fix,omitempty"` // what to do about it; required if the verdict is fail
+}
+
+// Check checks one thing that devctl needs. It changes nothing.
+type Check struct {
+	Name string
+	Run  func(context.Context) Finding
+}
+
+// OK returns a finding without a problem.
+func OK(detail string) Finding { return Finding{Verdict: VerdictOK, Detail: detail} }
+
+// Warn returns a finding that does not stop devctl.
+func Warn(detail, fix string) Finding { return Finding{Verdict: VerdictWarn, Detail: detail, Fix: fix} }
+
+// Fail returns a finding that does.
+func Fail(detail, fix string) Finding { return Finding{Verdict: VerdictFail, Detail: detail, Fix: fix} }
+
+const (
+	gib = 1 << 30
+
+	diskFail, diskWarn    = 2 * gib, 8 * gib // images take about 2 GiB, nodes a few hundred MiB
+	memoryPerNode         = 160 << 20        // for systemd, the agent, podman and one service
+	capabilitySysResource = 24
+	capabilitySysAdmin    = 21
+	capabilityNetAdmin    = 12
+)
+
+// NobodyElse are the permission bits that other users must not have on a secret file.
+const NobodyElse = 0o077
+
+// machineChecks returns the checks for running devctl on this machine.
+func machineChecks(home, bin, provider string) []Check {
+	return []Check{
+		{"binaries", func(context.Context) Finding { return checkBinaries(bin, provider) }},
+		{"data folder", func(context.Context) Finding { return CheckHome(home) }},
+		{"disk", func(context.Context) Finding { return checkDisk(home) }},
+	}
+}
+
+// nodeChecks returns the checks for running nodes on this machine.
+func nodeChecks(nodes int) []Check {
+	return []Check{
+		{"memory", func(context.Context) Finding { return checkMemory(os.DirFS("/proc"), nodes) }},
+		{"cgroups", func(context.Context) Finding { return checkCgroups(os.DirFS("/sys/fs/cgroup")) }},
+		{"capabilities", func(context.Context) Finding { return checkCapabilities(os.DirFS("/proc")) }},
+	}
+}
+
+// checkBinaries looks for the programs that devctl starts or installs on nodes.
+func checkBinaries(bin, provider string) Finding {
+	if err := CheckPlatform(provider); err != nil {
+		return Fail(err.Error(), "")
+	}
+	nodes := NodeDir(bin, provider)
+	needed := []string{filepath.Join(bin, "pulumi"), filepath.Join(nodes, images.DaemonBinary), filepath.Join(nodes, "etcd"), filepath.Join(nodes, "etcdctl")}
+	if provider == stacks.ProviderLocal {
+		needed = append(needed, filepath.Join(bin, localcloud.SupervisorBinary), filepath.Join(bin, "etcdutl"))
+	}
+	missing := slices.DeleteFunc(slices.Clone(needed), func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+	})
+	if len(missing) > 0 {
+		return Fail("missing: "+strings.Join(missing, ", "), engine.Reinstall(bin))
+	}
+	return OK(fmt.Sprintf("%d programs in %s", len(needed), bin))
+}
+
+// CheckHome checks the data folder.
+func CheckHome(home string) Finding {
+	info, err := os.Stat(home)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		if parent := existing(home); unix.Access(parent, unix.W_OK|unix.X_OK) != nil {
+			return Fail(fmt.Sprintf("this user cannot create %s in %s", home, parent), "set DEVCTL_HOME to another folder")
+		}
+		return OK(home + " (created by the first `devctl up`)")
+	case err != nil:
+		return Fail(err.Error(), "make it readable, or set DEVCTL_HOME to another folder")
+	case !info.IsDir():
+		return Fail(home+" is not a folder", "remove it, or set DEVCTL_HOME to another folder")
+	case unix.Access(home, unix.R_OK|unix.W_OK|unix.X_OK) != nil:
+		return Fail(home+" cannot be read and written by this user", "change its permissions, or set DEVCTL_HOME to another folder")
+	}
+	passphrase := filepath.Join(home, "passphrase")
+	if info, err := os.Stat(passphrase); err == nil && info.Mode().Perm()&NobodyElse != 0 {
+		return Fail(fmt.Sprintf("%s can be read by others (mode %04o)", passphrase, info.Mode().Perm()), "chmod 600 "+passphrase)
+	}
+	return OK(home)
+}
+
+func checkDisk(home string) Finding {
+	dir := existing(home)
+	var st unix.Statfs_t
+	if err := unix.Statfs(dir, &st); err != nil {
+		return Fail(fmt.Sprintf("read the free space of %s: %s", home, err), "set DEVCTL_HOME to a folder on a local disk")
+	}
+	return judgeDisk(dir, st.Bavail*uint64(st.Bsize))
+}
+
+// existing returns a folder, or the nearest parent that exists.
+func existing(dir string) string {
+	if _, err := os.Stat(dir); err != nil && filepath.Dir(dir) != dir {
+		return existing(filepath.Dir(dir))
+	}
+	return dir
+}
+
+func judgeDisk(dir string, free uint64) Finding {
+	detail := fmt.Sprintf("%.1f GiB free at %s", float64(free)/gib, dir)
+	const fix = "free some space: `docker builder prune` and `docker image prune` remove only caches"
+	switch {
+	case free < diskFail:
+		return Fail(detail+", at least 2 GiB are needed", fix)
+	case free < diskWarn:
+		return Warn(detail+", building images takes up to 8 GiB", fix)
+	}
+	return OK(detail)
+}
+
+func checkMemory(proc fs.FS, nodes int) Finding {
+	kib, err := field(proc, "meminfo", "MemAvailable")
+	if err != nil {
+		return Warn(err.Error(), "")
+	}
+	available, err := strconv.ParseUint(strings.TrimSuffix(kib, " kB"), 10, 64)
+	if err != nil {
+		return Warn(fmt.Sprintf("read /proc/meminfo: %s", err), "")
+	}
+	available *= 1024
+	need := uint64(nodes) * memoryPerNode
+	detail := fmt.Sprintf("%.1f GiB available, %d nodes take about %.1f GiB", float64(available)/gib, nodes, float64(need)/gib)
+	if available < need {
+		return Warn(detail, "stop other programs, or lower nodes.worker and nodes.data in the spec")
+	}
+	return OK(detail)
+}
+
+func checkCgroups(root fs.FS) Finding {
+	if _, err := fs.Stat(root, "cgroup.controllers"); err == nil {
+		return OK("version 2")
+	}
+	if entries, err := fs.ReadDir(root, "."); err != nil || len(entries) == 0 {
+		return Fail("no cgroups are mounted at /sys/fs/cgroup", "mount them: Docker needs them too (package cgroupfs-mount, or boot with systemd)")
+	}
+	return OK("version 1: containers on nodes are not limited by cgroups")
+}
+
+func checkCapabilities(proc fs.FS) Finding {
+	hex, err := field(proc, "self/status", "CapBnd")
+	if err != nil {
+		return Warn(err.Error(), "")
+	}
+	set, err := strconv.ParseUint(hex, 16, 64)
+	if err != nil {
+		return Warn(fmt.Sprintf("read /proc/self/status: %s", err), "")
+	}
+	has := func(bit int) bool { return set&(1<<bit) != 0 }
+	switch {
+	case !has(capabilitySysAdmin) || !has(capabilityNetAdmin):
+		// This only checks this process. Docker's daemon may have more capabilities.
+		return Warn("CAP_SYS_ADMIN or CAP_NET_ADMIN is missing here; Docker must give nodes both", "if nodes do not boot, run dockerd outside this container, or give the container these capabilities")
+	case !has(capabilitySysResource):
+		return OK("CAP_SYS_RESOURCE is missing here: nodes run without it")
+	}
+	return OK("nodes have all they need")
+}
+
+// field returns the value of a line "name: value" in a file.
+func field(fsys fs.FS, file, name string) (string, error) {
+	f, err := fsys.Open(file)
+	if err != nil {
+		return "", fmt.Errorf("read /proc/%s: %w", file, err)
+	}
+	defer func() { _ = f.Close() }()
+	lines := bufio.NewScanner(f)
+	for lines.Scan() {
+		if key, value, found := strings.Cut(lines.Text(), ":"); found && key == name {
+			return strings.TrimSpace(value), nil
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return "", fmt.Errorf("read /proc/%s: %w", file, err)
+	}
+	return "", fmt.Errorf("read /proc/%s: it has no line %s", file, name)
+}

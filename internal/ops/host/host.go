@@ -1,0 +1,67 @@
+// Package host knows the machine that devctl runs on: its folders, and whether it has what devctl needs.
+package host
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"runtime"
+
+	"devctl/internal/api/facts"
+	"devctl/stacks"
+)
+
+// BinDir returns the folder of the programs that devctl starts or installs on nodes. By default it is devctl's own
+// folder.
+func BinDir(getenv func(string) string) string {
+	if dir := getenv("DEVCTL_BIN_DIR"); dir != "" {
+		return dir
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return "bin"
+	}
+	if target, err := filepath.EvalSymlinks(self); err == nil {
+		self = target
+	}
+	return filepath.Dir(self)
+}
+
+// CheckPlatform returns an error if this system cannot run the nodes of a local stack.
+func CheckPlatform(provider string) error {
+	if provider == stacks.ProviderLocal && runtime.GOOS != "linux" {
+		return fmt.Errorf("local stacks need Linux; create a stack on a cloud with `devctl stack init NAME --from %s`", facts.Names()[0])
+	}
+	return nil
+}
+
+// NodeDir returns the folder in bin with the programs for a stack's nodes. An installed devctl has separate programs for
+// cloud machines, because it may run on another platform.
+func NodeDir(bin, provider string) string {
+	dir := filepath.Join(bin, "cloud")
+	if info, err := os.Stat(dir); err == nil && info.IsDir() && provider != stacks.ProviderLocal {
+		return dir
+	}
+	return bin
+}
+
+// DataDir returns the folder with states, logs and the passphrase.
+func DataDir(getenv func(string) string) (string, error) {
+	if dir := getenv("DEVCTL_HOME"); dir != "" {
+		return dir, nil
+	}
+	if dir := getenv("XDG_DATA_HOME"); dir != "" {
+		return filepath.Join(dir, "devctl"), nil
+	}
+	home := getenv("HOME")
+	if home == "" { // CI jobs and timers may have no HOME, but the account has one
+		account, err := user.Current()
+		if err != nil || account.HomeDir == "" {
+			return "", errors.New("find the data folder: this user has no home; set DEVCTL_HOME")
+		}
+		home = account.HomeDir
+	}
+	return filepath.Join(home, ".local", "share", "devctl"), nil
+}

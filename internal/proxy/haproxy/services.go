@@ -1,0 +1,276 @@
+package haproxy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/internal/api"
+	"devctl/internal/base/backoff"
+)
+
+// Listener is a port of a service, with the instances that serve it.
+type Listener struct {
+	Service   string
+	Address   string // of the service; "" if only clients use it
+	Port      int    // at this address
+	Last      int    // if set, it has all ports up to this one; clients reach the same port of an instance
+	Published []int  // ports at all addresses of the node, and so at the endpoint
+	HTTP      bool   // balance requests, not connections
+	// Certificate is set if the published ports only accept TLS. It contains placeholders.
+	Certificate string
+	Instances   []Instance
+}
+
+// Instance is where an instance of a service answers.
+type Instance struct {
+	Name string // web-1
+	Addr string // IPv4
+	Port int
+	// ReadyPort, if set, is like Port, but refuses connections until the instance is healthy. Port is then only used if no instance is.
+	ReadyPort int
+}
+
+// balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent again if an instance
+// ends before it has answered.
+//
+// Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
+// arrives while it closes an idle connection. Clients keep their connections for longer than the pools of most libraries do.
+//
+// After a reload, the next answer says that the connection ends. If HAProxy just closed it, a request could be lost.
+const balanceRequests = `    mode http
+    option http-server-close
+    timeout http-keep-alive 2m
+    option idle-close-on-response
+    http-after-response set-header Connection close if { stopping } !{ status 101 }
+    http-request set-header X-Forwarded-For %[src]
+    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+    retry-on conn-failure empty-response
+    http-request disable-l7-retry unless { method GET HEAD OPTIONS }
+`
+
+// serverLine returns the line of a server. With port 0, clients reach the port to which they have connected.
+func serverLine(name, addr string, port int, options ...string) string {
+	if port > 0 {
+		addr += fmt.Sprint(":", port)
+	}
+	return "    server " + strings.Join(append([]string{name, addr}, options...), " ") + "\n"
+}
+
+// servers returns the lines that lead a listener's port to its instances.
+func (l Listener) servers() string {
+	if len(l.Instances) == 1 { // checks would not change where clients go
+		// It tries once per second. The instance may take 10 seconds only to stop.
+		return "    retries 30\n" + serverLine(l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
+	}
+	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
+	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
+	for _, i := range l.Instances {
+		text += serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), "check observe layer4 error-limit 1 on-error mark-down")
+		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
+	}
+	return text
+}
+
+// CertificateFile returns the file with the certificate of a service's published ports, and its key.
+func CertificateFile(service string) string {
+	return path.Join(path.Dir(ServicesConfig), service+"-tls.pem")
+}
+
+// servicesCertificate is the file with the certificate for clients and its key.
+const servicesCertificate = api.ServicesDir + "/services-proxy.service/endpoint.pem"
+
+// ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a separate
+// process, so a mistake in a service cannot affect the clients of Redis.
+func ServicesFiles(listeners []Listener, servers Servers) []api.File {
+	var b strings.Builder
+	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.
+global
+    uid %[1]d
+    gid %[2]d
+    chroot /var/lib/haproxy
+    maxconn 8000
+    nbthread 2
+    # Open connections continue after a reload.
+    hard-stop-after 1h
+    # HTTP connections without a request end within this time, before the old routes become wrong.
+    close-spread-time %[3]dms
+
+defaults
+    mode tcp
+    timeout connect 1s
+    timeout check 1s
+    # A query may take hours, so these are as long as HAProxy allows. The kernel finds the peers that are lost.
+    timeout client 24d
+    timeout server 24d
+    # These apply after one side has closed the connection.
+    timeout client-fin 1h
+    timeout server-fin 1h
+    timeout http-request 10s
+    option clitcpka
+    clitcpka-idle 60s
+    clitcpka-intvl 30s
+    clitcpka-cnt 8
+    option srvtcpka
+    srvtcpka-idle 10s
+    srvtcpka-intvl 5s
+    srvtcpka-cnt 3
+    # Another instance gets a connection that fails. If there is no other, the client waits while it restarts.
+    option redispatch 1
+    retries 10
+    # If no instance passes its check, each of them is tried: the last check may be older than the instance.
+    option allbackups
+    default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
+`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds())
+	var certificates []api.File
+	if servers.TLS != "" {
+		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
+	}
+	for _, l := range listeners {
+		fmt.Fprintf(&b, "\nlisten %s-%d\n", l.Service, l.Port)
+		switch {
+		case l.Last > 0:
+			fmt.Fprintf(&b, "    bind %s:%d-%d\n    balance roundrobin\n", l.Address, l.Port, l.Last)
+			for _, i := range l.Instances {
+				b.WriteString(serverLine(i.Name, i.Addr, 0))
+			}
+			continue
+		case l.Address != "":
+			fmt.Fprintf(&b, "    bind %s:%d\n", l.Address, l.Port)
+		}
+		own := ""
+		if l.Certificate != "" {
+			file := api.File{Path: CertificateFile(l.Service), Mode: 0o400, Content: l.Certificate}
+			own = " ssl crt " + file.Path
+			if l.HTTP {
+				own += " alpn h2,http/1.1"
+			}
+			if !slices.Contains(certificates, file) {
+				certificates = append(certificates, file)
+			}
+		}
+		for _, port := range l.Published {
+			fmt.Fprintf(&b, "    bind :%d%s\n", port, own)
+		}
+		b.WriteString("    balance roundrobin\n")
+		if l.HTTP {
+			b.WriteString(balanceRequests)
+		}
+		b.WriteString(l.servers())
+	}
+	config := withID(b.String()+servers.listener()) + servers.slots() // the slots change without a reload
+	return append([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates...)
+}
+
+// published matches the line of a published port.
+var published = regexp.MustCompile(`(?m)^    bind :(\d+)( |$)`)
+
+// Published returns the published ports in a configuration from ServicesFiles.
+func Published(config string) (ports []string) {
+	for _, found := range published.FindAllStringSubmatch(config, -1) {
+		ports = append(ports, found[1])
+	}
+	return ports
+}
+
+// serverAddress matches the line of a server, with its host and port.
+var serverAddress = regexp.MustCompile(`(?m)^    server \S+ (\S+)`)
+
+// Neighbours returns the other addresses (host:port) that share their clients with one of these, in a configuration from ServicesFiles.
+func Neighbours(config string, own []string) (out []string) {
+	isOwn := func(address string) bool { return slices.Contains(own, address) }
+	for listener := range strings.SplitSeq(config, "\n\n") {
+		var all []string
+		for _, found := range serverAddress.FindAllStringSubmatch(listener, -1) {
+			all = append(all, found[1])
+		}
+		if slices.ContainsFunc(all, isOwn) {
+			out = append(out, slices.DeleteFunc(all, isOwn)...)
+		}
+	}
+	return slices.Compact(out)
+}
+
+// ServicesConfig is the configuration of the HAProxy in front of the services.
+const ServicesConfig = api.ServicesDir + "/services-proxy.service/haproxy.cfg"
+
+// drainTime is how long requests of the old configuration may take before they no longer hold up a change.
+const drainTime = 3 * time.Second
+
+// Loaded waits until the HAProxy in front of the services works with its latest configuration, and only with this one. After a
+// reload, this takes a moment: the old workers still lead to instances that are about to end.
+func Loaded(ctx context.Context) error {
+	text, err := os.ReadFile(ServicesConfig)
+	if err != nil {
+		return err
+	}
+	return loaded(ctx, api.ServicesProxySocket, string(text))
+}
+
+// loaded does the work of Loaded. sock is the socket of HAProxy's master process.
+func loaded(ctx context.Context, sock, config string) error {
+	want := ConfigID(config)
+	var since time.Time // the old workers accept no connections
+	for {
+		busy, err := switched(ctx, sock, want)
+		switch {
+		case err == nil && since.IsZero():
+			since = time.Now()
+		case err != nil:
+			since = time.Time{}
+		}
+		if err == nil && (!busy || time.Since(since) > drainTime) {
+			return nil
+		}
+		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
+			return errors.Join(fmt.Errorf("HAProxy has not loaded its new configuration: %w", context.Cause(ctx)), err)
+		}
+	}
+}
+
+// workerLine matches the processes that HAProxy lists as old workers, each with its ID.
+var workerLine = regexp.MustCompile(`(?m)^(\d+)\s+worker\s`)
+
+// oldWorkers returns the IDs of the processes from before a reload.
+func oldWorkers(ctx context.Context, sock string) (pids []string, err error) {
+	processes, err := ask(ctx, sock, "show proc;quit")
+	_, old, _ := strings.Cut(processes, "# old workers")
+	for _, found := range workerLine.FindAllStringSubmatch(old, -1) {
+		pids = append(pids, found[1])
+	}
+	return pids, err
+}
+
+// switched returns an error unless only a worker with the wanted configuration accepts connections. busy means that an old one
+// still has connections.
+func switched(ctx context.Context, sock, want string) (busy bool, err error) {
+	info, err := ask(ctx, sock, "@1 show info;quit")
+	if err != nil {
+		return false, err
+	}
+	if loadedID(info) != want {
+		return false, errors.New("its worker has another configuration")
+	}
+	old, err := oldWorkers(ctx, sock)
+	if err != nil {
+		return false, err
+	}
+	for _, pid := range old {
+		info, err := ask(ctx, sock, "@!"+pid+" show info;quit")
+		switch {
+		case err != nil || !strings.Contains(info, "\nStopping: "): // it has ended
+		case !strings.Contains(info, "\nStopping: 1\n"):
+			return false, fmt.Errorf("the old worker %s still accepts connections", pid)
+		case !strings.Contains(info, "\nCurrConns: 0\n"):
+			busy = true
+		}
+	}
+	return busy, nil
+}
