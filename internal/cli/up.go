@@ -66,7 +66,8 @@ If the configuration of machines changes, main and data nodes are replaced one a
 
 At the end, up lists the nodes that are still outdated.
 
-With --pull, your own services get the newest images, as with "deploy --pull". A plan from "preview --pull" needs it too.
+With --pull, your own services get the newest images, as with "deploy --pull".
+A plan from "preview --pull" needs it too.
 
 With --plan, up does not ask. It applies the plan that "preview --save-plan" wrote to the file. It refuses if the
 spec, the program, the state or the resulting changes are different now.

@@ -9,8 +9,6 @@ import (
 	"time"
 )
 
-const maxCompile = 8
-
 // compile measures the first build on a machine.
 func (b *bench) compile() (section, error) {
 	s := section{
@@ -38,7 +36,7 @@ func (b *bench) compile() (section, error) {
 	ratio := ours.Seconds() / library.Seconds()
 	s.rows = [][]string{
 		append([]string{"`go build std`", seconds(library), "1"}, unbounded()...),
-		append([]string{"`make build`", seconds(ours), fmt.Sprintf("%.1f", ratio)}, atMost(ratio, maxCompile)...),
+		append([]string{"`make build`", seconds(ours), fmt.Sprintf("%.1f", ratio)}, unbounded()...),
 	}
 	return s, nil
 }

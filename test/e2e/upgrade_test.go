@@ -150,6 +150,13 @@ func (s *stack) keepOldNodes(t *testing.T, names ...string) {
 		}
 		return nil
 	})
+	s.controllers = nil // a new client asks main-1 first, and the first release has no drains
+	s.complete(t)
+	for _, worker := range []string{"worker-1", "worker-2"} { // the interrupted update may have begun with one
+		if _, err := s.controllers.Drain(t.Context(), api.DrainRequest{Node: worker, Undo: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	started := s.started(t)
 	maps.DeleteFunc(started, func(unit, _ string) bool { return !strings.Contains(unit, " devctl-agent") })
 	after := s.healthy(t, 8, time.Now().Add(oldNodesStay))
