@@ -30,7 +30,7 @@ const (
 
 // Node returns the units that come with a machine of the given role, in start order.
 func Node(role api.Role, a NodeArgs) []Unit {
-	out := []Unit{a.setup()}
+	out := []Unit{a.setup(role)}
 	if role == api.RoleMain && a.Platform.Cloud() {
 		out = append(out, Image("etcd", a.EtcdImage, a.Images, EtcdName))
 	}
@@ -40,9 +40,13 @@ func Node(role api.Role, a NodeArgs) []Unit {
 	return append(out, a.agent())
 }
 
+// limitRetries lets the node's kernel end a connection whose data gets no acknowledgement for 25 seconds, instead of 15 minutes.
+// Keepalive only covers idle connections. A proxy's own time limit would also end those whose peer is alive, and slow to read.
+const limitRetries = "echo 6 >/proc/sys/net/ipv4/tcp_retries2"
+
 // setup returns the unit that runs first at every boot. It completes api.PlatformEnvFile and issues the certificates of
 // a main node.
-func (a NodeArgs) setup() Unit {
+func (a NodeArgs) setup(role api.Role) Unit {
 	s := daemon("setup")
 	s.Description = "Prepare this node for devctl"
 	s.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
@@ -57,6 +61,9 @@ func (a NodeArgs) setup() Unit {
 	s.hardening = hardening([]string{api.NodePKIDir}, nil)
 	if a.Platform.Cloud() {
 		s.wants = []string{"network-online.target"} // it asks the cloud for the machine's identity
+	}
+	if role == api.RoleWorker || role == api.RoleData && a.Platform.Cloud() { // they run the services' proxy
+		s.StartPre = Command{"+/bin/sh", "-c", "'" + limitRetries + "'"}
 	}
 	return s.Unit(setupUnit)
 }

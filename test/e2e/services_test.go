@@ -91,6 +91,13 @@ func TestServices(t *testing.T) {
 		}
 	})
 
+	t.Run("workers give up connections to a lost machine", func(t *testing.T) {
+		const file = "/proc/sys/net/ipv4/tcp_retries2"
+		if r := s.must(t, "exec", "worker-1", "--", "cat", file); r.stdout != "6\n" {
+			t.Errorf("%s is %q", file, r.stdout)
+		}
+	})
+
 	t.Run("containers reach only what they may, and never the cloud's metadata", func(t *testing.T) {
 		const metadata, outside = "169.254.169.254", "203.0.113.7"
 		st := s.healthy(t, 8)

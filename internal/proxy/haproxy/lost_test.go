@@ -25,6 +25,7 @@ import (
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/units"
 )
 
 // machine is the name of a network namespace.
@@ -71,16 +72,16 @@ type link struct {
 	client, instance net.Conn
 }
 
-var startPre = regexp.MustCompile(`(?m)^ExecStartPre=(.*)`)
+var startPre = regexp.MustCompile(`(?m)^ExecStartPre=\+(.*)`)
 
-// linked starts the proxy as its unit does, and an instance on another machine. For each use, it returns connections to a service and
+// linked starts the proxy with the settings of a worker, and an instance on another machine. For each use, it returns connections to a service and
 // to the port of a Redis server, from before and after a reload.
 func linked(t *testing.T, uses ...string) (far machine, links map[string][]link) {
 	t.Helper()
 	worker, far := newMachine(t, "worker"), newMachine(t, "far")
 	worker.run(t, "ip link set lo up; ip link add eth0 up type veth peer name eth0 netns "+string(far)+"; ip address add 198.18.78.1/24 dev eth0")
 	far.run(t, "ip link set eth0 up; ip address add 198.18.78.2/24 dev eth0")
-	worker.run(t, startPre.FindStringSubmatch(ServicesUnit("image", "").Text)[1])
+	worker.run(t, startPre.FindStringSubmatch(units.Node(api.RoleWorker, units.NodeArgs{})[0].Text)[1])
 	at := netip.MustParseAddrPort("198.18.78.2:20000")
 	listener, err := open(far, net.Listen, at.String())
 	if err != nil {

@@ -14,10 +14,6 @@ const Socket = "/run/devctl/haproxy/admin.sock"
 // UnitName is the name of the unit that Unit returns.
 const UnitName = "haproxy.service"
 
-// limitRetries lets the node's kernel end a connection whose data gets no acknowledgement for 25 seconds, instead of 15 minutes.
-// Keepalive only covers idle connections. HAProxy's tcp-ut would also end those whose peer is alive, and slow to read.
-const limitRetries = "echo 6 >/proc/sys/net/ipv4/tcp_retries2"
-
 // Unit returns the unit of the load balancer on a worker. Its haproxy.cfg is in api.ServicesDir, its runtime API at
 // Socket. A reload starts new workers and drops no connections.
 func Unit(image string) units.Unit {
@@ -49,7 +45,7 @@ func ServicesUnit(image, endpoint string) units.Unit {
 	//
 	// The bridge has the hardware address of one of its containers. When this one ends, the address changes, and the others
 	// would send to the old one for half a minute. With arp_notify, the kernel tells them.
-	s.StartPre = units.Command{"/bin/sh", "-c", "'" + limitRetries + " && echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096'"}
+	s.StartPre = units.Command{"/bin/sh", "-c", "'echo 1 >/proc/sys/net/ipv4/conf/default/arp_notify && " + own + " && ip route replace unreachable " + units.ContainerNetwork + " metric 4096'"}
 	return s.Unit(units.ServicesProxyName)
 }
 

@@ -79,6 +79,7 @@ systemd:
         Type=oneshot
         EnvironmentFile=/etc/devctl/node.env
         EnvironmentFile=/etc/devctl/cluster.env
+        ExecStartPre=+/bin/sh -c 'echo 6 >/proc/sys/net/ipv4/tcp_retries2'
         ExecStart=/usr/local/bin/devctld setup
         ExecStopPost=-+/usr/local/bin/devctld ended %n
         RemainAfterExit=yes
