@@ -11,11 +11,13 @@ import (
 	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 // TestAnotherZone updates a simulated stack on AWS whose spec lists another zone. The nodes of the old zone only move if
 // they are allowed to. Its subnet is deleted after the last one.
 func TestAnotherZone(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	old := exampleSpecs[stacks.ProviderAWS]
 	base := paperWorld(t, stacks.ProviderAWS, old, t.TempDir())

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 // These tests run the real Pulumi engine (bin/pulumi) with stand-ins for the providers. They create a simulated stack
@@ -106,6 +107,7 @@ var exampleSpecs = map[string]string{
 }
 
 func TestPreviewsOfTypicalChanges(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	for provider, spec := range exampleSpecs {
 		t.Run(provider, func(t *testing.T) {
@@ -285,6 +287,7 @@ func copyTree(t *testing.T, from, to string) {
 
 // TestPreviewAgainst compares two versions of a spec on the command line, on an otherwise empty machine.
 func TestPreviewAgainst(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	text, home := exampleSpecs[stacks.ProviderAWS], t.TempDir()
 	base := paperWorld(t, "prod", text, home)
@@ -353,6 +356,7 @@ func TestPreviewThatFails(t *testing.T) {
 
 // TestPreviewWithDisks checks what a preview says about the disks and their services.
 func TestPreviewWithDisks(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	text := strings.Replace(exampleSpecs[stacks.ProviderDigitalOcean], "data: {", "data: {disk: 20GiB, ", 1)
 	home := upOnPaper(t, stacks.ProviderDigitalOcean, text)

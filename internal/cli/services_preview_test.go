@@ -14,6 +14,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/kinds/plan"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 // deployFile deploys a Compose file. The cluster then runs it.
@@ -225,6 +226,7 @@ secrets:
 }
 
 func TestOfflinePreviewOfServices(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	spec := exampleSpecs["local"]
 	w := paperWorld(t, "local", spec+"  devctl:services: [team.yaml]\n", upOnPaper(t, "local", spec))

@@ -15,6 +15,7 @@ import (
 	"devctl/components/aws"
 	"devctl/internal/engine/standin"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 func amazon(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
@@ -45,6 +46,7 @@ func relaunched(inputs string, names ...string) []string {
 }
 
 func TestAWS(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami, awsNextImage: nextAMI}, amazon)
 	v := shipped(t, "aws").edit(t, "# hostedZone", "hostedZone")

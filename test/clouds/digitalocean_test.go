@@ -11,6 +11,7 @@ import (
 	"devctl/components/digitalocean"
 	"devctl/internal/api"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 func digitalOcean(_ *testing.T, spec *stacks.Spec, images []string) components.Cloud {
@@ -29,6 +30,7 @@ func digitalOceanOptions(spec *stacks.Spec, images []string) digitalocean.Option
 const typeDroplet, typeAddress = "digitalocean:index/droplet:Droplet", "digitalocean:index/reservedIp:ReservedIp"
 
 func TestDigitalOcean(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean")
@@ -114,6 +116,7 @@ func TestDigitalOcean(t *testing.T) {
 
 // If you name one node, only this node is replaced, although the inputs of all have changed.
 func TestDigitalOceanKeepsWhatIsNotNamed(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean")

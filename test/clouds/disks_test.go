@@ -10,6 +10,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 const awsVolume, typeVolume = "aws:ebs/volume:Volume", "digitalocean:index/volume:Volume"
@@ -60,6 +61,7 @@ func (s *stack) deletedAfter(disk, machine string) {
 }
 
 func TestAWSDisks(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
 	v := shipped(t, "aws").edit(t, "# hostedZone", "hostedZone")
@@ -86,6 +88,7 @@ func TestAWSDisks(t *testing.T) {
 }
 
 func TestDigitalOceanDisks(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").edit(t, "count: 6", "count: 3", "# hostedZone", "hostedZone")

@@ -4,9 +4,12 @@ import (
 	"testing"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
+
+	"devctl/test/size"
 )
 
 func TestAWSSparesAndPages(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
 	v := shipped(t, "aws").withDisks(t)

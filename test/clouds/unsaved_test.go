@@ -27,6 +27,7 @@ import (
 	"devctl/internal/engine/standin"
 	"devctl/internal/ops"
 	"devctl/stacks"
+	"devctl/test/size"
 )
 
 // leftovers returns what devctl uses for resources that are in no state.
@@ -220,6 +221,7 @@ func (s *stack) forgets(v setting, token string) {
 // TestAWSUnsaved loses the answers to requests, and kills the engine before an answer. The next run must continue with what
 // exists.
 func TestAWSUnsaved(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "aws", map[string]string{awsImage: ami}, amazon)
 	v := shipped(t, "aws").withDisks(t).edit(t, "# hostedZone", "hostedZone", "203.0.113.0/24", "203.0.113.0/24, 192.0.2.0/24")
@@ -276,6 +278,7 @@ func TestAWSUnsaved(t *testing.T) {
 }
 
 func TestDigitalOceanUnsaved(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").withDisks(t).edit(t, "# hostedZone", "hostedZone")

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
+	"devctl/test/size"
 )
 
 // shelf simulates buckets and records the calls.
@@ -41,6 +42,7 @@ func (s *shelf) Exists(_ context.Context, at bundle.Location) (bool, error) {
 
 // TestBundles runs the real engine with bundles on two clouds.
 func TestBundles(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	buckets := &shelf{here: map[string]bool{}}
 	port, _, err := provider.Serve(t.Context(), provider.Options{Bundles: buckets})

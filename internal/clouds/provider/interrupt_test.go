@@ -13,6 +13,7 @@ import (
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // interruptedUp runs `up` and calls interrupt once, at the first event for which moment returns true. It returns the
@@ -48,6 +49,7 @@ func creatingNodes(e engine.Event) bool {
 }
 
 func TestInterruptLetsNodesFinish(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	l, set := begin(t)
 	two := program(set, "198.18.242", config, 2)
 	// The engine may not report this as cancelled, because nothing is left to do after the nodes.
@@ -91,6 +93,7 @@ func TestInterruptLetsNodesFinish(t *testing.T) {
 
 // TestStoppedAtOnce stops a run at once while it waits for a node that never gets ready.
 func TestStoppedAtOnce(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	l, set := begin(t)
 	endless := strings.Replace(config, "ExecStart=/usr/local/bin/devctld", "ExecStart=/usr/bin/tail -f /dev/null", 1)
 	kill := make(chan struct{})

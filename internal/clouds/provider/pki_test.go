@@ -9,10 +9,12 @@ import (
 	"devctl/components"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 // TestPasswords runs the real engine with passwords that are generated, given, changed and no longer given.
 func TestPasswords(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	port, _, err := provider.Serve(t.Context(), provider.Options{}) // certificates and passwords work without a cloud
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 // These tests run the real Pulumi engine (bin/pulumi) with the real provider and a real Docker engine.
@@ -169,6 +170,7 @@ func (l *life) ids() map[string]string {
 }
 
 func TestLifeOfALocalStack(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	l, set := begin(t)
 	one := program(set, "198.18.242", config, 1)
 

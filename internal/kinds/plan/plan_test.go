@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/kinds/kind"
+	"devctl/test/size"
 )
 
 // deployment returns a deployment as created from a spec: slot i of a group is in zone i modulo three.
@@ -189,6 +190,7 @@ func without(node string) func(*api.Deployment) {
 
 // TestProperties changes a stack randomly. After every step it checks rules that must always hold.
 func TestProperties(t *testing.T) {
+	size.Long(t, "it plans thousands of deployments")
 	t.Parallel()
 	history := func(seed int64) bool {
 		r := rand.New(rand.NewSource(seed))
