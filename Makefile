@@ -126,13 +126,13 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	go mod tidy -diff
 	cd tools && go mod tidy -diff
 
-bench: ## Measure speed and memory, and write docs/benchmarks.md
+bench: ## Measure speed and memory, and write docs/reference/benchmarks.md
 	@scripts/prerequisites test
 	@$(MAKE) --silent build
-	go run ./test/bench -o docs/benchmarks.md
+	go run ./test/bench -o docs/reference/benchmarks.md
 
-docs: devctl ## Generate the command reference, docs/cli.md
-	$(BIN)/devctl docs > docs/cli.md
+docs: devctl ## Generate the command reference, docs/reference/cli.md
+	$(BIN)/devctl docs > docs/reference/cli.md
 
 clean: ## Remove bin/ and dist/; stacks and their state are kept
 	rm -rf $(BIN) dist

@@ -1,5 +1,5 @@
 // Command pulumi-resource-devctl is devctl's provider as a Pulumi plugin. It provides certificates, passwords and image
-// bundles for cloud stacks if you run `pulumi preview` and `pulumi up` yourself (see docs/pulumi.md). devctl itself
+// bundles for cloud stacks if you run `pulumi preview` and `pulumi up` yourself (see docs/guides/pulumi.md). devctl itself
 // does not need this plugin.
 package main
 

@@ -1,5 +1,5 @@
 // Command stack runs a stack's program as a normal Pulumi project, whose Pulumi.yaml names it as main. Use it if you
-// prefer `pulumi preview` to `devctl preview` for cloud stacks, see docs/pulumi.md. devctl does not need it, because it
+// prefer `pulumi preview` to `devctl preview` for cloud stacks, see docs/guides/pulumi.md. devctl does not need it, because it
 // runs the same program in its own process.
 package main
 

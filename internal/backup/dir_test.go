@@ -64,7 +64,7 @@ func TestDir(t *testing.T) {
 		t.Errorf("a folder that does not exist has %v", all)
 	}
 	first, second := take(t, d, noon, 2), take(t, d, noon.Add(time.Hour), 2)
-	// Backups are not encrypted: see docs/security.md.
+	// Backups are not encrypted: see docs/concepts/security.md.
 	if text, err := os.ReadFile(filepath.Join(string(d), first.Name, backup.FileName(0))); string(text) != noKeys {
 		t.Errorf("the first file is %q, %v", text, err)
 	}

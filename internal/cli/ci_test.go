@@ -12,14 +12,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// These tests check that the examples in docs/ci.md are valid for GitHub, GitLab and devctl. They also check our own
+// These tests check that the examples in docs/guides/ci.md are valid for GitHub, GitLab and devctl. They also check our own
 // workflow.
 
-// ciFiles returns the configurations in docs/ci.md by name. Their first line contains the name after "# github: " or "#
+// ciFiles returns the configurations in docs/guides/ci.md by name. Their first line contains the name after "# github: " or "#
 // gitlab: ".
 func ciFiles(t *testing.T, system string) map[string]map[string]any {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/ci.md")
+	page, err := os.ReadFile("../../docs/guides/ci.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func ciFiles(t *testing.T, system string) map[string]map[string]any {
 		files[found[2]] = content
 	}
 	if len(files) == 0 {
-		t.Fatalf("docs/ci.md has nothing for %s", system)
+		t.Fatalf("docs/guides/ci.md has nothing for %s", system)
 	}
 	return files
 }
@@ -193,7 +193,7 @@ func TestGitLabPipeline(t *testing.T) {
 // TestCommandsInCI parses every devctl command on the page like devctl does.
 func TestCommandsInCI(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/ci.md")
+	page, err := os.ReadFile("../../docs/guides/ci.md")
 	if err != nil {
 		t.Fatal(err)
 	}

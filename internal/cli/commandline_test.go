@@ -168,7 +168,7 @@ func TestHelp(t *testing.T) {
 
 func TestReferenceIsUpToDate(t *testing.T) {
 	t.Parallel()
-	const file = "../../docs/cli.md"
+	const file = "../../docs/reference/cli.md"
 	var b bytes.Buffer
 	if err := writeDocs(&b, newRootCommand(newWorld(t).deps)); err != nil {
 		t.Fatal(err)
@@ -183,7 +183,7 @@ func TestReferenceIsUpToDate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(string(have), b.String()); d != "" {
-		t.Errorf("docs/cli.md is stale: run `bin/devctl docs > docs/cli.md` (-have +want):\n%s", d)
+		t.Errorf("docs/reference/cli.md is stale: run `bin/devctl docs > docs/reference/cli.md` (-have +want):\n%s", d)
 	}
 }
 

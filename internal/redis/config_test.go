@@ -112,7 +112,7 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-// TestBusAsksForNoPassword shows a known weakness, which docs/security.md explains: a server without any password takes a slot
+// TestBusAsksForNoPassword shows a known weakness, which docs/concepts/security.md explains: a server without any password takes a slot
 // of a cluster. All it needs is a connection to the port of the cluster bus.
 func TestBusAsksForNoPassword(t *testing.T) {
 	t.Parallel()

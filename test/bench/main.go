@@ -1,5 +1,5 @@
 // Command bench checks the performance that devctl promises. It measures ratios, times and sizes in one run on one
-// machine, and compares each with its bound. `make bench` runs all parts and writes docs/benchmarks.md. `go run
+// machine, and compares each with its bound. `make bench` runs all parts and writes docs/reference/benchmarks.md. `go run
 // ./test/bench PART…` runs some of them and prints their sections of that page. With -o, it replaces only these.
 //
 // It creates its own stack, next to whatever else runs here. It removes the stack afterwards, even if it is

@@ -1,5 +1,5 @@
 // Package compat checks that programs written for a release keep working. It describes what this checkout offers, and
-// compares that with the descriptions of the releases in testdata. See docs/compatibility.md.
+// compares that with the descriptions of the releases in testdata. See docs/reference/compatibility.md.
 package compat
 
 import (
@@ -82,7 +82,7 @@ func TestReleases(t *testing.T) {
 		delete(found, line)
 	}
 	if len(found) > 0 {
-		t.Errorf("these changes break programs written for a release:\n%s\nnext: run `make devctl` if bin/devctl is old; otherwise see docs/compatibility.md",
+		t.Errorf("these changes break programs written for a release:\n%s\nnext: run `make devctl` if bin/devctl is old; otherwise see docs/reference/compatibility.md",
 			strings.Join(slices.Sorted(maps.Keys(found)), "\n"))
 	}
 }

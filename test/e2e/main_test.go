@@ -90,9 +90,9 @@ func TestFromNothingToDestroyed(t *testing.T) {
 	}
 }
 
-// runExamples runs examples from docs/clients.md. The first one writes the value that the others read.
+// runExamples runs examples from docs/guides/clients.md. The first one writes the value that the others read.
 func (s *stack) runExamples(t *testing.T) {
-	page, err := os.ReadFile("../../docs/clients.md")
+	page, err := os.ReadFile("../../docs/guides/clients.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func (s *stack) runExamples(t *testing.T) {
 	} {
 		_, code, found := strings.Cut(string(page), example.begins)
 		if !found {
-			t.Fatalf("docs/clients.md has no %q", example.begins)
+			t.Fatalf("docs/guides/clients.md has no %q", example.begins)
 		}
 		code, _, _ = strings.Cut(code, "```")
 		code = strings.ReplaceAll(code, "198.18.0.10", s.outputs(t).Redis.Address)

@@ -275,10 +275,10 @@ func TestNoProducts(t *testing.T) {
 	}
 }
 
-// TestPackagesAreDocumented checks that the table in docs/packages.md contains every package.
+// TestPackagesAreDocumented checks that the table in docs/dev/packages.md contains every package.
 func TestPackagesAreDocumented(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/packages.md")
+	text, err := os.ReadFile("../../docs/dev/packages.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -293,7 +293,7 @@ func TestPackagesAreDocumented(t *testing.T) {
 		}
 		inside := filepath.Base(folder) // of a folder that the table contains: `localcloudtest`
 		if !strings.Contains(string(text), "`"+folder+"`") && !(strings.HasSuffix(inside, "test") && strings.Contains(string(text), "`"+inside+"`")) {
-			t.Errorf("docs/packages.md does not list %s", folder)
+			t.Errorf("docs/dev/packages.md does not list %s", folder)
 		}
 	}
 }

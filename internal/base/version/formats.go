@@ -3,7 +3,7 @@ package version
 import "fmt"
 
 // The versions of the formats in which this devctl stores data. Raise one if an older devctl would misread the new data, and keep
-// reading the older ones. docs/upgrading.md says where each is stored.
+// reading the older ones. docs/reference/compatibility.md says where each is stored.
 const (
 	SpecFormat    = 1
 	StateFormat   = 1

@@ -276,10 +276,10 @@ func TestMarkdownCannotBeLeft(t *testing.T) {
 	}
 }
 
-// TestEveryFieldIsDocumented checks that docs/previews.md contains every field of a plan's JSON.
+// TestEveryFieldIsDocumented checks that docs/reference/previews.md contains every field of a plan's JSON.
 func TestEveryFieldIsDocumented(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/previews.md")
+	page, err := os.ReadFile("../../../docs/reference/previews.md")
 	if err != nil {
 		t.Fatal(err)
 	}

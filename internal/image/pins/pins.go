@@ -1,5 +1,5 @@
 // Package pins chooses the images of a stack's own services, so that they do not depend on the machine that deploys.
-// See docs/decisions/service-images.md.
+// See docs/dev/decisions/images.md.
 package pins
 
 import (

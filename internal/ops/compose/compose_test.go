@@ -429,7 +429,7 @@ team.yaml:5:132: services.d.x-devctl.timeout: only works with schedule or watch
 				t.Fatal("it was accepted")
 			}
 			got := strings.NewReplacer("of "+filepath.Dir(paths[0]), "of DIR", filepath.Dir(paths[0])+"/", "").Replace(err.Error())
-			if diff := cmp.Diff(tc.want+"docs/services.md lists the keys that devctl obeys", got); diff != "" {
+			if diff := cmp.Diff(tc.want+"docs/reference/compose.md lists the keys that devctl obeys", got); diff != "" {
 				t.Errorf("error (-want +got):\n%s", diff)
 			}
 		})
@@ -453,7 +453,7 @@ volumes: {data: }
 	want := `team.yaml:4:5: services.db.volumes: has the volume data, but the stack has no disks for volumes: ` +
 		"set devctl:nodes.data.disk in the spec, for example to 20GiB, and run `devctl up`" + `
 team.yaml:5:21: services.shell.ports: publishes port 22, as SSH does: choose another one
-docs/services.md lists the keys that devctl obeys`
+docs/reference/compose.md lists the keys that devctl obeys`
 	for _, spec.Provider = range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
 		_, err := Load(spec, nil, &Vault{})
 		if err == nil {
@@ -471,10 +471,10 @@ docs/services.md lists the keys that devctl obeys`
 
 var update = flag.Bool("update", false, "rewrite the table in the docs")
 
-// TestReference checks the table of keys in docs/services.md.
+// TestReference checks the table of keys in docs/reference/compose.md.
 func TestReference(t *testing.T) {
 	t.Parallel()
-	const file, mark = "../../../docs/services.md", "<!-- made by go test ./internal/ops/compose -update -->\n"
+	const file, mark = "../../../docs/reference/compose.md", "<!-- made by go test ./internal/ops/compose -update -->\n"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -36,7 +36,7 @@ func (l *reader) err() error {
 	slices.SortStableFunc(l.problems, func(a, b stacks.Problem) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	return &stacks.SpecError{Problems: l.problems, Next: "docs/services.md lists the keys that devctl obeys"}
+	return &stacks.SpecError{Problems: l.problems, Next: "docs/reference/compose.md lists the keys that devctl obeys"}
 }
 
 // read parses a file for the positions of its keys, and then the files that it includes or extends.
