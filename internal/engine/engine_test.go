@@ -55,6 +55,7 @@ func (b *bench) open(t *testing.T, program pulumi.RunFunc, change ...func(*engin
 	t.Helper()
 	o := b.options
 	o.Program = program
+	o.Providers = map[string]int{"test": b.serve(t)} // as in devctl, each command has its own
 	for _, f := range change {
 		f(&o)
 	}

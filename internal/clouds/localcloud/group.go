@@ -319,11 +319,12 @@ const stopPatience = 15 * time.Second
 // impatient returns a context that ends some time after Stop, with the cause errGivenUp.
 func (c *Cloud) impatient(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
+	stop := c.Stop // the goroutine may outlive the call
 	go func() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.Stop:
+		case <-stop:
 		}
 		select {
 		case <-ctx.Done():

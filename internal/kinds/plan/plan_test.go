@@ -190,7 +190,7 @@ func without(node string) func(*api.Deployment) {
 
 // TestProperties changes a stack randomly. After every step it checks rules that must always hold.
 func TestProperties(t *testing.T) {
-	size.Long(t, "it plans thousands of deployments")
+	size.Long(t, "it plans hundreds of histories")
 	t.Parallel()
 	history := func(seed int64) bool {
 		r := rand.New(rand.NewSource(seed))
