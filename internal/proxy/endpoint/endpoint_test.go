@@ -250,15 +250,17 @@ func TestTwoWantTheAddress(t *testing.T) {
 				for time.Since(start) < time.Hour {
 					time.Sleep(time.Minute)
 					synctest.Wait()
+					cloud.mu.Lock()
 					if cloud.holder == 0 || dead(cloud.holder) || Reported(file(cloud.holder)) == "" {
 						outages++
 					}
-				}
-				if outages > 0 || cloud.moves > 3 {
-					t.Errorf("the address moved %d times, and nothing served it in %d of 60 minutes", cloud.moves, outages)
+					cloud.mu.Unlock()
 				}
 				cancel()
 				done.Wait()
+				if outages > 0 || cloud.moves > 3 {
+					t.Errorf("the address moved %d times, and nothing served it in %d of 60 minutes", cloud.moves, outages)
+				}
 			})
 		})
 	}
