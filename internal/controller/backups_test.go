@@ -24,6 +24,7 @@ import (
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/redis"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // startRedis runs a real Redis at address (host:port) that serves all slots. It has the users that the leader needs.
@@ -96,6 +97,7 @@ func (b *brittle) Open(ctx context.Context, info backup.Info, shard int) (io.Rea
 
 // TestBackups takes a backup of a real Redis and restores it, with many kinds of failures.
 func TestBackups(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	pid := os.Getpid()
 	node := testNode(api.RoleData, 1, 100)

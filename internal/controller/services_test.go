@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/api"
+	"devctl/test/size"
 )
 
 // updateOfWeb returns a story in which db and web have worked, and a new version of web was deployed but not assigned yet.
@@ -159,6 +160,7 @@ func TestWorksWithoutUnchangedService(t *testing.T) {
 // TestRollback deploys a new version of a service together with another service that fails. Everything must run as before.
 // Then the same deployment works.
 func TestRollback(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, nil) // there is no Redis

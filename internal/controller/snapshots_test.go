@@ -18,6 +18,7 @@ import (
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"
 	"devctl/test/poll"
+	"devctl/test/size"
 	"devctl/units"
 )
 
@@ -44,6 +45,7 @@ func TestSnapshotDue(t *testing.T) {
 
 // TestSnapshots checks that a snapshot is taken as soon as the deployment runs, and whenever a client requests one.
 func TestSnapshots(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.snapshots = snapshot.Dir(filepath.Join(t.TempDir(), "snapshots"))

@@ -16,11 +16,13 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/test/poll"
+	"devctl/test/size"
 )
 
 // TestFullEtcdIsRepaired fills the database before any controller leads, and again while one does. The controllers must
 // repair it by themselves and report no node as gone.
 func TestFullEtcdIsRepaired(t *testing.T) {
+	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	c := newCluster(t, 3, "--quota-backend-bytes=16777216")
 	root := c.etcd(c.load("controller"))

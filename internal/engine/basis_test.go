@@ -6,10 +6,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 // TestBasis reads the basis of a plan before, during and after the life of a stack.
 func TestBasis(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	s := b.open(t, declare(thingNamed("a")))

@@ -7,9 +7,12 @@ import (
 	"testing"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
+
+	"devctl/test/size"
 )
 
 func TestStateKey(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	generated, cache := rand.Text(), filepath.Join(t.TempDir(), "key")
 	secret, err := config.NewSymmetricCrypterFromPassphrase(generated, []byte("salt")).EncryptValue(t.Context(), "secret")

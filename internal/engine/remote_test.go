@@ -21,6 +21,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 // bucket is an S3 bucket on this machine.
@@ -92,6 +93,7 @@ func (b *bench) sharePassphrase(t *testing.T, with *bench) {
 
 // TestLifeInABucket creates and destroys a stack with its state in S3, from two machines.
 func TestLifeInABucket(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newBench(t)
 	b.options.Backend = s3.url
@@ -175,6 +177,7 @@ func TestLockInABucket(t *testing.T) {
 
 // TestKilledInABucket checks that pending operations of a killed run are cleared, as with files.
 func TestKilledInABucket(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newBench(t)
 	b.options.Backend = s3.url
@@ -211,6 +214,7 @@ func TestKilledInABucket(t *testing.T) {
 // TestTwoMachines starts a run on one machine while a run on another one finishes. It checks that the old state does
 // not return.
 func TestTwoMachines(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newBench(t)
 	b.options.Backend = s3.url
@@ -325,6 +329,7 @@ func TestFolderElsewhere(t *testing.T) {
 
 // TestMoveOfASharedState checks that a colleague follows a state that has moved, and that nobody returns to the old copy.
 func TestMoveOfASharedState(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	s3 := newBucket(t)
 	b := newBench(t)
 	folder := "file://" + t.TempDir()

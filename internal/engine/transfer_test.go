@@ -14,9 +14,11 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi/config"
 
 	"devctl/internal/engine"
+	"devctl/test/size"
 )
 
 func TestExportAndImport(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
 	t.Parallel()
 	b := newBench(t)
 	s := b.open(t, declare(thingNamed("a")))

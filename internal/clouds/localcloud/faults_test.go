@@ -22,6 +22,7 @@ import (
 
 	"devctl/internal/api"
 	"devctl/internal/etcd/snapshot"
+	"devctl/test/size"
 )
 
 func TestNetworkIsMadeOnce(t *testing.T) {
@@ -335,6 +336,7 @@ func TestMainsJoinOnceThereIsACluster(t *testing.T) {
 // TestMainsAreRemovedLast removes all groups of a stack at the same time. It then checks that an `up` after an interrupted
 // removal of the main nodes makes a new etcd cluster.
 func TestMainsAreRemovedLast(t *testing.T) {
+	size.Long(t, "it starts many machines")
 	c := connect(t, alpha)
 	mains, data := group(t, c, alpha, api.RoleMain, 3), group(t, c, alpha, api.RoleData, 2)
 	converge(t, c, mains, false)
