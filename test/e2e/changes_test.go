@@ -115,6 +115,9 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 			t.Fatal(err)
 		}
 		for _, p := range programs {
+			if !p.Type().IsRegular() { // other releases and platforms
+				continue
+			}
 			data, err := os.ReadFile(filepath.Join(filepath.Dir(s.binary), p.Name()))
 			if err != nil {
 				t.Fatal(err)
