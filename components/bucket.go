@@ -1,8 +1,8 @@
 package components
 
 import (
+	"devctl/api"
 	"devctl/ignition"
-	"devctl/internal/api"
 )
 
 // Folders that exist in the buckets of all clouds.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // BundleArgs say which images machines download, and from where.

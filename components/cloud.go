@@ -6,8 +6,8 @@ package components
 import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/ignition"
-	"devctl/internal/api"
 )
 
 // Cloud creates the parts of an environment as Pulumi resources. Only its implementation knows which cloud it is.

@@ -1,6 +1,6 @@
 package components
 
-import "devctl/internal/api"
+import "devctl/api"
 
 // Protocol is the protocol of a rule.
 type Protocol string

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 )
 

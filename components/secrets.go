@@ -5,7 +5,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Authority is a stack's certificate authority, with the certificates that exist before any node. Every private key is

@@ -12,7 +12,7 @@ import (
 	v33 "github.com/coreos/ignition/v2/config/v3_3"
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/units"
 )
 

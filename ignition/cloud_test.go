@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/ignition/ignitiontest"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 const exampleSum = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"

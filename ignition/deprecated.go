@@ -3,8 +3,8 @@ package ignition
 import (
 	"cmp"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 )
 
 // Limits of user data in bytes, before any base64 encoding for an API.

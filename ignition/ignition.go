@@ -20,8 +20,8 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/units"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/vincent-petithory/dataurl"
 
+	"devctl/api"
 	"devctl/ignition/ignitiontest"
-	"devctl/internal/api"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

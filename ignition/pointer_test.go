@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/ignition/ignitiontest"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // sourceOfRole returns the location of a role's config on DigitalOcean.

@@ -13,9 +13,9 @@ import (
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/ignition/ignitiontest"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // bigConfig returns the config of an AWS main node with an additional file of n bytes. Random bytes cannot be

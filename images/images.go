@@ -16,8 +16,8 @@ import (
 	"strings"
 	"sync"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 )
 
 // Suite is the Debian release of all images.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Service is the image of one of the stack's own services.

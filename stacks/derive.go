@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // The address plan: offsets from the first address of the network. The gateway is at 1. Offsets are part of the

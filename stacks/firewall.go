@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"devctl/api"
 	"devctl/components"
-	"devctl/internal/api"
 )
 
 // Firewall returns all connections that the firewall of a cloud must allow, always in the same order.

@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"devctl"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // Providers returns the providers with an example stack.

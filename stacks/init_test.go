@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // TestAnotherDomainKeepsTheBucket checks that a new stack keeps its bucket, with the snapshots in it, when its domain

@@ -10,8 +10,8 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
-	"devctl/internal/api"
 	"devctl/internal/base/version"
 )
 

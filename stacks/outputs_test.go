@@ -6,9 +6,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/ignition"
-	"devctl/internal/api"
 )
 
 // reachableCloud is a paperCloud whose nodes have the addresses from the spec.

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // places says where the zones and nodes of an existing stack are. Only AWS needs it: there, each zone has its own part

@@ -6,9 +6,9 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/ignition"
-	"devctl/internal/api"
 )
 
 // Program returns the one Pulumi program for all stacks on all clouds. The same spec always registers the same

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 var updateExample = flag.Bool("update-example", false, "rewrite secrets.example")
@@ -39,7 +39,7 @@ func TestSecretsExample(t *testing.T) {
 // TestSecretsAreComplete checks that the list contains all secrets of deployments and outputs, with their descriptions.
 func TestSecretsAreComplete(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("../internal/api/*.go")
+	files, err := filepath.Glob("../api/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/atomicfile"
 )
 

@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"time"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/images"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // The providers that a spec can name.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // validateProvider checks the values that depend on the provider.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Container is the podman container of one of devctl's own services. It uses the node's network. Paths inside and

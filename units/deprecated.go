@@ -3,7 +3,7 @@ package units
 import (
 	"fmt"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // The packages of these products import this one, so this file cannot call them. A test checks that both

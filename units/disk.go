@@ -5,7 +5,7 @@ import (
 	"path"
 	"strconv"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Environment variables of `devctld disk`. The first three are the fields of an api.Disk.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // FirewallFile contains rules for the containers of a unit, in the unit's folder.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // namespace is a network namespace without a name. It ends with the test, even if this is killed.

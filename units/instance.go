@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Files of services from Compose files, in the folders of their units.

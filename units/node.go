@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // NodeArgs are the settings for the units of a machine.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // These are for the tests that also import the packages of products.

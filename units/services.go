@@ -4,7 +4,7 @@ import (
 	"path"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Endpoint returns the unit that asks a cloud to move the endpoint's address to its worker, while the address should be

@@ -15,7 +15,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Unit is a systemd unit file.

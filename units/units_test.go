@@ -14,8 +14,8 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/proxy/keepalived"
 	"devctl/internal/redis"

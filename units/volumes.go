@@ -4,7 +4,7 @@ import (
 	"path"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // VolumeFolder returns the top folder of a volume on its node.

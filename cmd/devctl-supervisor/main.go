@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/localcloud"
 )

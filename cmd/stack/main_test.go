@@ -10,7 +10,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // mocks replace the engine and the clouds. They count resources by type.

@@ -5,9 +5,9 @@ import (
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/s3"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // folderConfig is a bucket folder with one folder for each role. These contain the role's key files, and configs that

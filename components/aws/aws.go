@@ -20,9 +20,9 @@ import (
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // Options are a stack's settings for AWS.

@@ -19,8 +19,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 	"go.yaml.in/yaml/v3"
 
+	"devctl/api"
 	"devctl/components"
-	"devctl/internal/api"
 	"devctl/stacks"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/s3"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/ignition"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // group contains what the machines of a role have in common.

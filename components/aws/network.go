@@ -4,9 +4,9 @@ import (
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 const anywhere = "0.0.0.0/0"

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/images"
-	"devctl/internal/api"
 )
 
 // document is an IAM policy. Maps are encoded in the order of their keys, so the text of a policy never changes by

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api/facts"
 	"devctl/ignition/ignitiontest"
-	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/ignition"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

@@ -9,9 +9,9 @@ import (
 	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // Description returns how the descriptions of a stack's project, VPC and image start. The stack's ID follows.

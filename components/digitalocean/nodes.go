@@ -9,9 +9,9 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 	"golang.org/x/crypto/ssh"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/ignition"
-	"devctl/internal/api"
 )
 
 // NodeGroup creates the machines of one role: a droplet for each slot, or a pool for an elastic group.

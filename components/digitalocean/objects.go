@@ -7,10 +7,10 @@ import (
 	do "github.com/pulumi/pulumi-digitalocean/sdk/v4/go/digitalocean"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/ignition"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 )
 
 // Machines have no credentials for Spaces, so they download objects without them. Nobody can list the bucket.

@@ -5,9 +5,9 @@ package local
 import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/units"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/images"
-	"devctl/internal/api"
 )
 
 // recorder replaces the engine and records the resources.

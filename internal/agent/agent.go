@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/liveness"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/liveness"
 )
 

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"syscall"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/atomicfile"
 )
 

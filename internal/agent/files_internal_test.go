@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 func passwords(known map[string]string) func(string) (string, error) {

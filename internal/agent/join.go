@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 )
 

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/pki"
 )

@@ -5,7 +5,7 @@ import (
 	"net"
 	"strconv"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/units"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // systemdTimeout is the time limit for one call.

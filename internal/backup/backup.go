@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup/rdb"
 	"devctl/internal/base/version"
 )

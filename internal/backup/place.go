@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Place is where the controllers store backups. It outlives the stack. Main nodes only add to it, and a rule

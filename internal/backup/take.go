@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/version"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
 	"devctl/components"
-	"devctl/internal/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/stacks"

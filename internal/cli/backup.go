@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/cli/output"
 	"devctl/internal/clouds/localcloud"

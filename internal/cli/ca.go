@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
 	"devctl/components"
-	"devctl/internal/api"
 	"devctl/internal/ops"
 	"devctl/internal/pki"
 	"devctl/stacks"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // statusChanges describes what changed from a to b, except heartbeats.

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/internal/ops/host"

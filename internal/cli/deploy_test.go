@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 func deploying(seen int) api.Status {

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 func newDrainCommand(d *deps) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"

@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/ops"
 	"devctl/stacks"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )

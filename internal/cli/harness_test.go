@@ -17,8 +17,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops/host"
 	"devctl/stacks"

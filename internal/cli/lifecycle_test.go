@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/cli/planview"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/suggest"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"

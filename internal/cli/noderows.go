@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/progress"
 	"devctl/internal/kinds"

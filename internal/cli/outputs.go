@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/stacks"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
 	"devctl/internal/ops"

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/ops"

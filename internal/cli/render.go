@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/ignition"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/suggest"
 	"devctl/internal/kinds/plan"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/stacks"

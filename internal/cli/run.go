@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/base/suggest"
 	"devctl/internal/ops"
 	"devctl/stacks"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/internal/ops/remote"

@@ -20,9 +20,9 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/images"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/awstest"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"

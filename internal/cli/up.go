@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/clouds/localcloud"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/engine"
 )
 

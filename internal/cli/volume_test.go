@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops/remote"
 	"devctl/stacks"

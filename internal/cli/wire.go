@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"

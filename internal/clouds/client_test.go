@@ -7,8 +7,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/awstest"

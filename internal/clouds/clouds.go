@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/image/bundle"
 	"devctl/stacks"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds/driver"
 )
 

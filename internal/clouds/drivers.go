@@ -1,7 +1,7 @@
 package clouds
 
 import (
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds/aws/awsdriver"
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/awstest"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/aws/awstest"
 	"devctl/stacks"

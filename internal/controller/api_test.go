@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

@@ -3,7 +3,7 @@ package controller
 import (
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 func TestDrainWaitsUntilInstancesHaveStopped(t *testing.T) {

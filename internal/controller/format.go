@@ -5,7 +5,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/version"
 )
 

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // getLogs sends lines of a node's journal. The node's agent reads them.

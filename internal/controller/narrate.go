@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 	"devctl/units"

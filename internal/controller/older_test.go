@@ -11,7 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/plan"

@@ -14,7 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/plan"

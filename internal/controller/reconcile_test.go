@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/plan"
 )
 

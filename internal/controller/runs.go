@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/containers"

@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisservers"

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )

@@ -3,7 +3,7 @@ package controller
 import (
 	"encoding/json"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // itself returns a service without what a change of other services changes. One without instances, for example, leaves the

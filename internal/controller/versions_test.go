@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // TestStoppedDependency stops a database and starts it again. What depends on it neither runs again nor goes on trial.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )

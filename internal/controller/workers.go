@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/kinds/plan"
 )

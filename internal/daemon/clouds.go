@@ -1,8 +1,8 @@
 package daemon
 
 import (
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/clouds/aws/awsnode"
 	"devctl/internal/clouds/digitalocean/donode"
 )

@@ -16,8 +16,8 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api"
 	"devctl/internal/agent"
-	"devctl/internal/api"
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
 	"devctl/internal/etcd/etcdmember"

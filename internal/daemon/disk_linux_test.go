@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/units"
 )
 

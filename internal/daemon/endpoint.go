@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/proxy/endpoint"
 	"devctl/internal/proxy/haproxy"

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/awsnode"
 	"devctl/internal/clouds/digitalocean"

@@ -13,7 +13,7 @@ import (
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/etcd/discovery"
 	"devctl/units"

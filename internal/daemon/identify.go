@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/clouds/metadata"
 )

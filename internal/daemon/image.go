@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/image/imageload"
 	"devctl/units"

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/controller"
 	"devctl/internal/etcd/snapshot"

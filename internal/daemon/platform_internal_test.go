@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/controller"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/agent"
-	"devctl/internal/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/etcd/etcdmember"
 	"devctl/units"

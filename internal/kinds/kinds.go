@@ -4,7 +4,7 @@ package kinds
 import (
 	"cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"

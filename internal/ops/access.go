@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/pki"
 	"devctl/stacks"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 	"devctl/stacks"
 )

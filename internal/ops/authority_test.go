@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/ops"
 	"devctl/internal/pki"
 	"devctl/stacks"

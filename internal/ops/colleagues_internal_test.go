@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/stacks"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/stacks"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )

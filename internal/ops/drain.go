@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/plan"
 	"devctl/stacks"
 )

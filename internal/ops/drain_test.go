@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // drainers are controllers whose workers have no instances left.

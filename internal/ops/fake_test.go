@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/ops"
 )
 

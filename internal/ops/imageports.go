@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 )
 
 // usesImagePorts reports whether a service from a Compose file gets the ports that its image exposes.

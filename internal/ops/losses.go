@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/base/suggest"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"

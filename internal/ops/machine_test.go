@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/units"
 )

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api/facts"
 	"devctl/images"
-	"devctl/internal/api/facts"
 	"devctl/internal/image/pins"
 	"devctl/internal/ops/updates"
 	"devctl/stacks"

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/plan"
 )
 

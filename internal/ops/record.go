@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"

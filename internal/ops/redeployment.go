@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"

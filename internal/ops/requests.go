@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/stacks"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 )
 
 func TestScale(t *testing.T) {

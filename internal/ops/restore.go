@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"

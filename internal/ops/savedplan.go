@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/base/version"
 	"devctl/internal/engine"
 	"devctl/internal/ops/compose"

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/images"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/pins"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/kinds/containers"
 	"devctl/stacks"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
 	"devctl/test/poll"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // TestAgree checks that members tell each other what keeps a replica from being elected, and that the status reports it

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/size"
 )

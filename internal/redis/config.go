@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // UID and GID of Redis in its container, and of its files on the node. The image sets the same numbers.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 )
 

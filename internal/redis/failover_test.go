@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // replaced is three with a third primary d and another replica e of shard 1. a came back empty, as x, before the others

@@ -8,7 +8,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/size"
 )

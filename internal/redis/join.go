@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // TestKeeperWaits checks that a member that has just owned slots is not asked to take over.

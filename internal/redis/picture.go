@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Member is a Redis instance that should be part of the cluster.

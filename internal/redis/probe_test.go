@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // rounds is how often one Reconcile observes and acts at most. Some steps can follow as soon as the previous ones are

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // renewable matches comments and what Renew can change: passwords, and the address for clients.

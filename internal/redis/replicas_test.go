@@ -20,7 +20,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/proxy/haproxy"
 	"devctl/test/poll"
 	"devctl/test/program"

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // ServerPort is the key of a copy's port in api.Instance.Ports.

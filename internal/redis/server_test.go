@@ -16,7 +16,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // status returns the current status of the cluster. The state is:

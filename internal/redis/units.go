@@ -5,7 +5,7 @@ import (
 	"path"
 	"strconv"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/units"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // world is a model of Redis Cluster. Knowledge spreads only by gossip, and members crash, come back and lose their

@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 const (

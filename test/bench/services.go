@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/plan"
 )
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/engine/standin"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/components/digitalocean"
-	"devctl/internal/api"
 	"devctl/stacks"
 	"devctl/test/size"
 )

@@ -17,10 +17,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/components/aws"
 	"devctl/components/digitalocean"
-	"devctl/internal/api"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"

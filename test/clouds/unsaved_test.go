@@ -16,8 +16,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
+	"devctl/api/facts"
 	"devctl/components"
-	"devctl/internal/api/facts"
 	amazonapi "devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/awsdriver"
 	"devctl/internal/clouds/digitalocean"

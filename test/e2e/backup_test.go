@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // portion is the number of keys that one pipeline writes or reads.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // TestChanges previews changes of a running stack and applies a saved plan. It checks that up refuses an outdated plan. Then

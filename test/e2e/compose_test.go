@@ -24,7 +24,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"golang.org/x/crypto/bcrypt"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/image/bundle"

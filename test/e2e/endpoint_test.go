@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // knocking returns an operation that sends PING to the endpoint over a new connection. Redis answers that it needs a

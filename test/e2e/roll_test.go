@@ -14,7 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // replaceAll replaces all machines and their disks one by one while clients use the stack.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/units"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 var (

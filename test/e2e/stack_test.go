@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 	"devctl/test/size"

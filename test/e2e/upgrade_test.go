@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/test/poll"
 	"devctl/test/size"

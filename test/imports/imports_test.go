@@ -36,8 +36,8 @@ var reach = []struct{ from, never, why string }{
 	{"cmd/devctl-supervisor", "github.com/pulumi/...", "a supervisor keeps what was provisioned; it never provisions"},
 	{"cmd/devctl-supervisor", "github.com/spf13/...", "the supervisor has two fixed arguments"},
 	{"cmd/devctl-supervisor", "devctl/stacks", "a supervisor gets groups, never the spec"},
-	{"internal/controller", "devctl/internal/agent", "they talk through etcd; what they share is in internal/api and internal/etcd/discovery"},
-	{"internal/agent", "devctl/internal/controller", "they talk through etcd; what they share is in internal/api and internal/etcd/discovery"},
+	{"internal/controller", "devctl/internal/agent", "they talk through etcd; what they share is in api and internal/etcd/discovery"},
+	{"internal/agent", "devctl/internal/controller", "they talk through etcd; what they share is in api and internal/etcd/discovery"},
 	{"internal/agent", "devctl/internal/kinds/plan", "agents carry out assignments, the leader alone makes them"},
 	{"stacks", "devctl/internal/engine", "the program is run by the engine and does not know it"},
 	{"stacks", "devctl/internal/clouds/localcloud/...", "the program knows the Cloud interface, no cloud"},
@@ -52,10 +52,10 @@ var reach = []struct{ from, never, why string }{
 	{"internal/engine", "devctl/internal/clouds/localcloud/...", "the engine runs over any provider"},
 	{"ignition", "devctl/stacks", "arrows point from the spec to what is rendered"},
 	{"units", "devctl/ignition", "Ignition carries units, and the deploy stage does so without it"},
-	{"internal/api", "go.etcd.io/...", "the wire types do not depend on how they are stored"},
+	{"api", "go.etcd.io/...", "the wire types do not depend on how they are stored"},
 	{"internal/engine/standin", "devctl/stacks", "stand-ins know schemas, no stack"},
 	{"internal/engine/standin", "devctl/components/...", "stand-ins know schemas, no stack"},
-	{"internal/api/facts", "devctl/...", "it is a leaf"},
+	{"api/facts", "devctl/...", "it is a leaf"},
 	{"internal/engine/plugin", "devctl/...", "it is a leaf"},
 	{"internal/backup/rdb", "devctl/...", "it is a leaf"},
 	{"internal/base/version", "devctl/...", "the version is a leaf"},
@@ -94,7 +94,7 @@ var only = []struct {
 var pure = []struct{ place, why string }{
 	{"ignition", "the same spec is the same bytes: else machines are replaced for nothing"},
 	{"units", "the same arguments are the same unit: else services restart for nothing"},
-	{"internal/api/facts", "pure packages use it"},
+	{"api/facts", "pure packages use it"},
 	{"internal/kinds/plan", "every controller must get the same plan from the same state"},
 	{"internal/kinds/balancer/balancer.go", "the same state is the same plan"},
 	{"internal/kinds/balancer/status.go", "the same state is the same status"},
@@ -125,7 +125,7 @@ var (
 )
 
 // general lists the packages and files that know kinds of services and no product. They may use products' types of the
-// wire, in internal/api.
+// wire, in api.
 var general = []string{"internal/kinds/plan", "internal/agent", "internal/controller/auth.go", "internal/controller/narrate.go"}
 
 var (

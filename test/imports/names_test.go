@@ -23,12 +23,12 @@ var names = []struct {
 			"internal/kinds/redisservers", "internal/kinds/redisbackups",
 			"internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
-			"internal/api/rediscluster.go", "internal/api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
+			"api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
 			"internal/cli/redis.go", "internal/cli/redis_views.go", "internal/cli/servers.go", "internal/cli/backup.go",
 			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go",
 		},
 		exceptions: []string{
-			"internal/api/types.go", "internal/api/status.go", // older versions read the kinds' fields in these messages
+			"api/types.go", "api/status.go", // older versions read the kinds' fields in these messages
 			"internal/cli/cli.go", // lists the command "redis"
 		},
 	},
@@ -36,7 +36,7 @@ var names = []struct {
 		pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
 		homes: []string{
 			"stacks", "components/aws", "components/digitalocean", "internal/clouds/aws/...", "internal/clouds/digitalocean/...",
-			"internal/api/facts", "internal/clouds/drivers.go", "internal/clouds/program", "internal/daemon/clouds.go",
+			"api/facts", "internal/clouds/drivers.go", "internal/clouds/program", "internal/daemon/clouds.go",
 		},
 	},
 }

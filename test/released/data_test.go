@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/rdb"
 	"devctl/internal/etcd/discovery"

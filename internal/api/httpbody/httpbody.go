@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // ReadJSON decodes a request's body into v. It rejects what this version does not know, so that nothing is lost

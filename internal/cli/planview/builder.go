@@ -12,8 +12,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"

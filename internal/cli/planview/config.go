@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/api"
 	"devctl/internal/ops/resources"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/api"
 	"devctl/internal/ops"
 	"devctl/internal/ops/resources"
 	"devctl/units"

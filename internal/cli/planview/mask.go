@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"strings"
 
+	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/api"
 )
 
 // window is the shortest piece of a secret that is masked.

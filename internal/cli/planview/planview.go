@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/resources"

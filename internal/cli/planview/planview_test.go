@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
 	"devctl/internal/ops"

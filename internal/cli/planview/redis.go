@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/api"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
 	"devctl/internal/redis"

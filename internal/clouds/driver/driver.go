@@ -4,7 +4,7 @@ package driver
 import (
 	"context"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/bundle"

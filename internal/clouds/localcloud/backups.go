@@ -14,7 +14,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/image/layers"
 )
 

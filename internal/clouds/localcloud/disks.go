@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // WorkersWithData returns the workers whose disks have files in volumes, sorted by name. No machine has to run or exist.

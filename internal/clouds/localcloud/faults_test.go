@@ -20,7 +20,7 @@ import (
 	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/etcd/snapshot"
 	"devctl/test/size"
 )

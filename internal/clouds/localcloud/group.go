@@ -18,8 +18,8 @@ import (
 	"github.com/docker/docker/api/types/volume"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api"
 	"devctl/ignition"
-	"devctl/internal/api"
 	"devctl/internal/base/backoff"
 )
 

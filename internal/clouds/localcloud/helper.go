@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // helper is a container of a stack that is not a node: the supervisor or the backup store. Helpers do what a cloud would do. They

@@ -20,7 +20,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Labels of containers, networks and volumes.

@@ -17,8 +17,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
 
+	"devctl/api"
 	"devctl/ignition"
-	"devctl/internal/api"
 	"devctl/internal/base/backoff"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
+	"devctl/api"
 	"devctl/ignition"
-	"devctl/internal/api"
 	"devctl/internal/etcd/snapshot"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 func TestMainsOnlyChooseAmongSpares(t *testing.T) {

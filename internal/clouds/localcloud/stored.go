@@ -19,8 +19,8 @@ import (
 	"github.com/docker/docker/client"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/image/layers"
 )
 

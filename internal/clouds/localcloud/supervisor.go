@@ -18,7 +18,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/pkg/stdcopy"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 const (

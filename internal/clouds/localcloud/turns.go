@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 )
 

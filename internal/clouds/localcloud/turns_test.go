@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 func TestTurns(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"encoding/hex"
 	"path/filepath"
 
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/components/aws"
 	"devctl/components/digitalocean"
 	"devctl/components/local"
 	"devctl/images"
-	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

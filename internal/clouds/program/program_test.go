@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/images"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 	"devctl/stacks"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/pulumi/pulumi-go-provider/infer"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/image/bundle"
 )
 

@@ -7,7 +7,7 @@ import (
 	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/localcloud"
 )
 

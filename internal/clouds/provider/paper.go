@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/image/bundle"
 )

@@ -10,7 +10,7 @@ import (
 	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 )
 

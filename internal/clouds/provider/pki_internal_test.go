@@ -6,7 +6,7 @@ import (
 
 	"github.com/pulumi/pulumi-go-provider/infer"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/pki"
 )
 

@@ -12,9 +12,9 @@ import (
 	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/images"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 	"devctl/internal/engine/plugin"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/components/local"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/clouds/provider"

@@ -2,7 +2,7 @@
 // controllers and agents share a few other keys. If etcd does not respond, this never means that something is gone.
 package discovery
 
-import "devctl/internal/api"
+import "devctl/api"
 
 const root = api.KeyRoot
 

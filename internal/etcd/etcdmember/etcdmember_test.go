@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/etcd/etcdmember"
 	"devctl/test/poll"

@@ -24,7 +24,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"

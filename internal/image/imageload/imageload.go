@@ -22,7 +22,7 @@ import (
 	"syscall"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/image/layers"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // adopt returns a pin for a running image without one, or nil if the service should get another image. devctl 0.1 stored no

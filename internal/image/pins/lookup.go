@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/image/registry"
 )
 

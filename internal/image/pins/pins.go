@@ -12,8 +12,8 @@ import (
 
 	"github.com/distribution/reference"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/image/dockerfile"
 )
 

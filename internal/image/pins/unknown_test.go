@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 )
 
 func TestFirstRebuildOfARelease(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/image/registry"
 	"devctl/internal/image/registry/registrytest"

@@ -19,8 +19,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 )
 
 // timeout limits all requests for one image.

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 var byValue = cmpopts.EquateComparable(netip.AddrPort{})

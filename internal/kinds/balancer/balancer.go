@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/endpoint"
 	"devctl/internal/proxy/haproxy"

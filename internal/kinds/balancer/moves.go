@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/kinds/kind"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 )
 

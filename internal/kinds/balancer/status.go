@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 )

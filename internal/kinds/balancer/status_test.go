@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"

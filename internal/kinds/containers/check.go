@@ -12,7 +12,7 @@ import (
 
 	"github.com/robfig/cron/v3"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // What services may be called, and what is in them. These texts become parts of units and configurations.

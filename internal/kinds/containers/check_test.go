@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 )
 
 // TestRefusals sends what devctl itself never sends: services that would control their node, read the secrets of others or stop a

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/units"

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/units"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Limits in bytes. etcd accepts 1.5 MiB at a time: a rollback writes the services twice, and a deployment also has their secrets.

@@ -3,7 +3,7 @@ package containers
 import (
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Command is a subcommand of devctld that the units of a kind run, for example before they stop.

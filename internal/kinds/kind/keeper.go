@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/liveness"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Key is a key in etcd that only controllers may use. Its value is a T, as JSON.

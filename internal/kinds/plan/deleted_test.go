@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // TestDeletedServerEndsAtOnce deletes a Redis server while no proxy has its latest configuration.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
 )

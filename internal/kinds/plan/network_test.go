@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/units"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/units"

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/units"

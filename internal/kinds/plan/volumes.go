@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/units"
 )

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/rediscluster"

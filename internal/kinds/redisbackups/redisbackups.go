@@ -5,7 +5,7 @@ import (
 	"context"
 	"net/http"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/kinds/redisservers"

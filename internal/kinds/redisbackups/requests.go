@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 )

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"

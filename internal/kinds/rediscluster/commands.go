@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )

@@ -9,7 +9,7 @@ import (
 	"net"
 	"strconv"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
 	"devctl/units"

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/redis"
 )
 

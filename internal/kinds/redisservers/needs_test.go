@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 	"devctl/test/poll"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/redis"
 	"devctl/internal/redis/getaredis"

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"net/http"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 )
 

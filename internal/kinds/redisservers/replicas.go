@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/redis"
 )

@@ -22,8 +22,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/stacks"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/google/go-cmp/cmp"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 )

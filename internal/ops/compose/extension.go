@@ -16,7 +16,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 )

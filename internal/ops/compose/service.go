@@ -15,8 +15,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"devctl/api"
 	"devctl/images"
-	"devctl/internal/api"
 	"devctl/internal/kinds/containers"
 )
 

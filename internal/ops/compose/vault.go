@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Vault collects the values of services that must not appear in a preview or a log. The deployment contains placeholders

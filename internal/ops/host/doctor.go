@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/internal/ops"

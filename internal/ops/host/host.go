@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/stacks"
 )
 

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/images"
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"

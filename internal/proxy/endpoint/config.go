@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"path"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 )
 
 // Unit is the unit that runs `devctld endpoint`.

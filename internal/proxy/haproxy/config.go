@@ -8,7 +8,7 @@ import (
 	"path"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // UID and GID that HAProxy switches to in its container. The image has a user with the same number.

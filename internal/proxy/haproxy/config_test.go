@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

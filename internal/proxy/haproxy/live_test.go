@@ -25,7 +25,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	goredis "github.com/redis/go-redis/v9"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/redis"
 	"devctl/test/poll"
 	"devctl/test/program"

@@ -21,7 +21,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 	"golang.org/x/sys/unix"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Redis servers on request come and go all the time. So HAProxy listens on a range of ports, and has a slot for each port. The agent

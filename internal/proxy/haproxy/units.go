@@ -4,7 +4,7 @@ import (
 	"path"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/units"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // Files returns keepalived's configuration on the balancer self. peers are the other balancers. HAProxy answers /livez

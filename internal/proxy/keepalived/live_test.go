@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/proxy/haproxy"
 	"devctl/test/poll"
 	"devctl/test/size"

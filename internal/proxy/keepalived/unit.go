@@ -1,7 +1,7 @@
 package keepalived
 
 import (
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )

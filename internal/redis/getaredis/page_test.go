@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/redis"
 	"devctl/test/poll"
 )

@@ -4,7 +4,7 @@ package awsdriver
 import (
 	"context"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/image/bundle"
 	"devctl/stacks"

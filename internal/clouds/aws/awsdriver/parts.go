@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )

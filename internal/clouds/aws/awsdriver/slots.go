@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/components"
-	"devctl/internal/api"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/metadata"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/controller"
 )

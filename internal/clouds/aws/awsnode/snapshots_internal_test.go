@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/aws"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/digitalocean/godo"
 
-	"devctl/internal/api"
-	"devctl/internal/api/facts"
+	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/clouds/driver"

@@ -6,7 +6,7 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/clouds/driver"

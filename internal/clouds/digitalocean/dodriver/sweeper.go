@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/clouds/driver"
 )

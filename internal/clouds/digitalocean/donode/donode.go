@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/api"
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/clouds/metadata"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 )
 
 // SparesFile tells the supervisor of a local stack which spares should run, as JSON: true or false by name. It is relative to

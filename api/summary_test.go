@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/api"
+	"devctl/api"
 )
 
 // running returns a node with this many instances, which all run as assigned.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/api/facts"
+	"devctl/api/facts"
 )
 
 // Role is the purpose of a node.
