@@ -82,10 +82,16 @@ func (p *picture) join() []step {
 	var steps []step
 	for _, m := range p.members {
 		o, ok := p.answers(m)
-		if !ok || o.keys > 0 || slices.Contains(joined, m) || p.seen[joined[0].Address].meets(o, m.Address) {
+		if !ok || o.keys > 0 || slices.Contains(joined, m) {
 			continue
 		}
-		steps = append(steps, meet(joined[0], m, fmt.Sprintf("%s joins the cluster", m)))
+		host, why := joined[0], fmt.Sprintf("%s joins the cluster", m)
+		switch seen := p.seen[host.Address]; {
+		case !seen.meets(o, m.Address):
+			steps = append(steps, meet(host, m, why))
+		case seen.knows(o.self.id) && !o.meets(seen, host.Address): // it restarted during the meeting, and forgot it
+			steps = append(steps, meet(m, host, why))
+		}
 	}
 	return steps
 }

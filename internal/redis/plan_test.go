@@ -364,3 +364,31 @@ func TestHalfAMeeting(t *testing.T) {
 		t.Errorf("steps (-want +got):\n%s", diff)
 	}
 }
+
+// TestRestartWhileJoining has a member that the cluster knows, but that knows nobody. Redis ignores the pings of strangers, so it
+// would stay alone for ever.
+func TestRestartWhileJoining(t *testing.T) {
+	t.Parallel()
+	owner := node{id: "1", address: "198.18.0.101:7101", primary: true, epoch: 1, slots: []slotRange{{0, slotCount - 1}}}
+	blank := node{id: "2", address: "198.18.0.102:7101", primary: true}
+	members := []Member{{Node: "data-1", Address: owner.address, Shard: 1, Ready: true}, {Node: "data-2", Address: blank.address, Shard: 1, Ready: true}}
+	for name, c := range map[string]struct {
+		knows []node
+		want  []string
+	}{
+		"forgotten": {[]node{blank}, []string{"198.18.0.102:7101 CLUSTER MEET 198.18.0.101 7101"}},
+		"under way": {[]node{blank, {id: "3", address: owner.address, handshake: true}}, nil},
+	} {
+		seen := map[string]observation{
+			owner.address: {self: owner, nodes: []node{owner, blank}},
+			blank.address: {self: blank, nodes: c.knows},
+		}
+		var got []string
+		for _, s := range draw(api.RedisSpec{Shards: 1, Replicas: 1}, members, seen, nil).join() {
+			got = append(got, s.address+" "+strings.Join(s.command, " "))
+		}
+		if diff := cmp.Diff(c.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
