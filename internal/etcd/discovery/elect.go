@@ -31,24 +31,6 @@ func Elect(ctx context.Context, cli *clientv3.Client, key, name string, elected 
 	})
 }
 
-// Term is the time for which a controller leads.
-type Term struct {
-	Lease clientv3.LeaseID // ends with it
-	Holds clientv3.Cmp     // true until it ends
-}
-
-// Lead is Elect for the controllers. They use the protocol of etcd's own elections, because older controllers do.
-func Lead(ctx context.Context, cli *clientv3.Client, name string, elected func(context.Context, Term) error) error {
-	return withLease(ctx, cli, func(ctx context.Context, lease clientv3.LeaseID) error {
-		key := fmt.Sprintf("%s/%x", ElectionKey, lease)
-		revision, err := queue(ctx, cli, key, name, lease)
-		if err != nil {
-			return fmt.Errorf("stand for election: %w", err)
-		}
-		return elected(ctx, Term{lease, clientv3.Compare(clientv3.CreateRevision(key), "=", revision)})
-	})
-}
-
 // withLease keeps a lease while f runs. The context of f ends when the lease may have expired.
 func withLease(ctx context.Context, cli *clientv3.Client, f func(context.Context, clientv3.LeaseID) error) error {
 	grantCtx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -88,33 +70,6 @@ func acquire(ctx context.Context, cli *clientv3.Client, key, name string, lease 
 			return err
 		}
 		awaitDeletion(ctx, cli, folder, resp.Header.Revision)
-	}
-}
-
-// queue creates a key in a folder, and waits until it is the oldest one there. It returns the revision that created the key.
-// etcd's own client would trust one watch, which a member that hangs never answers.
-func queue(ctx context.Context, cli *clientv3.Client, key, name string, lease clientv3.LeaseID) (revision int64, err error) {
-	folder := path.Dir(key) + "/"
-	do := func(op clientv3.Op) (clientv3.OpResponse, error) {
-		ctx, cancel := context.WithTimeout(ctx, electTTL)
-		defer cancel()
-		return cli.Do(ctx, op)
-	}
-	if _, err := do(clientv3.OpPut(key, name, clientv3.WithLease(lease))); err != nil {
-		return 0, err
-	}
-	for {
-		resp, err := do(clientv3.OpGet(folder, clientv3.WithFirstCreate()...))
-		switch oldest := resp.Get(); {
-		case err != nil:
-			return 0, err
-		case len(oldest.Kvs) == 0:
-			return 0, ErrSessionLost
-		case string(oldest.Kvs[0].Key) == key:
-			return oldest.Kvs[0].CreateRevision, nil
-		default:
-			awaitDeletion(ctx, cli, folder, oldest.Header.Revision)
-		}
 	}
 }
 
