@@ -20,7 +20,7 @@ import (
 // replaceAll replaces all machines and their disks one by one while clients use the stack.
 func replaceAll(t *testing.T, s *stack) {
 	s.allowKey(t, "one")
-	s.roll(t)
+	s.roll(t, "main-1", "main-2", "main-3")
 	readBack(t, s.client(t), "before")
 	writeAndReadBack(t, s.client(t), "after")
 	if soaking() { // moreMains does this to a main node
@@ -56,8 +56,8 @@ func (s *stack) rollWithObstacle(t *testing.T, broken, next string) {
 	}
 }
 
-// roll runs an up that replaces all nodes, while clients use the stack.
-func (s *stack) roll(t *testing.T) {
+// roll runs an up that replaces all nodes, while clients use the stack. The main nodes must go in the given order.
+func (s *stack) roll(t *testing.T, mains ...string) {
 	t.Helper()
 	before := s.healthy(t, 8)
 	l := &ledger{c: s.client(t), prefix: "roll-"}
@@ -85,7 +85,7 @@ func (s *stack) roll(t *testing.T) {
 	confirmed.end()
 	l.check(t)
 	elections.check(t)
-	health.check(t)
+	health.check(t, mains)
 }
 
 // allowKey replaces the SSH key in the spec, which changes the configuration of every machine.
@@ -236,7 +236,7 @@ func (s *stack) watchHealth(t *testing.T) *health {
 }
 
 // check checks that the stack was healthy between any two replacements in the same role.
-func (h *health) check(t *testing.T) {
+func (h *health) check(t *testing.T, mains []string) {
 	t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -266,12 +266,8 @@ func (h *health) check(t *testing.T) {
 		}
 	}
 	note(t, "%d looks, order of the roll: %s", len(h.seen), strings.Join(order, ", "))
-	if len(order) != 8 || !slices.IsSortedFunc(order, func(a, b string) int {
-		if a[0] != b[0] {
-			return 0 // the order of roles does not matter
-		}
-		return strings.Compare(a, b)
-	}) {
+	slices.SortStableFunc(order, func(a, b string) int { return strings.Compare(a[:1], b[:1]) }) // the order of roles does not matter
+	if !slices.Equal(order, slices.Concat([]string{"data-1", "data-2", "data-3"}, mains, []string{"worker-1", "worker-2"})) {
 		t.Errorf("the roll went %v", order)
 	}
 }

@@ -62,7 +62,7 @@ func (r release) upgrade(t *testing.T) {
 	}
 	s.keepOldNodes(t, "main-3", "worker-2", "data-3")
 	s.allowKey(t, "one") // up then also replaces the nodes that are new already
-	s.roll(t)
+	s.roll(t, "main-2", "main-3", "main-1")
 	stop()
 	if writer.faultless(t); soaking() && writer.pause > 2*time.Second {
 		t.Errorf("a shard paused for %v", writer.pause)

@@ -21,6 +21,7 @@ import (
 	"devctl/api"
 	"devctl/ignition"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/version"
 )
 
 // Group is the desired state of the machines of one role. The supervisor gets it as JSON.
@@ -67,7 +68,7 @@ type step struct {
 // plan returns the steps from the existing nodes to the desired state, in order.
 func plan(g Group, have []Node) []step {
 	existing, surplus := perNode(have)
-	var steps []step
+	var steps, upgraded []step
 	for _, node := range g.Nodes {
 		n, exists := existing[node.Name]
 		delete(existing, node.Name)
@@ -87,8 +88,14 @@ func plan(g Group, have []Node) []step {
 		default:
 			continue
 		}
-		steps = append(steps, s)
+		if s.kind == replace && g.Role == api.RoleMain && n.Running && n.Ready && n.Version == version.Version {
+			upgraded = append(upgraded, s)
+		} else {
+			steps = append(steps, s)
+		}
 	}
+	// Upgraded main nodes go last. Otherwise an older controller could lead again, and change all units back.
+	steps = append(steps, upgraded...)
 	for _, name := range slices.Sorted(maps.Keys(existing)) {
 		surplus = append(surplus, existing[name])
 	}

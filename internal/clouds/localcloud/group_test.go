@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 )
 
 func TestPlan(t *testing.T) {
@@ -151,5 +152,21 @@ func TestLastLines(t *testing.T) {
 		if got := lastLines(text, n); got != want {
 			t.Errorf("last %d lines are %q, want %q", n, got, want)
 		}
+	}
+}
+
+func TestUpgradedMainsGoLast(t *testing.T) {
+	t.Parallel()
+	g := Group{Stack: "alpha", Role: api.RoleMain, Nodes: alpha.identities(api.RoleMain, 3)}
+	var have []Node
+	for i, by := range []string{version.Version, "", ""} {
+		have = append(have, Node{Name: g.Nodes[i].Name, Fingerprint: "then", Version: by, Running: true, Ready: true})
+	}
+	var got []string
+	for _, s := range plan(g, have) {
+		got = append(got, s.node.Name)
+	}
+	if diff := cmp.Diff([]string{"main-2", "main-3", "main-1"}, got); diff != "" {
+		t.Errorf("order (-want +got):\n%s", diff)
 	}
 }

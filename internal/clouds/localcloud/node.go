@@ -20,6 +20,7 @@ import (
 	"devctl/api"
 	"devctl/ignition"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/version"
 )
 
 const (
@@ -42,6 +43,7 @@ type Node struct {
 	Name        string
 	ID          string // of the container
 	Fingerprint string // of its configuration
+	Version     string // of the devctl that created it; "" for 0.1
 	Running     bool
 	Paused      bool // by `docker pause`
 	// Ready is set if the node was ready once, and nobody has begun to remove it. Docker only restarts such nodes
@@ -71,6 +73,7 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 				Name:        f.Labels[labelNode],
 				ID:          f.ID,
 				Fingerprint: f.Labels[labelConfig],
+				Version:     f.Labels[labelVersion],
 				Running:     details.State.Running && !details.State.Paused && !details.State.Restarting,
 				Paused:      details.State.Paused,
 				Ready:       !details.HostConfig.RestartPolicy.IsNone() && !removed,
@@ -132,7 +135,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 		StopTimeout: new(int(stopGrace.Seconds())), // also for `docker stop`, and when Docker ends
 		Labels: map[string]string{
 			labelStack: node.Stack, labelRole: string(node.Role), labelNode: node.Name, labelZone: node.Zone,
-			labelConfig: g.Fingerprint(node),
+			labelConfig: g.Fingerprint(node), labelVersion: version.Version,
 		},
 	}
 	attachment := &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
