@@ -1,5 +1,5 @@
-// Package compose reads the services of a stack from Compose files. It obeys every key or refuses it, and never ignores
-// one.
+// Package compose reads the services of a stack from Compose files. It obeys a key, adapts it with a note, or refuses it.
+// None is silent.
 package compose
 
 import (
@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
@@ -73,6 +72,13 @@ func Check(spec *stacks.Spec, env []string) error {
 	return nil
 }
 
+// Notes returns where devctl runs the files in another way than Compose does.
+func Notes(spec *stacks.Spec, env []string) []stacks.Problem {
+	l := newReader(env, &Vault{Offline: true})
+	_, _ = l.load(spec) // Load reports mistakes
+	return inOrder(l.notes)
+}
+
 func newReader(env []string, vault *Vault) *reader {
 	return &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, vault: vault}
 }
@@ -112,7 +118,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	project, err := loader.LoadWithContext(context.Background(), details, asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
 		func(o *loader.Options) { o.Interpolate.Substitute = l.substitute },
 		loader.WithSupportedAttributes(obeyed(), func(found []loader.UnsupportedAttribute) { unsupported = append(unsupported, found...) }))
-	l.refuse(unsupported, project)
+	l.treatAll(unsupported, project)
 	if err == nil {
 		l.written = project.Services
 		l.project, err = project.WithServicesEnvironmentResolved(true)
@@ -130,10 +136,9 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
 		out = append(out, l.service(l.project.Services[name]))
 	}
-	l.conflicts(out, spec)
-	if spec.Provider != stacks.ProviderLocal && spec.Nodes.Data.Disk == 0 {
-		l.refuseVolumes(out)
-	}
+	l.nameConflicts(out)
+	l.portConflicts(out, spec)
+	l.refuseVolumes(out, spec)
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
@@ -151,7 +156,8 @@ type reader struct {
 	vault     *Vault
 	egress    []string // of services without their own
 	problems  []stacks.Problem
-	lacks     bool // a variable or a file is missing on this machine
+	notes     []stacks.Problem // about adapted keys
+	lacks     bool             // a variable or a file is missing on this machine
 }
 
 // environment adds the variables of a .env file, if there is one.
@@ -226,51 +232,6 @@ func cutVariable(text string) (first, rest string) {
 		}
 	}
 	return text, ""
-}
-
-// refuseVolumes reports the volumes of services, for a cloud stack without disks.
-func (l *reader) refuseVolumes(all []Service) {
-	for _, s := range all {
-		path := "services." + s.Name
-		for _, v := range s.Volumes {
-			l.report(path+".volumes", "has the volume %s, but the stack has no disks for volumes: set devctl:nodes.data.disk in the spec, "+
-				"for example to 20GiB, and run `devctl up`", v.Name)
-		}
-	}
-}
-
-// conflicts reports ports and names that two services want.
-func (l *reader) conflicts(all []Service, spec *stacks.Spec) {
-	owners, optional := portsOf(spec), spec.OptionalPorts()
-	aliases := map[string]string{} // the services that have them
-	for _, s := range all {
-		for _, name := range s.Aliases {
-			if other := aliases[name]; other != "" {
-				l.report("services."+s.Name, "has the other name %q, as %s does: choose another one", name, other)
-			}
-			aliases[name] = s.Name
-		}
-		path := "services." + s.Name + ".ports"
-		for _, p := range s.Ports {
-			switch owner := owners[p.Published]; {
-			case p.Published == 0:
-			case optional[p.Published] != "":
-				l.report(path, "publishes port %d, as %s does: choose another one. Or change %[3]s.port in the spec, or remove %[3]s to turn it off", p.Published, owner, optional[p.Published])
-			case owner != "":
-				l.report(path, "publishes port %d, as %s does: choose another one", p.Published, owner)
-			case p.Published >= api.FirstInstancePort && p.Published <= api.LastServerPort:
-				l.report(path, "publishes port %d, must not be from %d to %d: devctl uses these ports itself", p.Published, api.FirstInstancePort, api.LastServerPort)
-			default:
-				owners[p.Published] = s.Name
-			}
-		}
-		for _, other := range all {
-			number, found := strings.CutPrefix(s.Name, other.Name+"-")
-			if n, err := strconv.Atoi(number); found && err == nil && n <= other.Instances {
-				l.report("services."+s.Name, "is also the name of an instance of %s: choose another one", other.Name)
-			}
-		}
-	}
 }
 
 // asWritten returns the options with which Compose's library adds nothing to the files.

@@ -494,9 +494,9 @@ func TestReference(t *testing.T) {
 	}
 }
 
-func TestObeyedKeysExist(t *testing.T) {
+func TestKeysExist(t *testing.T) {
 	t.Parallel()
-	for _, path := range obeyed() {
+	for path := range rules {
 		if !slices.Contains(schema.AttributePaths(), tree.Path(path)) {
 			t.Errorf("Compose has no key %s", path)
 		}

@@ -1,125 +1,150 @@
 package compose
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/schema"
+	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/tree"
+	"github.com/compose-spec/compose-go/v2/types"
 )
 
-// obeyedKeys are the keys of a service that devctl obeys. A key with a star stands for everything in it.
-var obeyedKeys = []string{
-	"build.args.*", "build.context", "build.dockerfile", "build.dockerfile_inline", "build.target",
-	"cap_add", "cap_drop", "command",
-	"configs.[].gid", "configs.[].mode", "configs.[].source", "configs.[].target", "configs.[].uid", "container_name", "cpus",
-	"depends_on.*.condition", "depends_on.*.required",
-	"deploy.mode", "deploy.replicas", "deploy.resources.limits.cpus", "deploy.resources.limits.memory",
-	"deploy.update_config.monitor", "deploy.update_config.order",
-	"dns", "entrypoint", "env_file.[].format", "env_file.[].path", "env_file.[].required", "environment.*", "expose",
-	"extends.file", "extends.service",
-	"healthcheck.disable", "healthcheck.interval", "healthcheck.retries", "healthcheck.start_period", "healthcheck.test", "healthcheck.timeout",
-	"image", "init", "label_file", "labels.*", "mem_limit", "networks.*.aliases",
-	"ports.[].app_protocol", "ports.[].host_ip", "ports.[].mode", "ports.[].name", "ports.[].protocol", "ports.[].published", "ports.[].target",
-	"profiles", "read_only", "restart", "scale",
-	"secrets.[].gid", "secrets.[].mode", "secrets.[].source", "secrets.[].target", "secrets.[].uid", "shm_size", "stop_grace_period", "stop_signal", "tmpfs",
-	"ulimits.*.hard", "ulimits.*.soft", "user",
-	"volumes.[].read_only", "volumes.[].source", "volumes.[].target", "volumes.[].type", "volumes.[].volume", "working_dir",
+// treatment is what devctl does with a key.
+type treatment string
+
+const (
+	isObeyed  treatment = "obeyed"
+	isAdapted treatment = "adapted"
+	isRefused treatment = "refused"
+)
+
+// rule is a row of the table of keys.
+type rule struct {
+	// keys are those of a service, or with a leading slash those of the file. A star is any name, and [] any item of a list.
+	keys      []string
+	treatment treatment
+	text      string
+	usual     []string // values that say what devctl does anyway
 }
 
-// usual are the values of other keys that say what devctl does anyway.
-var usual = map[tree.Path][]string{
-	"services.*.build.no_cache": {"false"}, "services.*.build.pull": {"false"}, "services.*.depends_on.*.restart": {"false"},
-	"services.*.deploy.update_config.failure_action": {"rollback"}, "services.*.deploy.update_config.parallelism": {"1"},
-	"services.*.privileged": {"false"}, "services.*.pull_policy": {"missing", "if_not_present"},
-	"services.*.stdin_open": {"false"}, "services.*.tty": {"false"}, "services.*.volumes.[].bind.selinux": {"z", "Z"},
-	"networks.*.driver": {"bridge"}, "networks.*.external": {"false"}, "networks.*.internal": {"false"},
-	"volumes.*.driver": {"local"}, "volumes.*.external": {"false"},
+// obey is the rule for keys that the reader translates. keys are separated by spaces. The remark is for the reference, and may be empty.
+func obey(keys, remark string) rule { return rule{strings.Fields(keys), isObeyed, remark, nil} }
+
+// adapt is the rule for keys that always get a note, unless they have a usual value. It covers the keys in them that have no rule.
+func adapt(keys, note string, usual ...string) rule {
+	return rule{strings.Fields(keys), isAdapted, note, usual}
 }
 
-// changesNothing reports whether a key that devctl does not obey is empty, or has a usual value.
-func changesNothing(path tree.Path, value any) bool {
-	text := fmt.Sprint(value)
-	for pattern, values := range usual {
-		if path.Matches(pattern) && slices.Contains(values, text) {
-			return true
+// refuse is like adapt, for keys that are mistakes. The remedy says what to write instead.
+func refuse(keys, remedy string, usual ...string) rule {
+	return rule{strings.Fields(keys), isRefused, remedy, usual}
+}
+
+// topics are the parts of the table of keys.
+var topics = []struct {
+	title string
+	rules []rule
+}{
+	{"Keys for images, processes and updates", serviceKeys},
+	{"Keys for volumes and files", volumeKeys},
+	{"Keys for networks and names", networkKeys},
+	{"Keys for ports", portKeys},
+}
+
+// rules yields each key of the table as a path from the top of the file.
+func rules(yield func(tree.Path, rule) bool) {
+	for _, topic := range topics {
+		for _, r := range topic.rules {
+			for _, key := range r.keys {
+				path, top := strings.CutPrefix(key, "/")
+				if !top {
+					path = "services.*." + key
+				}
+				if !yield(tree.Path(path), r) {
+					return
+				}
+			}
 		}
 	}
-	return text == "[]" || text == "map[]"
 }
 
 // obeyed returns the paths of all keys that devctl obeys.
-func obeyed() []tree.Path {
-	paths := []tree.Path{
-		"name", "include", "services",
-		"configs.*.content", "configs.*.environment", "configs.*.file", "configs.*.name",
-		"secrets.*.environment", "secrets.*.external", "secrets.*.file", "secrets.*.name", "volumes.*",
-		"networks.*.name",
-		"services.*.volumes.[].bind.create_host_path", // the value of type is refused, with a better message
-	}
-	for _, key := range obeyedKeys {
-		paths = append(paths, tree.Path("services.*."+key))
+func obeyed() (paths []tree.Path) {
+	for path, r := range rules {
+		if r.treatment == isObeyed {
+			paths = append(paths, path)
+		}
 	}
 	return paths
 }
 
-// remedies say what to write instead of a key that devctl refuses.
-var remedies = map[string]string{
-	"deploy":      "remove it: devctl decides this itself",
-	"hostname":    "remove it: other services find an instance by the service's name",
-	"internal":    "write x-devctl: {egress: []} for services that must not reach the internet",
-	"links":       "remove it: every service finds all others by their names",
-	"logging":     "remove it: `devctl logs` shows the output of all instances",
-	"networks":    "remove it: all services of a stack share one network, which devctl makes",
-	"privileged":  "name the capabilities that the service needs, as cap_add",
-	"pull_policy": "remove it: the nodes get the image from this machine",
+// ruleFor returns the closest rule for a key that devctl does not obey, and whether keys in it have their own.
+func ruleFor(path tree.Path) (closest rule, deeper bool) {
+	closest = refuse("", "remove it")
+	keys, depth := path.Parts(), 0
+	for pattern, r := range rules {
+		parts := pattern.Parts()
+		shared := min(len(parts), len(keys))
+		switch {
+		case r.treatment == isObeyed, !tree.NewPath(keys[:shared]...).Matches(tree.NewPath(parts[:shared]...)):
+		case len(parts) > len(keys):
+			deeper = true
+		case len(parts) > depth:
+			closest, depth = r, len(parts)
+		}
+	}
+	return closest, deeper
 }
 
-// instead completes the message about a key that devctl does not obey, for example services.web.volumes.
-func instead(path string) string {
-	keys := strings.Split(path, ".")
-	name := keys[0]
-	if name == "services" && len(keys) > 2 {
-		name = keys[2]
+// treatAll applies the table to the keys that devctl does not obey, except in the services that a profile has turned off. project may be nil.
+func (l *reader) treatAll(found []loader.UnsupportedAttribute, project *types.Project) {
+	for _, f := range found {
+		keys := f.Path.Parts()
+		if project == nil || len(keys) < 2 || keys[0] != "services" || !slices.Contains(project.DisabledServiceNames(), tree.Path(keys[1]).String()) {
+			l.treat(f.Path, f.Value)
+		}
 	}
-	if last := keys[len(keys)-1]; last == "internal" { // of a network
-		name = last
-	}
-	return "is not supported: " + remedy(name)
 }
 
-// remedy returns what to write instead of a key.
-func remedy(key string) string { return cmp.Or(remedies[key], "remove it") }
+func (l *reader) treat(path tree.Path, value any) {
+	r, deeper := ruleFor(path)
+	inner, isMapping := value.(map[string]any)
+	switch text := fmt.Sprint(value); {
+	case text == "[]", text == "map[]", slices.Contains(r.usual, text), strings.HasPrefix(path.Last(), "x-"):
+	case deeper && isMapping:
+		for _, key := range slices.Sorted(maps.Keys(inner)) {
+			l.treat(path.Next(key), inner[key])
+		}
+	case r.treatment == isAdapted:
+		l.note(path.String(), "%s", r.text)
+	default:
+		l.report(path.String(), "is not supported: %s", r.text)
+	}
+}
 
-// Reference returns a table of all keys of a service, as Markdown.
+// Reference returns the table of keys, as Markdown.
 func Reference() string {
 	var b strings.Builder
-	b.WriteString("| Key | |\n|---|---|\n")
-	for _, path := range schema.AttributePaths() {
-		key, found := strings.CutPrefix(string(path), "services.*.")
-		if !found || strings.Contains(key, ".") {
-			continue
-		}
-		var parts []string
-		whole := false
-		for _, k := range obeyedKeys {
-			if rest, in := strings.CutPrefix(k, key+"."); in {
-				parts = append(parts, "`"+strings.TrimSuffix(strings.ReplaceAll(strings.ReplaceAll(rest, "[].", ""), "*.", ""), ".*")+"`")
+	short := strings.NewReplacer(".[]", "", ".*", "")
+	for _, topic := range topics {
+		fmt.Fprintf(&b, "\n### %s\n\n| Keys | Result | |\n|---|---|---|\n", topic.title)
+		for _, r := range topic.rules {
+			var names []string
+			for _, key := range r.keys {
+				if name, top := strings.CutPrefix(short.Replace(key), "/"); top {
+					names = append(names, "top-level `"+name+"`")
+				} else {
+					names = append(names, "`"+name+"`")
+				}
 			}
-			whole = whole || k == key
+			result := string(r.treatment)
+			if len(r.usual) > 0 {
+				result += ", unless `" + strings.Join(r.usual, "` or `") + "`"
+			}
+			fmt.Fprintf(&b, "| %s | %s | %s |\n", strings.Join(names, ", "), result, r.text)
 		}
-		does := "refused; " + remedy(key)
-		switch {
-		case key == "restart":
-			does = "obeyed; a service with `ports`, `expose` or a `healthcheck` always restarts"
-		case whole, slices.Contains(parts, "`*`"):
-			does = "obeyed"
-		case len(parts) > 0:
-			does = "obeyed: " + strings.Join(parts, ", ")
-		}
-		fmt.Fprintf(&b, "| `%s` | %s |\n", key, does)
 	}
 	return b.String()
 }

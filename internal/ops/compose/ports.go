@@ -14,6 +14,11 @@ import (
 	"devctl/stacks"
 )
 
+var portKeys = []rule{
+	obey("expose ports.[].app_protocol ports.[].host_ip ports.[].mode ports.[].name ports.[].protocol ports.[].published ports.[].target",
+		"but not a single `host_ip`, `mode: host`, or another protocol than TCP"),
+}
+
 // ports translates the ports that other services and clients reach.
 func (l *reader) ports(out *Service, s types.ServiceConfig) {
 	path := "services." + s.Name + ".ports"
@@ -54,6 +59,27 @@ func (l *reader) ports(out *Service, s types.ServiceConfig) {
 		for _, port := range slices.Compact([]int{p.Target, cmp.Or(p.Published, p.Target)}) {
 			if port < 1 || port > math.MaxUint16 {
 				l.report("services."+s.Name, "has the port %d, must be from 1 to %d", port, math.MaxUint16)
+			}
+		}
+	}
+}
+
+// portConflicts reports ports that are taken.
+func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
+	owners, optional := portsOf(spec), spec.OptionalPorts()
+	for _, s := range all {
+		path := "services." + s.Name + ".ports"
+		for _, p := range s.Ports {
+			switch owner := owners[p.Published]; {
+			case p.Published == 0:
+			case optional[p.Published] != "":
+				l.report(path, "publishes port %d, as %s does: choose another one. Or change %[3]s.port in the spec, or remove %[3]s to turn it off", p.Published, owner, optional[p.Published])
+			case owner != "":
+				l.report(path, "publishes port %d, as %s does: choose another one", p.Published, owner)
+			case p.Published >= api.FirstInstancePort && p.Published <= api.LastServerPort:
+				l.report(path, "publishes port %d, must not be from %d to %d: devctl uses these ports itself", p.Published, api.FirstInstancePort, api.LastServerPort)
+			default:
+				owners[p.Published] = s.Name
 			}
 		}
 	}

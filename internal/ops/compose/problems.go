@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/loader"
-	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/stacks"
@@ -33,10 +31,14 @@ func (d document) resolve(name string) string {
 
 // err returns the problems, in the order of the files.
 func (l *reader) err() error {
-	slices.SortStableFunc(l.problems, func(a, b stacks.Problem) int {
+	return &stacks.SpecError{Problems: inOrder(l.problems), Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+}
+
+func inOrder(all []stacks.Problem) []stacks.Problem {
+	slices.SortStableFunc(all, func(a, b stacks.Problem) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	return &stacks.SpecError{Problems: l.problems, Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+	return all
 }
 
 // read parses a file for the positions of its keys, and then the files that it includes or extends.
@@ -151,19 +153,20 @@ func eachScalar(n *yaml.Node, visit func(*yaml.Node)) {
 	}
 }
 
-// refuse reports the keys that devctl does not obey, except in the services that a profile has turned off. project may be nil.
-func (l *reader) refuse(found []loader.UnsupportedAttribute, project *types.Project) {
-	for _, f := range found {
-		keys := f.Path.Parts()
-		off := project != nil && len(keys) > 1 && keys[0] == "services" && slices.Contains(project.DisabledServiceNames(), keys[1])
-		if !off && !changesNothing(f.Path, f.Value) {
-			l.report(string(f.Path), "%s", instead(string(f.Path)))
-		}
+// report adds a problem with the key at path, for example services.web.ports.
+func (l *reader) report(path, format string, args ...any) {
+	l.add(l.at(path, fmt.Sprintf(format, args...)))
+}
+
+// note says in a few words how devctl adapts the key at path.
+func (l *reader) note(path, format string, args ...any) {
+	if n := l.at(path, fmt.Sprintf(format, args...)); !slices.Contains(l.notes, n) {
+		l.notes = append(l.notes, n)
 	}
 }
 
-// report adds a problem with the key at path, for example services.web.ports.
-func (l *reader) report(path, format string, args ...any) {
+// at gives a message the place of a key.
+func (l *reader) at(path, message string) stacks.Problem {
 	place, depth := document{file: l.documents[0].file, root: &yaml.Node{}}, 0
 	for _, d := range l.documents {
 		if at, found := l.locate(d, strings.Split(path, "."), nil); found > depth && !d.base {
@@ -171,9 +174,7 @@ func (l *reader) report(path, format string, args ...any) {
 		}
 	}
 	path = strings.TrimSuffix(strings.ReplaceAll(path, ".[]", ""), ".")
-	l.add(stacks.Problem{
-		File: place.file, Line: place.root.Line, Column: place.root.Column, Path: path, Message: fmt.Sprintf(format, args...),
-	})
+	return stacks.Problem{File: place.file, Line: place.root.Line, Column: place.root.Column, Path: path, Message: message}
 }
 
 // locate is find that continues in the service that a service extends. seen are the values of extends that led here.

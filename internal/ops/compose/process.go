@@ -22,8 +22,6 @@ var (
 		SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM`)
 )
 
-var tmpfsOptions = regexp.MustCompile(`^(?:size=.+|mode=.+|r[ow]|(?:no)?(?:exec|suid|dev)|)$`)
-
 // checkProcess reports settings of a service's process that Compose's library does not check.
 func (l *reader) checkProcess(path string, s types.ServiceConfig) {
 	if s.StopSignal != "" && !signals.MatchString(strings.ToUpper(s.StopSignal)) {
@@ -38,14 +36,6 @@ func (l *reader) checkProcess(path string, s types.ServiceConfig) {
 		for _, name := range names {
 			if !slices.Contains(capabilities, containers.Capability(name)) {
 				l.report(path+"."+key, "has %s, must be a capability of Linux, for example NET_BIND_SERVICE", name)
-			}
-		}
-	}
-	for _, mount := range s.Tmpfs {
-		_, options, _ := strings.Cut(mount, ":")
-		for option := range strings.SplitSeq(options, ",") {
-			if !tmpfsOptions.MatchString(option) {
-				l.report(path+".tmpfs", "has the option %s, which podman does not support: remove it; with mode=1777, every user can write there", option)
 			}
 		}
 	}

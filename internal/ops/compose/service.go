@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -44,9 +41,6 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	l.names(&out, s)
 	l.checkProcess(path, s)
-	if !containers.ServiceName.MatchString(s.Name) || s.Name == "localhost" {
-		l.report(path, "must be at most 40 lower-case letters, digits and hyphens, and start with a letter: other services use it as a host name")
-	}
 	for key, words := range map[string][]string{"entrypoint": s.Entrypoint, "command": s.Command} {
 		if words != nil && len(words) == 0 {
 			l.report(path+"."+key, "is empty: leave it out to use the image's own, or write a program")
@@ -68,43 +62,8 @@ func (l *reader) service(s types.ServiceConfig) Service {
 			out.Environment[name] = l.vault.Hide(s.Name, name, *value)
 		}
 	}
-	for _, v := range s.Volumes {
-		switch info, err := os.Stat(v.Source); {
-		case v.Type == types.VolumeTypeBind && v.ReadOnly && err != nil:
-			l.report(path+".volumes", "has a file that cannot be read: %s", err)
-		case v.Type == types.VolumeTypeBind && v.ReadOnly && info.Mode().IsRegular():
-			l.mountedFile(&out, path+".volumes", v, info.Mode())
-			continue
-		case v.Type == types.VolumeTypeTmpfs:
-			l.report(path+".volumes", "has a tmpfs: write tmpfs: [%s] instead", v.Target)
-		case v.Type != types.VolumeTypeVolume:
-			l.report(path+".volumes", "has a %s of %s, must be a named volume, or a read-only file (FILE:%s:ro): copy other files into the image", v.Type, v.Source, v.Target)
-		case v.Source == "":
-			l.report(path+".volumes", "has a volume without a name at %s: write NAME:%s, and the name under volumes at the top level", v.Target, v.Target)
-		case !strings.HasPrefix(v.Target, "/") || strings.Contains(v.Target, ":"):
-			l.report(path+".volumes", "has the target %s, must be an absolute path", v.Target)
-		}
-		out.Volumes = append(out.Volumes, api.Volume{Name: v.Source, Target: v.Target, ReadOnly: v.ReadOnly})
-	}
-	for _, c := range s.Configs {
-		object, keep := types.FileObjectConfig(l.project.Configs[c.Source]), l.vault.show
-		if info, err := os.Stat(object.File); object.Environment != "" || l.computed[object.Content] {
-			keep = l.vault.Hide
-		} else if err == nil {
-			keep = l.vault.byMode(info.Mode())
-		}
-		l.file(&out, path+".configs", types.FileReferenceConfig(c), object, "/", keep)
-	}
-	for _, c := range s.Secrets {
-		l.file(&out, path+".secrets", types.FileReferenceConfig(c), types.FileObjectConfig(l.project.Secrets[c.Source]), "/run/secrets/", l.vault.Hide)
-	}
-	for _, server := range s.DNS {
-		address, err := netip.ParseAddr(server)
-		if err != nil || !address.Is4() || address.IsLoopback() {
-			l.report(path+".dns", "has %s, must be an IPv4 address that the nodes reach", server)
-		}
-		out.DNS = append(out.DNS, address)
-	}
+	l.volumes(&out, s)
+	l.files(&out, s)
 	for _, name := range slices.Sorted(maps.Keys(s.Ulimits)) {
 		limit := s.Ulimits[name]
 		out.Ulimits = append(out.Ulimits, fmt.Sprintf("%s=%d:%d", name, cmp.Or(limit.Single, limit.Soft), cmp.Or(limit.Single, limit.Hard)))
@@ -127,45 +86,11 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	if l.extend(&out, s); out.Trigger == nil {
 		l.policies(path, &out, s)
 	}
+	l.checkVolumes(path, out)
 	if out.Singleton && (out.Trigger != nil || out.Instances > 1 || out.Global || out.StartFirst) {
 		l.report(path+"."+extensionKey+".singleton", "only works for a service that runs all the time, in one instance, and without start-first")
 	}
 	return out
-}
-
-// names finds the other names of a service. All services of a stack share one network, so it refuses networks that keep two
-// of them apart.
-func (l *reader) names(out *Service, s types.ServiceConfig) {
-	path := "services." + s.Name
-	if s.ContainerName != "" {
-		out.Aliases = append(out.Aliases, s.ContainerName)
-	}
-	for _, network := range slices.Sorted(maps.Keys(s.Networks)) {
-		if s.Networks[network] != nil {
-			out.Aliases = append(out.Aliases, s.Networks[network].Aliases...)
-		}
-	}
-	slices.Sort(out.Aliases)
-	out.Aliases = slices.DeleteFunc(slices.Compact(out.Aliases), func(name string) bool { return name == s.Name })
-	for _, name := range out.Aliases {
-		if _, taken := l.project.Services[name]; taken || !containers.HostName.MatchString(name) {
-			l.report(path, "has the other name %q, must be a host name that no other service has", name)
-		}
-	}
-	for _, other := range slices.Sorted(maps.Keys(l.project.Services)) {
-		theirs := networks(l.project.Services[other])
-		if other > s.Name && !slices.ContainsFunc(networks(s), func(name string) bool { return slices.Contains(theirs, name) }) {
-			l.report(path+".networks", "keeps %s and %s apart, but all services of a stack share one network: give both a common one", s.Name, other)
-		}
-	}
-}
-
-// networks returns the names of a service's networks.
-func networks(s types.ServiceConfig) []string {
-	if len(s.Networks) == 0 {
-		return []string{"default"}
-	}
-	return slices.Collect(maps.Keys(s.Networks))
 }
 
 // public reports whether a variable's value is written in a Compose file, where everybody can read it. A value from an
@@ -174,75 +99,6 @@ func (l *reader) public(service, name, value string) bool {
 	// For a name without a value, Compose's library may put in that of this machine.
 	literal := l.literal[value] || l.literal[name+"="+value]
 	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
-}
-
-// mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable.
-func (l *reader) mountedFile(out *Service, path string, v types.ServiceVolumeConfig, mode os.FileMode) {
-	ref := types.FileReferenceConfig{Source: filepath.Base(v.Source), Target: v.Target}
-	if mode&0o100 != 0 { // as for Git
-		ref.Mode = new(types.FileMode(0o555))
-	}
-	l.file(out, path, ref, types.FileObjectConfig{File: v.Source}, "/", l.vault.byMode(mode))
-}
-
-// file adds a config or a secret as a file of the service's containers. keep returns its content for the deployment.
-func (l *reader) file(out *Service, path string, ref types.FileReferenceConfig, object types.FileObjectConfig, folder string,
-	keep func(service, key, value string) string) {
-	content, ok := l.content(path, ref.Source, object)
-	if !ok {
-		return
-	}
-	target := cmp.Or(ref.Target, ref.Source)
-	if !strings.HasPrefix(target, "/") {
-		target = folder + target
-	}
-	f := api.File{Path: target, Mode: 0o444, Content: keep(out.Name, ref.Source, content)}
-	if ref.Mode != nil {
-		f.Mode = uint32(*ref.Mode)
-	}
-	var err1, err2 error
-	f.UID, err1 = strconv.Atoi(cmp.Or(ref.UID, "0"))
-	f.GID, err2 = strconv.Atoi(cmp.Or(ref.GID, "0"))
-	if err1 != nil || err2 != nil {
-		l.report(path, "has the owner %s:%s, must be numbers", ref.UID, ref.GID)
-	}
-	out.Files = append(out.Files, f)
-}
-
-// content returns the text of a secret or a config. It reports what is wrong with it.
-func (l *reader) content(path, source string, object types.FileObjectConfig) (text string, ok bool) {
-	content := object.Content
-	switch {
-	case object.File != "":
-		text, err := os.ReadFile(object.File)
-		if err != nil {
-			l.lacks = true
-			l.report(path, "names %s, which cannot be read: %s", source, err)
-			return "", false
-		}
-		content = string(text)
-	case object.Environment != "":
-		value, set := l.env[object.Environment]
-		if !set {
-			l.lacks = true
-			l.report(path, "names %s, but the variable %s is not set", source, object.Environment)
-			return "", false
-		}
-		content = value
-	case bool(object.External) && object.Name != "" && object.Name != source:
-		l.report("secrets."+source+".name", "is not supported for an external secret: remove it, and devctl generates the secret or runs its x-devctl.command")
-		return "", false
-	case bool(object.External):
-		value, err := l.vault.external(source, object.Extensions[extensionKey])
-		if err != nil {
-			l.report("secrets."+source, "%s", err)
-		}
-		content = value
-	}
-	if !utf8.ValidString(content) {
-		l.report(path, "names %s, which is not text: copy the file into the image, or encode it as base64", source)
-	}
-	return content, true
 }
 
 // policies finds out how a service wants to be run. It reports where devctl does it in another way.
@@ -256,17 +112,11 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	if !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) && !mayEnd(s.Restart) {
 		l.report(path+".restart", "is %s, must be always or unless-stopped, or \"no\" or on-failure for a service that ends by itself", s.Restart)
 	}
-	if out.StartFirst && len(out.Volumes) > 0 {
-		l.report(path+".deploy.update_config.order", "is start-first, must be stop-first for a service with volumes: two versions would write to them")
-	}
 	if s.Deploy == nil {
 		return
 	}
 	if out.Global = s.Deploy.Mode == "global"; !out.Global && !slices.Contains([]string{"", "replicated"}, s.Deploy.Mode) {
 		l.report(path+".deploy.mode", "is %s, must be replicated or global: services of a stack run all the time", s.Deploy.Mode)
-	}
-	if out.Global && len(out.Volumes) > 0 {
-		l.report(path+".deploy.mode", "is global, must be replicated for a service with volumes: a volume belongs to one worker")
 	}
 }
 

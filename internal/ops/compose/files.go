@@ -1,0 +1,100 @@
+package compose
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"devctl/api"
+)
+
+// files translates configs and secrets.
+func (l *reader) files(out *Service, s types.ServiceConfig) {
+	path := "services." + s.Name
+	for _, c := range s.Configs {
+		object, keep := types.FileObjectConfig(l.project.Configs[c.Source]), l.vault.show
+		if info, err := os.Stat(object.File); object.Environment != "" || l.computed[object.Content] {
+			keep = l.vault.Hide
+		} else if err == nil {
+			keep = l.vault.byMode(info.Mode())
+		}
+		l.file(out, path+".configs", types.FileReferenceConfig(c), object, "/", keep)
+	}
+	for _, c := range s.Secrets {
+		l.file(out, path+".secrets", types.FileReferenceConfig(c), types.FileObjectConfig(l.project.Secrets[c.Source]), "/run/secrets/", l.vault.Hide)
+	}
+}
+
+// mountedFile adds a copy of a file of this machine, which has the given mode. A program stays executable.
+func (l *reader) mountedFile(out *Service, path string, v types.ServiceVolumeConfig, mode os.FileMode) {
+	ref := types.FileReferenceConfig{Source: filepath.Base(v.Source), Target: v.Target}
+	if mode&0o100 != 0 { // as for Git
+		ref.Mode = new(types.FileMode(0o555))
+	}
+	l.file(out, path, ref, types.FileObjectConfig{File: v.Source}, "/", l.vault.byMode(mode))
+}
+
+// file adds a config or a secret as a file of the service's containers. keep returns its content for the deployment.
+func (l *reader) file(out *Service, path string, ref types.FileReferenceConfig, object types.FileObjectConfig, folder string,
+	keep func(service, key, value string) string) {
+	content, ok := l.content(path, ref.Source, object)
+	if !ok {
+		return
+	}
+	target := cmp.Or(ref.Target, ref.Source)
+	if !strings.HasPrefix(target, "/") {
+		target = folder + target
+	}
+	f := api.File{Path: target, Mode: 0o444, Content: keep(out.Name, ref.Source, content)}
+	if ref.Mode != nil {
+		f.Mode = uint32(*ref.Mode)
+	}
+	var err1, err2 error
+	f.UID, err1 = strconv.Atoi(cmp.Or(ref.UID, "0"))
+	f.GID, err2 = strconv.Atoi(cmp.Or(ref.GID, "0"))
+	if err1 != nil || err2 != nil {
+		l.report(path, "has the owner %s:%s, must be numbers", ref.UID, ref.GID)
+	}
+	out.Files = append(out.Files, f)
+}
+
+// content returns the text of a secret or a config. It reports what is wrong with it.
+func (l *reader) content(path, source string, object types.FileObjectConfig) (text string, ok bool) {
+	content := object.Content
+	switch {
+	case object.File != "":
+		text, err := os.ReadFile(object.File)
+		if err != nil {
+			l.lacks = true
+			l.report(path, "names %s, which cannot be read: %s", source, err)
+			return "", false
+		}
+		content = string(text)
+	case object.Environment != "":
+		value, set := l.env[object.Environment]
+		if !set {
+			l.lacks = true
+			l.report(path, "names %s, but the variable %s is not set", source, object.Environment)
+			return "", false
+		}
+		content = value
+	case bool(object.External) && object.Name != "" && object.Name != source:
+		l.report("secrets."+source+".name", "is not supported for an external secret: remove it, and devctl generates the secret or runs its x-devctl.command")
+		return "", false
+	case bool(object.External):
+		value, err := l.vault.external(source, object.Extensions[extensionKey])
+		if err != nil {
+			l.report("secrets."+source, "%s", err)
+		}
+		content = value
+	}
+	if !utf8.ValidString(content) {
+		l.report(path, "names %s, which is not text: copy the file into the image, or encode it as base64", source)
+	}
+	return content, true
+}
