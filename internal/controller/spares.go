@@ -13,8 +13,8 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/schedule"
 )
 
 // Spares starts and stops the machines of spare nodes. Their volumes always stay.
@@ -39,7 +39,7 @@ func (s state) expectedSpares() []string {
 	if s.deployment == nil {
 		return nil
 	}
-	out := containers.UsedSpares(s.deployment.Spares, s.volumes, s.assignments)
+	out := schedule.UsedSpares(s.deployment.Spares, s.volumes, s.assignments)
 	for _, name := range s.spares {
 		if _, live := s.node(name); live && !slices.Contains(out, name) {
 			out = append(out, name)
@@ -73,7 +73,7 @@ func (s state) nextSpares(needed map[string]time.Time, now time.Time) []string {
 	if d.Endpoint.Platform.Cloud() {
 		idle = cloudSpareIdle
 	}
-	needs := containers.NeededSpares(d, current, s.spares)
+	needs := schedule.NeededSpares(d, current, s.spares)
 	var out []string
 	for _, n := range d.Spares {
 		if _, live := s.node(n.Name); live && !slices.Contains(d.Nodes, n) {
@@ -111,7 +111,7 @@ func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, er
 		for _, n := range s.deployment.Spares {
 			switch was, is := slices.Contains(s.spares, n.Name), slices.Contains(next, n.Name); {
 			case is && !was:
-				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: " + containers.SpareReason})
+				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: " + schedule.SpareReason})
 			case was && !is:
 				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
 			}

@@ -10,11 +10,21 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisbackups"
 	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redishost"
 	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/routes"
 )
 
 // All contains each kind, in the order in which new services start.
-var All = []kind.Kind{rediscluster.Kind, balancer.Kind, containers.Kind, redisservers.Kind, redisbackups.Kind}
+var All = []kind.Kind{
+	rediscluster.Kind,
+	balancer.Kind,
+	containers.Kind,
+	routes.Kind,
+	redishost.Kind,
+	redisservers.Kind,
+	redisbackups.Kind,
+}
 
 // RolloutOf returns how a service changes.
 func RolloutOf(service string) (out kind.Rollout) {

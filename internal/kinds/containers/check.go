@@ -13,6 +13,9 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/routes"
+	"devctl/internal/kinds/schedule"
 )
 
 // What services may be called, and what is in them. These texts become parts of units and configurations.
@@ -49,8 +52,6 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 	return times, err
 }
 
-const sshPort = 22
-
 // TakenPorts returns the ports of workers that no service can publish, and who uses them.
 func TakenPorts(d api.Deployment) map[int]string {
 	taken := map[int]string{d.Balancer.StatsPort: "the stats page", api.AgentPort: "the agent"}
@@ -64,7 +65,7 @@ func TakenPorts(d api.Deployment) map[int]string {
 		taken[d.MrRedis] = "the interface of mr-redis (devctl:mrRedis)"
 	}
 	if d.Endpoint.Platform.Cloud() {
-		taken[sshPort] = "SSH"
+		taken[routes.SSHPort] = "SSH"
 	}
 	for shard := range d.Balancer.Shards {
 		taken[api.RedisPort(shard+1)] = "Redis"
@@ -97,7 +98,7 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 		}
 		for _, v := range s.Volumes {
 			// A server runs the commands in its files with all rights.
-			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !mounts(old.Volumes, v.Name)) {
+			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !schedule.Mounts(old.Volumes, v.Name)) {
 				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
 			}
 		}
@@ -117,7 +118,7 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 				no("publishes the new port %d: an admin must run `devctl up`, which opens it in the firewall", p.Published)
 			}
 		}
-		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports)) * (1 + bit(checksFirst(s)))
+		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports)) * (1 + kind.Bit(schedule.ChecksFirst(s)))
 	}
 	if ports > maxInstances {
 		out = append(out, fmt.Sprintf("the instances need %d ports of the nodes, must be at most %d", ports, maxInstances))

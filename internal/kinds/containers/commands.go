@@ -20,14 +20,11 @@ import (
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
-	"devctl/internal/redis"
 	"devctl/units"
 )
 
 var commands = []kind.Command{
 	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
-	{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
-	{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},
 	{Use: "await-url URL TEXT", Help: "wait until a new container passes its check (workers)", Run: awaitURL},
 	{Use: "await-port ADDRESSES", Help: "wait until a new container without a check listens (workers)", Run: awaitPort},
 	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
@@ -46,39 +43,6 @@ func loaded(ctx context.Context, _ kind.Call) error {
 	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
 	defer cancel()
 	return haproxy.Loaded(ctx)
-}
-
-func join(ctx context.Context, c kind.Call) error {
-	self, err := redis.CopyOf(c.Args[0])
-	if err != nil {
-		return err
-	}
-	return self.Join(ctx, redis.NodeSentinels, c.Log)
-}
-
-// asideTimeout is how long a copy without data waits for a failover. This is enough for a second attempt, and less than
-// systemd allows.
-const asideTimeout = 22 * time.Second
-
-func stepAside(ctx context.Context, c kind.Call) error {
-	if os.Getenv("SERVICE_RESULT") == "success" { // it was asked to stop
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
-	defer cancel()
-	self, err := redis.CopyOf(c.Args[0])
-	if err != nil {
-		return err
-	}
-	sentinels, err := redis.NodeSentinels()
-	if err != nil {
-		return err
-	}
-	folder, err := c.Output(ctx, "podman", "--log-level=error", "volume", "inspect", "--format={{.Mountpoint}}", c.Args[1])
-	if err != nil {
-		return err
-	}
-	return self.StepAside(ctx, folder, sentinels)
 }
 
 // awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.

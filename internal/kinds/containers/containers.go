@@ -1,5 +1,5 @@
-// Package containers places the services from Compose files and the Redis servers on request. An HAProxy on each worker leads to
-// them.
+// Package containers checks the services from Compose files and makes their units. Package schedule chooses their nodes, and package
+// routes leads to them.
 package containers
 
 import (
@@ -9,20 +9,17 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redishost"
+	"devctl/internal/kinds/schedule"
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
-var Kind = kind.Kind{
-	Role: api.RoleWorker, Units: place, Obstacles: obstacles, Commands: commands,
-	Attend: nodeRouter.attend, Probe: probe, Renews: renews, Renew: nodeRouter.renew,
-}
-
-var nodeRouter router
+var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles, Commands: commands}
 
 // tooLarge returns the new services whose memory no node has.
 func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 	for _, s := range d.Services {
-		nodes := nodesFor(d, s)
+		nodes := schedule.NodesFor(d, s)
 		var refusals []string
 		for _, n := range nodes {
 			if size, known := d.Sizes[n.Name]; known && size < s.Memory {
@@ -43,24 +40,24 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 		out = append(out, err.Error())
 	}
 	for _, s := range d.Servers {
-		if volume := Borrowed(d.Services, s); volume != "" {
+		if volume := redishost.Borrowed(d.Services, s); volume != "" {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))
 		}
 	}
 	all := slices.Clone(d.Services)
-	for _, s := range servers(d) {
+	for _, s := range schedule.Servers(d) {
 		for number := range s.Instances {
-			all = append(all, copyOf(s, number+1))
+			all = append(all, schedule.CopyOf(s, number+1))
 		}
 	}
 	for _, s := range all {
 		owner, first := "", ""
 		for _, v := range s.Volumes {
-			node, disk := api.SplitLocation(VolumeHome(d.Services, d.Volumes, v)) // a new one goes where the others of its services are
+			node, disk := api.SplitLocation(schedule.VolumeHome(d.Services, d.Volumes, v)) // a new one goes where the others of its services are
 			switch {
 			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
-			case node == "", Refillable(d, v.Name):
+			case node == "", redishost.Refillable(d, v.Name):
 			case owner != "" && owner != node:
 				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, node))
 			case d.Volumes[v.Name] == "":

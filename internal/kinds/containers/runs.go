@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -11,13 +10,13 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
 	"devctl/units"
 )
 
 // runs returns the units of the runs that are due. Each service runs once at a time, in the order of its runs. A run that has
-// begun continues as it is. The instances must have their places.
-func (p *placer) runs(current []api.Assignment) []kind.Unit {
-	d := p.d
+// begun continues as it is.
+func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	busy := map[string]bool{}
 	for _, run := range d.Runs {
@@ -26,15 +25,11 @@ func (p *placer) runs(current []api.Assignment) []kind.Unit {
 			continue
 		}
 		busy[run.Service] = true
-		i := instance{service: *service, node: api.Identity{Name: run.Node}, reach: api.Instance{Run: run.Number}}
-		if len(service.Volumes) > 0 && d.Endpoint.Platform.Cloud() {
-			i.node = append(nodesFor(d, *service), api.Identity{})[0] // the first with a disk, if there is one
-		}
-		if i.node.Name = cmp.Or(p.home(*service), i.node.Name); i.node.Name == "" { // no worker is alive
+		i, placed := p.Run(*service, run)
+		if !placed {
 			continue
 		}
-		p.claimVolumes(&i)
-		if at := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 && current[at].Node == i.node.Name {
+		if at := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 && current[at].Node == i.Node.Name {
 			begun := current[at]
 			if image := slices.IndexFunc(current, func(a api.Assignment) bool {
 				return a.Node == begun.Node && a.Unit == begun.Needs && units.IsImage(a.Unit)
@@ -44,23 +39,22 @@ func (p *placer) runs(current []api.Assignment) []kind.Unit {
 			out = append(out, kind.Unit{Assignment: begun, Reason: run.Reason})
 			continue
 		}
-		i.setDisk(d)
 		if len(run.Args) > 0 {
-			i.service.Command = slices.Concat(i.service.Command, run.Args)
+			i.Service.Command = slices.Concat(i.Service.Command, run.Args)
 		}
-		i.service.Environment = maps.Clone(i.service.Environment)
-		if i.service.Environment == nil {
-			i.service.Environment = map[string]string{}
+		i.Service.Environment = maps.Clone(i.Service.Environment)
+		if i.Service.Environment == nil {
+			i.Service.Environment = map[string]string{}
 		}
 		// The reason contains log lines of other services. The agent must not fill in secrets there.
 		reason := strings.ReplaceAll(run.Reason, "${", "$ {")
-		maps.Copy(i.service.Environment, map[string]string{
+		maps.Copy(i.Service.Environment, map[string]string{
 			"DEVCTL_STACK": d.Stack, "DEVCTL_EVENT": strconv.FormatInt(run.Number, 10), "DEVCTL_TIME": run.Time.UTC().Format(time.RFC3339),
 			"DEVCTL_REASON": reason, "DEVCTL_ZONE": run.Zone,
 		})
-		unit := units.Run(i.service, run.Number, run.Hold)
+		unit := units.Run(i.Service, run.Number, run.Hold)
 		ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
-		out = append(out, kind.Unit{Assignment: i.assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.service.Image, Reason: run.Reason})
+		out = append(out, kind.Unit{Assignment: i.Assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.Service.Image, Reason: run.Reason})
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
 )
 
 // Limits in bytes. etcd accepts 1.5 MiB at a time: a rollback writes the services twice, and a deployment also has their secrets.
@@ -19,7 +20,7 @@ func CheckLimits(services []api.Service) error {
 	var once, copies, most, singletons int
 	var largest string
 	for _, s := range services {
-		singletons += bit(s.Singleton)
+		singletons += kind.Bit(s.Singleton)
 		text, _ := json.Marshal(s) // it is plain data
 		size := len(text) * max(s.Instances, 1)
 		if once, copies = once+len(text), copies+size; size > most {

@@ -163,3 +163,11 @@ type Report struct {
 	News  bool                  // others wait for it, so the next heartbeat comes at once
 	Moves bool                  // it will soon change, so the next check comes earlier
 }
+
+// Bit returns 1 for true, to count or to rank nodes.
+func Bit(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

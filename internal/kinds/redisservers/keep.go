@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redishost"
 	"devctl/units"
 )
 
@@ -29,7 +29,7 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 		if !slices.ContainsFunc(target.AllNodes(), func(n api.Identity) bool { return n.Name == node }) { // it took its data with it
 			deleted = slices.ContainsFunc(s.servers.All, unwanted)
 		}
-		if !deleted && !containers.Refillable(target, volume) {
+		if !deleted && !redishost.Refillable(target, volume) {
 			continue
 		}
 		if err := l.ForgetVolume(ctx, volume); err != nil {

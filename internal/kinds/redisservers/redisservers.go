@@ -1,5 +1,5 @@
 // Package redisservers creates, changes and deletes Redis servers on request: for the API, for the web page, and for clients of
-// mr-redis. Package containers places them, because they share the nodes' memory with other services.
+// mr-redis. Package schedule places them, and package redishost runs them.
 package redisservers
 
 import (

@@ -14,8 +14,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redishost"
+	"devctl/internal/kinds/schedule"
 	"devctl/internal/redis"
 	"devctl/internal/redis/mrredis"
 )
@@ -293,7 +294,7 @@ func (s state) checkServer(req api.RedisServer) error {
 		return no(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
 	}
 	// A volume that no service uses may exist: somebody has restored a backup.
-	if volume := containers.Borrowed(s.Deployment.Services, req); volume != "" {
+	if volume := redishost.Borrowed(s.Deployment.Services, req); volume != "" {
 		return no(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
 	}
 	return nil
@@ -303,12 +304,12 @@ func (s state) checkServer(req api.RedisServer) error {
 // requests at the same time cannot get the same room.
 func (s state) checkRoom(all *List, req api.RedisServer) error {
 	target := s.Target()
-	if all.AddTo(&target); containers.Roomy(target) {
+	if all.AddTo(&target); schedule.Roomy(target) {
 		return nil
 	}
 	target, current := s.Sorted()
 	all.AddTo(&target)
-	if why := containers.NoRoom(target, current, req); why != "" {
+	if why := schedule.NoRoom(target, current, req); why != "" {
 		return &api.Error{Status: http.StatusConflict, Message: why, Hint: target.RoomHint()}
 	}
 	return nil

@@ -1,9 +1,8 @@
-package containers
+package routes
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"sync"
@@ -16,6 +15,11 @@ import (
 	"devctl/internal/redis"
 	"devctl/units"
 )
+
+// Kind is what nodes do for the proxy. Package containers orders its units among those of the services.
+var Kind = kind.Kind{Role: api.RoleWorker, Attend: nodeRouter.attend, Probe: probe, Renews: renews, Renew: nodeRouter.renew}
+
+var nodeRouter router
 
 // leadPause is the time between two checks of the slots, which a restart of HAProxy resets.
 const leadPause = time.Second
@@ -44,42 +48,23 @@ func (r *router) attend(ctx context.Context, n kind.Node) error {
 	return context.Cause(ctx)
 }
 
-// probe returns the probe of the proxy, a Sentinel or a Redis server. The services from Compose files have their own health checks.
-func probe(node api.Identity, a api.Assignment) liveness.Probe {
-	switch {
-	case a.Unit == units.ServicesProxyName:
+func probe(_ api.Identity, a api.Assignment) liveness.Probe {
+	if a.Unit == units.ServicesProxyName {
 		return haproxy.ServicesProbe
-	case a.Service == api.ServiceSentinel:
-		return redis.Probe(node.Address, api.SentinelPort)
-	case api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once():
-		return redis.Probe(node.Address, a.Instance.Ports[redis.ServerPort])
 	}
 	return nil
 }
 
-// renews reports whether two versions of a file only differ in a server's size, or in a proxy's routes or Sentinels.
+// renews reports whether two versions of a proxy's file only differ in routes or Sentinels.
 func renews(a api.Assignment, before string, after api.File) bool {
-	if api.IsRedisServer(a.Service) && !a.Once() {
-		return redis.Resizes(before, after.Content)
-	}
 	id := haproxy.ConfigID(after.Content)
 	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == redis.SentinelsPath || id != "" && id == haproxy.ConfigID(before))
 }
 
-// renew gives a server its new size, or the proxy its new routes.
-func (r *router) renew(ctx context.Context, _ kind.Node, a api.Assignment, files []api.File) error {
-	if a.Service == api.ServiceProxy {
-		_, _ = r.lead(ctx, nil) // if it does not answer, attend does this later
-		return nil
-	}
-	if len(files) != 2 { // from an older controller
-		return kind.ErrRefused
-	}
-	err := redis.Resize(ctx, files[0], files[1])
-	if errors.As(err, new(redis.ReplyError)) {
-		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
-	}
-	return err
+// renew gives the proxy its new routes.
+func (r *router) renew(ctx context.Context, _ kind.Node, _ api.Assignment, _ []api.File) error {
+	_, _ = r.lead(ctx, nil) // if it does not answer, attend does this later
+	return nil
 }
 
 // lead gives the proxy the routes in its file, and returns their groups.

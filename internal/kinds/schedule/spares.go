@@ -1,4 +1,4 @@
-package containers
+package schedule
 
 import (
 	"slices"
@@ -17,13 +17,13 @@ const (
 
 // needsSpare reports whether a new copy of a Redis server should wait for another spare. It does if its node is too full or has
 // another copy, unless its data is already there.
-func (p *placer) needsSpare(i *instance) bool {
+func (p *Schedule) needsSpare(i *Instance) bool {
 	helps := func(n api.Identity) bool { return !slices.Contains(p.d.Nodes, n) && p.d.Sizes[n.Name] >= i.reserved() }
-	if i.server == nil || p.volumes[i.service.Volumes[0].Name] != "" || !slices.ContainsFunc(p.d.Spares, helps) {
+	if i.Server == nil || p.volumes[i.Service.Volumes[0].Name] != "" || !slices.ContainsFunc(p.d.Spares, helps) {
 		return false
 	}
-	node := i.node.Name
-	return p.d.Sizes[node]-p.reserved[node] < i.reserved() || i.number <= copiesApart && p.instances[spot{service: i.service.Name, node: node}] > 0
+	node := i.Node.Name
+	return p.d.Sizes[node]-p.reserved[node] < i.reserved() || i.Number <= copiesApart && p.instances[spot{service: i.Service.Name, node: node}] > 0
 }
 
 // UsedSpares returns the names of the spares that have a volume or a copy of a Redis server.
@@ -61,13 +61,11 @@ func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []str
 	} else {
 		needed = append(needed, on...)
 	}
-	d.Services = slices.Concat(d.Services, servers(d))
 	for _, name := range candidates {
 		if slices.Contains(needed, name) {
 			continue
 		}
-		p := newPlacer(d.WithSpares(needed), current)
-		if p.place(current); !p.waiting {
+		if !New(d.WithSpares(needed), current).waiting {
 			break
 		}
 		needed = append(needed, name)

@@ -1,4 +1,4 @@
-package containers
+package schedule
 
 import (
 	"cmp"
@@ -8,25 +8,27 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
 
-// place chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
-func (p *placer) place(current []api.Assignment) []instance {
-	d := p.d
+// New chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
+func New(d api.Deployment, current []api.Assignment) *Schedule {
+	d.Services = slices.Concat(d.Services, Servers(d))
+	p := remember(d, current)
 	requested := map[string]*api.RedisServer{} // by service
 	for n, s := range d.Servers {
 		requested[s.Service()] = &d.Servers[n]
 	}
-	var all []instance
+	var all []Instance
 	var crowded []int // those that share a node with an instance of their service
 	for _, service := range d.Services {
-		nodes := nodesFor(d, service)
+		nodes := NodesFor(d, service)
 		p.nodes[service.Name] = nodes
 		for _, number := range numbers(service, nodes, current) {
-			i := instance{service: copyOf(service, number), number: number, server: requested[service.Name]}
-			if p.keep(&i); i.node.Name != "" {
-				if p.shared(&i, i.node) {
+			i := Instance{Service: CopyOf(service, number), Number: number, Server: requested[service.Name]}
+			if p.keep(&i); i.Node.Name != "" {
+				if p.shared(&i, i.Node) {
 					crowded = append(crowded, len(all))
 				}
 				p.count(&i, 1)
@@ -45,11 +47,27 @@ func (p *placer) place(current []api.Assignment) []instance {
 			p.connect(&all[n])
 		}
 	}
-	return slices.DeleteFunc(all, func(i instance) bool { return i.node.Name == "" })
+	p.Instances = slices.DeleteFunc(all, func(i Instance) bool { return i.Node.Name == "" })
+	return p
 }
 
-// placer knows what instances had before, and what they have got so far.
-type placer struct {
+// Run returns the instance for a run of a task. It returns false if no node can run it.
+func (p *Schedule) Run(s api.Service, run api.Run) (Instance, bool) {
+	i := Instance{Service: s, Node: api.Identity{Name: run.Node}, Reach: api.Instance{Run: run.Number}}
+	if len(s.Volumes) > 0 && p.d.Endpoint.Platform.Cloud() {
+		i.Node = append(NodesFor(p.d, s), api.Identity{})[0] // the first with a disk, if there is one
+	}
+	if i.Node.Name = cmp.Or(p.home(s), i.Node.Name); i.Node.Name == "" {
+		return i, false
+	}
+	p.claimVolumes(&i)
+	return i, true
+}
+
+// Schedule knows what instances had before, and what they have got so far.
+type Schedule struct {
+	Instances []Instance // in the order of their services; the copies of Redis servers are last
+
 	d         api.Deployment
 	before    map[string][]api.Assignment // by unit; an instance that moves has two
 	last      map[string]string           // the node of any version, by the name of the instance
@@ -70,8 +88,9 @@ type placer struct {
 // spot is a zone or a node, for one service or for all.
 type spot struct{ service, zone, node string }
 
-func newPlacer(d api.Deployment, current []api.Assignment) *placer {
-	p := &placer{
+// remember returns a schedule without instances that knows the current ones.
+func remember(d api.Deployment, current []api.Assignment) *Schedule {
+	p := &Schedule{
 		d: d, before: map[string][]api.Assignment{}, last: map[string]string{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
 		addresses: map[string]string{}, taken: map[any]bool{}, instances: map[spot]int{}, reserved: map[string]int64{},
 		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort, readyPort: api.LastInstancePort,
@@ -82,7 +101,7 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 		}
 		here := spot{service: a.Service, node: a.Node}
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
-		p.last[instance{service: api.Service{Name: a.Service}, number: a.Instance.Number}.name()] = a.Node
+		p.last[Instance{Service: api.Service{Name: a.Service}, Number: a.Instance.Number}.Name()] = a.Node
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
 		for target, port := range a.Instance.Ports {
 			p.taken[port], p.taken[a.Instance.ReadyPorts[target]] = true, true
@@ -105,80 +124,80 @@ func newPlacer(d api.Deployment, current []api.Assignment) *placer {
 }
 
 // open reports whether a node responds and takes instances.
-func (p *placer) open(n api.Identity) bool {
+func (p *Schedule) open(n api.Identity) bool {
 	return !slices.Contains(p.d.Silent, n.Name) && !slices.Contains(p.d.Drained, n.Name)
 }
 
 // avoids reports whether an instance should be on another node. A new server does not wait for a silent node. A singleton
 // leaves such a node, because it ends there before it can start elsewhere. Others only leave an elastic worker, which may never return.
-func (p *placer) avoids(i *instance, n api.Identity) bool {
-	s := &i.service
-	impatient := i.server != nil || len(s.Volumes) == 0 && (s.Singleton || p.d.Workers != nil && !s.Global)
+func (p *Schedule) avoids(i *Instance, n api.Identity) bool {
+	s := &i.Service
+	impatient := i.Server != nil || len(s.Volumes) == 0 && (s.Singleton || p.d.Workers != nil && !s.Global)
 	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open)
 }
 
 // keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids.
-func (p *placer) keep(i *instance) {
-	nodes, movable := p.nodes[i.service.Name], len(i.service.Volumes) == 0
-	for _, a := range p.before[i.unit()] {
+func (p *Schedule) keep(i *Instance) {
+	nodes, movable := p.nodes[i.Service.Name], len(i.Service.Volumes) == 0
+	for _, a := range p.before[i.Unit()] {
 		at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == a.Node })
-		unfenced := i.service.Singleton && !a.Instance.Singleton && slices.Contains(p.d.Silent, a.Node) // it may still run there
-		if at >= 0 && (unfenced || !movable || !p.avoids(i, nodes[at])) && (i.node.Name == "" || p.shared(i, i.node) && !p.shared(i, nodes[at])) {
-			i.node, i.reach = nodes[at], *a.Instance
+		unfenced := i.Service.Singleton && !a.Instance.Singleton && slices.Contains(p.d.Silent, a.Node) // it may still run there
+		if at >= 0 && (unfenced || !movable || !p.avoids(i, nodes[at])) && (i.Node.Name == "" || p.shared(i, i.Node) && !p.shared(i, nodes[at])) {
+			i.Node, i.Reach = nodes[at], *a.Instance
 		}
 	}
 }
 
 // follow gives a version that starts before the old one stops the old one's node, if it can stay there.
-func (p *placer) follow(i *instance) {
-	if !i.service.StartFirst || len(p.before[i.unit()]) > 0 {
+func (p *Schedule) follow(i *Instance) {
+	if !i.Service.StartFirst || len(p.before[i.Unit()]) > 0 {
 		return
 	}
-	nodes, last := p.nodes[i.service.Name], p.last[i.name()]
+	nodes, last := p.nodes[i.Service.Name], p.last[i.Name()]
 	at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == last })
-	if at >= 0 && (i.service.Global || p.open(nodes[at])) && !p.lacksRoom(i, nodes[at]) && !p.shared(i, nodes[at]) {
-		i.node = nodes[at]
+	if at >= 0 && (i.Service.Global || p.open(nodes[at])) && !p.lacksRoom(i, nodes[at]) && !p.shared(i, nodes[at]) {
+		i.Node = nodes[at]
 		p.count(i, 1)
 	}
 }
 
 // shared reports whether a node has an instance of the same service already, and i could leave it.
-func (p *placer) shared(i *instance, n api.Identity) bool {
-	return len(i.service.Volumes) == 0 && p.instances[spot{service: i.service.Name, node: n.Name}] > 0
+func (p *Schedule) shared(i *Instance, n api.Identity) bool {
+	return len(i.Service.Volumes) == 0 && p.instances[spot{service: i.Service.Name, node: n.Name}] > 0
 }
 
 // spread moves an instance to a node that has room, and no instance of its service.
-func (p *placer) spread(i *instance) {
-	vacant := slices.DeleteFunc(slices.Clone(p.nodes[i.service.Name]), func(n api.Identity) bool {
-		return p.shared(i, n) || p.had[spot{service: i.service.Name, node: n.Name}] || !p.open(n) || i.server == nil && p.lacksRoom(i, n)
+func (p *Schedule) spread(i *Instance) {
+	vacant := slices.DeleteFunc(slices.Clone(p.nodes[i.Service.Name]), func(n api.Identity) bool {
+		return p.shared(i, n) || p.had[spot{service: i.Service.Name, node: n.Name}] || !p.open(n) || i.Server == nil && p.lacksRoom(i, n)
 	})
 	if len(vacant) > 0 {
 		p.count(i, -1)
-		i.node, i.reach = p.best(i, vacant), api.Instance{}
+		i.Node, i.Reach = p.best(i, vacant), api.Instance{}
 		p.count(i, 1)
 	}
 }
 
 // lacksRoom reports whether a node is known to have too little memory for an instance.
-func (p *placer) lacksRoom(i *instance, n api.Identity) bool {
+func (p *Schedule) lacksRoom(i *Instance, n api.Identity) bool {
 	size, known := p.d.Sizes[n.Name]
-	return known && i.reserved() > 0 && size-p.reserved[n.Name] < i.reserved() && !i.service.Global
+	return known && i.reserved() > 0 && size-p.reserved[n.Name] < i.reserved() && !i.Service.Global
 }
 
 // choose gives an instance the node with its volumes, or else the best one. It returns false if there is none. On another node than
 // that of its volumes, it would start without its data.
-func (p *placer) choose(i *instance) bool {
-	nodes, kept := p.nodes[i.service.Name], i.node.Name
-	if home := p.home(i.service); home != "" {
+func (p *Schedule) choose(i *Instance) bool {
+	nodes, kept := p.nodes[i.Service.Name], i.Node.Name
+	if home := p.home(i.Service); home != "" {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool { return n.Name != home })
 	}
 	switch {
 	case len(nodes) == 0:
-		i.node = api.Identity{}
+		i.Node = api.Identity{}
 		return false
 	case !slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == kept }):
-		if i.node = p.best(i, nodes); p.needsSpare(i) {
-			i.node, p.waiting = api.Identity{}, true
+		if i.Node = p.best(i, nodes); p.needsSpare(i) {
+			i.Node, p.waiting = api.Identity{}, true
 			return false
 		}
 		p.count(i, 1)
@@ -187,7 +206,7 @@ func (p *placer) choose(i *instance) bool {
 }
 
 // home returns the node that a service's volumes tie it to, or "" if there is none yet.
-func (p *placer) home(s api.Service) string {
+func (p *Schedule) home(s api.Service) string {
 	return VolumeHome(p.sharing, p.volumes, s.Volumes...)
 }
 
@@ -201,7 +220,7 @@ func VolumeHome(services []api.Service, nodes map[string]string, volumes ...api.
 		}
 		for _, s := range services {
 			for _, v := range s.Volumes {
-				if mounts(s.Volumes, name) && !mounts(volumes, v.Name) {
+				if Mounts(s.Volumes, name) && !Mounts(volumes, v.Name) {
 					volumes = append(slices.Clip(volumes), v)
 				}
 			}
@@ -210,77 +229,79 @@ func VolumeHome(services []api.Service, nodes map[string]string, volumes ...api.
 	return ""
 }
 
-func mounts(volumes []api.Volume, name string) bool {
+// Mounts reports whether one of the volumes has this name.
+func Mounts(volumes []api.Volume, name string) bool {
 	return slices.ContainsFunc(volumes, func(v api.Volume) bool { return v.Name == name })
 }
 
 // claimVolumes puts the volumes of an instance on its node.
-func (p *placer) claimVolumes(i *instance) {
-	for _, v := range i.service.Volumes {
-		i.reach.Volumes, p.volumes[v.Name] = append(i.reach.Volumes, v.Name), i.node.Name
+func (p *Schedule) claimVolumes(i *Instance) {
+	for _, v := range i.Service.Volumes {
+		i.Reach.Volumes, p.volumes[v.Name] = append(i.Reach.Volumes, v.Name), i.Node.Name
 	}
+	i.setDisk(p.d)
 }
 
 // best returns the best of these nodes for an instance. It has enough memory, and few instances of the service are in its zone
 // and on it. Apart from that, a server takes the fullest node, so that the others have room for a large one. Other instances take the
 // emptiest. A server's first replica is never next to its primary if there is another node, even a silent or a full one: copies
 // do not move later.
-func (p *placer) best(i *instance, nodes []api.Identity) api.Identity {
+func (p *Schedule) best(i *Instance, nodes []api.Identity) api.Identity {
 	rank := func(n api.Identity) []int {
 		free := p.d.Sizes[n.Name] - p.reserved[n.Name]
-		lacks, inZone, last := p.lacksRoom(i, n), p.instances[spot{service: i.service.Name, zone: n.Zone}], p.instances[spot{node: n.Name}]
-		if i.service.Global { // one on each worker
+		lacks, inZone, last := p.lacksRoom(i, n), p.instances[spot{service: i.Service.Name, zone: n.Zone}], p.instances[spot{node: n.Name}]
+		if i.Service.Global { // one on each worker
 			inZone = 0
 		}
-		if i.server != nil && len(p.d.Sizes) > 0 {
+		if i.Server != nil && len(p.d.Sizes) > 0 {
 			lacks, last = free < i.reserved(), int(free)
 		}
-		avoided, onNode := p.avoids(i, n), p.instances[spot{service: i.service.Name, node: n.Name}]
-		drained, together := avoided && slices.Contains(p.d.Drained, n.Name), i.server != nil && i.number == 2 && onNode > 0
-		return []int{bit(drained), bit(together), bit(avoided), bit(lacks), inZone, onNode, last}
+		avoided, onNode := p.avoids(i, n), p.instances[spot{service: i.Service.Name, node: n.Name}]
+		drained, together := avoided && slices.Contains(p.d.Drained, n.Name), i.Server != nil && i.Number == 2 && onNode > 0
+		return []int{kind.Bit(drained), kind.Bit(together), kind.Bit(avoided), kind.Bit(lacks), inZone, onNode, last}
 	}
 	return slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
 }
 
 // count adds an instance to the load of its node, or with -1 takes it away.
-func (p *placer) count(i *instance, by int) {
-	p.instances[spot{service: i.service.Name, zone: i.node.Zone}] += by
-	p.instances[spot{service: i.service.Name, node: i.node.Name}] += by
-	p.instances[spot{node: i.node.Name}] += by
-	p.reserved[i.node.Name] += int64(by) * i.reserved()
+func (p *Schedule) count(i *Instance, by int) {
+	p.instances[spot{service: i.Service.Name, zone: i.Node.Zone}] += by
+	p.instances[spot{service: i.Service.Name, node: i.Node.Name}] += by
+	p.instances[spot{node: i.Node.Name}] += by
+	p.reserved[i.Node.Name] += int64(by) * i.reserved()
 }
 
 // connect gives an instance its volumes, its address and its ports.
-func (p *placer) connect(i *instance) {
-	s := &i.service
-	for ; p.addresses[s.Name] == "" && i.server == nil; p.address = p.address.Next() {
+func (p *Schedule) connect(i *Instance) {
+	s := &i.Service
+	for ; p.addresses[s.Name] == "" && i.Server == nil; p.address = p.address.Next() {
 		if !p.taken[p.address.String()] {
 			p.addresses[s.Name] = p.address.String()
 		}
 	}
-	had := i.reach
-	i.reach = api.Instance{Number: i.number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
+	had := i.Reach
+	i.Reach = api.Instance{Number: i.Number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
 	p.claimVolumes(i)
-	i.setDisk(p.d)
-	i.reach.Ports = portsOf(*s, had.Ports, func() int {
-		if i.server != nil {
-			return p.takePort(scattered(*i.server, i.number), 1)
+	i.Reach.Ports = portsOf(*s, had.Ports, func() int {
+		if i.Server != nil {
+			return p.takePort(scattered(*i.Server, i.Number), 1)
 		}
 		p.port = p.takePort(p.port, 1)
 		return p.port
 	})
-	if checksFirst(*s) {
+	if ChecksFirst(*s) {
 		// Older controllers do not know ready ports, and would give low ones to other instances.
-		i.reach.ReadyPorts = portsOf(*s, had.ReadyPorts, func() int {
+		i.Reach.ReadyPorts = portsOf(*s, had.ReadyPorts, func() int {
 			p.readyPort = p.takePort(p.readyPort, -1)
 			return p.readyPort
 		})
 	}
-	i.unchecked = had.Ports != nil && had.ReadyPorts == nil
+	i.Unchecked = had.Ports != nil && had.ReadyPorts == nil
+	i.Assigned = p.last[i.Name()] != ""
 }
 
-// checksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
-func checksFirst(s api.Service) bool {
+// ChecksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
+func ChecksFirst(s api.Service) bool {
 	return (s.Health != nil || s.Check != nil) && len(s.Ports) > 0 && !s.Singleton
 }
 
@@ -296,7 +317,7 @@ func portsOf(s api.Service, had map[int]int, take func() int) map[int]int {
 }
 
 // takePort takes the next free port for an instance, beginning with the given one. step is 1 or -1.
-func (p *placer) takePort(port, step int) int {
+func (p *Schedule) takePort(port, step int) int {
 	for p.taken[port] || port == api.SentinelPort {
 		port += step
 	}

@@ -1,0 +1,81 @@
+// Package redishost runs the Redis servers on request and their Sentinels on the nodes.
+package redishost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/liveness"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/redis"
+)
+
+// Kind is what nodes do for the servers. Package containers orders their units among those of the services.
+var Kind = kind.Kind{Probe: probe, Renews: renews, Renew: renew, Commands: []kind.Command{
+	{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
+	{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},
+}}
+
+func probe(node api.Identity, a api.Assignment) liveness.Probe {
+	switch {
+	case a.Service == api.ServiceSentinel:
+		return redis.Probe(node.Address, api.SentinelPort)
+	case api.IsRedisServer(a.Service) && a.Instance != nil && !a.Once():
+		return redis.Probe(node.Address, a.Instance.Ports[redis.ServerPort])
+	}
+	return nil
+}
+
+// renews reports whether two versions of a server's file only differ in its size.
+func renews(a api.Assignment, before string, after api.File) bool {
+	return api.IsRedisServer(a.Service) && !a.Once() && redis.Resizes(before, after.Content)
+}
+
+// renew gives a server its new size.
+func renew(ctx context.Context, _ kind.Node, _ api.Assignment, files []api.File) error {
+	if len(files) != 2 { // from an older controller
+		return kind.ErrRefused
+	}
+	err := redis.Resize(ctx, files[0], files[1])
+	if errors.As(err, new(redis.ReplyError)) {
+		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
+	}
+	return err
+}
+
+func join(ctx context.Context, c kind.Call) error {
+	self, err := redis.CopyOf(c.Args[0])
+	if err != nil {
+		return err
+	}
+	return self.Join(ctx, redis.NodeSentinels, c.Log)
+}
+
+// asideTimeout is how long a copy without data waits for a failover. This is enough for a second attempt, and less than
+// systemd allows.
+const asideTimeout = 22 * time.Second
+
+func stepAside(ctx context.Context, c kind.Call) error {
+	if os.Getenv("SERVICE_RESULT") == "success" { // it was asked to stop
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
+	defer cancel()
+	self, err := redis.CopyOf(c.Args[0])
+	if err != nil {
+		return err
+	}
+	sentinels, err := redis.NodeSentinels()
+	if err != nil {
+		return err
+	}
+	folder, err := c.Output(ctx, "podman", "--log-level=error", "volume", "inspect", "--format={{.Mountpoint}}", c.Args[1])
+	if err != nil {
+		return err
+	}
+	return self.StepAside(ctx, folder, sentinels)
+}

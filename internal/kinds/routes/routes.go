@@ -1,0 +1,243 @@
+// Package routes configures the proxy that leads to the stack's services and Redis servers, and keeps its routes up to date on the nodes.
+package routes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/balancer"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/redis"
+)
+
+// SSHPort belongs to the machines of clouds, on all of their addresses.
+const SSHPort = 22
+
+// Units returns the proxies. They lead to the instances of the stack's own services, and to those copies of Redis servers that the
+// sentinels (host:port) name.
+func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.Instance, sentinels []string) (out []kind.Unit) {
+	ports := serverPorts(d, copies)
+	old := leaving(d, own, current)
+	reachable := slices.Concat(withoutHeldPorts(own, old), old)
+	slices.SortStableFunc(reachable, func(a, b schedule.Instance) int {
+		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
+	})
+	routes := slices.Concat(withoutSSH(d, listeners(reachable)), pages(d), toEndpoint(d, current))
+	shared := hosts(reachable)
+	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
+		shared = append(shared, redis.SentinelsFile(sentinels))
+	}
+	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(haproxy.ServicesFiles(routes, ports), shared)}
+	if len(d.Disks) > 0 {
+		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current, ports)...), haproxy.Servers{}), shared)
+	}
+	public := ""
+	if d.Endpoint.Platform.Cloud() {
+		public = d.Endpoint.Address
+	}
+	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
+		unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
+		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Service: api.ServiceProxy, Reloads: true}
+		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
+	}
+	return out
+}
+
+// leaving returns the instances that are no longer wanted, or that still have ports that are not. They serve until they end. A copy
+// of a Redis server does not: it is a replica, or the whole server is deleted.
+func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignment) []schedule.Instance {
+	stays := map[[2]string]map[int]int{} // ports by node and unit
+	for _, i := range wanted {
+		stays[[2]string{i.Node.Name, i.Unit()}] = i.Reach.Ports
+	}
+	var out []schedule.Instance
+	for _, a := range current {
+		at := slices.IndexFunc(d.Nodes, func(n api.Identity) bool { return n.Name == a.Node })
+		if a.Instance == nil || a.Once() || at < 0 || api.IsRedisServer(a.Service) {
+			continue
+		}
+		ports, found := stays[[2]string{a.Node, a.Unit}]
+		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
+		if !found || len(lost) > 0 {
+			service := api.Service{Name: a.Service, Ports: lost, Certificate: certificate(a.Service, current)}
+			out = append(out, schedule.Instance{Service: service, Number: a.Instance.Number, Node: d.Nodes[at], Reach: *a.Instance})
+		}
+	}
+	return out
+}
+
+// withoutHeldPorts takes a published port from a service that already runs, until the instance with a volume that had the port is
+// gone. The port would otherwise lead to both. A new service keeps it, because it only starts when that instance has stopped.
+func withoutHeldPorts(wanted, old []schedule.Instance) []schedule.Instance {
+	holders := map[int]string{} // services by published port
+	for _, i := range old {
+		for _, port := range i.Service.Ports {
+			if len(i.Reach.Volumes) > 0 {
+				holders[port.Published] = i.Service.Name
+			}
+		}
+	}
+	wanted = slices.Clone(wanted)
+	for n, i := range wanted {
+		ports := slices.Clone(i.Service.Ports)
+		for at, port := range ports {
+			if holder := holders[port.Published]; holder != "" && holder != i.Service.Name && i.Assigned {
+				ports[at].Published = 0
+			}
+		}
+		wanted[n].Service.Ports = ports
+	}
+	return wanted
+}
+
+// certificate returns the one that the proxies have for a service, or "" if they have none.
+func certificate(service string, current []api.Assignment) string {
+	file := haproxy.CertificateFile(service)
+	for _, a := range current {
+		if a.Service != api.ServiceProxy {
+			continue
+		}
+		if at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == file }); at >= 0 {
+			return a.Files[at].Content
+		}
+	}
+	return ""
+}
+
+// listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
+// leads to the instances of both.
+func listeners(all []schedule.Instance) []haproxy.Listener {
+	var out []haproxy.Listener
+	for _, i := range all {
+		for _, port := range i.Service.Ports {
+			reached := i.Reach.Ports[port.Target]
+			server := haproxy.Instance{Name: fmt.Sprintf("%s-%s-%d", i.Name(), i.Node.Name, reached), Addr: i.Node.Address, Port: reached}
+			if !i.Unchecked {
+				server.ReadyPort = i.Reach.ReadyPorts[port.Target]
+			}
+			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.Service.Name && l.Port == port.Target })
+			if at < 0 {
+				at = len(out)
+				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target})
+			}
+			l := &out[at]
+			l.HTTP, l.Certificate = l.HTTP || port.HTTP, cmp.Or(l.Certificate, i.Service.Certificate)
+			if !slices.Contains(l.Instances, server) {
+				l.Instances = append(l.Instances, server)
+			}
+			switch heir := slices.IndexFunc(out, func(l haproxy.Listener) bool { return slices.Contains(l.Published, port.Published) }); {
+			case port.Published == 0, heir == at:
+			case heir < 0:
+				l.Published = append(l.Published, port.Published)
+			case !slices.Contains(out[heir].Instances, server):
+				out[heir].Instances = append(out[heir].Instances, server)
+				out[heir].Certificate = cmp.Or(out[heir].Certificate, i.Service.Certificate)
+			}
+		}
+	}
+	return out
+}
+
+// withoutSSH takes port 22 off the addresses of services on clouds. The machine's SSH server has it on all addresses, so the proxy
+// would not start. Its published ports still work.
+func withoutSSH(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+	for i := range all {
+		if d.Endpoint.Platform.Cloud() && all[i].Port == SSHPort {
+			all[i].Address = ""
+		}
+	}
+	return slices.DeleteFunc(all, func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) == 0 })
+}
+
+// toEndpoint returns the ports of the Redis Cluster for services on clouds. From there, the endpoint's public address leads nowhere,
+// so each worker has it too, and sends connections to the load balancers.
+func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
+	if !d.Endpoint.Platform.Cloud() || d.Balancer.Port == 0 {
+		return nil
+	}
+	ports := []int{d.Balancer.Port}
+	for shard := range d.Balancer.Shards {
+		ports = append(ports, api.RedisPort(shard+1))
+	}
+	return toBalancers(d, current, ports)
+}
+
+// toBalancers returns listeners that lead these ports of the endpoint's address to the load balancers.
+func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []haproxy.Listener {
+	var out []haproxy.Listener
+	balancers := balancer.Nodes(d, current)
+	for _, port := range ports {
+		l := haproxy.Listener{Service: "_endpoint", Address: d.Endpoint.Address, Port: port}
+		for _, b := range balancers {
+			l.Instances = append(l.Instances, haproxy.Instance{Name: b.Name, Addr: b.Address, Port: port})
+		}
+		out = append(out, l)
+	}
+	return out
+}
+
+// unpublished returns the listeners of a data node. It has no clients, so it gets no certificates and no pages.
+func unpublished(all []haproxy.Listener) []haproxy.Listener {
+	all = slices.DeleteFunc(slices.Clone(all), func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) > 0 })
+	for i := range all {
+		all[i].Published, all[i].Certificate = nil, ""
+	}
+	return all
+}
+
+// toServers returns the listener with which the URLs of Redis servers work on a data node. The load balancers have the certificate.
+func toServers(d api.Deployment, current []api.Assignment, ports haproxy.Servers) []haproxy.Listener {
+	if ports.First == 0 {
+		return nil
+	}
+	out := toBalancers(d, current, []int{ports.First})
+	out[0].Last = ports.Last
+	return out
+}
+
+// pages returns the listeners that lead to what the controllers serve without a login.
+func pages(d api.Deployment) []haproxy.Listener {
+	mains := func(port int) (out []haproxy.Instance) {
+		for _, main := range kind.Group(d.Nodes, api.RoleMain) {
+			out = append(out, haproxy.Instance{Name: main.Name, Addr: main.Address, Port: port})
+		}
+		return out
+	}
+	var out []haproxy.Listener
+	if d.Page != nil {
+		out = append(out, haproxy.Listener{Service: "page", Port: d.Page.Port, Published: []int{d.Page.Port}, HTTP: true, Instances: mains(api.PagePort)})
+	}
+	if d.MrRedis > 0 { // some of its clients send requests that HAProxy would not let through as HTTP
+		out = append(out, haproxy.Listener{Service: "mr-redis", Port: d.MrRedis, Published: []int{d.MrRedis}, Instances: mains(api.MrRedisPort)})
+	}
+	return out
+}
+
+// serverPorts returns where the ports of the Redis servers lead.
+func serverPorts(d api.Deployment, copies []schedule.Instance) haproxy.Servers {
+	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
+		return haproxy.Servers{}
+	}
+	out := haproxy.Servers{First: api.FirstServerPort, Last: api.EndOfBlock(api.FirstServerPort), TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
+	for _, i := range copies {
+		s := i.Server
+		r := out.Routes[s.Port]
+		at := len(r.Copies)
+		if i.Number == s.Primary {
+			at = 0
+		}
+		if r.Copies = slices.Insert(r.Copies, at, i.Address()); s.Copies() > 1 {
+			r.Group = s.Group
+		}
+		out.Routes[s.Port], out.Last = r, max(out.Last, api.EndOfBlock(s.Port))
+		if i.Number == 1 && s.TLSWith(d.Balancer) != out.TLS {
+			out.Plain = append(out.Plain, s.Port)
+		}
+	}
+	return out
+}

@@ -1,0 +1,130 @@
+// Package schedule chooses a node, an address and ports for each instance. The services from Compose files and the Redis servers on
+// request are scheduled together, because they share the nodes' memory. It is pure.
+package schedule
+
+import (
+	"fmt"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/redis"
+	"devctl/units"
+)
+
+// Instance is one container of a service.
+type Instance struct {
+	Service api.Service
+	Number  int // from 1
+	Node    api.Identity
+	Reach   api.Instance
+	Server  *api.RedisServer // set if it is a copy of one
+	// Unchecked is set if the container that runs now has no ready ports. It may be about to get them.
+	Unchecked bool
+	Assigned  bool // some version of it has an assignment
+}
+
+// Name returns its host name.
+func (i Instance) Name() string { return fmt.Sprintf("%s-%d", i.Service.Name, i.Number) }
+
+// Unit returns the name of its unit.
+func (i Instance) Unit() string { return units.InstanceName(i.Service, i.Number) }
+
+// Assignment returns what the instance's node runs.
+func (i Instance) Assignment(unit units.Unit, files []api.File) api.Assignment {
+	check := i.Service.Check
+	if check != nil {
+		onNode := *check
+		onNode.Port = i.Reach.Ports[check.Port]
+		check = &onNode
+	}
+	needs := units.ServicesProxyName
+	if i.Service.Disk != "" {
+		needs = units.DiskName(i.Service.Disk)
+	}
+	return api.Assignment{
+		Node: i.Node.Name, Unit: unit.Name, Text: unit.Text, Files: files,
+		Dirs:  []api.File{{Path: path.Join(api.ServicesDir, unit.Name), Mode: 0o700}}, // containers may need files that everybody can read
+		Needs: needs, After: i.Service.DependsOn, Service: i.Service.Name, Instance: &i.Reach, Check: check,
+	}
+}
+
+// Address returns where a copy of a Redis server listens.
+func (i Instance) Address() netip.AddrPort {
+	node, _ := netip.ParseAddr(i.Node.Address) // the deployment was checked
+	return netip.AddrPortFrom(node, uint16(i.Reach.Ports[redis.ServerPort]))
+}
+
+// reserved returns how much memory an instance may need for its data, in bytes.
+func (i Instance) reserved() int64 {
+	if i.Server != nil {
+		return i.Server.Memory
+	}
+	return i.Service.Memory
+}
+
+// Servers returns the services of the Redis servers on request.
+func Servers(d api.Deployment) []api.Service {
+	var out []api.Service
+	for _, s := range d.Servers {
+		if !s.Deleted {
+			out = append(out, redis.Server(s, d.Images.Redis))
+		}
+	}
+	return out
+}
+
+// CopyOf returns the service of one copy of a Redis server, which has its own volume.
+func CopyOf(s api.Service, number int) api.Service {
+	if api.IsRedisServer(s.Name) && number > 1 {
+		s.Volumes = slices.Clone(s.Volumes)
+		s.Volumes[0].Name = api.CopyVolume(s.Name, number)
+	}
+	return s
+}
+
+// NodesFor returns the nodes that can run a service.
+func NodesFor(d api.Deployment, s api.Service) []api.Identity {
+	if !api.IsRedisServer(s.Name) {
+		d.Nodes = d.Regular(d.Nodes)
+	}
+	if len(s.Volumes) > 0 {
+		return d.VolumeNodes()
+	}
+	return kind.Group(d.Nodes, api.RoleWorker)
+}
+
+// setDisk sets the disk without which an instance does not start. If one of its volumes is on a lost disk, it waits for that one.
+func (i *Instance) setDisk(d api.Deployment) {
+	own := d.Disks[i.Node.Name].ID
+	i.Service.Disk = own
+	for _, v := range i.Service.Volumes {
+		if _, disk := api.SplitLocation(d.Volumes[v.Name]); disk != "" && disk != own {
+			i.Service.Disk = disk
+		}
+	}
+	i.Reach.Disk = i.Service.Disk
+}
+
+// HostsFile is the /etc/hosts of all instances. The proxies' assignments contain it.
+var HostsFile = path.Join(api.ServicesDir, units.ServicesProxyName, units.HostsFile)
+
+// announced returns the address of each service in the hosts files of the proxies.
+func announced(current []api.Assignment) map[string]string {
+	out := map[string]string{}
+	for _, a := range current {
+		at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == HostsFile })
+		if at < 0 {
+			continue
+		}
+		for line := range strings.Lines(a.Files[at].Content) {
+			if words := strings.Fields(line); len(words) > 1 && words[0] != "127.0.0.1" {
+				out[words[1]] = words[0]
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,67 @@
+package schedule
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"devctl/api"
+)
+
+// room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
+// need it later.
+func room(d api.Deployment, all []Instance, worker string) int64 {
+	free := d.Sizes[worker]
+	for n := range all {
+		if all[n].Node.Name == worker {
+			free -= all[n].reserved()
+		}
+	}
+	return free
+}
+
+// Roomy reports whether even the smallest node has room for everything. This is much cheaper than NoRoom.
+func Roomy(d api.Deployment) bool {
+	var sum float64 // requests can have any size
+	for _, s := range d.Servers {
+		sum += float64(s.Memory) * float64(s.Copies())
+	}
+	for _, s := range d.Services {
+		sum += float64(s.Memory) * float64(s.Instances)
+	}
+	return len(d.Sizes) > 0 && sum <= float64(slices.Min(slices.Collect(maps.Values(d.Sizes))))
+}
+
+// NoRoom returns why the nodes have too little memory for a new or changed Redis server, or "" if they have enough. As for
+// Kind.Units, d.Nodes and current are sorted.
+func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) string {
+	d.Nodes = d.AllNodes() // spares start if it needs them
+	d.Servers = slices.DeleteFunc(slices.Clone(d.Servers), func(o api.RedisServer) bool { return o.Name == s.Name })
+	without := d.Servers
+	d.Servers = append(d.Servers, s)
+	all := New(d, current).Instances
+	at := slices.IndexFunc(all, func(i Instance) bool {
+		return i.Service.Name == s.Service() && d.Sizes[i.Node.Name] > 0 && room(d, all, i.Node.Name) < 0
+	})
+	if at < 0 {
+		return ""
+	}
+	const mib = 1 << 20
+	d.Servers = without
+	others := New(d, current).Instances
+	if i := all[at]; d.Volumes[i.Service.Volumes[0].Name] != "" {
+		return fmt.Sprintf("the data of %s is on %s, which has only %d MiB for it", s.Name, i.Node.Name, max(0, room(d, others, i.Node.Name))/mib)
+	}
+	var free []string
+	for _, w := range d.VolumeNodes() {
+		if d.Sizes[w.Name] > 0 {
+			free = append(free, fmt.Sprintf("%s has %d MiB", w.Name, max(0, room(d, others, w.Name))/mib))
+		}
+	}
+	what := fmt.Sprintf("no %s has %d MiB free", d.VolumeHost(), s.Memory/mib)
+	if s.Copies() > 1 {
+		what = fmt.Sprintf("the %ss have no room for %d copies of %d MiB", d.VolumeHost(), s.Copies(), s.Memory/mib)
+	}
+	return what + ": " + strings.Join(free, ", ")
+}
