@@ -3,10 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +15,9 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"devctl/images"
 	"devctl/internal/clouds/localcloud"
@@ -45,7 +45,7 @@ func saveImages(ctx context.Context, dir, bin string, created time.Time) error {
 		if err := docker.SaveService(ctx, set, ref, &saved, func(line string) { fmt.Println(line) }); err != nil {
 			return err
 		}
-		image, err := unpackImage(dir, &saved, created)
+		image, err := unpackImage(dir, ref, saved.Bytes(), created)
 		if err != nil {
 			return fmt.Errorf("unpack image %s: %w", ref, err)
 		}
@@ -79,56 +79,37 @@ func packagesOf(folder fs.FS, image layers.Manifest) (list []byte, err error) {
 
 // unpackImage writes the config and the layers of an image from `docker save`. It leaves out what differs between two
 // builds from the same packages.
-func unpackImage(dir string, saved io.Reader, created time.Time) (layers.Manifest, error) {
-	files := map[string][]byte{}
-	for archive := tar.NewReader(saved); ; {
-		header, err := archive.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
+func unpackImage(dir, ref string, saved []byte, created time.Time) (layers.Manifest, error) {
+	image := layers.Manifest{RepoTags: []string{ref}}
+	archive, err := tarball.Image(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(saved)), nil }, nil)
+	if err != nil {
+		return image, err
+	}
+	built, err := archive.ConfigFile()
+	if err != nil {
+		return image, err
+	}
+	if built.OS+"/"+built.Architecture != cloudPlatform {
+		return image, fmt.Errorf("it is for %s, but cloud machines need %s", built.Platform(), cloudPlatform)
+	}
+	config := v1.ConfigFile{Architecture: built.Architecture, OS: built.OS, Created: v1.Time{Time: created}, Config: built.Config, RootFS: v1.RootFS{Type: "layers"}}
+	config.Config.Image = "" // the parent's ID in this Docker engine
+	all, err := archive.Layers()
+	if err != nil {
+		return image, err
+	}
+	for i, layer := range all {
+		content, err := withoutTimes(layer, created)
 		if err != nil {
-			return layers.Manifest{}, err
+			return image, fmt.Errorf("read layer %d: %w", i+1, err)
 		}
-		if files[header.Name], err = io.ReadAll(archive); err != nil {
-			return layers.Manifest{}, err
-		}
-	}
-	var manifests []layers.Manifest
-	if err := json.Unmarshal(files[layers.ManifestFile], &manifests); err != nil || len(manifests) != 1 {
-		return layers.Manifest{}, fmt.Errorf("the archive has %d images, want 1: %w", len(manifests), err)
-	}
-	image := manifests[0]
-	var config struct {
-		Architecture string         `json:"architecture"`
-		OS           string         `json:"os"`
-		Created      time.Time      `json:"created"`
-		Config       map[string]any `json:"config"`
-		RootFS       struct {
-			Type   string   `json:"type"`
-			Layers []string `json:"diff_ids"`
-		} `json:"rootfs"`
-	}
-	if err := json.Unmarshal(files[image.Config], &config); err != nil {
-		return layers.Manifest{}, fmt.Errorf("read the image's config: %w", err)
-	}
-	if config.OS+"/"+config.Architecture != cloudPlatform {
-		return layers.Manifest{}, fmt.Errorf("it is for %s/%s, but cloud machines need %s", config.OS, config.Architecture, cloudPlatform)
-	}
-	config.Created = created
-	delete(config.Config, "Image") // the parent's ID in this Docker engine
-	for i, name := range image.Layers {
-		layer, err := withoutTimes(files[name], created)
-		if err != nil {
-			return layers.Manifest{}, fmt.Errorf("read layer %s: %w", name, err)
-		}
-		sum := sha256.Sum256(layer)
-		id := hex.EncodeToString(sum[:])
-		image.Layers[i], config.RootFS.Layers[i] = id+".tar", "sha256:"+id
-		if err := os.WriteFile(filepath.Join(dir, image.Layers[i]), layer, 0o644); err != nil {
-			return layers.Manifest{}, err
+		id, _, _ := v1.SHA256(bytes.NewReader(content)) // reading from memory cannot fail
+		image.Layers, config.RootFS.DiffIDs = append(image.Layers, id.Hex+".tar"), append(config.RootFS.DiffIDs, id)
+		if err := os.WriteFile(filepath.Join(dir, image.Layers[i]), content, 0o644); err != nil {
+			return image, err
 		}
 	}
-	image.Config = strings.ReplaceAll(path.Base(image.RepoTags[0]), ":", "-") + ".json"
+	image.Config = strings.ReplaceAll(path.Base(ref), ":", "-") + ".json"
 	return image, writeJSON(filepath.Join(dir, image.Config), config)
 }
 
@@ -136,14 +117,12 @@ func unpackImage(dir string, saved io.Reader, created time.Time) (layers.Manifes
 var passwordChange = regexp.MustCompile(`(?m)^([^:]*:[^:]*):\d+:`)
 
 // withoutTimes returns a layer with the same time for all files, and without the days in /etc/shadow.
-func withoutTimes(layer []byte, created time.Time) ([]byte, error) {
-	var in io.Reader = bytes.NewReader(layer)
-	if bytes.HasPrefix(layer, []byte{0x1f, 0x8b}) { // Docker with containerd's image store saves compressed layers
-		var err error
-		if in, err = gzip.NewReader(in); err != nil {
-			return nil, err
-		}
+func withoutTimes(layer v1.Layer, created time.Time) ([]byte, error) {
+	in, err := layer.Uncompressed()
+	if err != nil {
+		return nil, err
 	}
+	defer in.Close()
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
 	for r := tar.NewReader(in); ; {

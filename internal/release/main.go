@@ -12,11 +12,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"devctl/internal/base/version"
 )
 
 // cloudPlatform is the platform of all cloud machines.
@@ -45,25 +48,44 @@ func main() {
 	}
 }
 
-// run writes the archives and their checksums to a new folder. The programs are in bin/OS/ARCH.
+// run writes the archives, the Debian packages and their checksums to a new folder. The programs are in bin/OS/ARCH.
 func run(dir, bin string, created time.Time, platforms []string) error {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
 		return err
 	}
 	var sums strings.Builder
+	write := func(name string, data []byte) error {
+		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(data), name)
+		fmt.Printf("%s: %d MiB\n", filepath.Join(dir, name), len(data)>>20)
+		return os.WriteFile(filepath.Join(dir, name), data, 0o644)
+	}
 	for _, platform := range platforms {
 		archive, err := pack(bin, platform, created)
 		if err != nil {
 			return fmt.Errorf("pack the archive for %s: %w", platform, err)
 		}
-		name := folder(platform) + ".tar.gz"
-		if err := os.WriteFile(filepath.Join(dir, name), archive, 0o644); err != nil {
+		if err := write(folder(platform)+".tar.gz", archive); err != nil {
 			return err
 		}
-		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(archive), name)
-		fmt.Printf("%s: %d MiB\n", filepath.Join(dir, name), len(archive)>>20)
+		if architecture, linux := strings.CutPrefix(platform, "linux/"); linux {
+			deb, err := packDeb(archive, architecture, created)
+			if err != nil {
+				return fmt.Errorf("pack the Debian package for %s: %w", platform, err)
+			}
+			if err := write("devctl_"+version.Version+"_"+architecture+".deb", deb); err != nil {
+				return err
+			}
+		}
 	}
 	return os.WriteFile(filepath.Join(dir, "SHA256SUMS"), []byte(sums.String()), 0o644)
+}
+
+// packDeb returns a Debian package with the files of an archive.
+func packDeb(archive []byte, architecture string, created time.Time) ([]byte, error) {
+	cmd := exec.Command("scripts/deb", version.Version, architecture)
+	cmd.Env = append(os.Environ(), fmt.Sprint("SOURCE_DATE_EPOCH=", created.Unix()))
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(archive), os.Stderr
+	return cmd.Output()
 }
 
 // folder returns the name of the only folder in a platform's archive.

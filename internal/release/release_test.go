@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,8 +49,11 @@ func TestInstall(t *testing.T) {
 	home := t.TempDir()
 	script := exec.Command("sh", "-euxc", string(lines[1])+`
 sha256sum --check SHA256SUMS
+dpkg-deb --extract devctl_*_amd64.deb ~/root
+diff --recursive ~/root/usr/lib/devctl ~/devctl-linux-amd64
 mkdir empty
 cd empty
+~/root/usr/bin/devctl preview --offline
 devctl version --client
 devctl config check
 devctl preview --offline
@@ -82,7 +86,7 @@ func TestSameBytes(t *testing.T) {
 	}
 	t.Chdir("../..")
 	const platform, image = "darwin/arm64", "localhost/devctl/redis:0123456789ab"
-	var archives [2][]byte
+	var archives, debs [2][]byte
 	for i := range archives {
 		bin := t.TempDir()
 		for _, name := range client {
@@ -95,11 +99,14 @@ func TestSameBytes(t *testing.T) {
 		if err := os.Mkdir(images, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		unpacked, err := unpackImage(images, savedImage(t, image, time.Unix(int64(i+1)*1e9, 0), i == 1), time.Unix(1e9, 0))
+		unpacked, err := unpackImage(images, image, savedImage(t, image, time.Unix(int64(i+1)*1e9, 0), i == 1), time.Unix(1e9, 0))
 		if err := errors.Join(err, writeJSON(filepath.Join(images, layers.ManifestFile), []layers.Manifest{unpacked})); err != nil {
 			t.Fatal(err)
 		}
 		if archives[i], err = pack(bin, platform, time.Unix(1e9, 0)); err != nil {
+			t.Fatal(err)
+		}
+		if debs[i], err = packDeb(archives[i], "arm64", time.Unix(1e9, 0)); err != nil {
 			t.Fatal(err)
 		}
 		var copied bytes.Buffer
@@ -113,10 +120,13 @@ func TestSameBytes(t *testing.T) {
 	if !bytes.Equal(archives[0], archives[1]) {
 		t.Error("the archives differ")
 	}
+	if !bytes.Equal(debs[0], debs[1]) {
+		t.Error("the Debian packages differ")
+	}
 }
 
 // savedImage returns an archive like that of `docker save`.
-func savedImage(t *testing.T, ref string, built time.Time, compress bool) io.Reader {
+func savedImage(t *testing.T, ref string, built time.Time, compress bool) []byte {
 	t.Helper()
 	archive := func(files ...string) *bytes.Buffer { // names and contents
 		var b bytes.Buffer
@@ -134,6 +144,7 @@ func savedImage(t *testing.T, ref string, built time.Time, compress bool) io.Rea
 	}
 	layer := archive("etc/shadow", fmt.Sprintf("redis:!:%d::::::\n", built.Unix()/86400),
 		"var/lib/dpkg/status", "Package: redis-server\nArchitecture: amd64\nVersion: 5:7.0.15-1\n\n")
+	digest := sha256.Sum256(layer.Bytes())
 	if compress {
 		var packed bytes.Buffer
 		w := gzip.NewWriter(&packed)
@@ -142,13 +153,13 @@ func savedImage(t *testing.T, ref string, built time.Time, compress bool) io.Rea
 		}
 		layer = &packed
 	}
-	config := fmt.Sprintf(`{"os": "linux", "architecture": "amd64", "created": %q, "config": {"Image": "%d", "User": "redis"}, "rootfs": {"type": "layers", "diff_ids": [""]}}`,
-		built.Format(time.RFC3339), built.Unix())
+	config := fmt.Sprintf(`{"os": "linux", "architecture": "amd64", "created": %q, "config": {"Image": "%d", "User": "redis"}, "rootfs": {"type": "layers", "diff_ids": ["sha256:%x"]}}`,
+		built.Format(time.RFC3339), built.Unix(), digest)
 	manifest, err := json.Marshal([]layers.Manifest{{Config: "config", RepoTags: []string{ref}, Layers: []string{"layer"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return archive("config", config, "layer", layer.String(), layers.ManifestFile, string(manifest))
+	return archive("config", config, "layer", layer.String(), layers.ManifestFile, string(manifest)).Bytes()
 }
 
 func contentOf(t *testing.T, archive io.Reader, name string) string {
