@@ -9,10 +9,14 @@ override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 # The platforms of a release. `make dist PLATFORMS=linux/amd64` builds one archive.
 PLATFORMS := linux/amd64 linux/arm64 darwin/arm64
 
+# The ways to get Pulumi, in the order in which scripts/pulumi tries them. Tests never download it.
+PULUMI_FROM ?= installed download source
+test test-all soak bench: export PULUMI_FROM := $(filter-out download,$(PULUMI_FROM))
+
 # The names and packages of the pinned tools. tools/go.mod defines their versions.
-TOOLS           := pulumi etcd etcdctl etcdutl
+ETCD            := etcd etcdctl etcdutl
+TOOLS           := pulumi $(ETCD)
 TEST_TOOLS      := ignition-validate gotestsum
-pulumi_pkg      := github.com/pulumi/pulumi/pkg/v3/cmd/pulumi
 etcd_pkg        := go.etcd.io/etcd/server/v3
 etcdctl_pkg     := go.etcd.io/etcd/etcdctl/v3
 etcdutl_pkg     := go.etcd.io/etcd/etcdutl/v3
@@ -33,7 +37,7 @@ STEP     := @scripts/step
 SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
+.PHONY: help build devctl client daemons early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -48,6 +52,9 @@ devctl:
 client:
 	$(STEP) "build devctl" $(GO_BUILD) -o $(BIN)/ ./cmd/devctl
 
+daemons:
+	$(STEP) "build the daemons" $(GO_BUILD) -o $(BIN)/ ./cmd/devctld ./cmd/devctl-supervisor
+
 plugin: ## Build devctl's provider for the Pulumi CLI
 	$(STEP) "build the provider" $(GO_BUILD) -o $(BIN)/ ./cmd/pulumi-resource-devctl
 
@@ -60,10 +67,11 @@ tools/node_modules: tools/package-lock.json
 	$(STEP) "install ioredis" npm ci --prefix tools --ignore-scripts --no-audit
 	@touch $@
 
-# The Automation API rejects a pulumi without a version. The other flags only reduce the size.
-$(patsubst %,$(BIN)/%,$(TOOLS) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mod tools/go.sum
-	$(STEP) "build $*" go build -C tools -o ../$@ -ldflags "-s -w $(if $(filter pulumi,$*),\
-	  -X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=$$(sed -n 's|.*pulumi/pulumi/pkg/v3 v||p' tools/go.mod | head -n 1 | cut -d ' ' -f 1))" $($*_pkg)
+$(BIN)/pulumi: tools/go.mod tools/go.sum
+	@scripts/pulumi $@ $(PULUMI_FROM)
+
+$(patsubst %,$(BIN)/%,$(ETCD) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mod tools/go.sum
+	$(STEP) "build $*" go build -C tools -o ../$@ -ldflags '-s -w' $($*_pkg)
 	@touch $@
 
 # devctl finds its other programs next to the target of its link, so they do not hide a pulumi or an etcd on the PATH.
@@ -80,23 +88,33 @@ uninstall: ## Remove what make install has installed; stacks and their state are
 	rm -rf "$(DESTDIR)$(PREFIX)/bin/devctl" "$(DESTDIR)$(PREFIX)/lib/devctl"
 
 # All archives contain linux/amd64 programs for cloud machines. Only Linux can run local stacks, which need the most
-# programs.
-dist: ## Build the archives of a release into dist/
+# programs. Pulumi is compiled, because the list of licences needs its source.
+dist: ## Build the archives and Debian packages of a release into dist/
 	@git diff --quiet HEAD -- '*Pulumi*.yaml' || { echo "devctl contains the example specs, and they are changed: run git stash first" >&2; exit 1; }
 	@set -e; for platform in linux/amd64 $(filter-out linux/amd64,$(PLATFORMS)); do \
 	  bin=$(BIN)/$$platform; programs="client $$bin/pulumi"; \
 	  case $$platform in linux/*) programs="$$programs devctl $$bin/etcd $$bin/etcdctl $$bin/etcdutl" ;; esac; \
-	  GOOS=$${platform%/*} GOARCH=$${platform#*/} $(MAKE) --no-print-directory BIN=$$bin $$programs; \
+	  GOOS=$${platform%/*} GOARCH=$${platform#*/} $(MAKE) --no-print-directory BIN=$$bin PULUMI_FROM=source $$programs; \
 	done
 	@go run ./internal/release $$(git log -1 --format=%ct) $(PLATFORMS)
 
 up: ## Install missing packages, build devctl, and start the local stack
 	@scripts/prerequisites up
-	@$(MAKE) --silent devctl $(filter-out %/pulumi,$(TOOLS:%=$(BIN)/%))
+	@# The daemons come first: devctl and etcd share their libraries, and would both compile them.
+	@$(MAKE) --silent --question tools || { $(MAKE) --silent -j2 daemons early-pulumi && $(MAKE) --silent -j2 client early-etcd; }
+	@$(MAKE) --silent devctl $(ETCD:%=$(BIN)/%)
 	@# The images are built while pulumi is compiled. If that fails, `devctl up` tries again and says why.
 	@$(MAKE) --silent --question tools || { $(BIN)/devctl --stack local images >/dev/null 2>&1 & \
 	  nice $(MAKE) --silent tools || { kill $$!; exit 1; }; }
 	@$(BIN)/devctl --stack local up --yes
+
+# These use the network and idle processors during another step. If they fail, a later step tries again and says why.
+early-pulumi:
+	@{ $(MAKE) $(BIN)/pulumi PULUMI_FROM='$(filter-out source,$(PULUMI_FROM))' || \
+	  { go list -C tools -deps github.com/pulumi/pulumi/pkg/v3/cmd/pulumi & }; } >/dev/null 2>&1
+
+early-etcd:
+	@nice $(MAKE) -j1 $(ETCD:%=$(BIN)/%) >/dev/null 2>&1 || true
 
 test: ## Install missing packages, and run the quick tests and one short end-to-end pass
 	@scripts/prerequisites test

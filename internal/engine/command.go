@@ -35,7 +35,7 @@ type command struct {
 
 var _ auto.PulumiCommand = (*command)(nil)
 
-// Version returns the SDK's version. findPulumi has checked that the CLI has the same one.
+// Version returns the SDK's version. findPulumi has checked that the CLI has at least this one.
 func (c *command) Version() semver.Version { return sdk.Version }
 
 // Run runs pulumi and returns its output and exit code.

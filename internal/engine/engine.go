@@ -9,7 +9,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"os"
@@ -27,7 +26,7 @@ type Options struct {
 	Description string
 	Stack       string
 	Home        string // devctl's data folder with states, the passphrase and logs
-	BinDir      string // contains the pinned pulumi
+	BinDir      string // contains pulumi
 
 	// Backend is the URL of the states: file:///folder or s3://bucket?region=… "" is the state folder in Home. If the
 	// stack's state is in another backend, Open returns a *MovedError, unless Moved is set.
@@ -84,10 +83,10 @@ func (o Options) checkNames() error {
 	return nil
 }
 
-// Version returns the version of Pulumi, which is the same for the CLI and the SDK.
+// Version returns the version of Pulumi's SDK. The CLI has at least this version.
 func Version() string { return sdk.Version.String() }
 
-// Open checks the options and finds the pinned pulumi. With an unchanged file backend it starts no process and writes nothing.
+// Open checks the options and finds pulumi. With an unchanged file backend it normally starts no process and writes nothing.
 // With other backends it checks whether the stack exists, so a connection error comes from Open and not from Exists.
 func Open(ctx context.Context, o Options) (*Stack, error) {
 	if err := o.checkNames(); err != nil {
@@ -135,28 +134,6 @@ func open(o Options) (*Stack, error) {
 		s.backend = &remote{url: o.Backend}
 	}
 	return s, nil
-}
-
-// findPulumi finds the pinned CLI. It reads the version from the file, so it starts no process.
-func findPulumi(dir string) (string, error) {
-	path, err := filepath.Abs(filepath.Join(dir, "pulumi"))
-	if err != nil {
-		return "", err
-	}
-	info, err := buildinfo.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	version := info.Main.Version
-	for _, dep := range info.Deps {
-		if dep.Path == "github.com/pulumi/pulumi/pkg/v3" {
-			version = dep.Version
-		}
-	}
-	if want := "v" + Version(); version != want {
-		return "", fmt.Errorf("%s is %s, this devctl needs %s", path, version, want)
-	}
-	return path, nil
 }
 
 // Reinstall returns how to replace missing programs in dir. Only a checkout has a Makefile.

@@ -29,7 +29,7 @@ func (b *bench) compile() (section, error) {
 	if err != nil {
 		return s, err
 	}
-	ours, err := b.processorTime("make", "build", "BIN="+bin)
+	ours, err := b.processorTime("make", "build", "BIN="+bin, "PULUMI_FROM=source")
 	if err != nil {
 		return s, err
 	}
