@@ -42,8 +42,8 @@ listen decrypted
     server decrypted 127.0.0.1
 `
 
-// listener returns their part of the configuration, up to the slots.
-func (s Servers) listener() string {
+// listener returns their part of the configuration, up to the slots. It leaves out the ports that the others publish.
+func (s Servers) listener(others []Listener) string {
 	if s.First == 0 {
 		return ""
 	}
@@ -51,7 +51,17 @@ func (s Servers) listener() string {
 	if s.TLS != "" {
 		fmt.Fprintf(&b, decrypt, servicesCertificate)
 	}
-	fmt.Fprintf(&b, "\nlisten %s\n    bind :%d-%d\n", serversBackend, s.First, s.Last)
+	fmt.Fprintf(&b, "\nlisten %s\n", serversBackend)
+	gaps, first := []int{s.Last + 1}, s.First
+	for _, l := range others {
+		gaps = append(gaps, l.Published...)
+	}
+	for _, gap := range slices.Sorted(slices.Values(gaps)) {
+		if first < gap && first <= s.Last {
+			fmt.Fprintf(&b, "    bind :%d-%d\n", first, gap-1)
+		}
+		first = max(first, gap+1)
+	}
 	if s.TLS != "" { // the first bytes of a client show whether it uses TLS
 		b.WriteString("    tcp-request inspect-delay 5s\n    tcp-request content accept if { req.ssl_hello_type 1 }\n")
 		if s.TLS == api.TLSRequired {

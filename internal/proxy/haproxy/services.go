@@ -19,11 +19,13 @@ import (
 // Listener is a port of a service, with the instances that serve it.
 type Listener struct {
 	Service   string
-	Address   string // of the service; "" if only clients use it
-	Port      int    // at this address
-	Last      int    // if set, it has all ports up to this one; clients reach the same port of an instance
-	Published []int  // ports at all addresses of the node, and so at the endpoint
-	HTTP      bool   // balance requests, not connections
+	Address   string   // of the service; "" if only clients use it
+	Port      int      // at this address
+	Last      int      // if set, it has all ports up to this one; clients reach the same port of an instance
+	Published []int    // ports at all addresses of the node, and so at the endpoint
+	HTTP      bool     // balance requests, not connections
+	HTTP2     bool     // the instances get all requests with HTTP/2
+	Trusted   []string // ranges of proxies whose forwarded headers are kept
 	// Certificate is set if the published ports only accept TLS. It contains placeholders.
 	Certificate string
 	Instances   []Instance
@@ -37,24 +39,6 @@ type Instance struct {
 	// ReadyPort, if set, is like Port, but refuses connections until the instance is healthy. Port is then only used if no instance is.
 	ReadyPort int
 }
-
-// balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent again if an instance
-// ends before it has answered.
-//
-// Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
-// arrives while it closes an idle connection. Clients keep their connections for longer than the pools of most libraries do.
-//
-// After a reload, the next answer says that the connection ends. If HAProxy just closed it, a request could be lost.
-const balanceRequests = `    mode http
-    option http-server-close
-    timeout http-keep-alive 2m
-    option idle-close-on-response
-    http-after-response set-header Connection close if { stopping } !{ status 101 }
-    http-request set-header X-Forwarded-For %[src]
-    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
-    retry-on conn-failure empty-response
-    http-request disable-l7-retry unless { method GET HEAD OPTIONS }
-`
 
 // serverLine returns the line of a server. With port 0, clients reach the port to which they have connected.
 func serverLine(name, addr string, port int, options ...string) string {
@@ -102,7 +86,7 @@ global
     hard-stop-after 1h
     # HTTP connections without a request end within this time, before the old routes become wrong.
     close-spread-time %[3]dms
-
+%[4]s
 defaults
     mode tcp
     timeout connect 1s
@@ -113,7 +97,7 @@ defaults
     # These apply after one side has closed the connection.
     timeout client-fin 1h
     timeout server-fin 1h
-    timeout http-request 10s
+    timeout http-request 1m
     option clitcpka
     clitcpka-idle 60s
     clitcpka-intvl 30s
@@ -128,7 +112,7 @@ defaults
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
     default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds())
+`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds(), httpLimits(listeners))
 	var certificates []api.File
 	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
@@ -148,10 +132,7 @@ defaults
 		own := ""
 		if l.Certificate != "" {
 			file := api.File{Path: CertificateFile(l.Service), Mode: 0o400, Content: l.Certificate}
-			own = " ssl crt " + file.Path
-			if l.HTTP {
-				own += " alpn h2,http/1.1"
-			}
+			own = " ssl crt " + file.Path + " alpn " + l.protocols()
 			if !slices.Contains(certificates, file) {
 				certificates = append(certificates, file)
 			}
@@ -161,11 +142,12 @@ defaults
 		}
 		b.WriteString("    balance roundrobin\n")
 		if l.HTTP {
-			b.WriteString(balanceRequests)
+			b.WriteString(l.requests())
+		} else {
+			b.WriteString(l.servers())
 		}
-		b.WriteString(l.servers())
 	}
-	config := withID(b.String()+servers.listener()) + servers.slots() // the slots change without a reload
+	config := withID(b.String()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
 	return append([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates...)
 }
 
@@ -191,7 +173,7 @@ func Neighbours(config string, own []string) (out []string) {
 		for _, found := range serverAddress.FindAllStringSubmatch(listener, -1) {
 			all = append(all, found[1])
 		}
-		if slices.ContainsFunc(all, isOwn) {
+		if strings.HasPrefix(listener, "listen ") && slices.ContainsFunc(all, isOwn) {
 			out = append(out, slices.DeleteFunc(all, isOwn)...)
 		}
 	}

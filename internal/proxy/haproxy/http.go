@@ -1,0 +1,122 @@
+package haproxy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Limits of a request and of an answer. They are above the defaults of nginx, Node.js and Tomcat.
+const (
+	maxHeaderBytes = 64 << 10 // with the URL
+	maxHeaders     = 1000
+	maxStreams     = 1000 // of one HTTP/2 connection
+)
+
+// usualCase are headers that simple programs only find in this spelling. HAProxy sends other names in lower case.
+var usualCase = []string{
+	"Accept", "Authorization", "Connection", "Content-Disposition", "Content-Encoding", "Content-Length", "Content-Type", "Cookie", "ETag",
+	"Host", "Location", "SOAPAction", "Sec-WebSocket-Accept", "Sec-WebSocket-Key", "Sec-WebSocket-Protocol", "Sec-WebSocket-Version",
+	"Set-Cookie", "Transfer-Encoding", "Upgrade", "User-Agent", "WWW-Authenticate", "X-Forwarded-For", "X-Forwarded-Proto",
+}
+
+// httpLimits returns the global settings for HTTP. Each busy connection pays for large buffers, so only services get them.
+func httpLimits(listeners []Listener) string {
+	if !slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP && l.Address != "" }) {
+		return ""
+	}
+	// A buffer also holds 8 bytes for each header, and the headers that HAProxy adds.
+	text := fmt.Sprintf("    tune.bufsize %d\n    tune.http.maxhdr %d\n    tune.h2.max-concurrent-streams %d\n    h1-accept-payload-with-any-method\n",
+		maxHeaderBytes+16<<10, maxHeaders+24, maxStreams)
+	for _, name := range usualCase {
+		text += fmt.Sprintf("    h1-case-adjust %s %s\n", strings.ToLower(name), name)
+	}
+	return text
+}
+
+// protocols returns what a port with TLS offers to clients, the preferred one first. Without HTTP, the container must speak what the
+// client gets. So only clients that know nothing else get HTTP/2, such as those of gRPC.
+func (l Listener) protocols() string {
+	if l.HTTP {
+		return "h2,http/1.1"
+	}
+	return "http/1.1,h2"
+}
+
+// balanceRequests are the settings of a listener for HTTP. A request that changes nothing is sent again if an instance
+// ends before it has answered.
+//
+// Each request has its own connection to an instance. So an instance that stops can tell when its requests are done, and none
+// arrives while it closes an idle connection. Clients keep their connections for longer than the pools of most libraries do.
+//
+// After a reload, the next answer says that the connection ends. If HAProxy just closed it, a request could be lost.
+//
+// Without http-no-delay, each small part of a stream would wait 200 ms for more.
+//
+// The service decides which characters it accepts. Only a header such as "Content-Length :" is refused, because HAProxy and the service
+// could disagree on where its request ends.
+const balanceRequests = `    mode http
+    option http-server-close
+    max-session-srv-conns 0
+    timeout http-keep-alive 2m
+    option idle-close-on-response
+    option http-ignore-probes
+    option http-no-delay
+    option accept-invalid-http-request
+    option accept-invalid-http-response
+    option h1-case-adjust-bogus-client
+    option h1-case-adjust-bogus-server
+    http-request deny deny_status 400 if { req.hdr_names -m reg [^!-~] }
+    http-after-response set-header Connection close if { stopping } !{ status 101 }
+    retry-on conn-failure empty-response
+    http-request disable-l7-retry unless { method GET HEAD OPTIONS }
+`
+
+// requests returns the rest of a listener for HTTP, and its backend for HTTP/2.
+func (l Listener) requests() string {
+	name := fmt.Sprintf("%s-%d", l.Service, l.Port)
+	only := ` if { fc_http_major 2 } { req.hdr(content-type) -m reg '^application/grpc($|[+;])' }` // not gRPC-Web
+	if l.HTTP2 {
+		only = ""
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded(), name, only, l.servers())
+	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
+	for line := range strings.Lines(l.servers()) { // both backends share the checks
+		if server, _, checked := strings.Cut(line, " check "); checked {
+			line = fmt.Sprintf("%s track %s/%s\n", server, name, strings.Fields(server)[1])
+		}
+		b.WriteString(line)
+	}
+	return b.String()
+}
+
+// forwarded returns the rules that tell an instance who its client is. The headers of another service stay as they are, because it
+// does not know of this proxy. A trusted proxy is added to its own list. Other clients could claim anything.
+func (l Listener) forwarded() string {
+	var b strings.Builder
+	var sources []string
+	if l.Address != "" {
+		sources = append(sources, "dst "+l.Address)
+	}
+	for _, cidr := range l.Trusted {
+		sources = append(sources, "src "+cidr)
+	}
+	b.WriteString("    acl trusted always_false\n")
+	for _, source := range sources {
+		b.WriteString("    acl trusted " + source + "\n")
+	}
+	b.WriteString("    http-request del-header X-Forwarded-For unless trusted\n    http-request del-header X-Forwarded-Proto unless trusted\n")
+	if len(l.Trusted) > 0 { // many programs only read the first line of a header
+		outside := ""
+		if l.Address != "" {
+			outside = " !{ dst " + l.Address + " }"
+		}
+		fmt.Fprintf(&b, `    http-request set-header X-Forwarded-For "%%[req.fhdr(X-Forwarded-For)], %%[src]" if { req.fhdr_cnt(X-Forwarded-For) eq 1 }%[1]s
+    http-request add-header X-Forwarded-For %%[src] if { req.fhdr_cnt(X-Forwarded-For) gt 1 }%[1]s
+`, outside)
+	}
+	return b.String() + `    http-request set-header X-Forwarded-For %[src] unless { req.fhdr(X-Forwarded-For) -m found }
+    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] unless { req.fhdr(X-Forwarded-Proto) -m found }
+`
+}
