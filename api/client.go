@@ -192,16 +192,22 @@ func (c *Client) stream(ctx context.Context, endpoint, method, path, kind string
 	if err != nil {
 		return nil, fmt.Errorf("create request: %w", err)
 	}
-	SetVersion(req.Header)
-	if c.Caller != "" {
-		req.Header.Set(CallerHeader, c.Caller)
-	}
 	if method != http.MethodGet {
 		req.Header.Set("Content-Type", kind)
 	}
 	if kind == contentFile {
 		req.Header.Set("Expect", "100-continue") // the server can refuse the request before the file is sent
 	}
+	return c.do(req, http.StatusOK)
+}
+
+// do sends a request to a controller, and returns the response if it has the wanted status.
+func (c *Client) do(req *http.Request, want int) (*http.Response, error) {
+	SetVersion(req.Header)
+	if c.Caller != "" {
+		req.Header.Set(CallerHeader, c.Caller)
+	}
+	endpoint := req.URL.Host
 	resp, err := c.http.Do(req)
 	if err != nil {
 		if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
@@ -214,7 +220,7 @@ func (c *Client) stream(ctx context.Context, endpoint, method, path, kind string
 		return nil, temporary{fmt.Errorf("ask %s: %w", endpoint, err)}
 	}
 	// A server that rejects our version explains that in its own error.
-	if resp.StatusCode == http.StatusOK {
+	if resp.StatusCode == want {
 		if err := CheckVersion("devctl", version.Version, "the controller", VersionOf(resp.Header)); err != nil {
 			resp.Body.Close()
 			return nil, err

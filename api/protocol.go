@@ -28,6 +28,7 @@ const (
 	PathKeys        = "/v1/keys"        // POST (see KeysRequest) such a file → nothing
 	PathAccess      = "/v1/access"      // POST AccessRequest → AccessResponse, GET → list of Access, DELETE ?name=NAME
 	PathLogs        = "/v1/logs"        // GET (see LogsRequest) → lines of a node's journal
+	PathForward     = "/v1/forward"     // GET (see ForwardRequest) → a TCP connection to a container
 	PathHealth      = "/v1/healthz"     // GET → Health
 )
 

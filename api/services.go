@@ -67,6 +67,7 @@ type Service struct {
 	// Patience is how many seconds a new version may fail until the services before it run again.
 	Patience int           `json:"patience,omitempty"`
 	Ports    []ServicePort `json:"ports,omitempty"`
+	UDP      []ServicePort `json:"udp,omitempty"` // like Ports, which are for TCP
 	// Certificate is the placeholder of a certificate and its key. The published ports then only accept TLS.
 	Certificate string       `json:"certificate,omitempty"`
 	Health      *HealthCheck `json:"health,omitempty"`
@@ -135,12 +136,14 @@ type Dependency struct {
 	Ended   bool   `json:"ended,omitempty"`   // or must have ended with success, in its current version
 }
 
-// ServicePort is a TCP port of a service. Other services reach it under the service's name.
+// ServicePort is a port of a service. Other services reach it under the service's name.
 type ServicePort struct {
 	Target    int `json:"target"`              // in the container, and for other services
 	Published int `json:"published,omitempty"` // at the stack's endpoint; 0: only for other services
 	// HTTP means that each request may go to another instance, and not only each connection.
 	HTTP bool `json:"http,omitempty"`
+	// HTTP2 means that the container gets all requests with HTTP/2, and not only those of gRPC. HTTP is then set too.
+	HTTP2 bool `json:"http2,omitempty"`
 }
 
 // Volume is a folder of a service that outlives its containers and its machine. It belongs to one node.
@@ -163,6 +166,8 @@ type Instance struct {
 	Address string `json:"address"`
 	// Ports are the ports of the node that lead to the service's ports, by the port in the container.
 	Ports map[int]int `json:"ports,omitempty"`
+	// UDP is like Ports, for the service's UDP ports.
+	UDP map[int]int `json:"udp,omitempty"`
 	// ReadyPorts are like Ports, but refuse connections until the container has passed its check. Only a service with a check has them.
 	ReadyPorts map[int]int `json:"readyPorts,omitempty"`
 	// Listens are the service's ports. Clients still use them after the service has left the Compose file, until the
@@ -219,6 +224,7 @@ type ServiceStatus struct {
 	Instances int           `json:"instances"` // wanted
 	Ready     int           `json:"ready"`     // of these, with the latest version
 	Ports     []ServicePort `json:"ports,omitempty"`
+	UDP       []ServicePort `json:"udp,omitempty"`
 	Marked    string        `json:"marked,omitempty"` // MarkUp or MarkDown, if watchers get this instead of the real state
 	// These are for a service that does not run all the time.
 	Trigger *Trigger   `json:"trigger,omitempty"`

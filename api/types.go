@@ -230,6 +230,8 @@ type EndpointSpec struct {
 	Platform Platform `json:"platform,omitempty"`
 	// Names are DNS names of the address.
 	Names []string `json:"names,omitempty"`
+	// TrustedProxies are the ranges of clients whose forwarded headers reach the services.
+	TrustedProxies []string `json:"trustedProxies,omitempty"`
 	// Allocation is the ID of the Elastic IP, on AWS only.
 	Allocation string `json:"allocation,omitempty"`
 }
@@ -286,6 +288,7 @@ const (
 	ServiceRedis    = "devctl/redis"    // the members of the Redis Cluster
 	ServiceBalancer = "devctl/balancer" // HAProxy in front of them, and what moves the endpoint's address
 	ServiceProxy    = "devctl/proxy"    // HAProxy in front of the services from Compose files
+	ServiceRelay    = "devctl/relay"    // leads their UDP ports to them
 	ServiceSentinel = "devctl/sentinel" // Redis Sentinels of the Redis servers with replicas
 	ServiceDisk     = "devctl/disk/"    // and a node's name: mounts its disk, and never waits for other nodes
 )

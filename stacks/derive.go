@@ -229,7 +229,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	}
 	nodes := s.Identities()
 	slices.SortFunc(nodes, func(a, b api.Identity) int { return cmp.Compare(a.Name, b.Name) })
-	endpoint := api.EndpointSpec{Address: s.EndpointAddress(), Prefix: s.plan().Bits(), RouterID: routerID}
+	endpoint := api.EndpointSpec{Address: s.EndpointAddress(), Prefix: s.plan().Bits(), RouterID: routerID, TrustedProxies: s.Endpoint.TrustedProxies}
 	var workers *api.ElasticWorkers
 	if s.cloud() {
 		images.Source = s.BucketURL() + "/" + components.FolderImages

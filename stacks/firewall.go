@@ -2,6 +2,7 @@ package stacks
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"devctl/api"
@@ -16,13 +17,16 @@ func (s *Spec) Firewall() []components.Rule {
 			rules = append(rules, components.Rule{Name: name + "-from-" + string(f), Role: role, From: f, Protocol: protocol, First: first, Last: last})
 		}
 	}
-	outside := func(name string, role api.Role, first, last int, cidrs []string) {
+	open := func(name string, role api.Role, protocol components.Protocol, first, last int, cidrs []string) {
 		// A spec may list ranges twice and in any order, but clouds accept each range only once.
 		if cidrs := slices.Compact(slices.Sorted(slices.Values(cidrs))); len(cidrs) > 0 {
-			rules = append(rules, components.Rule{Name: name, Role: role, CIDRs: cidrs, Protocol: components.TCP, First: first, Last: last})
+			rules = append(rules, components.Rule{Name: name, Role: role, CIDRs: cidrs, Protocol: protocol, First: first, Last: last})
 		}
 	}
 	const ssh, tcp = 22, components.TCP
+	outside := func(name string, role api.Role, first, last int, cidrs []string) {
+		open(name, role, tcp, first, last, cidrs)
+	}
 	all, admins, clients := api.Roles(), s.AdminCIDRs, s.Endpoint.ClientCIDRs
 	shards, disks := s.Redis.Shards, s.Nodes.Data.Disk > 0
 
@@ -49,6 +53,9 @@ func (s *Spec) Firewall() []components.Rule {
 	}
 	for _, role := range hosts {
 		among("instances", role, tcp, api.FirstInstancePort, api.LastInstancePort, hosts...)
+		if s.UsesUDP {
+			among("instances-udp", role, components.UDP, api.FirstInstancePort, api.LastInstancePort, hosts...)
+		}
 	}
 	if shards > 0 {
 		among("endpoint", api.RoleWorker, tcp, s.Endpoint.Port, s.Endpoint.Port, hosts...)
@@ -67,8 +74,11 @@ func (s *Spec) Firewall() []components.Rule {
 	if s.MrRedis.Port > 0 {
 		among("mr-redis", api.RoleMain, tcp, api.MrRedisPort, api.MrRedisPort, api.RoleWorker)
 	}
-	for _, port := range slices.Concat(s.Published, pages) {
-		outside(fmt.Sprintf("port-%d-from-clients", port), api.RoleWorker, port, port, clients)
+	for first, last := range portRanges(slices.Concat(s.Published, pages)) {
+		outside(fmt.Sprintf("port-%d-from-clients", first), api.RoleWorker, first, last, clients)
+	}
+	for first, last := range portRanges(s.PublishedUDP) {
+		open(fmt.Sprintf("udp-%d-from-clients", first), api.RoleWorker, components.UDP, first, last, clients)
 	}
 
 	for _, role := range all {
@@ -81,4 +91,27 @@ func (s *Spec) Firewall() []components.Rule {
 		}
 	}
 	return rules
+}
+
+// minRange is how many ports in a row share a rule, because clouds allow few rules. Fewer have a rule each: a changed rule
+// refuses clients for a moment, and a new neighbour should not cause that.
+const minRange = 10
+
+// portRanges yields the first and the last port of each rule for these ports.
+func portRanges(ports []int) iter.Seq2[int, int] {
+	return func(yield func(first, last int) bool) {
+		for rest := ports; len(rest) > 0; {
+			n := 1
+			for n < len(rest) && rest[n] == rest[0]+n {
+				n++
+			}
+			if n < minRange {
+				n = 1
+			}
+			if !yield(rest[0], rest[n-1]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
 }

@@ -178,7 +178,7 @@ func commonKeys() []key {
 			field:   func(s *Spec) any { return &s.Redis.Failover.MaxWait }},
 
 		{path: "devctl:endpoint", doc: "Where clients connect.",
-			want: "a mapping with the keys port, statsPort, tls, address and clientCidrs"},
+			want: "a mapping with the keys port, statsPort, tls, address, clientCidrs and trustedProxies"},
 		{path: "devctl:endpoint.port", example: 7010, min: minPort, max: maxPort, want: wantPort,
 			doc:   "Port on which the load balancers accept Redis clients.",
 			field: func(s *Spec) any { return &s.Endpoint.Port }},
@@ -202,6 +202,11 @@ func commonKeys() []key {
 			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
 			pattern: patternCIDR, check: CheckCIDR,
 			field: func(s *Spec) any { return &s.Endpoint.ClientCIDRs }},
+		{path: "devctl:endpoint.trustedProxies", example: []string{"203.0.113.0/24"},
+			doc:     "Ranges of proxies in front of the stack, such as a CDN. Services get their X-Forwarded-For and X-Forwarded-Proto. Default: none.",
+			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
+			pattern: patternCIDR, check: CheckCIDR,
+			field: func(s *Spec) any { return &s.Endpoint.TrustedProxies }},
 
 		{path: "devctl:backups", doc: "Redis backups, which the controllers create. They are kept when the stack is deleted. Not on DigitalOcean.",
 			want: "a mapping with the keys every, keep and bucket"},

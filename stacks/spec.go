@@ -47,6 +47,10 @@ type Spec struct {
 	// Published are the ports of the stack's own services for clients, sorted. They are not in the stack file: package
 	// compose reads them from the Compose files. Only the firewalls of clouds need them.
 	Published []int `json:"-"`
+	// PublishedUDP is the same for UDP.
+	PublishedUDP []int `json:"-"`
+	// UsesUDP is set if a service has a UDP port, even one that is not published.
+	UsesUDP bool `json:"-"`
 	// Packages are the Debian packages in the images, if they were written down. They are in their own file.
 	Packages images.Packages `json:"-"`
 	// Authority is not in the stack file either.
@@ -163,6 +167,8 @@ type Endpoint struct {
 	Address   string `json:"address,omitempty"` // empty means the one of the address plan, see EndpointAddress
 	// ClientCIDRs are the networks of the clients that may connect, on clouds only.
 	ClientCIDRs []string `json:"clientCidrs,omitempty"`
+	// TrustedProxies are as in api.EndpointSpec.
+	TrustedProxies []string `json:"trustedProxies,omitempty"`
 }
 
 // Backups is the schedule of Redis backups. The backups are kept when the stack is destroyed.

@@ -1,0 +1,40 @@
+package stacks
+
+import (
+	"slices"
+
+	"devctl/api"
+)
+
+// Publish records the ports of the stack's own services. If they publish the port of the page or of mr-redis, that one moves to the
+// next free port.
+func (s *Spec) Publish(services []api.Service) {
+	s.Published, s.PublishedUDP = api.PublishedPorts(services)
+	s.UsesUDP = slices.ContainsFunc(services, func(one api.Service) bool { return len(one.UDP) > 0 })
+	for _, port := range []*int{&s.Page.Port, &s.MrRedis.Port} {
+		if slices.Contains(s.Published, *port) {
+			*port = s.freePort(*port)
+		}
+	}
+}
+
+// AddServices adds the stack's own services to its deployment. The page and mr-redis leave their ports to them, as with Publish.
+func (s *Spec) AddServices(d *api.Deployment, services []api.Service) {
+	with := *s
+	with.Publish(services)
+	d.Services, d.Page, d.MrRedis = services, with.page(), with.MrRedis.Port
+}
+
+// freePort returns the first port of the endpoint from this one on that nothing uses.
+func (s *Spec) freePort(port int) int {
+	used := append([]int{s.Endpoint.Port, s.Endpoint.StatsPort, s.Page.Port, s.MrRedis.Port, api.AgentPort}, s.Published...)
+	within := func(first, last int) bool { return port >= first && port <= last }
+	for range maxPort {
+		if within(minPort, maxPort) && !slices.Contains(used, port) &&
+			!within(api.RedisPort(1), api.RedisPort(api.MaxShards)) && !within(api.FirstInstancePort, api.LastServerPort) {
+			break
+		}
+		port = port%maxPort + 1
+	}
+	return port
+}
