@@ -20,8 +20,9 @@ type Pin struct {
 	// Digest is what the name stood for in its registry, often a list of images for several processors.
 	Digest string `json:"digest,omitempty"`
 	// Manifest is the digest with which Docker pulls the image for the nodes' processor.
-	Manifest string `json:"manifest,omitempty"`
-	Ports    []int  `json:"ports,omitempty"` // the TCP ports that it exposes, sorted
+	Manifest string   `json:"manifest,omitempty"`
+	Ports    []int    `json:"ports,omitempty"`   // the TCP ports that it exposes, sorted
+	Volumes  []string `json:"volumes,omitempty"` // the folders that it names with VOLUME, sorted
 	// Local means that the image is from a user's Docker, and not from a registry.
 	Local   bool      `json:"local,omitempty"`
 	Created time.Time `json:"created,omitzero"` // of a local image

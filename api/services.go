@@ -41,6 +41,7 @@ type Service struct {
 	Environment map[string]string `json:"environment,omitempty"`
 	Files       []File            `json:"files,omitempty"` // read-only; their paths are those in the container
 	Volumes     []Volume          `json:"volumes,omitempty"`
+	Copies      Copies            `json:"copies,omitzero"`
 	User        string            `json:"user,omitempty"`
 	WorkingDir  string            `json:"workingDir,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
@@ -144,13 +145,6 @@ type ServicePort struct {
 	HTTP bool `json:"http,omitempty"`
 	// HTTP2 means that the container gets all requests with HTTP/2, and not only those of gRPC. HTTP is then set too.
 	HTTP2 bool `json:"http2,omitempty"`
-}
-
-// Volume is a folder of a service that outlives its containers and its machine. It belongs to one node.
-type Volume struct {
-	Name     string `json:"name"`
-	Target   string `json:"target"` // path in the container
-	ReadOnly bool   `json:"readOnly,omitempty"`
 }
 
 // VolumeRequest is the body of PUT /v1/volume.

@@ -17,11 +17,25 @@ type Service struct {
 	Ref   string // its name on the nodes, see ServiceRef
 	From  string // the image to use, if it is not built
 	Build *Build
+	// Copies are set instead of From and Build for the image of api.Copies.
+	Copies *Copies
 
 	Origin     *api.Origin // what From, or the names in the Dockerfile, stand for; nil means the images of this machine
 	Dockerfile string      // the text to build instead of Build's, with digests for its bases
 	Login      string      // USER:PASSWORD for the registry of From; empty means the logins of Docker's user
 }
+
+// Copies are the files and folders of this machine that a service mounts.
+type Copies struct{ Parts []Copy }
+
+// Copy is one of them.
+type Copy struct {
+	Source string
+	Hollow []string // folders in it whose content is left out
+}
+
+// CopiesRef returns the name of the image with a service's copies. content is their hash.
+func CopiesRef(service, content string) string { return ServiceRef(service+".files", content) }
 
 // Build says how to build an image.
 type Build struct {
@@ -58,7 +72,8 @@ type Stored struct {
 	// MaybeBuilt means that no registry may know Digest, because the containerd store gives one to every image.
 	MaybeBuilt bool
 	Created    time.Time
-	Ports      []int // see TCPPorts
+	Ports      []int    // see TCPPorts
+	Volumes    []string // as in an api.Pin
 }
 
 // AtDigest returns the name of an image with a digest instead of its tag.

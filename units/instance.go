@@ -100,7 +100,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 		before = `iptables -w -t nat -S | grep -E -- "--dport (` + strings.Join(published, "|") + `) " | sed "s/^-A/iptables -w -t nat -D/" | sh; ` + before
 	}
 	before = literal(prepareVolumes(s)) + before
-	if s.Singleton && len(s.Volumes) > 0 {
+	if s.Singleton && prepareVolumes(s) != "" {
 		before = extendLimit + before
 	}
 	unit.StartPre = Command{"/bin/sh", "-c", "'" + before + "'"}
@@ -323,13 +323,7 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 			out = append(out, option+"="+value)
 		}
 	}
-	for _, v := range s.Volumes {
-		mode := ""
-		if v.ReadOnly {
-			mode = ":ro"
-		}
-		add("--volume", v.Name+":"+v.Target+mode)
-	}
+	add("--volume", mounts(s)...)
 	for i, f := range s.Files {
 		add("--volume", Config(unit, InstanceFile(i))+":"+f.Path+":ro")
 	}

@@ -1,7 +1,11 @@
 package units
 
 import (
+	"fmt"
+	"maps"
 	"path"
+	"slices"
+	"strconv"
 	"strings"
 
 	"devctl/api"
@@ -27,11 +31,52 @@ func RegisterVolumes(names ...string) string {
 
 // prepareVolumes returns the start of a shell script that must run before each container of a service.
 func prepareVolumes(s api.Service) string {
+	script := RequireDisk(s.Disk)
+	if s.Copies.Image != "" {
+		script += fmt.Sprintf("%s unpack-copies %s || exit 1; ", api.Daemon, s.Copies.Image)
+	}
 	var names []string
 	for _, v := range s.Volumes {
-		names = append(names, v.Name)
+		if names = append(names, v.Name); v.Part > 0 {
+			script += fmt.Sprintf("%s merge-copy %s %s %s || exit 1; ", api.Daemon, CopyPath(s.Copies.Image, strconv.Itoa(v.Part)), v.Name, copyOwner(s.User))
+		} else if v.IsFile() {
+			script += fmt.Sprintf("[ -e %s/%s ] || { mkdir -p %[1]s && touch %[1]s/%[2]s && chown -R %[3]s %[1]s; } || exit 1; ", VolumeFolder(v.Name), api.VolumeFile, copyOwner(s.User))
+		}
 	}
-	return RequireDisk(s.Disk) + RegisterVolumes(names...)
+	return script + RegisterVolumes(names...)
+}
+
+// CopyPath returns where a node has a part of the image of api.Copies. Without a part, it returns the folder with all of them.
+func CopyPath(image, part string) string {
+	return path.Join(api.CopiesDir, api.CopiesFolder(image), part)
+}
+
+// copyOwner returns UID:GID for the writable copies of a service. Unless its user is a number, they belong to the first user of a
+// Linux machine, as a checkout usually does.
+func copyOwner(user string) string {
+	uid, gid := uint32(1000), uint32(1000)
+	_, _ = fmt.Sscanf(user, "%d:%d", &uid, &gid) // names change nothing
+	return fmt.Sprint(uid, ":", gid)
+}
+
+// mounts returns a service's volumes and copies, as podman expects them.
+func mounts(s api.Service) (out []string) {
+	for _, v := range s.Volumes {
+		source, options := v.Name, []string(nil)
+		if v.ReadOnly {
+			options = append(options, "ro")
+		}
+		if v.IsFile() {
+			source = path.Join(VolumeFolder(v.Name), api.VolumeFile)
+		} else if v.NoCopy {
+			options = append(options, "nocopy")
+		}
+		out = append(out, strings.TrimSuffix(source+":"+v.Target+":"+strings.Join(options, ","), ":"))
+	}
+	for _, target := range slices.Sorted(maps.Keys(s.Copies.Mounts)) {
+		out = append(out, CopyPath(s.Copies.Image, strconv.Itoa(s.Copies.Mounts[target]))+":"+target+":ro")
+	}
+	return out
 }
 
 // literal keeps systemd from replacing variables and specifiers in a script.

@@ -1,0 +1,98 @@
+// Package copies brings the files and folders that Compose files mount to the nodes. It packs them as the layer of an image,
+// unpacks them on a node, and merges them into volumes. See docs/dev/decisions/volumes.md.
+package copies
+
+import (
+	"archive/tar"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"devctl/images"
+)
+
+// Walk visits the files, folders and links of a copy, and reads no file. The first name is ".", for the source itself.
+func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error {
+	root, err := filepath.EvalSymlinks(c.Source)
+	if err != nil {
+		return err
+	}
+	return filepath.WalkDir(root, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		name, _ := filepath.Rel(root, file) // it is in root
+		git := path.Base(name) == ".git"
+		if !git && entry.Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
+			info, err := entry.Info()
+			if err != nil {
+				return err
+			}
+			if err := visit(name, info); err != nil {
+				return err
+			}
+		}
+		if entry.IsDir() && (git || slices.Contains(c.Hollow, name)) {
+			return filepath.SkipDir
+		}
+		return nil
+	})
+}
+
+// Pack writes the copies as a tar archive, and returns its hash. Every checkout gives the same archive: it has no times and no
+// owners, and of a file's mode only whether it is a program.
+func Pack(ctx context.Context, w io.Writer, parts []images.Copy) (string, error) {
+	sum := sha256.New()
+	out := tar.NewWriter(io.MultiWriter(w, sum))
+	for i, part := range parts {
+		err := Walk(part, func(name string, info fs.FileInfo) error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return add(out, path.Join(strconv.Itoa(i+1), name), filepath.Join(part.Source, name), info)
+		})
+		if err != nil {
+			return "", fmt.Errorf("copy %s: %w", part.Source, err)
+		}
+	}
+	err := out.Close()
+	return hex.EncodeToString(sum.Sum(nil)), err
+}
+
+func add(out *tar.Writer, name, file string, info fs.FileInfo) error {
+	switch info.Mode().Type() {
+	case fs.ModeDir:
+		return out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o755})
+	case fs.ModeSymlink:
+		target, err := os.Readlink(file)
+		if err != nil {
+			return err
+		}
+		return out.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: name, Linkname: target, Mode: 0o777})
+	}
+	in, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	if err := out.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: int64(usualMode(info.Mode()))}); err != nil {
+		return err
+	}
+	_, err = io.CopyN(out, in, info.Size())
+	return err
+}
+
+func usualMode(mode fs.FileMode) fs.FileMode {
+	if mode&0o100 != 0 {
+		return 0o755
+	}
+	return 0o644
+}
