@@ -223,9 +223,5 @@ func (c *Client) ServerData(ctx context.Context, name string) (io.ReadCloser, er
 // controllers have the backup.
 func (c *Client) RestoreServer(ctx context.Context, backup string, s SavedServer, open func() (io.ReadCloser, error)) error {
 	text, _ := json.Marshal(s) // it is plain data
-	query := url.Values{"backup": {backup}, "server": {string(text)}, "stored": {strconv.FormatBool(open == nil)}}
-	if open == nil {
-		open = func() (io.ReadCloser, error) { return http.NoBody, nil }
-	}
-	return wrap("restore Redis server "+s.Name, c.upload(ctx, PathRedisData+"?"+query.Encode(), open))
+	return wrap("restore Redis server "+s.Name, c.restoreFile(ctx, PathRedisData, url.Values{"backup": {backup}, "server": {string(text)}}, open))
 }

@@ -17,6 +17,7 @@ type Status struct {
 	Services []ServiceStatus `json:"services,omitempty"` // from Compose files
 	Rollback *Rollback       `json:"rollback,omitempty"` // nil if the last deployment's own services worked, or may still do
 	Backups  BackupStatus    `json:"backups,omitzero"`
+	Kinds    []KindStatus    `json:"kinds,omitempty"`
 	// Certificate is the one that expires next.
 	Certificate CertificateStatus `json:"certificate,omitzero"`
 }

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -148,6 +149,10 @@ type Deployment struct {
 	Page     *PageSpec     `json:"page,omitempty"`     // nil if there is no page
 	MrRedis  int           `json:"mrRedis,omitempty"`  // port of mr-redis' interface at the endpoint; 0 if it is off
 	Services []Service     `json:"services,omitempty"` // sorted by name
+	// Settings are the values of the kinds of services that have no field here, by their keys in the spec.
+	Settings map[string]json.RawMessage `json:"settings,omitempty"`
+	// Listeners are those of all kinds. The planner adds them.
+	Listeners []Listener `json:"-"`
 	// Disks are the disks for volumes by node, on clouds only.
 	Disks map[string]Disk `json:"disks,omitempty"`
 	// Volumes contains the Location of each existing volume by its name. The controllers add them.
@@ -241,6 +246,8 @@ type ServiceImages struct {
 	Redis      string `json:"redis"`
 	HAProxy    string `json:"haproxy"`
 	Keepalived string `json:"keepalived"`
+	// Others are those that only some stacks have, separated by spaces. Unlike a list, this keeps the type comparable.
+	Others string `json:"others,omitempty"`
 	// Source is the URL of the folder from which nodes download the images (see ImageArchive). It is empty if all nodes
 	// already have them.
 	Source string `json:"source,omitempty"`

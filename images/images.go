@@ -49,6 +49,7 @@ type Image struct {
 	Files []File // the build context, including the Containerfile, sorted by name
 	// Versions is a hash of the wanted packages' versions, or "". Docker must not reuse a layer with other versions.
 	Versions string
+	Optional bool // only some stacks have it
 }
 
 // Set contains everything that a stack's machines boot and run.
@@ -77,7 +78,7 @@ var services = []struct {
 	{"redis", nil},
 }
 
-// OfRole are the images that the machines of a role run.
+// OfRole are the images that the machines of a role run in every stack.
 var OfRole = map[api.Role][]string{
 	api.RoleMain:   {Etcd},
 	api.RoleWorker: {Proxy, "keepalived"},
@@ -89,14 +90,14 @@ var OfRole = map[api.Role][]string{
 func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 	set := &Set{}
 	var err error
-	if set.Base, err = load(bin, "base", nil); err != nil {
+	if set.Base, err = load(sources, bin, "base", nil); err != nil {
 		return nil, err
 	}
-	if set.Node, err = load(bin, "node", nil); err != nil {
+	if set.Node, err = load(sources, bin, "node", nil); err != nil {
 		return nil, err
 	}
 	for _, s := range services {
-		image, err := load(bin, s.name, s.binaries)
+		image, err := load(sources, bin, s.name, s.binaries)
 		if err != nil {
 			return nil, err
 		}
@@ -106,6 +107,22 @@ func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 		return nil, err
 	}
 	return set.With(slices.Concat(packages...)), nil
+}
+
+// Including returns the images of every stack and some more, named as by With. Each of the others has a folder of its name in its sources.
+func (s *Set) Including(others map[string]fs.FS, packages Packages) (*Set, error) {
+	set := *s
+	set.Services = slices.DeleteFunc(slices.Clone(s.Services), func(i Image) bool { return i.Optional })
+	for name, sources := range others {
+		image, err := load(sources, nil, name, nil)
+		if err != nil {
+			return nil, err
+		}
+		image.Optional = true
+		set.Services = append(set.Services, image)
+	}
+	slices.SortFunc(set.Services, func(a, b Image) int { return strings.Compare(a.Name, b.Name) })
+	return set.With(packages), nil
 }
 
 // With returns the same images with the names that they have with other packages.
@@ -134,13 +151,13 @@ func (i Image) named(parent string, packages Packages) Image {
 }
 
 // load reads the sources of an image.
-func load(bin fs.FS, name string, binaries []string) (Image, error) {
+func load(sources, bin fs.FS, name string, binaries []string) (Image, error) {
 	var files []File
 	err := fs.WalkDir(sources, name, func(p string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		data, err := sources.ReadFile(p)
+		data, err := fs.ReadFile(sources, p)
 		if err != nil {
 			return err
 		}
@@ -222,5 +239,11 @@ func (s *Set) Etcd() string { return s.Ref(Etcd) }
 
 // Deployed returns the images of the deployed services.
 func (s *Set) Deployed() api.ServiceImages {
-	return api.ServiceImages{Redis: s.Ref("redis"), HAProxy: s.Ref(Proxy), Keepalived: s.Ref("keepalived")}
+	var others []string
+	for _, image := range s.Services {
+		if image.Optional {
+			others = append(others, image.Ref)
+		}
+	}
+	return api.ServiceImages{Redis: s.Ref("redis"), HAProxy: s.Ref(Proxy), Keepalived: s.Ref("keepalived"), Others: strings.Join(others, " ")}
 }

@@ -7,11 +7,13 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
+	"devctl/internal/kinds"
 )
 
 // The address plan: offsets from the first address of the network. The gateway is at 1. Offsets are part of the
@@ -177,7 +179,11 @@ func (s *Spec) EndpointAddress() string {
 
 // OptionalPorts returns the endpoint's ports that users can turn off, with their keys in the spec.
 func (s *Spec) OptionalPorts() map[int]string {
-	return map[int]string{s.Page.Port: "devctl:page", s.MrRedis.Port: "devctl:mrRedis"}
+	out := map[int]string{}
+	for _, l := range kinds.Listeners(s.wanted()) {
+		out[l.Port], _ = parent(l.Setting)
+	}
+	return out
 }
 
 // EndpointPort returns the endpoint's port for Redis clients, or 0 if the stack has no Redis.
@@ -248,6 +254,16 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 			endpoint.Names = []string{name}
 		}
 	}
+	d := s.wanted()
+	d.Endpoint, d.Nodes, d.Spares, d.Workers, d.Disks, d.Images = endpoint, nodes, s.Spares(), workers, s.disks(out), images
+	if d.Balancer.Shards > 0 {
+		d.Redis.Endpoint = endpoint.Address
+	}
+	return d
+}
+
+// wanted returns the part of the deployment that does not depend on machines.
+func (s *Spec) wanted() api.Deployment {
 	redis := api.RedisSpec{
 		Shards:        s.Redis.Shards,
 		Replicas:      s.Redis.Replicas,
@@ -257,22 +273,15 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 		MaxWait:       s.Redis.Failover.MaxWait.Seconds(),
 	}
 	balancer := api.BalancerSpec{Instances: min(balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
-	if balancer.Shards = s.ShardPorts(); balancer.Shards > 0 {
-		redis.Endpoint = endpoint.Address
-	}
+	balancer.Shards = s.ShardPorts()
 	return api.Deployment{
 		Stack:    s.Stack,
 		Redis:    redis,
 		Balancer: balancer,
-		Endpoint: endpoint,
-		Nodes:    nodes,
-		Spares:   s.Spares(),
-		Workers:  workers,
-		Disks:    s.disks(out),
-		Images:   images,
 		Backups:  s.BackupSchedule(),
 		Page:     s.page(),
 		MrRedis:  s.MrRedis.Port,
+		Settings: s.kindSettings(),
 	}
 }
 
@@ -324,6 +333,9 @@ func ControllerSettings(d api.Deployment) map[string]string {
 	}
 	if d.Backups.Folder != "" {
 		out["backups.bucket"] = d.Backups.Folder
+	}
+	for key, value := range d.Settings { // only their kind knows whether a unit contains them
+		out[strings.TrimPrefix(key, namespace)] = string(value)
 	}
 	if p := d.Page; p != nil {
 		out["page.memory"], out["page.connections"], out["page.time"] = Size(p.Memory).String(), fmt.Sprint(p.Connections), seconds(p.Seconds)

@@ -29,6 +29,7 @@ type key struct {
 	// for this provider.
 	provider string
 	example  any
+	preset   any // the default of a kind's key
 }
 
 const namespace = "devctl:"
@@ -46,7 +47,6 @@ const (
 	minPrefix, maxPrefix = 16, 24
 	maxBackups           = 1000
 	minMemory            = 8 * MiB
-	maxServers           = api.LastServerPort - api.FirstServerPort + 1
 )
 
 const (
@@ -65,7 +65,6 @@ const exampleSSHKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIBz6mO9qHyJTMuiPkPmk
 const (
 	wantShards  = "a number from 3 to 64, or 0 for no Redis: Redis Cluster needs three primaries to agree on a failover"
 	wantPort    = "a port from 1024 to 65535"
-	wantServers = "a number from 1 to 2000"
 	wantMachine = "the name of one of the provider's machine types"
 )
 
@@ -80,7 +79,7 @@ func keys() []key {
 
 // commonKeys returns the keys that are not specific to one provider.
 func commonKeys() []key {
-	return []key{
+	return slices.Concat([]key{
 		{path: "devctl:provider", required: true, example: ProviderLocal,
 			doc:   "Where the environment is: containers on this machine, or a cloud.",
 			want:  "local, aws or digitalocean",
@@ -224,41 +223,7 @@ func commonKeys() []key {
 			want:    "the name of a bucket that you have created, for example example-backups",
 			pattern: patternBucket,
 			field:   func(s *Spec) any { return &s.Backups.Bucket }},
-
-		{path: "devctl:page", doc: "Web page on which anybody who reaches the endpoint can get a small Redis server for some hours. Default: none.",
-			want: "a mapping with the keys port, memory, connections, time, perCaller and total"},
-		{path: "devctl:page.port", example: 8080, min: minPort, max: maxPort, want: wantPort,
-			doc:   "Port of the page at the endpoint. Default: 8080.",
-			field: func(s *Spec) any { return &s.Page.Port }},
-		{path: "devctl:page.memory", example: "5MiB", min: int(3 * MiB),
-			doc:     "Maximum size of the data in each server. Default: 5MiB.",
-			want:    "a size of 3MiB or more in KiB, MiB or GiB, for example 5MiB",
-			pattern: patternSize,
-			field:   func(s *Spec) any { return &s.Page.Memory }},
-		{path: "devctl:page.connections", example: 5, min: 1, max: 10000,
-			doc:   "Maximum number of connections to each server. Default: 5.",
-			want:  "a number from 1 to 10000",
-			field: func(s *Spec) any { return &s.Page.Connections }},
-		{path: "devctl:page.time", example: "12h", min: int(time.Minute),
-			doc:     "Time until a server is deleted. Default: 12h.",
-			want:    "a time of 1m or more in s, m or h, for example 12h",
-			pattern: patternDuration,
-			field:   func(s *Spec) any { return &s.Page.Time }},
-		{path: "devctl:page.perCaller", example: 6, min: 1, max: maxServers,
-			doc:   "Maximum number of servers that one address can have at the same time. Default: 6.",
-			want:  wantServers,
-			field: func(s *Spec) any { return &s.Page.PerCaller }},
-		{path: "devctl:page.total", example: 40, min: 1, max: maxServers,
-			doc:   "Maximum number of servers from the page at the same time. Default: 40.",
-			want:  wantServers,
-			field: func(s *Spec) any { return &s.Page.Total }},
-
-		{path: "devctl:mrRedis", doc: "HTTP interface of the older project mr-redis, for its clients. It needs no login. Default: none.",
-			want: "a mapping with the key port"},
-		{path: "devctl:mrRedis.port", example: 5656, min: minPort, max: maxPort, want: wantPort,
-			doc:   "Port of the interface at the endpoint. Default: 5656.",
-			field: func(s *Spec) any { return &s.MrRedis.Port }},
-
+	}, kindKeys(), []key{
 		{path: "devctl:adminCidrs", example: []string{"192.0.2.0/24"},
 			doc:     "Ranges that can reach SSH, the controllers' API and the stats page. With the local provider, only this machine can.",
 			want:    "a list of IPv4 ranges, for example [192.0.2.0/24]",
@@ -289,7 +254,7 @@ func commonKeys() []key {
 			want:    "passphrase, or awskms:// and a key, for example awskms://alias/devctl?region=eu-central-1",
 			pattern: `^(passphrase|awskms://[^\s]+)$`,
 			field:   func(s *Spec) any { return &s.State.Secrets }},
-	}
+	})
 }
 
 // cloudKeys returns the keys that are specific to one provider.

@@ -39,6 +39,8 @@ type Spec struct {
 	SSHKeys    []string `json:"sshKeys,omitempty"`    // authorized_keys lines
 	Services   []string `json:"services,omitempty"`   // Compose files, see ComposeFiles
 	State      State    `json:"state,omitzero"`
+	// Settings point to the values of the kinds of services that have no field here, by their keys.
+	Settings map[string]any `json:"settings,omitempty"`
 
 	// Only the one for the provider is set.
 	AWS          AWS          `json:"aws,omitzero"`
@@ -271,9 +273,10 @@ func (d Duration) Seconds() int { return int(time.Duration(d) / time.Second) }
 // defaults returns the spec of a file with only the required keys.
 func defaults() Spec {
 	return Spec{
-		format:  1,
-		Network: Network{CIDR: "198.18.0.0/24", Zones: []string{"a", "b", "c"}},
-		Nodes:   Nodes{Main: MainNodes{Count: 3}, Worker: WorkerNodes{Min: balancers}, Data: DataNodes{Count: 3}},
+		format:   1,
+		Settings: emptySettings(),
+		Network:  Network{CIDR: "198.18.0.0/24", Zones: []string{"a", "b", "c"}},
+		Nodes:    Nodes{Main: MainNodes{Count: 3}, Worker: WorkerNodes{Min: balancers}, Data: DataNodes{Count: 3}},
 		Redis: Redis{
 			Shards: 3, Replicas: 1, MaxMemory: 64 * MiB,
 			Failover: Failover{MaxLag: Duration(api.RedisMaxLag * time.Second), MaxWait: Duration(api.RedisMaxWait * time.Second)},
@@ -284,6 +287,7 @@ func defaults() Spec {
 
 // fillIn sets the defaults that depend on other values.
 func (s *Spec) fillIn() {
+	s.fillInKinds()
 	if s.Domain == "" {
 		s.Domain = s.Stack + ".devctl.test"
 	}
@@ -292,17 +296,6 @@ func (s *Spec) fillIn() {
 	}
 	if s.Redis.Shards == 0 && s.Nodes.Data.Disk == 0 && !s.source.has("devctl:nodes.data.count") {
 		s.Nodes.Data.Count = 0
-	}
-	if s.source.has("devctl:page") {
-		setDefault(&s.Page.Port, 8080)
-		setDefault(&s.Page.Memory, 5*MiB)
-		setDefault(&s.Page.Connections, 5)
-		setDefault(&s.Page.Time, Duration(12*time.Hour))
-		setDefault(&s.Page.PerCaller, 6)
-		setDefault(&s.Page.Total, 40)
-	}
-	if s.source.has("devctl:mrRedis") {
-		setDefault(&s.MrRedis.Port, 5656)
 	}
 	switch s.Provider {
 	case ProviderLocal:

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"devctl/api"
+	"devctl/internal/kinds"
 )
 
 var stackName = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,18}[a-z0-9])?$`)
@@ -94,7 +95,7 @@ func (l *loader) validatePlan() {
 		return
 	}
 	plan := l.spec.plan()
-	if inside := netip.MustParsePrefix(insideNodes); plan.Overlaps(inside) && (len(l.spec.Services) > 0 || l.spec.Page.Port > 0 || l.spec.MrRedis.Port > 0) {
+	if inside := netip.MustParsePrefix(insideNodes); plan.Overlaps(inside) && (len(l.spec.Services) > 0 || len(l.spec.OptionalPorts()) > 0) {
 		l.invalid("devctl:network.cidr", plan, "must be outside %s in a stack with services: they use these addresses inside each node", inside)
 	}
 	if limit := plan.maxData(); l.sound("devctl:nodes.data.count") && l.spec.Nodes.Data.Count > limit {
@@ -143,18 +144,13 @@ func (l *loader) validatePorts() {
 	if l.sound(port, statsPort) && endpoint.Port == endpoint.StatsPort {
 		l.invalid(statsPort, endpoint.StatsPort, "must differ from %s", port)
 	}
-	used := []int{endpoint.Port, endpoint.StatsPort, api.AgentPort}
-	for shard := range l.spec.ShardPorts() {
-		used = append(used, api.RedisPort(shard+1))
-	}
-	for _, wanted := range []struct {
-		path   string
-		number int
-	}{{"devctl:page.port", l.spec.Page.Port}, {"devctl:mrRedis.port", l.spec.MrRedis.Port}} {
-		if n := wanted.number; n > 0 && l.sound(wanted.path, port, statsPort) && (slices.Contains(used, n) || n >= api.FirstInstancePort && n <= api.LastServerPort) {
-			l.invalid(wanted.path, n, "must be another port: devctl uses this one")
+	d := l.spec.wanted()
+	used := kinds.WorkerPorts(d)
+	for _, wanted := range kinds.Listeners(d) {
+		if n := wanted.Port; l.sound(wanted.Setting, port, statsPort) && (used[n] != "" || n == endpoint.Port || n >= api.FirstInstancePort && n <= api.LastServerPort) {
+			l.invalid(wanted.Setting, n, "must be another port: devctl uses this one")
 		}
-		used = append(used, wanted.number)
+		used[wanted.Port] = wanted.User
 	}
 }
 

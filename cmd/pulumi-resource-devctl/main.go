@@ -77,7 +77,10 @@ func ofProject(set *images.Set) (sets map[string]*images.Set, refs []string, err
 	sets = map[string]*images.Set{}
 	for _, name := range names {
 		if spec, err := project.Load(name); err == nil { // Pulumi reports errors in the spec that it uses
-			own := set.With(spec.Packages)
+			own, err := spec.Images(set)
+			if err != nil {
+				return nil, nil, err
+			}
 			for _, ref := range own.Refs() {
 				sets[ref] = own
 			}

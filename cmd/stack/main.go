@@ -10,7 +10,6 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
-	"devctl/images"
 	"devctl/internal/clouds/program"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -40,7 +39,7 @@ func run(ctx *pulumi.Context, dir, bin string) error {
 	if bin == "" {
 		bin = filepath.Join(project.Root, "bin")
 	}
-	set, err := images.Load(os.DirFS(bin), spec.Packages)
+	set, err := spec.LoadImages(os.DirFS(bin))
 	if err != nil {
 		return fmt.Errorf("load programs from %s: %w; run `make build`", bin, err)
 	}

@@ -3,9 +3,12 @@
 package backup
 
 import (
+	"bufio"
+	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -24,9 +27,11 @@ type Info struct {
 	Name   string    `json:"name"`             // its time, so that names sort by age: 20261121T075600.123Z
 	Time   time.Time `json:"time"`             // when it was started
 	Shards []File    `json:"shards"`
-	// Servers are the Redis servers on request. Stores treat their files as more shards.
+	// Servers are the Redis servers on request.
 	Servers []Server `json:"servers,omitempty"`
-	// Missing says why other servers could not be copied, by their names.
+	// Archives are the files of other kinds of services. They come last.
+	Archives []Archive `json:"archives,omitempty"`
+	// Missing says why other servers or archives could not be copied, by their names.
 	Missing map[string]string `json:"missing,omitempty"`
 }
 
@@ -36,11 +41,29 @@ type Server struct {
 	File
 }
 
-// Files returns the files of the shards, and then those of the servers.
+// Archive describes a gzip file with the data of a kind of service.
+type Archive struct {
+	Name string `json:"name"`
+	File
+}
+
+// Archive returns the number of an archive's file, or -1 if the backup does not have it.
+func (i Info) Archive(name string) int {
+	at := slices.IndexFunc(i.Archives, func(a Archive) bool { return a.Name == name })
+	if at < 0 {
+		return -1
+	}
+	return len(i.Shards) + len(i.Servers) + at
+}
+
+// Files returns all files in the order of their numbers.
 func (i Info) Files() []File {
 	out := slices.Clone(i.Shards)
 	for _, s := range i.Servers {
 		out = append(out, s.File)
+	}
+	for _, a := range i.Archives {
+		out = append(out, a.File)
 	}
 	return out
 }
@@ -70,11 +93,12 @@ func (i Info) Lacks() string {
 	return text
 }
 
-// File describes the data of one shard, as of one moment.
+// File describes data as of one moment.
 type File struct {
 	Keys   int64  `json:"keys"`
-	Size   int64  `json:"size"`   // bytes
-	SHA256 string `json:"sha256"` // hex
+	Size   int64  `json:"size"`            // bytes
+	SHA256 string `json:"sha256"`          // hex
+	Empty  bool   `json:"empty,omitempty"` // it is an archive without data
 	// Try distinguishes the file from those of earlier tries, where files cannot be overwritten.
 	Try string `json:"try,omitempty"`
 }
@@ -109,8 +133,8 @@ func Begun(name string) (time.Time, error) {
 	return t, nil
 }
 
-// FileName returns the name of a shard's file in the folder of its backup. Shards are counted from 0.
-func FileName(shard int) string { return fmt.Sprintf("shard-%d.rdb", shard+1) }
+// FileName returns the name of a file in the folder of its backup, whatever it contains. Files are counted from 0.
+func FileName(number int) string { return fmt.Sprintf("shard-%d.rdb", number+1) }
 
 // ParseInfo reads a description.
 func ParseInfo(text []byte) (Info, error) {
@@ -133,11 +157,29 @@ func Sort(all []Info) {
 	slices.SortFunc(all, func(a, b Info) int { return strings.Compare(b.Name, a.Name) })
 }
 
-// Copy writes the file of a shard to w and describes it. It fails if the file is incomplete or damaged.
-func Copy(w io.Writer, file io.Reader) (File, error) {
+// Copy writes a Redis file or a gzip file to w and describes it. It fails if the file is incomplete or damaged.
+func Copy(w io.Writer, file io.Reader) (f File, err error) {
 	hash, size := sha256.New(), new(counter)
-	keys, err := rdb.Count(io.TeeReader(file, io.MultiWriter(w, hash, size)))
-	return File{Keys: keys, Size: int64(*size), SHA256: hex.EncodeToString(hash.Sum(nil))}, err
+	in := bufio.NewReader(io.TeeReader(file, io.MultiWriter(w, hash, size)))
+	switch start, failure := in.Peek(2); {
+	case failure != nil && !errors.Is(failure, io.EOF):
+		err = failure
+	case string(start) == "\x1f\x8b":
+		f.Empty, err = checkGzip(in)
+	default:
+		f.Keys, err = rdb.Count(in)
+	}
+	f.Size, f.SHA256 = int64(*size), hex.EncodeToString(hash.Sum(nil))
+	return f, err
+}
+
+func checkGzip(file io.Reader) (empty bool, err error) {
+	data, err := gzip.NewReader(file)
+	if err != nil {
+		return false, err
+	}
+	size, err := io.Copy(io.Discard, data)
+	return size == 0, err
 }
 
 type counter int64

@@ -30,8 +30,8 @@ type Dir string
 
 func (d Dir) info(name string) string { return filepath.Join(string(d), InfoDir, name+infoSuffix) }
 
-func (d Dir) file(name string, shard int) string {
-	return filepath.Join(string(d), name, FileName(shard))
+func (d Dir) file(name string, number int) string {
+	return filepath.Join(string(d), name, FileName(number))
 }
 
 // unused returns an error unless a new backup can have this name.
@@ -45,13 +45,13 @@ func (d Dir) unused(name string) error {
 	return nil
 }
 
-// Write stores the file of one shard, counted from 0. The backup exists only after Finish.
-func (d Dir) Write(ctx context.Context, name string, shard int, file io.Reader) (kept File, err error) {
+// Write stores one file, counted from 0. The backup exists only after Finish.
+func (d Dir) Write(ctx context.Context, name string, number int, file io.Reader) (kept File, err error) {
 	if err := d.prepare(name); err != nil {
 		return File{}, err
 	}
-	path := d.file(name, shard)
-	// Do not write to path itself: a leader that was replaced may still write the same shard.
+	path := d.file(name, number)
+	// Do not write to path itself: a leader that was replaced may still write the same file.
 	f, err := os.CreateTemp(filepath.Dir(path), unfinished+"*") // 0600
 	if err != nil {
 		return File{}, fmt.Errorf("write a backup: %w", err)
@@ -125,8 +125,8 @@ func (d Dir) Finish(_ context.Context, i Info) error {
 	if err := d.unused(i.Name); err != nil {
 		return err
 	}
-	for shard, f := range i.Files() {
-		stat, err := os.Stat(d.file(i.Name, shard))
+	for number, f := range i.Files() {
+		stat, err := os.Stat(d.file(i.Name, number))
 		if err != nil {
 			return fmt.Errorf("finish backup %s: %w", i.Name, err)
 		}
@@ -249,7 +249,7 @@ func (d Dir) Find(_ context.Context, name string) (Info, error) {
 	return d.find(name)
 }
 
-// Open opens the file of one shard, counted from 0.
-func (d Dir) Open(_ context.Context, i Info, shard int) (io.ReadCloser, error) {
-	return os.Open(d.file(i.Name, shard))
+// Open opens one file, counted from 0.
+func (d Dir) Open(_ context.Context, i Info, number int) (io.ReadCloser, error) {
+	return os.Open(d.file(i.Name, number))
 }

@@ -14,8 +14,8 @@ type Place interface {
 	Store
 	// Find describes a backup. The error is fs.ErrNotExist if there is no backup of that name.
 	Find(ctx context.Context, name string) (Info, error)
-	// Open opens the file of one shard.
-	Open(ctx context.Context, info Info, shard int) (io.ReadCloser, error)
+	// Open opens one file.
+	Open(ctx context.Context, info Info, number int) (io.ReadCloser, error)
 }
 
 // ErrNoPlace refuses a request that needs a Place, in a stack without one.

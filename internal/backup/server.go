@@ -28,10 +28,10 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 		return err
 	}
 	s, routes := server{dir, rule}, http.NewServeMux()
-	routes.Handle("PUT /{name}/{shard}", handler(s.write))
+	routes.Handle("PUT /{name}/{number}", handler(s.write))
 	routes.Handle("PUT /{name}", handler(s.finish))
 	routes.Handle("GET /{name}", handler(s.find))
-	routes.Handle("GET /{name}/{shard}", handler(s.open))
+	routes.Handle("GET /{name}/{number}", handler(s.open))
 	web := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
 	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
 	if err := web.Serve(listener); ctx.Err() == nil {
@@ -57,14 +57,14 @@ type server struct {
 }
 
 func (s server) write(w http.ResponseWriter, r *http.Request) error {
-	shard, err := strconv.Atoi(r.PathValue("shard"))
+	number, err := strconv.Atoi(r.PathValue("number"))
 	if err != nil {
 		return err
 	}
 	if !s.dir.started(r.PathValue("name")) { // a stricter rule frees a full disk; finish reports an error
 		_ = s.dir.Prune(s.rule, "")
 	}
-	file, err := s.dir.Write(r.Context(), r.PathValue("name"), shard, r.Body)
+	file, err := s.dir.Write(r.Context(), r.PathValue("name"), number, r.Body)
 	if err != nil {
 		_, _ = io.Copy(io.Discard, r.Body) // otherwise the client sees a broken connection, and not the cause
 		return err
@@ -92,7 +92,7 @@ func (s server) find(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s server) open(w http.ResponseWriter, r *http.Request) error {
-	shard, err := strconv.Atoi(r.PathValue("shard"))
+	number, err := strconv.Atoi(r.PathValue("number"))
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (s server) open(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	http.ServeFile(w, r, s.dir.file(info.Name, shard))
+	http.ServeFile(w, r, s.dir.file(info.Name, number))
 	return nil
 }
 

@@ -20,9 +20,9 @@ const answerTimeout = 2 * time.Minute
 // Socket is a client of Serve. Its methods are those of Dir.
 type Socket string
 
-// Write stores the file of one shard.
-func (s Socket) Write(ctx context.Context, name string, shard int, file io.Reader) (kept File, err error) {
-	answer, err := s.ask(ctx, http.MethodPut, fmt.Sprint(url.PathEscape(name), "/", shard), io.NopCloser(file))
+// Write stores one file.
+func (s Socket) Write(ctx context.Context, name string, number int, file io.Reader) (kept File, err error) {
+	answer, err := s.ask(ctx, http.MethodPut, fmt.Sprint(url.PathEscape(name), "/", number), io.NopCloser(file))
 	if err != nil {
 		return File{}, err
 	}
@@ -54,9 +54,9 @@ func (s Socket) Find(ctx context.Context, name string) (Info, error) {
 	return readInfo(answer)
 }
 
-// Open opens the file of one shard.
-func (s Socket) Open(ctx context.Context, info Info, shard int) (io.ReadCloser, error) {
-	return s.ask(ctx, http.MethodGet, fmt.Sprint(url.PathEscape(info.Name), "/", shard), nil)
+// Open opens one file.
+func (s Socket) Open(ctx context.Context, info Info, number int) (io.ReadCloser, error) {
+	return s.ask(ctx, http.MethodGet, fmt.Sprint(url.PathEscape(info.Name), "/", number), nil)
 }
 
 func (s Socket) ask(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {

@@ -15,7 +15,6 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/plan"
 )
 
@@ -81,62 +80,45 @@ type grant struct {
 func prefix(p string) grant { return grant{key: p, end: clientv3.GetPrefixRangeEnd(p)} }
 
 // grants returns what a node may do in etcd. In a prefix, the node's name ends in a slash, because data-1 must not
-// match data-10. A node may write only single keys. Below a prefix it could create any number of them.
+// match data-10.
 func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 	out := []grant{
 		{key: discovery.NodeKey(name), write: true},
 		prefix(discovery.AssignmentsOf(name)),
 	}
-	if role == api.RoleWorker {
-		out = append(out,
-			prefix(discovery.NodesPrefix), prefix(discovery.PlacementKey), // load balancers follow the primaries
-			// On some clouds, workers elect the endpoint's holder here.
-			prefix(discovery.EndpointPrefix), grant{key: discovery.EndpointKey, write: true},
-		)
-	}
-	for _, k := range kinds.All {
-		if k.Role != role {
-			continue
+	for _, r := range kinds.Rights(name, role, assignments) {
+		g := grant{key: r.Key, write: r.Write}
+		if r.Prefix {
+			g.end = prefix(r.Key).end
 		}
-		for _, secret := range k.Secrets {
-			out = append(out, grant{key: discovery.SecretKey(secret)})
-		}
-	}
-	if role == api.RoleWorker { // services from Compose files run on any worker
-		out = append(out, prefix(discovery.SecretKey(api.InstancePrefix)))
-	}
-	if role == api.RoleData { // on clouds, services with volumes run there
-		for _, secret := range containers.Secrets(name, assignments) {
-			out = append(out, grant{key: discovery.SecretKey(secret)})
+		if !slices.Contains(out, g) {
+			out = append(out, g)
 		}
 	}
 	return out
 }
 
-// grantSecrets lets data nodes read the secrets of the units that they are about to get. It also lets agents of the first
+// grantSecrets gives workers and data nodes the rights for the units that they are about to get. It also lets agents of the first
 // release report such units. keepUsers revokes old grants.
 func (l *leader) grantSecrets(ctx context.Context, s *state, due []plan.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
 	var coming []api.Assignment
+	var nodes []string
 	for _, op := range due {
 		if op.Kind == plan.Put {
-			coming = append(coming, op.Assignment)
+			coming, nodes = append(coming, op.Assignment), append(nodes, op.Assignment.Node)
 		}
 	}
-	roles := map[string]api.Role{} // of the nodes that need more
-	for node := range s.deployment.Disks {
-		if len(containers.Secrets(node, coming)) > 0 {
-			roles[node] = api.RoleData
+	for _, node := range slices.Compact(slices.Sorted(slices.Values(nodes))) {
+		name := joined.FindStringSubmatch(node) // a record may have a false role
+		if name == nil {
+			continue
 		}
-	}
-	for _, n := range s.nodes {
-		role := joined.FindStringSubmatch(n.Name) // a record may have a false role
-		if role != nil && n.OfFirstRelease() && slices.ContainsFunc(coming, func(a api.Assignment) bool { return a.Node == n.Name }) {
-			roles[n.Name] = api.Role(role[1])
+		role := api.Role(name[1])
+		if s.ageOf(node) != firstRelease && slices.Equal(grants(node, role, coming), grants(node, role, nil)) {
+			continue
 		}
-	}
-	for node, role := range roles {
 		want, err := l.grantsByAge(ctx, node, role, s.ageOf(node), slices.Concat(s.assignments, coming))
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )
@@ -106,6 +107,9 @@ func overtaken(base, current, wanted string) bool {
 func (c *controller) checkDeployment(req api.DeployRequest) error {
 	bad := func(format string, args ...any) error {
 		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
+	}
+	if err := kinds.CheckSettings(req.Deployment); err != nil { // first, as for unknown fields
+		return bad("%v", err)
 	}
 	if req.Deployment.Stack != c.self.Stack {
 		return bad("the deployment is for stack %q, but this is stack %q", req.Deployment.Stack, c.self.Stack)

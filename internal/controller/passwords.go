@@ -20,10 +20,10 @@ import (
 	"devctl/internal/kinds/plan"
 )
 
-// replacement is how a password changes while clients use it. A new password is valid on all copies of the shards before
+// replacement is how a password changes while clients use it. A new password is valid on all copies of the data before
 // anything uses it. The others end some time later.
 type replacement struct {
-	Next  string        `json:"next,omitempty"`  // the new password, until it is valid on all copies of the shards
+	Next  string        `json:"next,omitempty"`  // the new password, until it is valid on all copies of the data
 	Valid []string      `json:"valid,omitempty"` // SHA-256 of each valid password
 	Keep  time.Duration `json:"keep"`            // how long the others stay valid after that
 	Until time.Time     `json:"until,omitzero"`  // when they end; unknown while there is a next one
@@ -144,7 +144,7 @@ func (all passwords) waiting() bool {
 
 // step does what is possible now. It returns the passwords that are left to replace, new values of secrets, and what to tell users.
 //
-// accepted is set if all copies of the shards accept the new passwords. deaf is set if a load balancer may not have
+// accepted is set if all copies of the data accept the new passwords. deaf is set if a load balancer may not have
 // its new files.
 func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, secrets map[string]string, news []string) {
 	left, secrets = maps.Clone(all), map[string]string{}
@@ -173,14 +173,14 @@ func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, s
 	return left, secrets, news
 }
 
-// keepPasswords puts new passwords into use when all copies of the shards accept them, and ends old ones when their time is over.
+// keepPasswords puts new passwords into use when all copies of the data accept them, and ends old ones when their time is over.
 func (l *leader) keepPasswords(ctx context.Context, s *state) ([]api.Event, error) {
 	if len(s.passwords) == 0 {
 		return nil, nil
 	}
 	seen := s.observed()
-	accepted := !slices.ContainsFunc(s.operations(), func(op plan.Operation) bool { return op.Assignment.Shard > 0 }) &&
-		!slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Shard > 0 && !seen.Done(a) })
+	accepted := !slices.ContainsFunc(s.operations(), func(op plan.Operation) bool { return kinds.ChecksPasswords(op.Assignment) }) &&
+		!slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return kinds.ChecksPasswords(a) && !seen.Done(a) })
 	deaf := slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == api.ServiceBalancer && !seen.Done(a) })
 	left, secrets, told := s.passwords.step(l.now(), accepted, deaf)
 	if reflect.DeepEqual(left, s.passwords) {

@@ -306,9 +306,9 @@ func (s state) holders() []string {
 
 // observed returns the state in the form that the planner needs.
 func (s state) observed() plan.Observed {
-	o := plan.Observed{Live: map[string]bool{}, Copies: map[string][]int{}, Units: s.units, InSync: !s.judge().Lags, Changed: s.changed(), Ended: s.ended()}
+	o := plan.Observed{Live: map[string]bool{}, Records: s.nodes, Units: s.units, Lagging: s.judge().Lagging, Changed: s.changed(), Ended: s.ended()}
 	for _, n := range s.nodes {
-		o.Live[n.Name], o.Copies[n.Name] = true, n.Copies()
+		o.Live[n.Name] = true
 	}
 	if holders := s.holders(); len(holders) == 1 {
 		o.Holder = holders[0]

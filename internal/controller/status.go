@@ -54,7 +54,7 @@ func (s state) status(stack string, now time.Time) api.Status {
 	if holders := s.holders(); len(holders) == 1 {
 		st.Endpoint.Holder = holders[0]
 	}
-	st.Services = s.services()
+	st.Services, st.Kinds = s.services(), judged.Rows
 	if s.worked != nil {
 		st.Rollback = s.worked.Undone
 	}
@@ -276,7 +276,8 @@ func (s state) judge() kind.Status {
 		}
 		one := k.Status(v)
 		out.Problems, out.Warnings = append(out.Problems, one.Problems...), append(out.Warnings, one.Warnings...)
-		out.Lags, out.Unsaved, out.Lines = out.Lags || one.Lags, append(out.Unsaved, one.Unsaved...), append(out.Lines, one.Lines...)
+		out.Lagging, out.Rows = append(out.Lagging, one.Lagging...), append(out.Rows, one.Rows...)
+		out.Unsaved, out.Lines = append(out.Unsaved, one.Unsaved...), append(out.Lines, one.Lines...)
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -336,11 +337,11 @@ func TestTheLastHeartbeat(t *testing.T) {
 func TestObserved(t *testing.T) {
 	t.Parallel()
 	s := wholeState()
-	if got := s.observed(); !got.InSync || got.Holder != "worker-1" || !got.Live["data-3"] {
+	if got := s.observed(); len(got.Lagging) > 0 || got.Holder != "worker-1" || !got.Live["data-3"] {
 		t.Errorf("observed %+v", got)
 	}
 	s.see(api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 2})
-	if s.observed().InSync {
+	if !slices.Contains(s.observed().Lagging, api.ServiceRedis) {
 		t.Error("a cluster with a replica that lags passes for healthy")
 	}
 	s.record("worker-2").HoldsEndpoint = true

@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/containers"
 )
 
@@ -35,7 +36,7 @@ func (c *controller) putServices(w http.ResponseWriter, r *http.Request) error {
 	case req.Base == "":
 		return &api.Error{Status: http.StatusBadRequest, Message: "the request has no base: the revision of the deployment that it changes"}
 	}
-	problems := containers.Refusals(*s.deployment, req.Services)
+	problems := kinds.Refusals(*s.deployment, req.Services)
 	for name := range req.Secrets {
 		if !containers.SecretName.MatchString(name) {
 			problems = append(problems, fmt.Sprintf("%q is not a secret of a service", name))
@@ -59,7 +60,7 @@ func (c *controller) getServices(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	out.Passwords = nil
-	out.Assignments = slices.DeleteFunc(out.Assignments, func(a api.Assignment) bool { return a.Shard > 0 })
+	out.Assignments = slices.DeleteFunc(out.Assignments, kinds.ChecksPasswords)
 	httpbody.WriteJSON(w, http.StatusOK, out)
 	return nil
 }

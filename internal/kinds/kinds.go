@@ -3,6 +3,7 @@ package kinds
 
 import (
 	"cmp"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/kinds/balancer"
@@ -46,6 +47,26 @@ func ServiceOf(a api.Assignment) string {
 	default:
 		return api.ServiceBalancer
 	}
+}
+
+// PartOf returns of which part of its service's data a unit is a copy, or 0.
+func PartOf(a api.Assignment) (out int) {
+	for i := range All {
+		if part := All[i].Part; part != nil {
+			out = cmp.Or(out, part(a))
+		}
+	}
+	return out
+}
+
+// Saved reports whether a node has such a copy complete on its disk.
+func Saved(n api.NodeRecord, a api.Assignment) bool {
+	return slices.ContainsFunc(All, func(k kind.Kind) bool { return k.Saved != nil && k.Part(a) > 0 && k.Saved(n, a) })
+}
+
+// ChecksPasswords reports whether a unit is a copy of data that the Passwords of its kind protect. Its files have their hashes.
+func ChecksPasswords(a api.Assignment) bool {
+	return slices.ContainsFunc(All, func(k kind.Kind) bool { return len(k.Passwords) > 0 && k.Part != nil && k.Part(a) > 0 })
 }
 
 // Lacks returns the first thing that a service waits for before it serves all its data, or "".

@@ -14,6 +14,9 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redisbackups"
 	"devctl/stacks"
 )
 
@@ -121,7 +124,7 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 	s.Show.Start("Saving a backup of stack " + s.Name)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	info, err := backup.Take(ctx, shards{API: s.API}, dir, backup.Name(now), func(keys int64) error {
+	info, err := redisbackups.Take(ctx, shards{API: s.API}, dir, backup.Name(now), func(keys int64) error {
 		progress(keys)
 		return nil
 	})
@@ -142,6 +145,9 @@ func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeo
 	defer cancel()
 	whole := len(servers) == 0
 	if whole {
+		if err := s.restoreArchives(limited, dir, info); err != nil {
+			return 0, err
+		}
 		servers = s.restoreOrder(limited, info.Servers)
 		switch keys = info.Cluster().Keys(); {
 		case keys == 0:
@@ -175,6 +181,41 @@ func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeo
 	return keys, WithNext(errors.Join(errs...), "%s continues", again)
 }
 
+// restoreArchives restores the data of other kinds of services. It skips those that have some, so it can be repeated.
+func (s Stack) restoreArchives(ctx context.Context, dir backup.Dir, info backup.Info) error {
+	for _, a := range info.Archives {
+		if a.Empty {
+			continue
+		}
+		s.Show.Start("Restoring " + a.Name)
+		open, err := checked(ctx, dir, info, info.Archive(a.Name), a.Name)
+		if err == nil {
+			err = s.API.(archives).RestoreArchive(ctx, info.Name, a.Name, open)
+		}
+		switch refusal, refused := errors.AsType[*api.Error](err); {
+		case err == nil:
+			s.Show.Done("Restored " + a.Name)
+		case refused && refusal.Status == http.StatusPreconditionFailed:
+			s.Show.Done("Skipped " + a.Name + ", which is not empty")
+		default:
+			return afterRestore(err, info.Name, true)
+		}
+	}
+	return nil
+}
+
+// checked checks a file of a backup on this machine, and returns how to open it. It returns nil if the controllers have the backup.
+func checked(ctx context.Context, dir backup.Dir, info backup.Info, file int, what string) (func() (io.ReadCloser, error), error) {
+	if dir == "" {
+		return nil, nil
+	}
+	if file < 0 {
+		return nil, backup.ErrNoFile
+	}
+	open := func() (io.ReadCloser, error) { return dir.Open(ctx, info, file) }
+	return open, info.Files()[file].Check(what+" in backup "+info.Name, open)
+}
+
 // restoreOrder returns the names of the servers. Those whose port is taken come last, because they could get the port of another one.
 func (s Stack) restoreOrder(ctx context.Context, saved []backup.Server) []string {
 	now, _ := ask(ctx, s.API.Assignments) // without an answer, the restore says more
@@ -191,12 +232,9 @@ func (s Stack) restoreOrder(ctx context.Context, saved []backup.Server) []string
 
 func (s Stack) restoreServer(ctx context.Context, dir backup.Dir, info backup.Info, one backup.Server, file int) error {
 	s.Show.Start("Restoring Redis server " + one.Name)
-	var open func() (io.ReadCloser, error)
-	if dir != "" {
-		open = func() (io.ReadCloser, error) { return dir.Open(ctx, info, file) }
-		if err := one.Check(fmt.Sprintf("Redis server %s in backup %s", one.Name, info.Name), open); err != nil {
-			return err
-		}
+	open, err := checked(ctx, dir, info, file, "Redis server "+one.Name)
+	if err != nil {
+		return err
 	}
 	if err := s.API.RestoreServer(ctx, info.Name, one.SavedServer, open); err != nil {
 		return err
@@ -279,7 +317,7 @@ func (s Stack) send(ctx context.Context, dir backup.Dir, info backup.Info) error
 	return nil
 }
 
-// shards reads the data of a running stack. It is a backup.Source.
+// shards reads the data of a running stack. It is a redisbackups.Source.
 type shards struct{ API Controllers }
 
 // Slots returns the slots of each shard.
@@ -315,4 +353,24 @@ func (r shards) Servers(ctx context.Context) ([]api.SavedServer, error) {
 // OpenServer returns the data of one of them.
 func (r shards) OpenServer(ctx context.Context, name string) (io.ReadCloser, error) {
 	return r.API.ServerData(ctx, name)
+}
+
+// Archives returns the files of other kinds of services.
+func (r shards) Archives(ctx context.Context) ([]kind.Archive, error) {
+	now, err := r.API.Assignments(ctx)
+	if err != nil || now.Deployment == nil {
+		return nil, err
+	}
+	return kinds.Archives(*now.Deployment), nil
+}
+
+// OpenArchive returns one of them.
+func (r shards) OpenArchive(ctx context.Context, name string) (io.ReadCloser, error) {
+	return r.API.(archives).Archive(ctx, name)
+}
+
+// archives is the part of the controllers' client that only stacks with archives need.
+type archives interface {
+	Archive(ctx context.Context, name string) (io.ReadCloser, error)
+	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
 }

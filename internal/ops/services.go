@@ -17,6 +17,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/pins"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -299,7 +300,7 @@ func refusals(now api.Assigned, services []api.Service) []string {
 	if now.Deployment == nil {
 		return []string{"an admin must run `devctl up` first"}
 	}
-	return containers.Refusals(*now.Deployment, services)
+	return kinds.Refusals(*now.Deployment, services)
 }
 
 // errUpload means that an image is not in the stack's bucket.

@@ -9,14 +9,14 @@ const root = api.KeyRoot
 // These are prefixes and single keys. Their values are JSON of the named type, unless stated otherwise. Kinds of services
 // have more: see kind.Key.
 const (
-	NodesPrefix       = root + "nodes/"       // <name>: api.NodeRecord, leased
+	NodesPrefix       = api.NodesPrefix       // <name>: api.NodeRecord, leased
 	AssignmentsPrefix = root + "assignments/" // <node>/<unit>: api.Assignment
 	VolumesPrefix     = root + "volumes/"     // <volume>: its api.Location, not JSON
-	SecretsPrefix     = root + "secrets/"     // <key>: the secret itself, not JSON
+	SecretsPrefix     = api.SecretsPrefix     // <key>: the secret itself, not JSON
 	EventsPrefix      = root + "events/"      // <seq, 16 digits>: api.Event
 	ChangesPrefix     = root + "changes/"     // <time>: what a user has just changed, not JSON; only for controllers
 	DeploymentKey     = api.DeploymentKey     // api.Deployment
-	PlacementKey      = root + "placement"    // api.Placement
+	PlacementKey      = api.PlacementKey      // api.Placement
 	ServicesKey       = root + "services"     // which services from Compose files worked last
 	RunsKey           = root + "runs"         // services that run once; only for controllers
 	AccessKey         = root + "access"       // who may use the controllers, only for them
@@ -27,9 +27,9 @@ const (
 	BootsKey          = root + "boots"        // which machines have joined; only for controllers
 	JoinedKey         = root + "joined"       // checked addresses of elastic workers by name; only for controllers
 	ElectionKey       = root + "election/controller"
-	EndpointPrefix    = root + "election/endpoint/" // empty while no node holds the endpoint
-	EndpointKey       = EndpointPrefix + "holder"   // its holder, if keepalived does not choose it
-	ToldKey           = root + "told"               // what events have reported so far; only for controllers
+	EndpointPrefix    = api.EndpointPrefix // empty while no node holds the endpoint
+	EndpointKey       = api.EndpointKey    // its holder, if keepalived does not choose it
+	ToldKey           = root + "told"      // what events have reported so far; only for controllers
 )
 
 // NodeKey returns the key of a node's record.

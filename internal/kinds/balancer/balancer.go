@@ -20,12 +20,49 @@ import (
 var Kind = kind.Kind{
 	Role:    api.RoleWorker,
 	Secrets: append([]string{api.SecretRedisCheck, api.SecretStats}, facts.EndpointTokens()...),
+	Images:  images,
+	Ports:   ports,
+	Rights:  rights,
 	Units:   place,
 	Status:  status,
 	Attend:  attend,
 	Probe:   probe,
 
 	Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
+}
+
+func images(api.Deployment) []kind.Image {
+	return []kind.Image{{Name: "haproxy", Role: api.RoleWorker}, {Name: "keepalived", Role: api.RoleWorker}}
+}
+
+func ports(d api.Deployment) []kind.Port {
+	return slices.Concat(
+		[]kind.Port{{Name: "vrrp", Role: api.RoleWorker, Protocol: "vrrp", From: []api.Role{api.RoleWorker}}},
+		RedisPorts(d, "redis", kind.Clients),
+		[]kind.Port{kind.Open("stats", api.RoleWorker, d.Balancer.StatsPort, d.Balancer.StatsPort, kind.Admins).Of("the stats page")},
+	)
+}
+
+// RedisPorts returns the ports at which the load balancers accept Redis clients. name is for the port of the whole cluster.
+func RedisPorts(d api.Deployment, name string, from ...api.Role) (out []kind.Port) {
+	if port := d.Balancer.Port; port > 0 {
+		out = append(out, kind.Open(name, api.RoleWorker, port, port, from...).Of("Redis"))
+	}
+	if shards := d.Balancer.Shards; shards > 0 {
+		out = append(out, kind.Open("shards", api.RoleWorker, api.RedisPort(1), api.RedisPort(shards), from...).Of("Redis"))
+	}
+	return out
+}
+
+// rights lets workers follow the primaries. On some clouds, they also elect the endpoint's holder.
+func rights(role api.Role, _ []api.Assignment) []kind.Right {
+	if role != api.RoleWorker {
+		return nil
+	}
+	return []kind.Right{
+		{Key: api.NodesPrefix, Prefix: true}, {Key: api.PlacementKey, Prefix: true},
+		{Key: api.EndpointPrefix, Prefix: true}, {Key: api.EndpointKey, Write: true},
+	}
 }
 
 // unitName is the unit that makes a node a load balancer.

@@ -14,7 +14,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/routes"
 	"devctl/internal/kinds/schedule"
 )
 
@@ -52,33 +51,12 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 	return times, err
 }
 
-// TakenPorts returns the ports of workers that no service can publish, and who uses them.
-func TakenPorts(d api.Deployment) map[int]string {
-	taken := map[int]string{d.Balancer.StatsPort: "the stats page", api.AgentPort: "the agent"}
-	if d.Balancer.Port > 0 {
-		taken[d.Balancer.Port] = "Redis"
-	}
-	if d.Page != nil {
-		taken[d.Page.Port] = "the page for Redis servers (devctl:page)"
-	}
-	if d.MrRedis > 0 {
-		taken[d.MrRedis] = "the interface of mr-redis (devctl:mrRedis)"
-	}
-	if d.Endpoint.Platform.Cloud() {
-		taken[routes.SSHPort] = "SSH"
-	}
-	for shard := range d.Balancer.Shards {
-		taken[api.RedisPort(shard+1)] = "Redis"
-	}
-	return taken
-}
-
 // Refusals returns why an operator may not run these services instead of those in d, one sentence each. A client can send
 // anything. So Refusals checks all that could give a service rights on its node, show it the secrets of others, or stop a
-// controller. Only internal/ops/compose checks what harms nothing but the services themselves.
-func Refusals(d api.Deployment, services []api.Service) []string {
+// controller. Only internal/ops/compose checks what harms nothing but the services themselves. taken are the kinds' ports.
+func Refusals(d api.Deployment, services []api.Service, taken map[int]string) []string {
 	var out []string
-	taken, open, ports := TakenPorts(d), published(d.Services), 0
+	open, ports := published(d.Services), 0
 	has := map[string][]string{} // capabilities, by service
 	for _, s := range d.Services {
 		has[s.Name] = s.CapAdd

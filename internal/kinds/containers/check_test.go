@@ -1,4 +1,4 @@
-package containers
+package containers_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/kinds"
 )
 
 // TestRefusals sends what devctl itself never sends: services that would control their node, read the secrets of others or stop a
@@ -69,13 +70,13 @@ func TestRefusals(t *testing.T) {
 				t.Fatalf("%s: %v", text, err)
 			}
 		}
-		got := Refusals(tc.on, []api.Service{s})
+		got := kinds.Refusals(tc.on, []api.Service{s})
 		if tc.want == "" && len(got) > 0 || tc.want != "" && (len(got) != 1 || !strings.Contains(got[0], tc.want)) {
 			t.Errorf("%s: %q, want %q", tc.changed, got, tc.want)
 		}
 	}
 	same := []api.Service{{Name: "web", Image: "x:1"}, {Name: "web", Image: "x:1"}}
-	if got := Refusals(now, same); len(got) != 1 || !strings.Contains(got[0], "not in the order") {
+	if got := kinds.Refusals(now, same); len(got) != 1 || !strings.Contains(got[0], "not in the order") {
 		t.Errorf("two services with the same name: %q", got)
 	}
 }

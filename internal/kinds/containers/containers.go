@@ -14,7 +14,34 @@ import (
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
-var Kind = kind.Kind{Role: api.RoleWorker, Units: place, Obstacles: obstacles, Commands: commands}
+var Kind = kind.Kind{Role: api.RoleWorker, Ports: ports, Rights: rights, Units: place, Obstacles: obstacles, Commands: commands}
+
+func ports(d api.Deployment) (out []kind.Port) {
+	for _, role := range kind.Hosts(d) {
+		out = append(out, kind.Open("instances", role, api.FirstInstancePort, api.LastInstancePort, kind.Hosts(d)...))
+	}
+	return out
+}
+
+// rights lets workers read the secrets of all services, because these run on any of them. A data node gets those of its own units.
+func rights(role api.Role, assigned []api.Assignment) (out []kind.Right) {
+	switch role {
+	case api.RoleWorker:
+		return []kind.Right{{Key: api.SecretsPrefix + api.InstancePrefix, Prefix: true}}
+	case api.RoleMain:
+		return nil
+	}
+	for _, a := range assigned {
+		for _, f := range a.Files {
+			for _, found := range secretIn.FindAllStringSubmatch(f.Content, -1) {
+				if SecretName.MatchString(found[1]) || found[1] == api.SecretServers {
+					out = append(out, kind.Right{Key: api.SecretsPrefix + found[1]})
+				}
+			}
+		}
+	}
+	return out
+}
 
 // tooLarge returns the new services whose memory no node has.
 func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {

@@ -21,21 +21,3 @@ func disks(d api.Deployment, needs string) []kind.Unit {
 	}
 	return out
 }
-
-// Secrets returns the names of the services' secrets that are in a node's assignments, sorted.
-func Secrets(node string, assignments []api.Assignment) []string {
-	names := map[string]bool{}
-	for _, a := range assignments {
-		if a.Node != node {
-			continue
-		}
-		for _, f := range a.Files {
-			for _, found := range secretIn.FindAllStringSubmatch(f.Content, -1) {
-				if SecretName.MatchString(found[1]) || found[1] == api.SecretServers {
-					names[found[1]] = true
-				}
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(names))
-}

@@ -54,6 +54,8 @@ type Controller struct {
 	CreateSecret func(ctx context.Context, name string) error
 	// Backups returns where a deployment stores backups, or nil for nowhere.
 	Backups func(*api.Deployment) backup.Place
+	// Archives returns those of all kinds.
+	Archives func(api.Deployment) []Archive
 	// Record tells users who has changed something.
 	Record func(r *http.Request, format string, args ...any)
 	// Unavailable turns an error of etcd into the answer for a client.

@@ -15,6 +15,16 @@ import (
 // Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. Units, Obstacles
 // and Status get sorted nodes and assignments.
 type Kind struct {
+	// Settings are its keys in the spec, each mapping before its content. Value reads them from a deployment.
+	Settings []Setting
+	// Images, Ports, Listeners and Archives return what the kind needs in a stack. They are also asked before there are machines,
+	// so d may lack nodes, images and services.
+	Images    func(d api.Deployment) []Image
+	Ports     func(d api.Deployment) []Port
+	Listeners func(d api.Deployment) []api.Listener
+	Archives  func(d api.Deployment) []Archive
+	// Rights returns what a node may do in etcd, besides reading Secrets. assigned are its own assignments.
+	Rights func(role api.Role, assigned []api.Assignment) []Right
 	// Role is the role of the nodes that may read Secrets and run Attend.
 	Role    api.Role
 	Secrets []string
@@ -27,6 +37,10 @@ type Kind struct {
 	Obstacles func(d api.Deployment, current []api.Assignment) []string
 	// Rollout returns how a service changes. It returns the zero value for the services of other kinds.
 	Rollout func(service string) Rollout
+	// Part returns of which part of its service's data a unit is a copy, from 1. It returns 0 for other units, and for those of other kinds.
+	// Saved reports whether a node has that copy complete on its disk.
+	Part  func(a api.Assignment) int
+	Saved func(n api.NodeRecord, a api.Assignment) bool
 	// Status returns what the state of the units does not say.
 	Status func(v View) Status
 	// Lacks says what the service waits for before it serves all its data, or returns "".
@@ -61,7 +75,7 @@ type Rollout struct {
 }
 
 // Password is a secret whose old value stays valid for a while. Without Former, the new value is only used once all copies of the
-// shards accept it.
+// data accept it.
 type Password struct {
 	Secret string
 	Former string // the secret that contains the old value, or a random one
@@ -115,9 +129,10 @@ func (all Units) Done(a api.Assignment) bool {
 type Status struct {
 	Problems []string // they make the stack unhealthy
 	Warnings []string // they do not
-	Lags     bool     // not all copies of the data are in sync, so none of them may change
+	Lagging  []string // services whose copies are not all in sync, so none of them may change
 	Unsaved  []string // nodes whose copies of the data may not be on their disks
 	Lines    []Line
+	Rows     []api.KindStatus // for `devctl status`
 }
 
 // Line becomes an event when its message changes. An empty message means that the last one may still be true.

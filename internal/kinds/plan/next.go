@@ -15,10 +15,9 @@ type Observed struct {
 	// Live contains the names of the nodes with fresh heartbeats.
 	Live  map[string]bool
 	Units kind.Units
-	// InSync is set if all shards are served and all of their copies are in sync.
-	InSync bool
-	// Copies are the shards of which a node has a complete copy on its disk, by node.
-	Copies map[string][]int
+	// Lagging are the services that do not serve all their data, or whose copies are not all in sync.
+	Lagging []string
+	Records kind.Nodes
 	// Holder is the node that has the endpoint's address, or "".
 	Holder string
 	// Changed are the services from Compose files that have not worked yet in this version.
@@ -44,7 +43,7 @@ func (o Observed) down(a api.Assignment) bool {
 //
 // New units start at once. Running units change one at a time. Each service has its own order, so that a broken service
 // never holds back another one:
-//   - A copy of a shard changes when all copies are in sync, and all units changed before are ready again.
+//   - A copy of data changes when all copies are in sync, and all units changed before are ready again.
 //   - An instance of a service from a Compose file changes when all others are ready, and the proxies are up to date.
 //   - Any other service changes node by node. The node with the endpoint is the last.
 //   - A singleton is only assigned to a node when no other node has it.
@@ -52,7 +51,7 @@ func (o Observed) down(a api.Assignment) bool {
 //   - An instance with a volume has stopped before its successor starts.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Nothing
-// changes on nodes that do not respond. A copy of a shard is only deleted while another one works.
+// changes on nodes that do not respond. A copy of data is only deleted while another one works.
 //
 // Images are downloaded at once on all nodes, while services run. Units that need an image wait for it.
 func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
@@ -89,7 +88,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 	for _, service := range order {
 		some, started := changes[service], starting[service]
 		switch a := some[0].Assignment; {
-		case a.Shard > 0:
+		case kinds.PartOf(a) > 0:
 			out = append(out, nextCopies(some, len(started) > 0, current, now)...)
 		case a.Instance != nil:
 			out = append(out, nextInstances(some, ops, len(started) > 0, current, now)...)
@@ -97,7 +96,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 			out = append(out, nextNodes(some, started, current, now)...)
 		}
 	}
-	return stopFirst(out, ops, current, now)
+	return stopFirst(out, ops, current, stays, now)
 }
 
 // reloads reports whether the operation only changes files that the unit reloads, and nothing else of its service on its node. That
@@ -182,11 +181,12 @@ func replacing(service string, ops []Operation) bool {
 	})
 }
 
-// nextCopies returns the changes and deletions of shards' copies that may run now. starting is set if others are still being
+// nextCopies returns the changes and deletions of a service's copies that may run now. starting is set if others are still being
 // created.
 func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Observed) []Operation {
-	busy := !now.InSync || starting || slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return a.Shard > 0 && !now.Done(a)
+	service := kinds.ServiceOf(ops[0].Assignment)
+	busy := slices.Contains(now.Lagging, service) || starting || slices.ContainsFunc(current, func(a api.Assignment) bool {
+		return kinds.ServiceOf(a) == service && kinds.PartOf(a) > 0 && !now.Done(a)
 	})
 	var out []Operation
 	gone := map[ref]bool{}
@@ -194,7 +194,7 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 		a := op.Assignment
 		free := now.down(a)
 		if op.Kind == Delete {
-			if !shardSurvives(a, current, gone, now) {
+			if !dataSurvives(a, current, gone, now) {
 				continue
 			}
 			// Do not wait for nodes that left the stack.
@@ -210,11 +210,15 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 	return out
 }
 
-// shardSurvives reports whether another complete copy of a's shard works and stays. A new unit works long before it has one.
-func shardSurvives(a api.Assignment, current []api.Assignment, gone map[ref]bool, now Observed) bool {
+// dataSurvives reports whether another complete copy of a's data works and stays. A new unit works long before it has one.
+func dataSurvives(a api.Assignment, current []api.Assignment, gone map[ref]bool, now Observed) bool {
 	return slices.ContainsFunc(current, func(b api.Assignment) bool {
-		return b.Shard == a.Shard && b.Node != a.Node && !gone[refOf(b)] && now.Live[b.Node] && now.Units[b.Node][b.Unit].Ready() &&
-			(now.InSync || slices.Contains(now.Copies[b.Node], b.Shard))
+		if kinds.ServiceOf(b) != kinds.ServiceOf(a) || kinds.PartOf(b) != kinds.PartOf(a) {
+			return false
+		}
+		record, _ := now.Records.Node(b.Node)
+		return b.Node != a.Node && !gone[refOf(b)] && now.Live[b.Node] && now.Units[b.Node][b.Unit].Ready() &&
+			(!slices.Contains(now.Lagging, kinds.ServiceOf(b)) || kinds.Saved(record, b))
 	})
 }
 
@@ -315,7 +319,7 @@ func staying(ops []Operation, current []api.Assignment) map[string]bool {
 
 // deletes reports whether one of the operations deletes the assignment.
 func deletes(ops []Operation, a api.Assignment) bool {
-	return slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Delete && refOf(op.Assignment) == refOf(a) })
+	return operationOn(a, ops).Kind == Delete
 }
 
 // continued reports whether other starts or changes an instance of the same service.
@@ -328,7 +332,7 @@ func (o Operation) continued(other Operation) bool {
 func interrupts(op Operation, now Observed) bool {
 	a := op.Assignment
 	stops := op.Kind == Delete || !op.Creates() && !now.down(a)
-	return stops && a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent && now.Live[a.Node]
+	return stops && fromCompose(a) && now.Live[a.Node]
 }
 
 // routed reports whether the proxies of all services know where the instances are now. A proxy that has failed does not count.

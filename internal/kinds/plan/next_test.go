@@ -13,7 +13,7 @@ import (
 
 // healthy returns the observed state when all assignments run.
 func healthy(assignments []api.Assignment) Observed {
-	now := Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}, InSync: true}
+	now := Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}
 	for _, a := range assignments {
 		now.Live[a.Node] = true
 		set(now, a.Node, a.Unit, "active", a.Hash)
@@ -81,7 +81,7 @@ func TestNext(t *testing.T) {
 			"put redis-1 data-1", "put redis-1 data-2", "put haproxy worker-1", "put keepalived worker-1",
 		}},
 		"Redis members change one at a time": {base, moreMemory, nil, []string{"put redis-1 data-1"}},
-		"not while the cluster is ill":       {base, moreMemory, func(o *Observed) { o.InSync = false }, nil},
+		"not while the cluster is ill":       {base, moreMemory, func(o *Observed) { o.Lagging = []string{api.ServiceRedis} }, nil},
 		"not while another one is down": {base, moreMemory, func(o *Observed) {
 			set(*o, "data-3", "redis-3.service", "activating", "")
 		}, []string{"put redis-3 data-3"}},
@@ -93,12 +93,12 @@ func TestNext(t *testing.T) {
 			o.Live = map[string]bool{}
 		}, nil},
 		"everything that is down is repaired at once": {base, moreMemory, func(o *Observed) {
-			o.InSync = false
+			o.Lagging = []string{api.ServiceRedis}
 			set(*o, "data-1", "redis-1.service", "failed", "")
 			set(*o, "data-2", "redis-1.service", "failed", "")
 		}, []string{"put redis-1 data-1", "put redis-1 data-2"}},
 		"an unknown unit is not a unit that is down": {base, moreMemory, func(o *Observed) {
-			o.InSync = false
+			o.Lagging = []string{api.ServiceRedis}
 			delete(o.Units, "data-1")
 		}, nil},
 		"nothing is changed while a member is only starting": {base, with(four, func(d *api.Deployment) { d.Redis.MaxMemory *= 2 }), nil, []string{
@@ -107,7 +107,7 @@ func TestNext(t *testing.T) {
 		"what runs an image waits for it": {api.Deployment{}, one, nil, []string{
 			"put devctl-image-redis data-1", "put devctl-image-haproxy worker-1", "put devctl-image-keepalived worker-1",
 		}},
-		"a new image is downloaded everywhere at once, while services run": {cloud, newRedis, func(o *Observed) { o.InSync = false }, images},
+		"a new image is downloaded everywhere at once, while services run": {cloud, newRedis, func(o *Observed) { o.Lagging = []string{api.ServiceRedis} }, images},
 		"images that load keep no load balancer from changing": {cloud, with(cloud, func(d *api.Deployment) { d.Balancer.Port++ }), func(o *Observed) {
 			set(*o, "data-1", "devctl-image-redis.service", "activating", "")
 			set(*o, "worker-2", "devctl-image-keepalived.service", "activating", "")
@@ -124,7 +124,14 @@ func TestNext(t *testing.T) {
 		}, []string{"put redis-2 data-3", "put redis-3 data-1", "delete redis-3 data-4"}},
 		"the last member with a complete copy stays": {four, with(four, without("data-4")), func(o *Observed) {
 			delete(o.Live, "data-4")
-			o.InSync, o.Copies = false, map[string][]int{"data-1": {1, 3}, "data-2": {1}, "data-3": {3}}
+			o.Lagging = []string{api.ServiceRedis}
+			for node, shards := range map[string][]int{"data-1": {1, 3}, "data-2": {1}, "data-3": {3}} {
+				record := api.NodeRecord{Identity: api.Identity{Name: node}}
+				for _, shard := range shards {
+					record.Redis = append(record.Redis, api.RedisInstance{Shard: shard, Copy: api.CopyDisk})
+				}
+				o.Records = append(o.Records, record)
+			}
 		}, []string{"put redis-2 data-3", "put redis-3 data-1", "delete redis-3 data-4"}},
 		"load balancers change worker by worker": {base, newImages, nil, []string{"put haproxy worker-1", "put keepalived worker-1"}},
 		"the endpoint's holder comes last": {base, newImages, func(o *Observed) { o.Holder = "worker-1" }, []string{

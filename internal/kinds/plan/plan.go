@@ -105,6 +105,7 @@ func refOf(a api.Assignment) ref { return ref{a.Node, a.Unit} }
 // desired returns all assignments that should exist, in the best order of execution.
 func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 	d, current = Sorted(d, current)
+	d.Listeners = kinds.Listeners(d)
 	var out []kind.Unit
 	for _, k := range kinds.All {
 		if k.Units == nil {
@@ -209,7 +210,7 @@ func Sorted(d api.Deployment, current []api.Assignment) (api.Deployment, []api.A
 }
 
 func compareAssignments(a, b api.Assignment) int {
-	return cmp.Or(cmp.Compare(a.Shard, b.Shard), CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
+	return cmp.Or(cmp.Compare(kinds.PartOf(a), kinds.PartOf(b)), CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
 }
 
 // CompareNodes orders nodes by role, then by name.

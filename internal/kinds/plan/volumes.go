@@ -13,10 +13,10 @@ import (
 
 // stopFirst returns the operations that may run without two copies of a service's data taking writes. It replaces the others with
 // halts of the instances that they wait for. due are those among all operations for which everything else is ready.
-func stopFirst(due, all []Operation, current []api.Assignment, now Observed) []Operation {
+func stopFirst(due, all []Operation, current []api.Assignment, stays map[string]bool, now Observed) []Operation {
 	var out, halts []Operation
 	for _, op := range due {
-		running := slices.DeleteFunc(predecessors(op, all, current), func(a api.Assignment) bool {
+		running := slices.DeleteFunc(predecessors(op, all, current, stays), func(a api.Assignment) bool {
 			return now.stopped(a) || !now.Live[a.Node] && !inStack(a.Node, all, current)
 		})
 		if len(running) == 0 {
@@ -27,15 +27,12 @@ func stopFirst(due, all []Operation, current []api.Assignment, now Observed) []O
 			continue // a halt would only begin the outage early
 		}
 		for _, a := range running {
-			if _, listed := operationOn(a, halts); !listed && !units.IsHalted(a.Text) {
+			if operationOn(a, halts).Kind == "" && !units.IsHalted(a.Text) {
 				halts = append(halts, halt(a))
 			}
 		}
 	}
-	return append(slices.DeleteFunc(out, func(op Operation) bool {
-		_, halted := operationOn(op.Assignment, halts)
-		return halted
-	}), halts...)
+	return append(slices.DeleteFunc(out, func(op Operation) bool { return operationOn(op.Assignment, halts).Kind != "" }), halts...)
 }
 
 func halt(a api.Assignment) Operation {
@@ -50,7 +47,7 @@ func (o Observed) stopped(a api.Assignment) bool {
 }
 
 // predecessors returns the instances that must have stopped before the operation. Its own unit may be one of them.
-func predecessors(op Operation, all []Operation, current []api.Assignment) (out []api.Assignment) {
+func predecessors(op Operation, all []Operation, current []api.Assignment, stays map[string]bool) (out []api.Assignment) {
 	a := op.Assignment
 	switch {
 	case a.Once() && op.Creates():
@@ -65,7 +62,7 @@ func predecessors(op Operation, all []Operation, current []api.Assignment) (out 
 		return nil
 	}
 	for _, b := range current {
-		if fromCompose(b) && precedes(b, a, all, current) {
+		if fromCompose(b) && precedes(b, a, all, stays) {
 			out = append(out, b)
 		}
 	}
@@ -91,14 +88,14 @@ func dependsOn(a, other api.Assignment) bool {
 }
 
 // precedes reports whether next takes over the clients or a volume of old.
-func precedes(old, next api.Assignment, all []Operation, current []api.Assignment) bool {
+func precedes(old, next api.Assignment, all []Operation, stays map[string]bool) bool {
 	if old.Service == next.Service {
 		return !sameData(old, next)
 	}
 	if len(old.Instance.Volumes) == 0 {
 		return false
 	}
-	if fate, _ := operationOn(old, all); fate.Kind == Delete && !staying(all, current)[old.Service] && !slices.ContainsFunc(all, fate.continued) {
+	if fate := operationOn(old, all); fate.Kind == Delete && !stays[old.Service] && !slices.ContainsFunc(all, fate.continued) {
 		// Its service is removed. With another name and another volume, nothing shows which service replaces it.
 		return len(next.Instance.Volumes) > 0 || sharePort(old, next)
 	}
@@ -108,8 +105,8 @@ func precedes(old, next api.Assignment, all []Operation, current []api.Assignmen
 // givesUp reports whether an instance has one of the volumes now, but not after the operations.
 func givesUp(old api.Assignment, volumes []string, all []Operation) bool {
 	return slices.ContainsFunc(old.Instance.Volumes, func(v string) bool {
-		fate, changes := operationOn(old, all)
-		return changes && slices.Contains(volumes, v) && (fate.Kind == Delete || !slices.Contains(fate.Assignment.Instance.Volumes, v))
+		fate := operationOn(old, all)
+		return fate.Kind != "" && slices.Contains(volumes, v) && (fate.Kind == Delete || !slices.Contains(fate.Assignment.Instance.Volumes, v))
 	})
 }
 
@@ -133,13 +130,12 @@ func fromCompose(a api.Assignment) bool {
 	return a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent
 }
 
-// operationOn returns the operation that changes or deletes an assignment.
-func operationOn(a api.Assignment, ops []Operation) (Operation, bool) {
-	at := slices.IndexFunc(ops, func(op Operation) bool { return refOf(op.Assignment) == refOf(a) })
-	if at < 0 {
-		return Operation{}, false
+// operationOn returns the operation that changes or deletes an assignment. It has no kind if there is none.
+func operationOn(a api.Assignment, ops []Operation) Operation {
+	if at := slices.IndexFunc(ops, func(op Operation) bool { return refOf(op.Assignment) == refOf(a) }); at >= 0 {
+		return ops[at]
 	}
-	return ops[at], true
+	return Operation{}
 }
 
 // inStack reports whether a node keeps one of its units.

@@ -301,17 +301,17 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 		return info, nil // complete, but the last leader could not record it
 	}
 	keys, err := countKeys(ctx, l.Controller, s)
-	if err != nil || keys == 0 && len(s.servers) == 0 {
+	if err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 {
 		return backup.Info{}, err
 	}
-	info, err := backup.Take(ctx, sourceOf(l.Controller), store, task.Backup, func(done int64) error {
+	info, err := Take(ctx, sourceOf(l.Controller), store, task.Backup, func(done int64) error {
 		return l.note(ctx, func(b *api.BackupStatus) {
 			if b.Backup != nil && b.Backup.Backup == task.Backup {
 				b.Backup.Keys, b.Backup.Of = done, keys
 			}
 		})
 	})
-	if errors.Is(err, backup.ErrEmpty) {
+	if errors.Is(err, ErrEmpty) {
 		return backup.Info{}, nil
 	}
 	return info, err

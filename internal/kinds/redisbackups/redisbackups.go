@@ -1,4 +1,5 @@
-// Package redisbackups takes backups of the Redis Cluster and of the Redis servers on request. It also restores the cluster.
+// Package redisbackups takes backups of the Redis Cluster, of the Redis servers on request, and of the archives that other
+// kinds declare. It also restores the cluster and the archives.
 package redisbackups
 
 import (
@@ -37,6 +38,8 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: k.postRestore},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},
 			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Handle: k.postKeys},
+			{Method: http.MethodGet, Path: api.PathArchive, Role: api.Admin, Handle: k.getArchive},
+			{Method: http.MethodPost, Path: api.PathArchive, Role: api.Admin, Stream: true, Handle: k.postArchive},
 		},
 	}
 }

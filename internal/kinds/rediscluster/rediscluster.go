@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"devctl/api"
@@ -24,6 +25,10 @@ var Kind = kind.Kind{
 		{Secret: api.SecretRedisReplication, Nodes: true},
 		{Secret: api.SecretRedisCheck, Nodes: true, Balancers: true}, // HAProxy would take all primaries for dead
 	},
+	Images:    func(api.Deployment) []kind.Image { return []kind.Image{{Name: "redis", Role: api.RoleData}} },
+	Ports:     ports,
+	Part:      func(a api.Assignment) int { return a.Shard },
+	Saved:     func(n api.NodeRecord, a api.Assignment) bool { return slices.Contains(n.Copies(), a.Shard) },
 	Units:     place,
 	Obstacles: obstacles,
 	Status:    status,
@@ -39,6 +44,16 @@ var Kind = kind.Kind{
 	Renew:    renew,
 	Commands: commands,
 	Keeper:   func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
+}
+
+func ports(d api.Deployment) []kind.Port {
+	if d.Redis.Shards == 0 {
+		return nil
+	}
+	return []kind.Port{
+		kind.Open("redis", api.RoleData, api.RedisPort(1), api.RedisPort(d.Redis.Shards), api.Roles()...),
+		kind.Open("redis-bus", api.RoleData, api.RedisBusPort(1), api.RedisBusPort(d.Redis.Shards), api.RoleData),
+	}
 }
 
 // renew gives a running member its new files.

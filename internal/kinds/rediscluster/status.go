@@ -21,7 +21,7 @@ func status(v kind.View) kind.Status {
 	lags := lagging(v)
 	return kind.Status{
 		Problems: slices.Concat(fullDisks(v), lags, bypassing(v)), Warnings: smallNodes(v),
-		Lags: len(lags) > 0, Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},
+		Lagging: slices.Repeat([]string{api.ServiceRedis}, kind.Bit(len(lags) > 0)), Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},
 	}
 }
 

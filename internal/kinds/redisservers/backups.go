@@ -17,7 +17,7 @@ import (
 	"devctl/internal/redis"
 )
 
-// Source is the part of a backup.Source that reads the servers.
+// Source is the part of a redisbackups.Source that reads the servers.
 type Source struct{ kind.Controller }
 
 // Servers returns the servers that belong into a backup.
@@ -97,22 +97,11 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 
 // openSaved checks the file of a server in a stored backup, and opens it.
 func openSaved(ctx context.Context, store backup.Place, name, server string) (io.ReadCloser, error) {
-	if store == nil {
-		return nil, backup.ErrNoPlace
-	}
-	info, err := store.Find(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	saved, number := info.Server(server)
-	if number < 0 {
+	file, err := backup.OpenChecked(ctx, store, name, func(i backup.Info) int { _, number := i.Server(server); return number })
+	if errors.Is(err, backup.ErrNoFile) {
 		return nil, noServer(server)
 	}
-	open := func() (io.ReadCloser, error) { return store.Open(ctx, info, number) }
-	if err := saved.Check("its file in backup "+name, open); err != nil {
-		return nil, err
-	}
-	return open()
+	return file, err
 }
 
 // beginServer records that a server gets the keys of a backup. It creates a missing server. An existing one must be empty, unless

@@ -12,7 +12,7 @@ import (
 )
 
 // Kind is the Redis servers on request.
-var Kind = kind.Kind{Keeper: newKeeper, Rollout: rollout}
+var Kind = kind.Kind{Settings: settings, Ports: ports, Listeners: listeners, Keeper: newKeeper, Rollout: rollout}
 
 // rollout deletes replicas last. A durable primary refuses writes if its last replica goes before it knows.
 func rollout(service string) kind.Rollout {

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/liveness"
+	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
@@ -17,9 +18,14 @@ import (
 )
 
 // Kind is what nodes do for the proxy. Package containers orders its units among those of the services.
-var Kind = kind.Kind{Role: api.RoleWorker, Attend: nodeRouter.attend, Probe: probe, Renews: renews, Renew: nodeRouter.renew}
+var Kind = kind.Kind{Role: api.RoleWorker, Ports: endpointPorts, Attend: nodeRouter.attend, Probe: probe, Renews: renews, Renew: nodeRouter.renew}
 
 var nodeRouter router
+
+// endpointPorts lets the proxies reach the load balancers. See toEndpoint.
+func endpointPorts(d api.Deployment) []kind.Port {
+	return balancer.RedisPorts(d, "endpoint", kind.Hosts(d)...)
+}
 
 // leadPause is the time between two checks of the slots, which a restart of HAProxy resets.
 const leadPause = time.Second

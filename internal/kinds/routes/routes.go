@@ -27,7 +27,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	slices.SortStableFunc(reachable, func(a, b schedule.Instance) int {
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
-	routes := slices.Concat(withoutSSH(d, listeners(reachable)), pages(d), toEndpoint(d, current))
+	routes := slices.Concat(withoutSSH(d, listeners(reachable)), ofKinds(d), toEndpoint(d, current))
 	shared := hosts(reachable)
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(sentinels))
@@ -200,20 +200,14 @@ func toServers(d api.Deployment, current []api.Assignment, ports haproxy.Servers
 	return out
 }
 
-// pages returns the listeners that lead to what the controllers serve without a login.
-func pages(d api.Deployment) []haproxy.Listener {
-	mains := func(port int) (out []haproxy.Instance) {
-		for _, main := range kind.Group(d.Nodes, api.RoleMain) {
-			out = append(out, haproxy.Instance{Name: main.Name, Addr: main.Address, Port: port})
+// ofKinds returns the listeners that the kinds of services declare.
+func ofKinds(d api.Deployment) (out []haproxy.Listener) {
+	for _, wanted := range d.Listeners {
+		l := haproxy.Listener{Service: wanted.Name, Port: wanted.Port, Published: []int{wanted.Port}, HTTP: wanted.HTTP}
+		for _, n := range kind.Group(d.Nodes, wanted.Role) {
+			l.Instances = append(l.Instances, haproxy.Instance{Name: n.Name, Addr: n.Address, Port: wanted.Target})
 		}
-		return out
-	}
-	var out []haproxy.Listener
-	if d.Page != nil {
-		out = append(out, haproxy.Listener{Service: "page", Port: d.Page.Port, Published: []int{d.Page.Port}, HTTP: true, Instances: mains(api.PagePort)})
-	}
-	if d.MrRedis > 0 { // some of its clients send requests that HAProxy would not let through as HTTP
-		out = append(out, haproxy.Listener{Service: "mr-redis", Port: d.MrRedis, Published: []int{d.MrRedis}, Instances: mains(api.MrRedisPort)})
+		out = append(out, l)
 	}
 	return out
 }

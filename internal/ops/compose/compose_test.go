@@ -19,7 +19,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds"
 	"devctl/stacks"
 )
 
@@ -131,7 +131,7 @@ configs:
 		s.Service.Image = images.ServiceRef(s.Name, "sha256:0123456789abcdef")
 		sent = append(sent, s.Service)
 	}
-	if refusals := containers.Refusals(api.Deployment{}, sent); len(refusals) > 0 {
+	if refusals := kinds.Refusals(api.Deployment{}, sent); len(refusals) > 0 {
 		t.Errorf("an operator may not deploy this: %q", refusals)
 	}
 	for _, s := range got { // show what the nodes will get

@@ -10,7 +10,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds"
 	"devctl/stacks"
 )
 
@@ -105,5 +105,5 @@ func Publish(spec *stacks.Spec, env []string) error {
 
 // portsOf returns the ports of the workers that are already taken, and who uses them.
 func portsOf(spec *stacks.Spec) map[int]string {
-	return containers.TakenPorts(spec.Deployment(api.ServiceImages{}, nil))
+	return kinds.TakenPorts(spec.Deployment(api.ServiceImages{}, nil))
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -97,8 +98,10 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 	}
 	s.Home = o.Home
 	baseSet := set
-	if base != nil && base.Packages.String() != spec.Packages.String() {
-		baseSet = set.With(base.Packages)
+	if base != nil && (base.Packages.String() != spec.Packages.String() || !reflect.DeepEqual(base.RoleImages(), spec.RoleImages())) {
+		if baseSet, err = base.Images(set); err != nil {
+			return nil, err
+		}
 	}
 	if o.Providers, err = s.serve(ctx, serving, o, baseSet, base != nil); err != nil {
 		return nil, err

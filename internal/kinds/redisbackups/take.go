@@ -1,0 +1,101 @@
+package redisbackups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/base/version"
+	"devctl/internal/kinds/kind"
+)
+
+// Source is a stack's Redis Cluster, its Redis servers, and the data of other kinds.
+type Source interface {
+	// Slots returns the slots of every shard. It fails if a shard is missing, because a copy would be partial.
+	Slots(ctx context.Context) ([]string, error)
+	// Open reads the data of one shard, counted from 0.
+	Open(ctx context.Context, shard int) (io.ReadCloser, error)
+	Servers(ctx context.Context) ([]api.SavedServer, error)
+	OpenServer(ctx context.Context, name string) (io.ReadCloser, error)
+	// Archives returns the files of other kinds.
+	Archives(ctx context.Context) ([]kind.Archive, error)
+	OpenArchive(ctx context.Context, name string) (io.ReadCloser, error)
+}
+
+// ErrEmpty means that no backup was taken, because an empty one must not replace others.
+var ErrEmpty = errors.New("there are no keys to back up")
+
+// Take copies all data into a store. A broken server does not keep the others from their backup. After every shard it
+// calls progress with the number of keys.
+func Take(ctx context.Context, from Source, to backup.Store, name string, progress func(keys int64) error) (backup.Info, error) {
+	begun, err := backup.Begun(name)
+	if err != nil {
+		return backup.Info{}, err
+	}
+	slots, err := from.Slots(ctx)
+	if err != nil {
+		return backup.Info{}, err
+	}
+	info := backup.Info{Format: version.BackupFormat, Name: name, Time: begun}
+	for shard := range slots {
+		file, err := info.Write(ctx, to, func() (io.ReadCloser, error) { return from.Open(ctx, shard) })
+		if err != nil {
+			return backup.Info{}, fmt.Errorf("copy shard %d: %w", shard+1, err)
+		}
+		info.Shards = append(info.Shards, file)
+		if err := progress(info.Keys()); err != nil {
+			return backup.Info{}, err
+		}
+	}
+	after, err := from.Slots(ctx)
+	if err != nil {
+		return backup.Info{}, err
+	}
+	if !slices.Equal(slots, after) {
+		return backup.Info{}, errors.New("slots moved between shards during the backup, so keys may be missing")
+	}
+	switch err := addOthers(ctx, &info, from, to); {
+	case err != nil:
+		return backup.Info{}, err
+	case info.Keys() > 0, slices.ContainsFunc(info.Archives, func(a backup.Archive) bool { return !a.Empty }):
+		return info, to.Finish(ctx, info)
+	case len(info.Missing) > 0:
+		return backup.Info{}, errors.New(info.Lacks())
+	}
+	return backup.Info{}, ErrEmpty
+}
+
+// addOthers adds the servers and the archives, and notes those that are missing.
+func addOthers(ctx context.Context, i *backup.Info, from Source, to backup.Store) error {
+	servers, err := from.Servers(ctx)
+	if err != nil {
+		return err
+	}
+	missing := map[string]string{}
+	write := func(name string, open func(context.Context, string) (io.ReadCloser, error)) (backup.File, bool) {
+		file, err := i.Write(ctx, to, func() (io.ReadCloser, error) { return open(ctx, name) })
+		if err != nil {
+			missing[name], i.Missing = err.Error(), missing
+		}
+		return file, err == nil
+	}
+	for _, s := range servers {
+		if file, saved := write(s.Name, from.OpenServer); saved {
+			i.Servers = append(i.Servers, backup.Server{SavedServer: s, File: file})
+		} else if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
+	archives, err := from.Archives(ctx)
+	for _, a := range archives {
+		if file, saved := write(a.Name, from.OpenArchive); saved {
+			i.Archives = append(i.Archives, backup.Archive{Name: a.Name, File: file})
+		}
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}

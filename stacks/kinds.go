@@ -1,0 +1,118 @@
+package stacks
+
+import (
+	"cmp"
+	"encoding/json"
+	"io/fs"
+	"reflect"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+)
+
+// ownFields returns where the settings are that released versions keep in fields of a spec and of a deployment.
+func (s *Spec) ownFields() map[string]any {
+	return map[string]any{
+		"devctl:page": &s.Page, "devctl:page.port": &s.Page.Port, "devctl:page.memory": &s.Page.Memory, "devctl:page.time": &s.Page.Time,
+		"devctl:page.connections": &s.Page.Connections, "devctl:page.perCaller": &s.Page.PerCaller, "devctl:page.total": &s.Page.Total,
+		"devctl:mrRedis": &s.MrRedis, "devctl:mrRedis.port": &s.MrRedis.Port,
+	}
+}
+
+// kindKeys returns the keys that the kinds of services declare.
+func kindKeys() (out []key) {
+	for _, one := range kinds.Settings() {
+		k := key{path: one.Key, doc: one.Doc, want: one.Want, min: one.Min, max: one.Max, pattern: one.Pattern, example: one.Default, preset: one.Default}
+		switch value := one.Default.(type) {
+		case kind.Bytes:
+			k.preset, k.example, k.pattern = Size(value), Size(value).String(), patternSize
+		case time.Duration:
+			k.preset, k.example, k.pattern = Duration(value), Duration(value).String(), patternDuration
+		}
+		if k.preset != nil {
+			k.field = func(s *Spec) any {
+				return cmp.Or(s.ownFields()[k.path], s.Settings[k.path], reflect.New(reflect.TypeOf(k.preset)).Interface())
+			}
+		}
+		out = append(out, k)
+	}
+	return out
+}
+
+// emptySettings returns a place for each key of a kind that has no field.
+func emptySettings() (out map[string]any) {
+	var s Spec
+	for _, k := range kindKeys() {
+		if s.ownFields()[k.path] != nil {
+			continue
+		}
+		if out == nil {
+			out = map[string]any{}
+		}
+		if out[k.path] = new(true); k.field != nil {
+			out[k.path] = k.field(&s)
+		}
+	}
+	return out
+}
+
+// fillInKinds sets the defaults in the kinds' mappings that the file has, and removes the other mappings.
+func (s *Spec) fillInKinds() {
+	for _, k := range kindKeys() {
+		switch in, _ := parent(k.path); {
+		case s.source.has(k.path):
+		case k.field != nil && in != "" && s.source.has(in):
+			reflect.ValueOf(k.field(s)).Elem().Set(reflect.ValueOf(k.preset))
+		default:
+			delete(s.Settings, k.path)
+		}
+	}
+}
+
+// kindSettings returns the Settings as a deployment has them.
+func (s *Spec) kindSettings() map[string]json.RawMessage {
+	if len(s.Settings) == 0 {
+		return nil
+	}
+	out := map[string]json.RawMessage{}
+	for key, value := range s.Settings {
+		if number := reflect.Indirect(reflect.ValueOf(value)); number.CanInt() { // sizes and times lose their units
+			value = number.Int()
+		}
+		out[key], _ = json.Marshal(value) // it is plain data
+	}
+	return out
+}
+
+// Images returns the images of this stack: the usual ones in set, and those of the kinds of services that it uses.
+func (s *Spec) Images(set *images.Set) (*images.Set, error) {
+	others := map[string]fs.FS{}
+	for _, image := range kinds.Images(s.wanted()) {
+		if image.Sources != nil {
+			others[image.Name] = image.Sources
+		}
+	}
+	return set.Including(others, s.Packages)
+}
+
+// LoadImages is images.Load for this stack.
+func (s *Spec) LoadImages(bin fs.FS) (*images.Set, error) {
+	set, err := images.Load(bin, s.Packages)
+	if err != nil || !slices.ContainsFunc(kinds.Images(s.wanted()), func(i kind.Image) bool { return i.Sources != nil }) {
+		return set, err // hashing the programs again would delay each command
+	}
+	return s.Images(set)
+}
+
+// RoleImages returns the names of the images that the machines of each role may download.
+func (s *Spec) RoleImages() map[api.Role][]string {
+	out := map[api.Role][]string{api.RoleMain: {images.Etcd}}
+	for _, image := range kinds.Images(s.wanted()) {
+		out[image.Role] = append(out[image.Role], image.Name)
+	}
+	return out
+}
