@@ -55,6 +55,7 @@ type Service struct {
 	CapAdd      []string          `json:"capAdd,omitempty"`   // in addition to podman's default capabilities
 	CapDrop     []string          `json:"capDrop,omitempty"`
 	DNS         []netip.Addr      `json:"dns,omitempty"` // name servers instead of podman's choice
+	Network     Network           `json:"network,omitzero"`
 	// Disk is the ID of the cloud's disk with its volumes. It is only set for an instance that has its node.
 	Disk string `json:"-"`
 	// Egress are the ranges outside the stack that its containers can connect to. nil: all addresses.

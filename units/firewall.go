@@ -106,7 +106,7 @@ func loadFirewall(s api.Service, unit string) string {
 	if s.Egress == nil { // it also starts on the machines of an older devctl, which lack nft
 		load = "[ ! -e " + nft + " ] || " + load
 	}
-	return load
+	return requireNetwork(s) + load
 }
 
 // hardwareAddress returns the address by which the firewall recognizes a container. number is 0 for the unit's own container,

@@ -75,7 +75,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 		"--sdnotify=conmon",
 		// Many programs open /dev/stdout, which is impossible with the socket that passthrough gives them.
 		"--log-driver=journald", "--log-opt=tag=%N",
-		fmt.Sprintf("--hostname=%s-%d", s.Name, number),
+		quoted("--hostname=" + cmp.Or(s.Network.Hostname, fmt.Sprint(s.Name, "-", number))),
 	}
 	var published []string
 	for _, ports := range []map[int]int{reach.Ports, reach.ReadyPorts} {
@@ -222,7 +222,7 @@ func RunName(service, number string) string {
 // With hold, the unit runs no program. It waits a minute for the command of Held, and then until that has ended.
 func Run(s api.Service, number int64, hold bool) Unit {
 	name := RunName(s.Name, strconv.FormatInt(number, 10))
-	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", "--hostname=" + s.Name, "--stop-timeout=" + strconv.Itoa(s.StopGrace)}
+	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", quoted("--hostname=" + cmp.Or(s.Network.Hostname, s.Name)), "--stop-timeout=" + strconv.Itoa(s.StopGrace)}
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(nil)...))...)
 	unit := run(nil, s.Image, nil, s.StopGrace)
 	unit.stopPost = removeInstance
@@ -360,7 +360,7 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 		add("--entrypoint", list(s.Entrypoint))
 	}
 	slices.Sort(out)
-	return out
+	return append(out, networkOptions(s.Network)...) // their order matters
 }
 
 func healthOptions(h *api.HealthCheck) []string {
@@ -381,7 +381,7 @@ func healthOptions(h *api.HealthCheck) []string {
 // Once returns the command that runs a program in a new container of a service, on a node with one of its units. The
 // container is deleted when the program ends. number is not 0, and differs for containers that run at the same time.
 func Once(s api.Service, unit string, number uint16, terminal bool, argv []string) []string {
-	out := []string{Podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + s.Name + "-run",
+	out := []string{Podman, "run", "--rm", "--interactive", "--pull=never", "--cgroups=disabled", "--log-driver=none", "--hostname=" + cmp.Or(s.Network.Hostname, s.Name+"-run"),
 		"--oom-score-adj=" + oomScore, "--name=" + onceName(unit, number)}
 	if terminal {
 		out = append(out, "--tty")
@@ -451,7 +451,7 @@ const ServicesReachable = "nss-lookup.target"
 // ServicesProxyName is the name of the unit that ServicesProxy returns.
 const ServicesProxyName = "services-proxy.service"
 
-// Networks inside a node, which are the same on all nodes. No other machine can reach them.
+// Networks inside the nodes. No other machine can reach them.
 const (
 	// ServiceNetwork contains an address for each service from a Compose file.
 	ServiceNetwork = "198.19.0.0/17"
