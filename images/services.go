@@ -18,17 +18,16 @@ type Service struct {
 	From  string // the image to use, if it is not built
 	Build *Build
 	// Copies are set instead of From and Build for the image of api.Copies.
-	Copies *Copies
+	Copies []Copy
+	// Mounted is that image of the same service, or nil.
+	Mounted *Service
 
 	Origin     *api.Origin // what From, or the names in the Dockerfile, stand for; nil means the images of this machine
 	Dockerfile string      // the text to build instead of Build's, with digests for its bases
 	Login      string      // USER:PASSWORD for the registry of From; empty means the logins of Docker's user
 }
 
-// Copies are the files and folders of this machine that a service mounts.
-type Copies struct{ Parts []Copy }
-
-// Copy is one of them.
+// Copy is a file or a folder of this machine that a service mounts.
 type Copy struct {
 	Source string
 	Hollow []string // folders in it whose content is left out

@@ -32,6 +32,7 @@ var parts = []part{
 	{"throughput", (*bench).throughput},
 	{"heal", (*bench).heal},
 	{"services", (*bench).services},
+	{"change", (*bench).change},
 	{"idle-services", (*bench).servicesIdle},
 	{"follow", (*bench).follow},
 	{"servers", (*bench).servers},

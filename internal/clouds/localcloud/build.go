@@ -23,7 +23,7 @@ import (
 
 // MakeImage ensures that Docker has an image under the name that it has on the nodes.
 func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(string)) error {
-	if image.Build == nil {
+	if image.Build == nil && image.Copies == nil {
 		from, err := c.fetch(ctx, image)
 		if err != nil {
 			return err
@@ -39,7 +39,11 @@ func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(st
 	if err != nil {
 		return err
 	}
-	if !exists {
+	if !exists && image.Copies != nil {
+		if err := c.importCopies(ctx, image, log); err != nil {
+			return err
+		}
+	} else if !exists {
 		started := time.Now()
 		if err := c.buildOnBases(ctx, image); err != nil {
 			return fmt.Errorf("build the image of %s: %w", image.Build.Context, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/images"
+	"devctl/internal/image/layers"
 )
 
 // BuildImages builds images that are missing.
@@ -64,7 +65,7 @@ func (c *Cloud) save(ctx context.Context, image string, w io.Writer, log func(st
 		return c.explain(ctx, action, err)
 	}
 	defer func() { _ = saved.Close() }()
-	size, err := io.Copy(w, saved)
+	size, err := io.Copy(io.MultiWriter(w, layers.NewMeter("image bundle: reading "+image, 0, log)), saved)
 	if err != nil {
 		return c.explain(ctx, action, err)
 	}

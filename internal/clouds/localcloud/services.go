@@ -4,18 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/image/layers"
 )
 
 // servicesDir is where workers mount the image store of the stack's own services.
@@ -108,28 +105,6 @@ func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(s
 	}
 	defer unlock()
 	return c.ensureImages(ctx, set.Base, []images.Image{set.Node}, log)
-}
-
-// sendLayers loads images into the helper's store, without the layers that are stored there.
-func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, stored map[string]bool, log func(string)) error {
-	started := time.Now()
-	archive, err := layers.Split(func(w io.Writer) error { return c.export(ctx, refs, w) })
-	if err != nil {
-		return err
-	}
-	defer archive.Close()
-	var count, size int64
-	err = c.load(ctx, helper, func(w io.Writer) error {
-		return layers.Join(w, archive.Images, stored, func(digest string) (*io.SectionReader, error) {
-			layer := archive.Layer(digest)
-			count, size = count+1, size+layer.Size()
-			return layer, nil
-		})
-	})
-	if err == nil {
-		log(fmt.Sprintf("service images: %d sent to the workers in %s (new layers: %d, %.1f MiB)", len(refs), seconds(started), count, float64(size)/(1<<20)))
-	}
-	return err
 }
 
 // withStore calls use with a container that can read and fill the image store of a stack's own services. If it is started, it

@@ -80,6 +80,19 @@ func exposedPorts(found image.InspectResponse) []int {
 	return images.TCPPorts(maps.Keys(found.Config.ExposedPorts))
 }
 
+// ImageVolumes returns the folders that an image on this machine names with VOLUME, sorted.
+func (c *Cloud) ImageVolumes(ctx context.Context, ref string) ([]string, error) {
+	found, err := c.inspect(ctx, ref)
+	return declaredVolumes(found), err
+}
+
+func declaredVolumes(found image.InspectResponse) []string {
+	if found.Config == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(found.Config.Volumes))
+}
+
 // ImageEntrypoint returns the entrypoint of an image on this machine.
 func (c *Cloud) ImageEntrypoint(ctx context.Context, ref string) ([]string, error) {
 	found, err := c.inspect(ctx, ref)
@@ -95,7 +108,7 @@ func (c *Cloud) StoredImage(ctx context.Context, name string) (images.Stored, er
 	if err != nil || found.ID == "" {
 		return images.Stored{}, err
 	}
-	stored := images.Stored{ID: found.ID, DockerID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found)}
+	stored := images.Stored{ID: found.ID, DockerID: found.ID, Digest: repoDigest(name, found.RepoDigests), Ports: exposedPorts(found), Volumes: declaredVolumes(found)}
 	stored.Created, _ = time.Parse(time.RFC3339Nano, found.Created) // it is optional
 	reading, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -165,6 +178,11 @@ func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
 	if err != nil {
 		return err
 	}
+	return awaitEnd(progress)
+}
+
+// awaitEnd reads Docker's messages about a transfer, and returns its error.
+func awaitEnd(progress io.ReadCloser) error {
 	defer progress.Close()
 	for messages := json.NewDecoder(progress); ; {
 		var message struct{ ErrorDetail struct{ Message string } }

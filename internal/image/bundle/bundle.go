@@ -24,6 +24,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/image/layers"
 )
 
 // uploadTimeout is for about fifty megabytes, maybe over a slow line.
@@ -126,6 +127,7 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, log f
 	if facts.Of(at.Platform).Anonymous && strings.HasPrefix(at.Key, api.BucketImages+"/") {
 		header.Set("X-Amz-Acl", "public-read")
 	}
+	archive = layers.NewMeter("image bundle: uploading", size, log).Reading(archive)
 	return client.Put(ctx, at.url(), header, io.NewSectionReader(archive, 0, size), size, sum)
 }
 

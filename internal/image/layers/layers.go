@@ -74,7 +74,7 @@ type Manifest struct {
 	Layers   []string
 }
 
-// Archive is the output of `docker save` in a temporary file. The file has no name, so a killed process leaves nothing behind.
+// Archive has images from Docker in a temporary file. The file has no name, so a killed process leaves nothing behind.
 type Archive struct {
 	Images []Image
 
@@ -82,20 +82,50 @@ type Archive struct {
 	layers map[string]*io.SectionReader
 }
 
+// NewArchive returns an archive without images. The caller closes it.
+func NewArchive() (*Archive, error) {
+	file, err := TempFile()
+	return &Archive{file: file, layers: map[string]*io.SectionReader{}}, err
+}
+
 // Split reads the archive that save writes. The caller closes the result.
 func Split(save func(io.Writer) error) (*Archive, error) {
-	file, err := TempFile()
+	a, err := NewArchive()
 	if err != nil {
 		return nil, err
 	}
-	if err := save(file); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	a := &Archive{file: file, layers: map[string]*io.SectionReader{}}
-	if err := a.read(); err != nil {
-		return nil, errors.Join(fmt.Errorf("read Docker's image archive: %w", err), file.Close())
+	if err := a.Add(save); err != nil {
+		return nil, errors.Join(err, a.Close())
 	}
 	return a, nil
+}
+
+// Add adds the images of the archive that save writes.
+func (a *Archive) Add(save func(io.Writer) error) error {
+	start, err := a.file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	if err := save(a.file); err != nil {
+		return err
+	}
+	if err := a.read(start); err != nil {
+		return fmt.Errorf("read Docker's image archive: %w", err)
+	}
+	return nil
+}
+
+// Missing returns the number and the size of the layers that are not stored.
+func (a *Archive) Missing(stored map[string]bool) (count int, size int64) {
+	seen := map[string]bool{}
+	for _, image := range a.Images {
+		for _, digest := range image.Layers {
+			if !stored[digest] && !seen[digest] {
+				count, size, seen[digest] = count+1, size+a.layers[digest].Size(), true
+			}
+		}
+	}
+	return count, size
 }
 
 // TempDir returns the folder for large temporary files. It is on a disk, because /tmp is often in memory.
@@ -118,8 +148,8 @@ func (a *Archive) Layer(digest string) *io.SectionReader { return rewound(a.laye
 
 func rewound(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r.Outer()) }
 
-func (a *Archive) read() error {
-	files, err := list(a.file)
+func (a *Archive) read(offset int64) error {
+	files, err := list(a.file, offset)
 	if err != nil {
 		return err
 	}
@@ -158,9 +188,9 @@ func (a *Archive) read() error {
 	return nil
 }
 
-// list returns the files in a tar archive, by name.
-func list(archive *os.File) (map[string]*io.SectionReader, error) {
-	if _, err := archive.Seek(0, io.SeekStart); err != nil {
+// list returns the files in the tar archive that starts at offset, by name.
+func list(archive *os.File, offset int64) (map[string]*io.SectionReader, error) {
+	if _, err := archive.Seek(offset, io.SeekStart); err != nil {
 		return nil, err
 	}
 	files, links := map[string]*io.SectionReader{}, map[string]string{}

@@ -121,7 +121,7 @@ func (c *Chooser) local(ctx context.Context, w wanted) (localCopy, error) {
 }
 
 func pinOf(name string, stored images.Stored) api.Pin {
-	pin := api.Pin{Name: name, ID: stored.ID, Digest: stored.Digest, Manifest: stored.Digest, Ports: stored.Ports}
+	pin := api.Pin{Name: name, ID: stored.ID, Digest: stored.Digest, Manifest: stored.Digest, Ports: stored.Ports, Volumes: stored.Volumes}
 	if stored.Digest == "" {
 		pin.Local, pin.Created = true, stored.Created.UTC().Truncate(time.Second)
 	}

@@ -102,6 +102,7 @@ func describe(image string, found *remote.Descriptor, platform v1.Platform) (api
 		return pin, err
 	}
 	manifest, err := one.Digest()
+	pin.Volumes = slices.Sorted(maps.Keys(config.Config.Volumes))
 	pin.ID, pin.Manifest, pin.Ports = id.String(), manifest.String(), images.TCPPorts(maps.Keys(config.Config.ExposedPorts))
 	return pin, err
 }

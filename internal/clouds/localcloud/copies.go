@@ -1,0 +1,44 @@
+package localcloud
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/docker/docker/api/types/image"
+
+	"devctl/images"
+	"devctl/internal/image/copies"
+	"devctl/internal/image/layers"
+)
+
+// importCopies creates the image with the files that a service mounts.
+func (c *Cloud) importCopies(ctx context.Context, s images.Service, log func(string)) error {
+	file, err := layers.TempFile()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	content, err := copies.Pack(ctx, file, s.Copies)
+	if err != nil {
+		return err
+	}
+	action := "pack the files that " + s.Name + " mounts"
+	if images.CopiesRef(s.Name, content) != s.Ref { // later deployments of the old files would take this image
+		return fmt.Errorf("%s: they have changed meanwhile; try again", action)
+	}
+	size, err := file.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	var options image.ImportOptions
+	if c.Architecture != "" {
+		options.Platform = "linux/" + c.Architecture
+	}
+	meter := layers.NewMeter("files of "+s.Name+": packing", size, log)
+	progress, err := c.docker.ImageImport(ctx, image.ImportSource{Source: io.NewSectionReader(meter.Reading(file), 0, size), SourceName: "-"}, s.Ref, options)
+	if err == nil {
+		err = awaitEnd(progress)
+	}
+	return c.explain(ctx, action, err)
+}

@@ -1,0 +1,55 @@
+package layers
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"time"
+)
+
+// meterPause is the time before a meter's first line, and between its lines.
+const meterPause = 3 * time.Second
+
+// Meter reports the progress of a long transfer. It counts the bytes that are written to it.
+type Meter struct {
+	what  string
+	total int64
+	log   func(string)
+
+	mu   sync.Mutex
+	done int64
+	last time.Time
+}
+
+// NewMeter returns a meter for a transfer that starts now. total is 0 if the size is unknown.
+func NewMeter(what string, total int64, log func(string)) *Meter {
+	return &Meter{what: what, total: total, log: log, last: time.Now()}
+}
+
+func (m *Meter) Write(p []byte) (int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.done += int64(len(p)); time.Since(m.last) < meterPause {
+		return len(p), nil
+	}
+	if m.last = time.Now(); m.done > m.total {
+		m.log(fmt.Sprintf("%s: %d MiB", m.what, m.done>>20))
+	} else {
+		m.log(fmt.Sprintf("%s: %d of %d MiB", m.what, m.done>>20, m.total>>20))
+	}
+	return len(p), nil
+}
+
+// Reading returns r, and counts what is read from it.
+func (m *Meter) Reading(r io.ReaderAt) io.ReaderAt { return metered{r, m} }
+
+type metered struct {
+	r io.ReaderAt
+	m *Meter
+}
+
+func (r metered) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := r.r.ReadAt(p, offset)
+	_, _ = r.m.Write(p[:n]) // it cannot fail
+	return n, err
+}
