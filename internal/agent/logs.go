@@ -27,20 +27,23 @@ const orgController = "devctl:controller"
 // maxReaders is how many clients can read the node's journal at once.
 const maxReaders = 16
 
-// serveLogs lets the controllers read the node's journal until ctx ends.
-func serveLogs(ctx context.Context, c Config, ca string) error {
+// serve lets the controllers read the node's journal and connect to its containers, until ctx ends.
+func serve(ctx context.Context, c Config, ca string, assigned func() []api.Assignment) error {
 	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
 	if err != nil {
 		return err
 	}
+	routes := http.NewServeMux()
+	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
+	routes.Handle(api.PathLogs, newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
+		return exec.CommandContext(ctx, argv[0], argv[1:]...)
+	}))
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for {
 		l, err := net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.AgentPort)))
 		if err == nil {
 			srv := &http.Server{
-				Handler: newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
-					return exec.CommandContext(ctx, argv[0], argv[1:]...)
-				}),
+				Handler:           routes,
 				BaseContext:       func(net.Listener) context.Context { return ctx },
 				ReadHeaderTimeout: 5 * time.Second,
 				IdleTimeout:       time.Minute,

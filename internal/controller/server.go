@@ -56,6 +56,7 @@ func (c *controller) routes() []kind.Route {
 		{Method: http.MethodGet, Path: api.PathAccess, Role: api.Admin, Handle: c.getAccess},
 		{Method: http.MethodDelete, Path: api.PathAccess, Role: api.Admin, Handle: c.deleteAccess},
 		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: c.getLogs},
+		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: c.getForward},
 		{Method: http.MethodGet, Path: api.PathHealth, Role: api.Viewer, Handle: c.getHealth},
 	}
 	for _, k := range c.keepers {
