@@ -57,6 +57,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		if req.Deployment.Services, sources, err = d.provide(ctx, d.Stack.API.Assignments, vault, check); err != nil {
 			return last, false, err
 		}
+		d.Spec.AddServices(&req.Deployment, req.Deployment.Services)
 		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
 			return last, false, err
 		}

@@ -104,9 +104,10 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 		}
 	}
 	_ = sign(services, spec, out, vault) // without an access key, up creates it
-	if want.Services = services; unreadable != nil && last.Deployment != nil {
-		want.Services = last.Deployment.Services
+	if unreadable != nil && last.Deployment != nil {
+		services = last.Deployment.Services
 	}
+	spec.AddServices(&want, services)
 	last.ShardData = 0 // keys come and go
 	r := redeployment(want, last.Assigned)
 	r.Recorded = true

@@ -92,7 +92,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 			return Redeployment{Unknown: err.Error()}
 		}
 		_ = sign(services, spec, out, vault) // without an access key, up creates it
-		want.Services = services
+		spec.AddServices(&want, services)
 		r := redeployment(want, now)
 		r.Unknowns = unknowns
 		return r
@@ -188,6 +188,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 	after, now := withUnnamed(spec.Deployment(refs, nil)), api.Assigned{}
 	var unreadable error
 	after.Services, unreadable = own.Render(ctx, spec, vault)
+	spec.AddServices(&after, after.Services)
 	if base != nil {
 		before := withUnnamed(base.Deployment(baseRefs, nil))
 		if unreadable == nil {
@@ -196,6 +197,8 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		if unreadable != nil {
 			before.Services, after.Services = nil, nil
 		}
+		base.AddServices(&before, before.Services)
+		spec.AddServices(&after, after.Services)
 		now.Deployment = &before
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)

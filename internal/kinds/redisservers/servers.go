@@ -36,6 +36,8 @@ type List struct {
 	LastPort int      `json:"lastPort,omitempty"` // that a new server got
 	// Gone are the deleted instances of mr-redis. Its clients expect to see them.
 	Gone []mrredis.Instance `json:"gone,omitempty"`
+
+	published []int // ports of the stack's own services, which no new server gets
 }
 
 // serverName matches the names of Redis servers. They are parts of the names of containers and volumes.
@@ -77,6 +79,7 @@ func (k *keeper) storeServer(ctx context.Context, s state, one *server, req api.
 	}
 	return k.changeServers(ctx, func(all *List) error {
 		before, _ := all.find(one.Name) // a new server had nothing
+		all.published, _ = api.PublishedPorts(s.Deployment.Services)
 		if err := put(all, one); err != nil || one.Memory <= before.Memory && one.Copies() <= before.Copies() {
 			return err
 		}
@@ -266,7 +269,7 @@ func (all List) freePort(preferred int) int {
 	}
 	for _, ports := range [][2]int{{preferred, preferred}, {all.LastPort + 1, open}, {api.FirstServerPort, api.LastServerPort}} {
 		for port := max(ports[0], api.FirstServerPort); port <= min(ports[1], api.LastServerPort); port++ {
-			if !taken[port] {
+			if !taken[port] && !slices.Contains(all.published, port) {
 				return port
 			}
 		}

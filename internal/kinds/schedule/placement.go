@@ -77,6 +77,7 @@ type Schedule struct {
 	sharing   []api.Service               // those with several volumes
 	addresses map[string]string           // by service
 	taken     map[any]bool                // addresses and ports
+	published map[int]bool                // ports of the endpoint
 	address   netip.Addr                  // those before it are taken
 	port      int                         // likewise
 	readyPort int                         // those after it are taken
@@ -103,6 +104,9 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
 		p.last[Instance{Service: api.Service{Name: a.Service}, Number: a.Instance.Number}.Name()] = a.Node
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
+		for _, port := range a.Instance.UDP {
+			p.taken[port] = true
+		}
 		for target, port := range a.Instance.Ports {
 			p.taken[port], p.taken[a.Instance.ReadyPorts[target]] = true, true
 		}
@@ -110,6 +114,7 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 	for name, location := range d.Volumes {
 		p.volumes[name], _ = api.SplitLocation(location)
 	}
+	p.reservePublished(current)
 	known := announced(current)
 	for _, s := range d.Services {
 		if len(s.Volumes) > 1 {
@@ -282,16 +287,20 @@ func (p *Schedule) connect(i *Instance) {
 	had := i.Reach
 	i.Reach = api.Instance{Number: i.Number, Address: p.addresses[s.Name], Listens: s.Ports, Singleton: s.Singleton}
 	p.claimVolumes(i)
-	i.Reach.Ports = portsOf(*s, had.Ports, func() int {
+	next := func() int {
 		if i.Server != nil {
 			return p.takePort(scattered(*i.Server, i.Number), 1)
 		}
 		p.port = p.takePort(p.port, 1)
 		return p.port
-	})
+	}
+	i.Reach.Ports = p.portsOf(i, s.Ports, had.Ports, next)
+	if len(s.UDP) > 0 {
+		i.Reach.UDP = p.portsOf(i, s.UDP, had.UDP, next)
+	}
 	if ChecksFirst(*s) {
 		// Older controllers do not know ready ports, and would give low ones to other instances.
-		i.Reach.ReadyPorts = portsOf(*s, had.ReadyPorts, func() int {
+		i.Reach.ReadyPorts = p.portsOf(i, s.Ports, had.ReadyPorts, func() int {
 			p.readyPort = p.takePort(p.readyPort, -1)
 			return p.readyPort
 		})
@@ -303,17 +312,6 @@ func (p *Schedule) connect(i *Instance) {
 // ChecksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
 func ChecksFirst(s api.Service) bool {
 	return (s.Health != nil || s.Check != nil) && len(s.Ports) > 0 && !s.Singleton
-}
-
-// portsOf returns a port of the node for each port of a service: the one that it had, or a new one.
-func portsOf(s api.Service, had map[int]int, take func() int) map[int]int {
-	out := map[int]int{}
-	for _, port := range s.Ports {
-		if out[port.Target] = cmp.Or(out[port.Target], had[port.Target]); out[port.Target] == 0 {
-			out[port.Target] = take()
-		}
-	}
-	return out
 }
 
 // takePort takes the next free port for an instance, beginning with the given one. step is 1 or -1.

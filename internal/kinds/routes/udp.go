@@ -1,0 +1,68 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/proxy/relay"
+	"devctl/units"
+)
+
+// relays returns the units that lead UDP ports to the instances, if a service has such a port.
+func relays(d api.Deployment, all []schedule.Instance) (out []kind.Unit) {
+	routes := map[api.Role]relay.Routes{api.RoleWorker: {}, api.RoleData: {}}
+	add := func(role api.Role, from, to netip.AddrPort) {
+		if from.IsValid() && from.Port() > 0 && to.Port() > 0 && !slices.Contains(routes[role][from], to) {
+			routes[role][from] = append(routes[role][from], to)
+		}
+	}
+	for _, i := range all {
+		if len(i.Reach.UDP) == 0 || d.Service(i.Service.Name) == nil {
+			continue
+		}
+		for _, port := range d.Service(i.Service.Name).UDP { // an old version serves until it ends
+			to := addrPort(i.Node.Address, i.Reach.UDP[port.Target])
+			add(api.RoleData, addrPort(i.Reach.Address, port.Target), to)
+			add(api.RoleWorker, addrPort(i.Reach.Address, port.Target), to)
+			add(api.RoleWorker, addrPort(d.Endpoint.Address, port.Published), to)
+			if d.Endpoint.Platform.Cloud() { // it translates the endpoint's address to one of the machine
+				add(api.RoleWorker, addrPort("0.0.0.0", port.Published), to)
+			}
+		}
+	}
+	if len(routes[api.RoleWorker]) == 0 {
+		return nil
+	}
+	unit := units.Relay()
+	for _, n := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
+		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: []api.File{routes[n.Role].File()}, Service: api.ServiceRelay, Reloads: true}
+		out = append(out, kind.Unit{Assignment: a, Reason: "leads to the UDP ports of the stack's own services"})
+	}
+	return out
+}
+
+func addrPort(address string, port int) netip.AddrPort {
+	parsed, _ := netip.ParseAddr(address) // a preview may not know it
+	return netip.AddrPortFrom(parsed, uint16(port))
+}
+
+var relayCommand = kind.Command{Use: "relay", Help: "lead the UDP ports of services to their instances (workers)", Run: runRelay}
+
+func runRelay(ctx context.Context, c kind.Call) error {
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP)
+	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
+		return fmt.Errorf("notify systemd: %w", err)
+	}
+	return relay.Run(ctx, relay.Config, reload, c.Log)
+}
