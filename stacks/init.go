@@ -57,11 +57,10 @@ func (p *Project) Create(dir, stack, from string) (*Created, error) {
 	}
 	if p.Root == "" {
 		created.Project = filepath.Join(root, projectFile)
-		project := fmt.Sprintf("name: %s\ndescription: %s\nruntime: go\nstackConfigDir: stacks\n", p.Name, p.Description)
 		if err := p.copyLocal(stack, stackDir); err != nil {
 			return nil, err
 		}
-		if err := writeNew(created.Project, []byte(project)); err != nil {
+		if err := p.writeProject(created.Project); err != nil {
 			return nil, err
 		}
 	}
@@ -69,6 +68,10 @@ func (p *Project) Create(dir, stack, from string) (*Created, error) {
 		return nil, err
 	}
 	return created, nil
+}
+
+func (p *Project) writeProject(file string) error {
+	return writeNew(file, fmt.Appendf(nil, "name: %s\ndescription: %s\nruntime: go\nstackConfigDir: stacks\n", p.Name, p.Description))
 }
 
 // copyLocal gives a new project the built-in stack, because it may be running. The stack that is created replaces it if it has
@@ -167,11 +170,11 @@ func (s source) replace(lines []string, path, old, value string) {
 // cidrKey matches the network in the text of a spec.
 var cidrKey = regexp.MustCompile(`\bcidr: *"?([0-9./]+)`)
 
-// freeNetwork returns the example's network, or the next range of the same size that no other stack of the project uses.
-func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error) {
+// networksBeside returns the networks of the project's other stacks.
+func (p *Project) networksBeside(stack string) ([]netip.Prefix, error) {
 	names, err := p.Stacks()
 	if err != nil {
-		return netip.Prefix{}, err
+		return nil, err
 	}
 	var taken []netip.Prefix
 	for _, name := range names {
@@ -183,6 +186,15 @@ func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error)
 				taken = append(taken, prefix)
 			}
 		}
+	}
+	return taken, nil
+}
+
+// freeNetwork returns the example's network, or the next range of the same size that no other stack of the project uses.
+func (p *Project) freeNetwork(stack string, example *Spec) (netip.Prefix, error) {
+	taken, err := p.networksBeside(stack)
+	if err != nil {
+		return netip.Prefix{}, err
 	}
 	own := example.plan().Prefix
 	if !slices.ContainsFunc(taken, own.Overlaps) {

@@ -39,7 +39,7 @@ const formatKey = namespace + "format"
 
 // Limits of the address plan in derive.go, of etcd and of Redis Cluster.
 const (
-	minMains, maxMains   = 3, 9
+	minMains, maxMains   = 1, 9
 	maxWorkers           = 500
 	maxLocalWorkers      = dataOffset - workerOffset - 1
 	minShards            = 3
@@ -112,8 +112,8 @@ func commonKeys() []key {
 		{path: "devctl:nodes.main", doc: "Main nodes: etcd and the controllers.",
 			want: "a mapping with the keys count and machineType"},
 		{path: "devctl:nodes.main.count", example: 3, min: minMains, max: maxMains, odd: true,
-			doc:   "Number of main nodes. It must be odd, because an even number of etcd members does not tolerate more failures.",
-			want:  "3, 5, 7 or 9: an even number of etcd members does not tolerate more failures",
+			doc:   "Number of main nodes. Only a local stack can have 1. It can get more later, but cannot go back to 1.",
+			want:  "1, 3, 5, 7 or 9: an even number of etcd members does not tolerate more failures",
 			field: func(s *Spec) any { return &s.Nodes.Main.Count }},
 		machineType("main", func(s *Spec) any { return &s.Nodes.Main.MachineType }),
 		{path: "devctl:nodes.worker", doc: "Worker nodes: load balancers and services.",

@@ -10,11 +10,12 @@ import (
 	"strconv"
 	"strings"
 
-	"devctl/internal/base/suggest"
-	"devctl/internal/base/version"
-
 	"github.com/agext/levenshtein"
 	"go.yaml.in/yaml/v3"
+
+	"devctl/internal/base/suggest"
+	"devctl/internal/base/textfile"
+	"devctl/internal/base/version"
 )
 
 // pulumiKeys are the keys next to config that Pulumi stores in a stack file.
@@ -23,6 +24,10 @@ var pulumiKeys = []string{"secretsprovider", "encryptedkey", "encryptionsalt"}
 // Parse reads the spec of a stack. file is only the name in error messages. Every error is a *SpecError with all
 // problems.
 func Parse(file string, data []byte, stack string) (*Spec, error) {
+	data, err := textfile.Decode(data)
+	if err != nil {
+		return nil, newSpecError([]Problem{{File: file, Message: err.Error()}})
+	}
 	spec := defaults()
 	spec.Stack = stack
 	spec.source = source{file: file, positions: map[string]position{}}
@@ -39,7 +44,7 @@ func Parse(file string, data []byte, stack string) (*Spec, error) {
 		l.validate()
 	}
 	if len(l.problems) > 0 {
-		return nil, newSpecError(l.problems)
+		return nil, newSpecError(append(l.problems, OddSpaces(file, data)...))
 	}
 	return &spec, nil
 }
@@ -82,15 +87,24 @@ func (l *loader) document(data []byte) *yaml.Node {
 
 // knowsFormat reports whether this devctl can read the file's format. If not, it adds a problem. Other problems would mislead.
 func (l *loader) knowsFormat(root *yaml.Node) bool {
-	var file struct{ Config map[string]yaml.Node }
 	var found int
-	_ = root.Decode(&file) // the other checks report wrong types
-	n := file.Config[formatKey]
+	n := valueOf(valueOf(root, "config"), formatKey)
 	if n.Decode(&found) != nil || found <= version.SpecFormat {
 		return true
 	}
-	l.report(&n, formatKey, n.Value, fmt.Sprintf("is %d, but devctl %s only reads formats up to %d: use a newer devctl", found, version.Version, version.SpecFormat))
+	l.report(n, formatKey, n.Value, fmt.Sprintf("is %d, but devctl %s only reads formats up to %d: use a newer devctl", found, version.Version, version.SpecFormat))
 	return false
+}
+
+// valueOf returns the value of a key in a mapping, or an empty node.
+func valueOf(n *yaml.Node, key string) *yaml.Node {
+	n = resolve(n)
+	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
+		if n.Content[i].Value == key {
+			return n.Content[i+1]
+		}
+	}
+	return &yaml.Node{}
 }
 
 // file reads the top level of a stack file: Pulumi's own keys and config.
@@ -138,7 +152,7 @@ func (l *loader) config(n *yaml.Node) {
 			l.key(name.Value, name, value)
 		case !found:
 			l.report(name, name.Value, name.Value, "has no namespace"+hint(namespace+name.Value, l.children("")))
-		case space+":" == namespace || levenshtein.Distance(space, "devctl", nil) <= 2:
+		case space+":" == namespace || levenshtein.Distance(strings.TrimSpace(space), "devctl", nil) <= 2:
 			l.report(name, name.Value, name.Value, "unknown devctl key"+hint(namespace+rest, l.children("")))
 		}
 	})

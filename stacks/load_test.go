@@ -26,7 +26,7 @@ const local = "config:\n  devctl:provider: local\n"
 
 func badSpecs() []badSpec {
 	const (
-		oddCount = "must be 3, 5, 7 or 9: an even number of etcd members does not tolerate more failures"
+		oddCount = "must be 1, 3, 5, 7 or 9: an even number of etcd members does not tolerate more failures"
 		zoneList = "must be a list of one or more zone names, each a lower-case DNS label, for example [a, b, c]"
 		minSize  = "must be a size of 8MiB or more in KiB, MiB or GiB, for example 64MiB"
 		sshKey   = `must be one SSH public key, a line such as "ssh-ed25519 AAAA… you@example"`
@@ -38,13 +38,13 @@ func badSpecs() []badSpec {
 		{"only a comment", "# nothing\n", "1: is empty, must be a mapping with the key config", false},
 		{"null", "---\n", "2:1: is empty, must be a mapping with the key config", true},
 		{"no YAML", "config:\n  devctl:provider: local\n    more: x\n", "3: is not valid YAML: mapping values are not allowed in this context", false},
-		{"no YAML in line 1", "\x00\x01", "1: is not valid YAML: control characters are not allowed", false},
+		{"no YAML in line 1", "\x01\x01", "1: is not valid YAML: control characters are not allowed", false},
 		{"open bracket", local + "  devctl:network: {cidr: [\n", "3: is not valid YAML: did not find expected node content", false},
 		{"wrong indentation", local + "  devctl:nodes:\n    main: {count: 3}\n    data: {count: 3}\n   worker: {min: 2}\n  # more\n",
 			"6: is not valid YAML: did not find expected key: check the indentation", false},
 		{"missing bracket", local + "  devctl:services: [\n    a.yaml]\n  devctl:network:\n    zones: [a, b\n    cidr: 198.18.0.0/24\n",
 			"6: is not valid YAML: did not find expected ',' or ']'", false},
-		{"Latin-1", local + "  # gr\xfcn\n  # more\n", "3: is not valid YAML: invalid leading UTF-8 octet", false},
+		{"Latin-1", local + "  # gr\xfcn\n  # more\n", "3: is not UTF-8: save the file as UTF-8", false},
 		{"key with a dot", local + "  devctl:nodes.data.count: 5\n", "3:3: devctl:nodes.data.count: has a dot, must be written as nested keys", true},
 		{"text", "hello world\n", `1:1: is "hello world", must be a mapping with the key config`, true},
 		{"list", "- a\n", "1:1: is a list, must be a mapping with the key config", true},
@@ -100,7 +100,8 @@ func badSpecs() []badSpec {
 
 		// Nodes.
 		{"even main count", local + "  devctl:nodes: {main: {count: 4}}\n", "3:32: devctl:nodes.main.count: is 4, " + oddCount, true},
-		{"one main", local + "  devctl:nodes: {main: {count: 1}}\n", "3:32: devctl:nodes.main.count: is 1, " + oddCount, true},
+		{"one main on a cloud", awsSpec + "  devctl:nodes: {main: {count: 1}}\n",
+			"5:32: devctl:nodes.main.count: is 1, must be 3 or more on a cloud: etcd's data would be lost with the only machine", false},
 		{"eleven mains", local + "  devctl:nodes: {main: {count: 11}}\n", "3:32: devctl:nodes.main.count: is 11, " + oddCount, true},
 		{"no worker", local + "  devctl:nodes: {worker: {min: 0}}\n", "3:32: devctl:nodes.worker.min: is 0, must be a number from 1 to 500, to 79 on the local provider", true},
 		{"too many workers", local + "  devctl:nodes: {worker: {max: 80}}\n", "3:32: devctl:nodes.worker.max: is 80, must be at most 79 on the local provider, the limit of its address plan", false},

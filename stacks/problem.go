@@ -32,16 +32,42 @@ func (p Problem) String() string {
 	return place + ": " + p.Path + ": " + p.Message
 }
 
+// Limits of Summarize.
+const maxShown, maxAlike = 50, 3
+
+// Summarize returns a line for each problem. It only counts those that repeat a message, and those that would make the list too long.
+func Summarize(problems []Problem) (lines []string) {
+	total, shown, left := map[string]int{}, map[string]int{}, len(problems)
+	for _, p := range problems {
+		total[p.Message]++
+	}
+	for _, p := range problems {
+		if shown[p.Message]++; shown[p.Message] > maxAlike {
+			continue
+		}
+		if len(lines) == maxShown {
+			return append(lines, fmt.Sprintf("and %d more", left))
+		}
+		line := p.String()
+		if more := total[p.Message] - maxAlike; shown[p.Message] == maxAlike && more > 0 {
+			line += fmt.Sprintf(" (and %d more like this)", more)
+			left -= more
+		}
+		lines, left = append(lines, line), left-1
+	}
+	return lines
+}
+
 // SpecError contains all problems of a spec file, in line order.
 type SpecError struct {
 	Problems []Problem
 	Next     string // what helps, if the file is not a spec
 }
 
-// Error returns one line for each problem, and one that says what to do next.
+// Error returns lines for the problems, and one that says what to do next.
 func (e *SpecError) Error() string {
 	var b strings.Builder
-	for _, p := range e.Problems {
+	for _, p := range Summarize(e.Problems) {
 		fmt.Fprintln(&b, p)
 	}
 	if e.Next != "" {

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl"
+	"devctl/internal/base/textfile"
 )
 
 const projectFile = "Pulumi.yaml"
@@ -149,9 +150,18 @@ func (p *Project) Stacks() ([]string, error) {
 	return names, nil
 }
 
+func (p *Project) read(stack string) ([]byte, error) {
+	f, err := p.files.Open(fileName(stack))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return textfile.Head(f)
+}
+
 // Load reads the spec of a stack. If you can fix the error, it is a *NotFoundError or a *SpecError.
 func (p *Project) Load(stack string) (*Spec, error) {
-	data, err := fs.ReadFile(p.files, fileName(stack))
+	data, err := p.read(stack)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrInvalid):
 		existing, err := p.Stacks()

@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/suggest"
+	"devctl/internal/base/textfile"
 )
 
 // SecretNamespace is the namespace of imported passwords in Pulumi's configuration.
@@ -155,25 +156,28 @@ type SecretValue struct {
 type SecretsError struct{ Problems []Problem }
 
 func (e *SecretsError) Error() string {
-	lines := make([]string, len(e.Problems))
-	for i, p := range e.Problems {
-		lines[i] = "\n  " + p.String()
-	}
-	what := fmt.Sprintf("%d problems in the secrets", len(lines))
-	if len(lines) == 1 {
+	what := fmt.Sprintf("%d problems in the secrets", len(e.Problems))
+	if len(e.Problems) == 1 {
 		what = "1 problem in the secrets"
 	}
-	return what + ", nothing was imported:" + strings.Join(lines, "")
+	return what + ", nothing was imported:\n  " + strings.Join(Summarize(e.Problems), "\n  ")
 }
+
+// assignment matches a line as a shell would accept it. No valid value needs escapes, and variables are not replaced.
+var assignment = regexp.MustCompile(`^(?:export\s+)?([^=]*)=\s*(?:"([^"]*)"|'([^']*)'|(.*?))(?:\s+#.*)?$`)
 
 // ParseSecrets reads a secrets file for this stack: a copy of secrets.example with lines KEY=VALUE, comments and empty
 // lines. file is only the name in error messages. Every error is a *SecretsError with all problems.
 func (s *Spec) ParseSecrets(file string, data []byte) ([]SecretValue, error) {
+	data, err := textfile.Decode(data)
+	if err != nil {
+		return nil, &SecretsError{Problems: []Problem{{File: file, Message: err.Error()}}}
+	}
 	var values []SecretValue
 	var problems []Problem
 	first := map[string]int{}
 	number := 0
-	for line := range strings.Lines(strings.TrimPrefix(string(data), "\ufeff")) {
+	for line := range strings.Lines(string(data)) {
 		number++
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
@@ -182,12 +186,12 @@ func (s *Spec) ParseSecrets(file string, data []byte) ([]SecretValue, error) {
 		report := func(path, message string) {
 			problems = append(problems, Problem{File: file, Line: number, Path: path, Message: message})
 		}
-		key, value, found := strings.Cut(line, "=")
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
-		if !found {
+		match := assignment.FindStringSubmatch(line)
+		if match == nil {
 			report("", "must be KEY=VALUE") // do not repeat the line, it may be only a value
 			continue
 		}
+		key, value := strings.TrimSpace(match[1]), match[2]+match[3]+strings.TrimSpace(match[4])
 		secret, err := s.FindSecret(key)
 		if err != nil {
 			report("", err.Error())

@@ -115,7 +115,7 @@ func TestParseSecretsProblems(t *testing.T) {
 		"part placeholder": {"redis-app=replace-me-with-16-letters", "f:1: redis-app: is still the placeholder"},
 		"empty":            {"redis-app=", "f:1: redis-app: is empty"},
 		"short":            {"redis-app=s3cret", "f:1: redis-app: must be 16 to 128 letters"},
-		"quoted":           {`redis-app="` + value + `"`, "f:1: redis-app: must be 16 to 128 letters"},
+		"half quoted":      {`redis-app="` + value, "f:1: redis-app: must be 16 to 128 letters"},
 		"twice":            {"redis-app=" + value + "\nredis-app=" + value, "f:2: redis-app: is given twice, first in line 1"},
 		"all at once":      {"x\nredis-app=\n", "2 problems in the secrets, nothing was imported:\n  f:1: must be KEY=VALUE\n  f:2: redis-app: is empty"},
 	} {

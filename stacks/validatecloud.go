@@ -82,6 +82,9 @@ func (l *loader) machineTypes() []machineTypeOf {
 }
 
 func (l *loader) validateCloud() {
+	if l.spec.Nodes.Main.Count == 1 {
+		l.invalid("devctl:nodes.main.count", 1, "must be 3 or more on a cloud: etcd's data would be lost with the only machine")
+	}
 	if data := l.spec.Nodes.Data; data.Disk > 0 && l.spec.Redis.Shards == 0 && data.Count < api.Sentinels && l.sound("devctl:nodes.data.count") {
 		l.invalid("devctl:nodes.data.disk", data.Disk, "must be left out with fewer than %d data nodes: Redis servers on request need them for failovers", api.Sentinels)
 	}

@@ -176,6 +176,9 @@ func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
 		return nil
 	}
 	left, gone := len(spec.Mains()), len(deleted(losses, api.RoleMain))
+	if left == 1 && gone > 0 {
+		return WithNext(errors.New("a stack cannot go back to one main node, nothing was changed"), "set nodes.main.count to 3 or more")
+	}
 	if before := left + gone; left <= before/2 {
 		return WithNext(fmt.Errorf("removing %d of %d main nodes would break the etcd quorum, nothing was changed", gone, before),
 			fmt.Sprintf("set nodes.main.count to %d first, and continue when the stack is healthy", (before/2+1)|1)) // the next odd number

@@ -310,7 +310,11 @@ func unwell(st api.Status, nodes int) error {
 			}
 		}
 	}
-	if st.Etcd.Members != 3 || st.Etcd.Healthy != 3 || st.Etcd.Leader == "" {
+	mains := 3
+	if nodes <= mains { // see small
+		mains = 1
+	}
+	if st.Etcd.Members != mains || st.Etcd.Healthy != mains || st.Etcd.Leader == "" {
 		lack("etcd %+v", st.Etcd)
 	}
 	r := st.Redis

@@ -148,7 +148,7 @@ func (c *Cloud) Converge(ctx context.Context, g Group, formed bool, log func(str
 	formed = formed || anyReady(have)
 	restoring := g.Role == api.RoleMain && len(have) == 0 && c.EtcdData != nil
 	if formed && !restoring {
-		if err := lost(g, have); err != nil {
+		if err := c.checkNotLost(ctx, g, have); err != nil {
 			return have, err
 		}
 	}
@@ -236,13 +236,16 @@ func (c *Cloud) converge(ctx context.Context, g Group, steps []step, formed bool
 		if c.stopped() {
 			return interrupted(oneByOne[i:], nil)
 		}
-		if formed && c.Spare != nil && s.kind != create {
+		if formed && c.Spare != nil && s.kind != create && !(s.kind == replace && g.singleMain()) {
 			waits, cancel := c.impatient(waits, 0)
 			err := wait(waits, c.Spare, s.node)
 			if cancel(); errors.Is(err, errGivenUp) {
 				return interrupted(oneByOne[i:], nil)
 			} else if err != nil {
 				return fmt.Errorf("before changing node %s: %w", s.node.Name, err)
+			}
+			if err := c.outgrow(ctx, g, s); err != nil {
+				return err
 			}
 		}
 		if err := c.apply(ctx, g, s, formed, log, func() {}); err != nil {
@@ -479,6 +482,11 @@ func (c *Cloud) removeMachines(ctx context.Context, stack string, role api.Role,
 			return err
 		}
 		log(fmt.Sprintf("%s: removed", n.Name))
+	}
+	if role == api.RoleMain {
+		if err := c.removeEtcdVolume(ctx, stack); err != nil {
+			return err
+		}
 	}
 	return c.removeVolumes(ctx, stack, role)
 }

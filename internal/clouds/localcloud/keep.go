@@ -150,7 +150,7 @@ func (k *keeper) repair(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := lost(g, have); err != nil {
+	if err := k.cloud.checkNotLost(ctx, g, have); err != nil {
 		return err
 	}
 	g = g.withSpares(readSpares(api.SnapshotsDir), have)

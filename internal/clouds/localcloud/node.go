@@ -124,6 +124,11 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	host.Mounts = append(disks, mount.Mount{Type: mount.TypeVolume, Source: g.Store, Target: artifactsDir, ReadOnly: true})
 	if node.Role == api.RoleMain {
 		host.Mounts = append(host.Mounts, snapshotMount(node.Stack, false), socketMount(node.Stack, true))
+		data, err := c.etcdMounts(ctx, g, node)
+		if err != nil {
+			return "", err
+		}
+		host.Mounts = append(host.Mounts, data...)
 	}
 	if node.Role == api.RoleWorker {
 		host.Mounts = append(host.Mounts, servicesMount(node.Stack, true), volumesMount(node))

@@ -9,9 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -23,27 +21,14 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/textfile"
 	"devctl/stacks"
 )
 
 func init() {
 	logrus.SetOutput(io.Discard) // Compose's library writes its own warnings to stderr. What matters is an error here.
-	dotenv.RegisterFormat("raw", parseRaw)
-}
-
-// parseRaw reads an env_file whose values are taken as they are, with quotes and dollar signs.
-func parseRaw(r io.Reader, _ string, into map[string]string, lookup func(string) (string, bool)) error {
-	text, err := io.ReadAll(r)
-	for line := range strings.Lines(string(text)) {
-		name, value, set := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
-		if name = strings.TrimSpace(name); !set {
-			value, set = lookup(name)
-		}
-		if set && !strings.HasPrefix(name, "#") {
-			into[name] = value
-		}
-	}
-	return err
+	dotenv.RegisterFormat("raw", envFormat(parseRaw))
+	dotenv.RegisterFormat(dotenv.DotEnv, envFormat(parseDotEnv))
 }
 
 // Service is a service as its Compose file describes it. The name of its image on the nodes is still missing.
@@ -80,7 +65,7 @@ func Notes(spec *stacks.Spec, env []string) []stacks.Problem {
 }
 
 func newReader(env []string, vault *Vault) *reader {
-	return &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, vault: vault}
+	return &reader{env: types.NewMapping(env), computed: map[string]bool{}, literal: map[string]bool{}, reported: map[stacks.Problem]bool{}, vault: vault}
 }
 
 // implicit is what Compose files can use without declaring it.
@@ -93,7 +78,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	}
 	var details types.ConfigDetails
 	for i, name := range files {
-		content, err := os.ReadFile(name)
+		content, err := textfile.HeadOf(name)
 		if err != nil {
 			l.problems = append(l.problems, spec.UnreadableComposeFile(i, err))
 			return nil, l.err()
@@ -106,9 +91,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		l.read(document{file: filepath.Clean(name)}, content)
 	}
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
-	if err := l.environment(filepath.Join(details.WorkingDir, ".env")); err != nil {
-		return nil, err
-	}
+	l.environment(filepath.Join(filepath.Dir(files[0]), ".env"))
 	details.Environment = l.env
 	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)})
 	if len(l.problems) > 0 {
@@ -156,82 +139,10 @@ type reader struct {
 	vault     *Vault
 	egress    []string // of services without their own
 	problems  []stacks.Problem
-	notes     []stacks.Problem // about adapted keys
-	lacks     bool             // a variable or a file is missing on this machine
-}
-
-// environment adds the variables of a .env file, if there is one.
-func (l *reader) environment(file string) error {
-	if _, err := os.Stat(file); os.IsNotExist(err) {
-		return nil
-	}
-	more, err := dotenv.GetEnvFromFile(l.env, []string{file})
-	if err != nil {
-		return fmt.Errorf("read the variables in %s: %s", file, withoutValues(err))
-	}
-	for name, value := range more {
-		if _, set := l.env[name]; !set {
-			l.env[name] = value
-		}
-	}
-	return nil
-}
-
-// plain matches a variable without a default.
-var plain = regexp.MustCompile(`^\$(?:([A-Za-z_][A-Za-z0-9_]*)|\{([A-Za-z_][A-Za-z0-9_]*)\})`)
-
-// alternative matches a variable with a text for the case that it is missing (-) or present (+). With the colon, an empty one is missing.
-var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
-
-// substitute replaces the variables in a text. It reports those that have neither a value nor a default. Compose would use
-// an empty text.
-func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
-	var replace template.ReplacementFunc
-	all := func(text string) (string, error) {
-		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
-	}
-	replace = func(part string, lookup template.Mapping, cfg *template.Config) (string, error) {
-		if match := plain.FindStringSubmatch(part); match != nil {
-			if _, set := lookup(match[1] + match[2]); !set {
-				l.lacks = true
-				l.unset(text, match[1]+match[2])
-			}
-		}
-		first, rest := cutVariable(part) // after a variable with a default, part reaches to the last brace of the text
-		if match := alternative.FindStringSubmatch(first); match != nil {
-			value, set := lookup(match[1])
-			if present := set && (value != "" || match[2] == ""); present == (match[3] == "+") {
-				_, _ = all(match[4]) // only for its missing variables: the library replaces it without this function
-			}
-		}
-		value, err := template.DefaultReplacementFunc(first, lookup, cfg)
-		if err != nil {
-			return "", err
-		}
-		rest, err = all(rest)
-		return value + rest, err
-	}
-	result, err := all(text)
-	if result != strings.ReplaceAll(text, "$$", "$") {
-		l.computed[result] = true
-	}
-	return result, err
-}
-
-// cutVariable cuts a text after the brace that closes its first variable.
-func cutVariable(text string) (first, rest string) {
-	open := 0
-	for i, r := range text {
-		switch r {
-		case '{':
-			open++
-		case '}':
-			if open--; open == 0 {
-				return text[:i+1], text[i+1:]
-			}
-		}
-	}
-	return text, ""
+	notes     []stacks.Problem        // about adapted keys
+	reported  map[stacks.Problem]bool // the problems and notes
+	oddSpaces []stacks.Problem        // only reported with other problems
+	lacks     bool                    // a variable or a file is missing on this machine
 }
 
 // asWritten returns the options with which Compose's library adds nothing to the files.

@@ -3,13 +3,13 @@ package compose
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"devctl/internal/base/textfile"
 	"devctl/stacks"
 )
 
@@ -31,7 +31,7 @@ func (d document) resolve(name string) string {
 
 // err returns the problems, in the order of the files.
 func (l *reader) err() error {
-	return &stacks.SpecError{Problems: inOrder(l.problems), Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+	return &stacks.SpecError{Problems: inOrder(slices.Concat(l.oddSpaces, l.problems)), Next: "docs/reference/compose.md lists the keys that devctl obeys"}
 }
 
 func inOrder(all []stacks.Problem) []stacks.Problem {
@@ -41,8 +41,17 @@ func inOrder(all []stacks.Problem) []stacks.Problem {
 	return all
 }
 
+// Limits of one file. The time that Compose's library needs grows with the square of these numbers.
+const maxServices, maxKeys = 500, 5000
+
 // read parses a file for the positions of its keys, and then the files that it includes or extends.
 func (l *reader) read(d document, content []byte) {
+	content, err := textfile.Decode(content)
+	if err != nil {
+		l.add(stacks.Problem{File: d.file, Message: err.Error()})
+		return
+	}
+	l.oddSpaces = append(l.oddSpaces, stacks.OddSpaces(d.file, content)...)
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
 		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, content, err))
@@ -54,13 +63,19 @@ func (l *reader) read(d document, content []byte) {
 	}
 	d.root = root.Content[0]
 	l.documents = append(l.documents, d)
+	if n := len(valueAt(d.root, "services").Content) / 2; n > maxServices {
+		at, _, _ := find(d.root, []string{"services"})
+		l.add(stacks.Problem{File: d.file, Line: at.Line, Column: at.Column, Path: "services",
+			Message: fmt.Sprintf("has %d services, must be at most %d: use several stacks", n, maxServices)})
+		return
+	}
 	l.refuseRepeated(d.file, d.root)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
-	for _, entry := range valueAt(d.root, "include").Content {
-		if entry.Kind == yaml.MappingNode {
-			entry = valueAt(entry, "path")
+	for _, item := range valueAt(d.root, "include").Content {
+		if item.Kind == yaml.MappingNode {
+			item = valueAt(item, "path")
 		}
-		eachScalar(entry, func(n *yaml.Node) { l.follow(document{file: d.resolve(n.Value), included: true, base: d.base}) })
+		eachScalar(item, func(n *yaml.Node) { l.follow(document{file: d.resolve(n.Value), included: true, base: d.base}) })
 	}
 	for _, service := range valueAt(d.root, "services").Content {
 		if file := valueAt(service, "extends", "file").Value; file != "" {
@@ -74,7 +89,7 @@ func (l *reader) follow(d document) {
 	if slices.ContainsFunc(l.documents, func(known document) bool { return known.file == d.file && known.base == d.base }) {
 		return
 	}
-	if content, err := os.ReadFile(d.file); err == nil {
+	if content, err := textfile.HeadOf(d.file); err == nil {
 		l.read(d, content)
 	}
 }
@@ -95,7 +110,8 @@ func (l *reader) unset(text, name string) {
 
 // add adds a problem, unless it is known.
 func (l *reader) add(p stacks.Problem) {
-	if !slices.Contains(l.problems, p) {
+	if !l.reported[p] {
+		l.reported[p] = true
 		l.problems = append(l.problems, p)
 	}
 }
@@ -130,7 +146,7 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 	}
 }
 
-// refuseRepeated reports the keys that a mapping has twice.
+// refuseRepeated reports the keys that a mapping has twice, and mappings with too many.
 func (l *reader) refuseRepeated(file string, n *yaml.Node) {
 	lines := map[string]int{}
 	for i, child := range n.Content {
@@ -141,6 +157,10 @@ func (l *reader) refuseRepeated(file string, n *yaml.Node) {
 		} else {
 			lines[child.Value] = child.Line
 		}
+	}
+	if len(lines) > maxKeys {
+		l.add(stacks.Problem{File: file, Line: n.Line, Column: n.Column,
+			Message: fmt.Sprintf("has %d keys in one mapping, must be at most %d: check that it is the right file", len(lines), maxKeys)})
 	}
 }
 
@@ -160,7 +180,8 @@ func (l *reader) report(path, format string, args ...any) {
 
 // note says in a few words how devctl adapts the key at path.
 func (l *reader) note(path, format string, args ...any) {
-	if n := l.at(path, fmt.Sprintf(format, args...)); !slices.Contains(l.notes, n) {
+	if n := l.at(path, fmt.Sprintf(format, args...)); !l.reported[n] {
+		l.reported[n] = true
 		l.notes = append(l.notes, n)
 	}
 }
@@ -215,14 +236,36 @@ func find(n *yaml.Node, keys []string) (at, value *yaml.Node, depth int) {
 		if n.Kind != yaml.MappingNode {
 			break
 		}
-		i := 0
-		for i < len(n.Content) && n.Content[i].Value != key {
-			i += 2
-		}
-		if i >= len(n.Content) {
+		name, found := lookUp(n, key, map[*yaml.Node]bool{})
+		if name == nil {
 			break
 		}
-		at, n, depth = n.Content[i], n.Content[i+1], depth+1
+		at, n, depth = name, found, depth+1
 	}
 	return at, n, depth
+}
+
+// lookUp returns a key of a mapping and its value, also from the mappings that it merges with <<.
+func lookUp(n *yaml.Node, key string, seen map[*yaml.Node]bool) (name, value *yaml.Node) {
+	if n = cmp.Or(n.Alias, n); seen[n] {
+		return nil, nil
+	}
+	seen[n] = true
+	var merged []*yaml.Node
+	for i, child := range n.Content {
+		switch {
+		case n.Kind == yaml.SequenceNode:
+			merged = append(merged, child)
+		case i%2 == 0 && child.Value == key:
+			return child, n.Content[i+1]
+		case i%2 == 0 && child.Value == "<<":
+			merged = append(merged, n.Content[i+1])
+		}
+	}
+	for _, other := range merged {
+		if name, value = lookUp(other, key, seen); name != nil {
+			break
+		}
+	}
+	return name, value
 }

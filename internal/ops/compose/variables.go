@@ -1,0 +1,151 @@
+package compose
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/compose-spec/compose-go/v2/dotenv"
+	"github.com/compose-spec/compose-go/v2/template"
+
+	"devctl/internal/base/textfile"
+	"devctl/stacks"
+)
+
+// readVariables returns the text of a file with variables.
+func readVariables(r io.Reader) ([]byte, error) {
+	text, err := textfile.Head(r)
+	if err == nil {
+		text, err = textfile.Decode(text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range strings.Split(string(text), "\n") {
+		if value, _, _ := strings.Cut(" "+line, " #"); !utf8.ValidString(value) { // the service would get other bytes
+			return nil, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", i+1)
+		}
+	}
+	return text, nil
+}
+
+// envFormat returns a parser for Compose's library that accepts all encodings.
+func envFormat(parse func(text string, earlier map[string]string, lookup dotenv.LookupFn) (map[string]string, error)) dotenv.Parser {
+	return func(r io.Reader, file string, into map[string]string, lookup func(string) (string, bool)) error {
+		var values map[string]string
+		text, err := readVariables(r)
+		if err == nil {
+			values, err = parse(string(text), into, lookup)
+		}
+		if err != nil {
+			return fmt.Errorf("failed to read %s: %w", file, err)
+		}
+		maps.Copy(into, values)
+		return nil
+	}
+}
+
+// parseDotEnv parses a file that can use and change the variables of earlier ones. The library only takes those as text.
+func parseDotEnv(text string, earlier map[string]string, lookup dotenv.LookupFn) (map[string]string, error) {
+	var b strings.Builder
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", "$$", "\n", `\n`)
+	for name, value := range earlier {
+		if strings.Contains(text, "$"+name) || strings.Contains(text, "${"+name) {
+			fmt.Fprintf(&b, `%s="%s" `, name, escape.Replace(value)) // in the first line, so that errors name the right one
+		}
+	}
+	return dotenv.UnmarshalWithLookup(b.String()+text, lookup)
+}
+
+// parseRaw takes values as they are, with quotes and dollar signs.
+func parseRaw(text string, _ map[string]string, lookup dotenv.LookupFn) (map[string]string, error) {
+	values := map[string]string{}
+	for line := range strings.Lines(text) {
+		name, value, set := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
+		if name = strings.TrimSpace(name); !set {
+			value, set = lookup(name)
+		}
+		if set && !strings.HasPrefix(name, "#") {
+			values[name] = value
+		}
+	}
+	return values, nil
+}
+
+// environment adds the variables of a .env file, if there is one. A folder with this name often belongs to Python.
+func (l *reader) environment(file string) {
+	if info, err := os.Stat(file); os.IsNotExist(err) || err == nil && info.IsDir() {
+		return
+	}
+	more := map[string]string{}
+	f, err := os.Open(file)
+	if err == nil {
+		defer f.Close()
+		err = dotenv.ParseWithFormat(f, file, more, l.env.Resolve, dotenv.DotEnv)
+	}
+	if err != nil {
+		l.add(stacks.Problem{File: file, Message: strings.TrimPrefix(withoutValues(err), "failed to read "+file+": ")})
+	}
+	l.env.Merge(more)
+}
+
+// plain matches a variable without a default.
+var plain = regexp.MustCompile(`^\$(?:([A-Za-z_][A-Za-z0-9_]*)|\{([A-Za-z_][A-Za-z0-9_]*)\})`)
+
+// alternative matches a variable with a text for the case that it is missing (-) or present (+). With the colon, an empty one is missing.
+var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
+
+// substitute replaces the variables in a text. It reports those that have neither a value nor a default. Compose would use
+// an empty text.
+func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
+	var replace template.ReplacementFunc
+	all := func(text string) (string, error) {
+		return template.SubstituteWithOptions(text, lookup, template.WithoutLogging, template.WithReplacementFunction(replace))
+	}
+	replace = func(part string, lookup template.Mapping, cfg *template.Config) (string, error) {
+		if match := plain.FindStringSubmatch(part); match != nil {
+			if _, set := lookup(match[1] + match[2]); !set {
+				l.lacks = true
+				l.unset(text, match[1]+match[2])
+			}
+		}
+		first, rest := cutVariable(part) // after a variable with a default, part reaches to the last brace of the text
+		if match := alternative.FindStringSubmatch(first); match != nil {
+			value, set := lookup(match[1])
+			if present := set && (value != "" || match[2] == ""); present == (match[3] == "+") {
+				_, _ = all(match[4]) // only for its missing variables: the library replaces it without this function
+			}
+		}
+		value, err := template.DefaultReplacementFunc(first, lookup, cfg)
+		if err != nil {
+			return "", err
+		}
+		rest, err = all(rest)
+		return value + rest, err
+	}
+	result, err := all(text)
+	if result != strings.ReplaceAll(text, "$$", "$") {
+		l.computed[result] = true
+	}
+	return result, err
+}
+
+// cutVariable cuts a text after the brace that closes its first variable.
+func cutVariable(text string) (first, rest string) {
+	open := 0
+	for i, r := range text {
+		switch r {
+		case '{':
+			open++
+		case '}':
+			if open--; open == 0 {
+				return text[:i+1], text[i+1:]
+			}
+		}
+	}
+	return text, ""
+}
