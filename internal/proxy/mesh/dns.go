@@ -1,0 +1,111 @@
+package mesh
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+const (
+	ttl = 5 // seconds
+	// upstreamTimeout leaves time for a second name server before most clients give up.
+	upstreamTimeout = 2 * time.Second
+	// maxForwards is how many queries of one container may wait for other name servers.
+	maxForwards = 256
+	// reverseZone contains the addresses of all services and containers.
+	reverseZone = ".19.198.in-addr.arpa"
+)
+
+// serveNames answers the queries of the node's containers until ctx ends.
+func (n *Node) serveNames(ctx context.Context, fail func(error)) {
+	others := forwarder{waiting: map[string]int{}}
+	handler := dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
+		now := n.published.Load()
+		from, _ := netip.ParseAddrPort(w.RemoteAddr().String())
+		reply := new(dns.Msg).SetRcode(query, dns.RcodeRefused)
+		if at := slices.IndexFunc(now.containers, func(c container) bool { return c.Bridge == from.Addr() }); at >= 0 && len(query.Question) == 1 {
+			if reply = resolve(query, now.known.records(now.containers[at], now.down)); reply == nil {
+				reply = others.forward(now.containers[at], w.RemoteAddr().Network(), query)
+			}
+		}
+		reply.Compress, reply.RecursionAvailable = true, true
+		_ = w.WriteMsg(reply) // the client asks again
+	})
+	for _, server := range []*dns.Server{{Listener: n.TCP, Handler: handler}, {PacketConn: n.UDP, Handler: handler, UDPSize: dns.DefaultMsgSize}} {
+		server.NotifyStartedFunc = func() { context.AfterFunc(ctx, func() { _ = server.Shutdown() }) }
+		go func() { fail(server.ActivateAndServe()) }()
+	}
+}
+
+// resolve answers a query from the records. It returns nil if the query is for another name server.
+func resolve(query *dns.Msg, records []record) *dns.Msg {
+	q, reply := query.Question[0], new(dns.Msg).SetReply(query)
+	reply.Authoritative = true
+	name := strings.ToLower(strings.TrimSuffix(q.Name, "."))
+	header := dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: dns.ClassINET, Ttl: ttl}
+	reverse, forAddress := strings.HasSuffix(name, reverseZone), q.Qtype == dns.TypeA || q.Qtype == dns.TypeAAAA
+	at := slices.IndexFunc(records, func(r record) bool {
+		if reverse {
+			pointer, _ := dns.ReverseAddr(r.address.String())
+			return pointer == name+"."
+		}
+		return strings.EqualFold(r.name, name)
+	})
+	switch {
+	case at < 0 && (reverse || forAddress && !strings.Contains(name, ".")): // the names of services do not leave the stack
+		reply.Rcode = dns.RcodeNameError
+	case at < 0, !reverse && !forAddress && strings.Contains(name, "."): // a host name can also be a domain, for example with MX records
+		return nil
+	case reverse && q.Qtype == dns.TypePTR:
+		reply.Answer = []dns.RR{&dns.PTR{Hdr: header, Ptr: dns.Fqdn(records[at].name)}}
+	case !reverse && q.Qtype == dns.TypeA:
+		reply.Answer = []dns.RR{&dns.A{Hdr: header, A: records[at].address.AsSlice()}}
+	}
+	return reply
+}
+
+// forwarder passes queries on to other name servers.
+type forwarder struct {
+	mu      sync.Mutex
+	waiting map[string]int // by container
+}
+
+func (f *forwarder) count(name string, by int) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.waiting[name] += by; f.waiting[name] == 0 {
+		delete(f.waiting, name)
+	}
+	return f.waiting[name]
+}
+
+// forward asks the container's name servers in turn. It asks from inside the container, so that the container's firewall applies.
+func (f *forwarder) forward(c container, protocol string, query *dns.Msg) *dns.Msg {
+	failure := new(dns.Msg).SetRcode(query, dns.RcodeServerFailure)
+	defer f.count(c.Name, -1)
+	if f.count(c.Name, 1) > maxForwards {
+		return failure
+	}
+	client := dns.Client{Net: protocol, Timeout: upstreamTimeout}
+	servers, _ := splitResolvConf(c.ResolvConf)
+	for _, server := range servers {
+		var conn *dns.Conn
+		if inNamespace(c.Namespace, func() (err error) {
+			conn, err = client.Dial(netip.AddrPortFrom(server, 53).String())
+			return err
+		}) != nil {
+			continue
+		}
+		reply, _, err := client.ExchangeWithConn(query, conn)
+		_ = conn.Close() // the exchange is over
+		if err == nil && reply.Rcode != dns.RcodeServerFailure && reply.Rcode != dns.RcodeRefused {
+			return reply
+		}
+	}
+	return failure
+}
