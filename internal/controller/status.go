@@ -126,7 +126,7 @@ func (s state) serviceProblems() []string {
 // volumeProblems returns the services that cannot move away from a silent node, because it has their data.
 func (s state) volumeProblems() []string {
 	var out []string
-	for _, service := range s.deployment.Services {
+	for _, service := range api.VolumeUsers(s.deployment.Services) {
 		for _, v := range service.Volumes {
 			node, _ := api.SplitLocation(s.volumes[v.Name])
 			if _, live := s.node(node); node != "" && !live {

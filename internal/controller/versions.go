@@ -23,7 +23,7 @@ func isVersion(s api.Service, stored string) bool {
 }
 
 func hashOf(s api.Service) string {
-	s.Archive, s.Origin = "", nil // where the image is does not matter
+	s.Archive, s.Copies.Archive, s.Origin = "", "", nil // where the image is does not matter
 
 	text, _ := json.Marshal(s) // it is plain data
 	return revisionOf(text)

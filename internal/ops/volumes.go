@@ -191,7 +191,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 		return "", WithNext(fmt.Errorf("restore volume %s: stack %q has no disks for volumes", name, spec.Stack), "set devctl:nodes.data.disk in the spec, and run %s", "up")
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
-	node = cmp.Or(schedule.VolumeHome(services, homes, api.Volume{Name: name}), emptiest.Name)
+	node = cmp.Or(schedule.VolumeHome(api.VolumeUsers(services), homes, api.Volume{Name: name}), emptiest.Name)
 	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+top.variables()+fillVolume, archive, io.Discard, name, fmt.Sprint(size)); err != nil {
 		return "", WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
 	}

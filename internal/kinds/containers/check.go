@@ -71,6 +71,9 @@ func Refusals(d api.Deployment, services []api.Service, taken map[int]string) []
 		if s.Archive != "" && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return now.Archive == s.Archive && now.Image == s.Image }) {
 			no("has another archive than its image")
 		}
+		if !safeCopies(s, d.Services) {
+			no("has invalid copies of files")
+		}
 		for _, problem := range unsafe(s) {
 			no("has an invalid %s", problem)
 		}

@@ -71,7 +71,8 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))
 		}
 	}
-	all := slices.Clone(d.Services)
+	users := api.VolumeUsers(d.Services)
+	all := slices.Clone(users)
 	for _, s := range schedule.Servers(d) {
 		for number := range s.Instances {
 			all = append(all, schedule.CopyOf(s, number+1))
@@ -80,7 +81,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	for _, s := range all {
 		owner, first := "", ""
 		for _, v := range s.Volumes {
-			node, disk := api.SplitLocation(schedule.VolumeHome(d.Services, d.Volumes, v)) // a new one goes where the others of its services are
+			node, disk := api.SplitLocation(schedule.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
 			switch {
 			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
 				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))

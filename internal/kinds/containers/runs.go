@@ -31,10 +31,8 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 		}
 		if at := slices.IndexFunc(current, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number }); at >= 0 && current[at].Node == i.Node.Name {
 			begun := current[at]
-			if image := slices.IndexFunc(current, func(a api.Assignment) bool {
-				return a.Node == begun.Node && a.Unit == begun.Needs && units.IsImage(a.Unit)
-			}); image >= 0 {
-				out = append(out, kind.Unit{Assignment: current[image], Reason: run.Reason})
+			for _, image := range downloads(begun, current) {
+				out = append(out, kind.Unit{Assignment: image, Reason: run.Reason})
 			}
 			out = append(out, kind.Unit{Assignment: begun, Reason: run.Reason})
 			continue
@@ -57,4 +55,13 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.Service.Image, Reason: run.Reason})
 	}
 	return out
+}
+
+// downloads returns the units that download the images of an assignment, in their order.
+func downloads(a api.Assignment, current []api.Assignment) []api.Assignment {
+	at := slices.IndexFunc(current, func(b api.Assignment) bool { return b.Node == a.Node && b.Unit == a.Needs && units.IsImage(b.Unit) })
+	if at < 0 {
+		return nil
+	}
+	return append(downloads(current[at], current), current[at])
 }

@@ -113,11 +113,12 @@ func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 		}
 		for _, u := range k.Units(d, current) {
 			if u.Hash == "" && u.Image != "" && d.Images.Source != "" {
-				image := imageOf(u, d)
-				if !slices.ContainsFunc(out, func(o kind.Unit) bool { return refOf(o.Assignment) == refOf(image) }) {
-					out = append(out, kind.Unit{Assignment: image, Reason: "a service there needs it"})
+				for _, image := range imagesOf(u, d) {
+					if !slices.ContainsFunc(out, func(o kind.Unit) bool { return refOf(o.Assignment) == refOf(image) }) {
+						out = append(out, kind.Unit{Assignment: image, Reason: "a service there needs it"})
+					}
+					u.Needs = image.Unit
 				}
-				u.Needs = image.Unit
 			}
 			if u.Hash == "" {
 				u.Assignment = sealed(u.Assignment)
@@ -128,16 +129,28 @@ func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 	return out
 }
 
-// imageOf returns the unit that downloads the image of u.
-func imageOf(u kind.Unit, d api.Deployment) api.Assignment {
+// imagesOf returns the units that download the images of u. Each waits for the one before it.
+func imagesOf(u kind.Unit, d api.Deployment) []api.Assignment {
 	name, version, _ := strings.Cut(u.Image, ":")
 	name = path.Base(name)
-	source, archive := d.Images.Source, ""
+	source := d.Images.Source
 	if u.Instance != nil { // two versions of a service may run on a node, so each version of its image has a unit
 		name, source = u.Service+"-"+version, strings.TrimSuffix(source, api.BucketImages)+api.BucketServices
 	}
-	if s := d.Service(u.Service); s != nil && s.Archive != "" {
-		source, archive = "", s.Archive
+	s := cmp.Or(d.Service(u.Service), &api.Service{})
+	out := []api.Assignment{download(u, name, source, s.Archive)}
+	if u.Instance != nil && s.Copies.Image != "" {
+		u.Image, u.Needs = s.Copies.Image, out[0].Unit
+		_, version, _ = strings.Cut(u.Image, ":")
+		out = append(out, download(u, name+"-files-"+version, source, s.Copies.Archive))
+	}
+	return out
+}
+
+// download returns the unit that downloads the image of u from a signed archive, or else from the folder source.
+func download(u kind.Unit, name, source, archive string) api.Assignment {
+	if archive != "" {
+		source = ""
 	}
 	unit := units.Image(name, u.Image, source)
 	a := api.Assignment{Node: u.Node, Unit: unit.Name, Text: unit.Text, Needs: u.Needs, Auxiliary: u.Instance != nil}

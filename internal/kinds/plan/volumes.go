@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	"devctl/api"
 	"devctl/internal/kinds"
@@ -90,7 +91,7 @@ func dependsOn(a, other api.Assignment) bool {
 // precedes reports whether next takes over the clients or a volume of old.
 func precedes(old, next api.Assignment, all []Operation, stays map[string]bool) bool {
 	if old.Service == next.Service {
-		return !sameData(old, next)
+		return !sameData(old, next) && !peers(old, next)
 	}
 	if len(old.Instance.Volumes) == 0 {
 		return false
@@ -115,6 +116,19 @@ func sameData(a, b api.Assignment) bool {
 	mine, others := a.Instance.Volumes, b.Instance.Volumes
 	return len(mine)+len(others) == 0 ||
 		a.Node == b.Node && slices.Equal(slices.Sorted(slices.Values(mine)), slices.Sorted(slices.Values(others)))
+}
+
+// peers reports whether two instances of a service only differ in the volumes that each instance has for itself.
+func peers(a, b api.Assignment) bool {
+	declared := func(i *api.Instance) (names []string) {
+		for _, name := range i.Volumes {
+			names = append(names, strings.TrimSuffix(name, api.InstanceVolume("", i.Number)))
+		}
+		slices.Sort(names)
+		return names
+	}
+	share := slices.ContainsFunc(a.Instance.Volumes, func(name string) bool { return slices.Contains(b.Instance.Volumes, name) })
+	return a.Instance.Number != b.Instance.Number && (a.Node == b.Node || !share) && slices.Equal(declared(a.Instance), declared(b.Instance))
 }
 
 // sharePort reports whether two instances have a published port in common.

@@ -77,13 +77,13 @@ func Servers(d api.Deployment) []api.Service {
 	return out
 }
 
-// CopyOf returns the service of one copy of a Redis server, which has its own volume.
+// CopyOf returns the service of one instance. Each copy of a Redis server has its own volume.
 func CopyOf(s api.Service, number int) api.Service {
 	if api.IsRedisServer(s.Name) && number > 1 {
 		s.Volumes = slices.Clone(s.Volumes)
 		s.Volumes[0].Name = api.CopyVolume(s.Name, number)
 	}
-	return s
+	return s.OfInstance(number)
 }
 
 // NodesFor returns the nodes that can run a service.

@@ -115,11 +115,9 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 		p.volumes[name], _ = api.SplitLocation(location)
 	}
 	p.reservePublished(current)
+	p.sharing = slices.DeleteFunc(api.VolumeUsers(d.Services), func(s api.Service) bool { return len(s.Volumes) < 2 })
 	known := announced(current)
 	for _, s := range d.Services {
-		if len(s.Volumes) > 1 {
-			p.sharing = append(p.sharing, s)
-		}
 		// A singleton has no instance while it moves.
 		if address := known[s.Name]; address != "" && p.addresses[s.Name] == "" && !p.taken[address] {
 			p.addresses[s.Name], p.taken[address] = address, true
