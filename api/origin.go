@@ -10,6 +10,9 @@ type Origin struct {
 	Image   *Pin   `json:"image,omitempty"`   // if it is not built
 	Sources string `json:"sources,omitempty"` // the hash of a build's files and arguments
 	Bases   []Pin  `json:"bases,omitempty"`   // the images that its Dockerfile names
+	// Check is the HEALTHCHECK of the image, if the service uses it.
+	Check    *HealthCheck `json:"check,omitempty"`
+	CheckOff bool         `json:"checkOff,omitempty"` // the Compose file turns it off
 }
 
 // Pin is the image that a name such as postgres:17 stands for on a stack.

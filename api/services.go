@@ -51,8 +51,9 @@ type Service struct {
 	ShmSize     int64             `json:"shmSize,omitempty"`  // of /dev/shm, in bytes; 0: podman's default
 	Memory      int64             `json:"memory,omitempty"`   // maximum in bytes; 0: no limit
 	CPUs        float64           `json:"cpus,omitempty"`     // maximum number of processors; 0: no limit
-	Ulimits     []string          `json:"ulimits,omitempty"`  // NAME=SOFT:HARD
-	CapAdd      []string          `json:"capAdd,omitempty"`   // in addition to podman's default capabilities
+	Process     Process           `json:"process,omitzero"`
+	Ulimits     []string          `json:"ulimits,omitempty"` // NAME=SOFT:HARD
+	CapAdd      []string          `json:"capAdd,omitempty"`  // in addition to podman's default capabilities
 	CapDrop     []string          `json:"capDrop,omitempty"`
 	DNS         []netip.Addr      `json:"dns,omitempty"` // name servers instead of podman's choice
 	Network     Network           `json:"network,omitzero"`

@@ -17,6 +17,7 @@ type Service struct {
 	Ref   string // its name on the nodes, see ServiceRef
 	From  string // the image to use, if it is not built
 	Build *Build
+	Check CheckUse
 	// Copies are set instead of From and Build for the image of api.Copies.
 	Copies []Copy
 	// Mounted is that image of the same service, or nil.
