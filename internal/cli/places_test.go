@@ -7,8 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"devctl/api"
+	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/planview"
+	"devctl/internal/cli/upcmd"
 	"devctl/internal/engine"
 	"devctl/stacks"
 	"devctl/test/size"
@@ -19,7 +20,7 @@ import (
 func TestAnotherZone(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	old := exampleSpecs[stacks.ProviderAWS]
+	old := clitest.ExampleSpecs[stacks.ProviderAWS]
 	base := paperWorld(t, stacks.ProviderAWS, old, t.TempDir())
 	w := paperWorld(t, stacks.ProviderAWS, strings.Replace(old, "eu-central-1c", "eu-central-1d", 1), t.TempDir())
 	for _, tc := range []struct {
@@ -40,13 +41,13 @@ func TestAnotherZone(t *testing.T) {
 			"update LaunchTemplate data-3", "update LaunchTemplate main-3", "update LaunchTemplate worker",
 		}},
 	} {
-		spec := w.spec(stacks.ProviderAWS)
-		s, err := w.deps.openOffline(t.Context(), spec, base.spec(stacks.ProviderAWS), "the old spec", tc.allowed)
+		spec := w.Spec(stacks.ProviderAWS)
+		s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, base.Spec(stacks.ProviderAWS), "the old spec", tc.allowed)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		shown := strings.Join(planview.New(offlineInput(spec, s)).Lines(w.deps.outStyle()), "\n")
+		shown := strings.Join(planview.New(upcmd.OfflineInput(spec, s)).Lines(w.Session.OutStyle()), "\n")
 		for _, node := range []string{"main-3", "data-3"} {
 			if strings.Contains(shown, node+" must be replaced") == slices.Contains(tc.allowed, node) {
 				t.Errorf("allowed %v: the preview is wrong about %s:\n%s", tc.allowed, node, shown)
@@ -67,28 +68,4 @@ func TestAnotherZone(t *testing.T) {
 			t.Errorf("allowed %v (-want +got):\n%s", tc.allowed, diff)
 		}
 	}
-}
-
-// TestDisplaced checks that up names the nodes that wait for their move. It must not move a main node while other nodes
-// may not know the addresses of all main nodes.
-func TestDisplaced(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	w.write("stacks/Pulumi.aws.yaml", exampleSpecs[stacks.ProviderAWS])
-	aged := agedStatus()
-	for i := range aged.Nodes {
-		aged.Nodes[i].Zone = "eu-central-1" + aged.Nodes[i].Zone
-	}
-	aged.Nodes[2].Zone = "eu-central-1d"
-	w.cluster.statuses, w.env.outputs = []api.Status{aged}, withConfigs(testConfigs)
-	r := w.run("-s", "aws", "up", "--yes").want(t, 0)
-	const said = "\n1 node is in a zone that the spec no longer lists: main-3.\n" +
-		"  devctl -s aws up --allow-replace main-3 moves one; continue with the next when devctl -s aws status says healthy\n"
-	if !strings.Contains(r.out, said) {
-		t.Errorf("stdout does not say %q:\n%s", said, r.out)
-	}
-	w.env.preview = []engine.Event{{Kind: engine.KindPlanned, Op: engine.OpReplace, Type: "aws:autoscaling/group:Group", Name: "main-3",
-		Old: map[string]any{"tags": map[string]any{"devctl:role": "main", "devctl:node": "main-3"}}}}
-	w.run("-s", "aws", "up", "--yes", "--allow-replace", "main-3").want(t, 1, "move main-3, nothing was changed: 3 nodes run an older machine configuration",
-		"next: devctl -s aws roll replaces main and data nodes")
 }

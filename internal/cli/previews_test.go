@@ -13,8 +13,11 @@ import (
 	"testing"
 
 	"devctl/images"
+	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
+	"devctl/internal/cli/upcmd"
+	"devctl/internal/clouds/program"
 	"devctl/internal/engine"
 	"devctl/stacks"
 	"devctl/test/size"
@@ -73,43 +76,10 @@ var changes = []change{
 
 func newEtcd(set *images.Set) { set.Services[0].Ref = "localhost/devctl/etcd:ba9876543210" }
 
-const nodesOfSpec = `  devctl:network: {cidr: 10.10.0.0/20}
-  devctl:nodes:
-    main: {count: 3}
-    worker: {min: 2, max: 6}
-    data: {count: 4}
-  devctl:redis: {shards: 3, replicas: 1, maxmemory: 64MiB}
-  devctl:sshKeys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBvTZPEJrTz2nUr9ZrCc8uE3o0rLq3DBk7gXqIhWb8Xn example1 ada@example.com"]
-`
-
-// exampleSpecs are the original stacks by provider.
-var exampleSpecs = map[string]string{
-	stacks.ProviderLocal: "config:\n  devctl:provider: local\n" + strings.Replace(nodesOfSpec, ", max: 6", "", 1),
-	stacks.ProviderAWS: strings.NewReplacer(
-		"10.10.0.0/20}", "10.10.0.0/20, zones: [eu-central-1a, eu-central-1b, eu-central-1c]}",
-		"main: {count: 3", "main: {count: 3, machineType: c5.large",
-		"data: {count: 4", "data: {count: 4, machineType: t3.medium",
-		"max: 6", "max: 6, machineType: t3.small",
-	).Replace("config:\n  devctl:provider: aws\n"+nodesOfSpec) + `  devctl:domain: aws.example.com
-  devctl:aws: {region: eu-central-1, coreos: {release: 44.20260802.3.1}, volumes: {root: 16GiB, data: 32GiB}}
-  devctl:endpoint: {clientCidrs: [203.0.113.0/24]}
-  devctl:adminCidrs: [192.0.2.0/24]
-`,
-	stacks.ProviderDigitalOcean: strings.NewReplacer(
-		"main: {count: 3", "main: {count: 3, machineType: c-2vcpu-4gb",
-		"data: {count: 4", "data: {count: 4, machineType: s-2vcpu-4gb",
-		"max: 6", "max: 6, machineType: s-1vcpu-2gb",
-	).Replace("config:\n  devctl:provider: digitalocean\n"+nodesOfSpec) + `  devctl:domain: do.example.com
-  devctl:digitalocean: {region: fra1, coreos: {url: "https://example.com/fedora-coreos-44.20260802.3.1-digitalocean.x86_64.qcow2.gz"}}
-  devctl:endpoint: {clientCidrs: [203.0.113.0/24]}
-  devctl:adminCidrs: [192.0.2.0/24]
-`,
-}
-
 func TestPreviewsOfTypicalChanges(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	for provider, spec := range exampleSpecs {
+	for provider, spec := range clitest.ExampleSpecs {
 		t.Run(provider, func(t *testing.T) {
 			t.Parallel()
 			home := upOnPaper(t, provider, spec)
@@ -127,40 +97,18 @@ func TestPreviewsOfTypicalChanges(t *testing.T) {
 }
 
 // paperWorld returns devctl with a project of one stack, and a data folder.
-func paperWorld(t *testing.T, provider, spec, home string) *world {
+func paperWorld(t *testing.T, provider, spec, home string) *clitest.World {
 	t.Helper()
 	w := newWorld(t)
-	w.write("stacks/Pulumi."+provider+".yaml", spec)
+	w.Write("stacks/Pulumi."+provider+".yaml", spec)
 	bin, err := filepath.Abs("../../bin")
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.deps.images = func() (*images.Set, error) { return paperImages(), nil }
-	w.environ["DEVCTL_BIN_DIR"], w.environ["DEVCTL_HOME"] = bin, home
-	w.deps.global.dir, w.deps.global.stack = w.dir, provider
+	w.Session.Images = func() (*images.Set, error) { return clitest.PaperImages(), nil }
+	w.Environ["DEVCTL_BIN_DIR"], w.Environ["DEVCTL_HOME"] = bin, home
+	w.Session.Global.Dir, w.Session.Global.Stack = w.Dir, provider
 	return w
-}
-
-func (w *world) spec(stack string) *stacks.Spec {
-	w.t.Helper()
-	project, err := stacks.FindProject(w.dir)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	spec, err := project.Load(stack)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return spec
-}
-
-// paperImages returns the images of the nodes, with references that do not depend on their content.
-func paperImages() *images.Set {
-	set := testImages()
-	set.Node = images.Image{Name: "node", Ref: "localhost/devctl/node:0123456789ab"}
-	set.Store = "devctl-store-0123456789ab"
-	set.Daemon = images.File{Name: "devctld", Data: []byte("a daemon")}
-	return set
 }
 
 // upOnPaper creates a simulated stack and returns the data folder with its state.
@@ -168,7 +116,7 @@ func upOnPaper(t *testing.T, provider, text string) (home string) {
 	t.Helper()
 	home = t.TempDir()
 	w := paperWorld(t, provider, text, home)
-	s, err := w.deps.openOffline(t.Context(), w.spec(provider), w.spec(provider), "itself", nil)
+	s, err := upcmd.OpenOffline(t.Context(), w.Session, w.Spec(provider), w.Spec(provider), "itself", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,33 +139,33 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 		copyTree(t, base, home)
 	}
 	w := paperWorld(t, provider, text, home)
-	set := paperImages()
+	set := clitest.PaperImages()
 	if c.images != nil {
 		c.images(set)
 	}
 	if c.packages != nil {
-		w.write("stacks/Pulumi."+provider+".packages", c.packages.String())
+		w.Write("stacks/Pulumi."+provider+".packages", c.packages.String())
 		etcd := set.Etcd() // does not depend on packages
 		set = set.With(c.packages)
 		set.Services[0].Ref = etcd
 	}
-	w.deps.images = func() (*images.Set, error) { return set, nil }
+	w.Session.Images = func() (*images.Set, error) { return set, nil }
 	if c.secret != "" {
-		s, err := w.deps.engine(t.Context(), engine.Options{Stack: provider})
+		s, err := w.Session.Engine(t.Context(), engine.Options{Stack: provider})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.SetSecret(t.Context(), stacks.SecretNamespace+":redis-app", c.secret, testTime); err != nil {
+		if err := s.SetSecret(t.Context(), stacks.SecretNamespace+":redis-app", c.secret, clitest.Time); err != nil {
 			t.Fatal(err)
 		}
 	}
-	spec := w.spec(provider)
-	s, err := w.deps.openOffline(t.Context(), spec, nil, "", c.replaces)
+	spec := w.Spec(provider)
+	s, err := upcmd.OpenOffline(t.Context(), w.Session, spec, nil, "", c.replaces)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	previewer, err := w.deps.previewer(spec, s)
+	previewer, err := upcmd.Previewer(w.Session, spec, s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +173,7 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := planOf(offlineInput(spec, s), found)
+	plan := upcmd.PlanOf(upcmd.OfflineInput(spec, s), found)
 	compareFormats(t, filepath.Join("previews", provider, c.name), plan)
 	if plan.Empty() != (c.name == "nothing") {
 		t.Errorf("empty is %v", plan.Empty())
@@ -248,13 +196,13 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 // compareFormats compares a plan as text, Markdown and JSON with golden files.
 func compareFormats(t *testing.T, name string, plan planview.Plan) {
 	t.Helper()
-	golden(t, name+".txt", strings.Join(plan.Lines(output.Style{}), "\n")+"\n")
-	golden(t, name+".md", plan.Markdown("devctl preview -s "+plan.Stack))
+	clitest.Golden(t, name+".txt", strings.Join(plan.Lines(output.Style{}), "\n")+"\n")
+	clitest.Golden(t, name+".md", plan.Markdown("devctl preview -s "+plan.Stack))
 	var b bytes.Buffer
 	if err := output.Write(&b, output.JSON, plan, func(io.Writer) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	golden(t, name+".json", stackID.ReplaceAllString(b.String(), "${1}STACK-ID$2"))
+	clitest.Golden(t, name+".json", stackID.ReplaceAllString(b.String(), "${1}STACK-ID$2"))
 }
 
 // stackID matches the random ID of a stack in tags and descriptions.
@@ -289,43 +237,43 @@ func copyTree(t *testing.T, from, to string) {
 func TestPreviewAgainst(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	text, home := exampleSpecs[stacks.ProviderAWS], t.TempDir()
+	text, home := clitest.ExampleSpecs[stacks.ProviderAWS], t.TempDir()
 	base := paperWorld(t, "prod", text, home)
 	w := paperWorld(t, "prod", strings.Replace(text, "data: {count: 4", "data: {count: 5", 1), home)
 	for _, name := range []string{"HOME", "DOCKER_HOST", "AWS_ACCESS_KEY_ID"} {
-		w.environ[name] = "/nonexistent"
+		w.Environ[name] = "/nonexistent"
 	}
-	r := w.run("-s", "prod", "preview", "--against", base.dir, "--detailed-exitcode").want(t, 2)
-	for _, line := range []string{"  + data-5 is created\n", "Compared with the spec in " + base.dir + ".\n", "Stack prod: 3 to create, "} {
-		if !strings.Contains(r.out, line) {
-			t.Errorf("the preview does not say %q:\n%s", line, r.out)
+	r := w.Run("-s", "prod", "preview", "--against", base.Dir, "--detailed-exitcode").Want(t, 2)
+	for _, line := range []string{"  + data-5 is created\n", "Compared with the spec in " + base.Dir + ".\n", "Stack prod: 3 to create, "} {
+		if !strings.Contains(r.Out, line) {
+			t.Errorf("the preview does not say %q:\n%s", line, r.Out)
 		}
 	}
-	base.run("-s", "prod", "preview", "--against", base.dir, "--detailed-exitcode").want(t, 0)
-	w.run("-s", "prod", "preview", "--against", "HEAD").want(t, 1, "--against needs a folder")
-	w.run("-s", "prod", "preview", "--against", base.dir, "--allow-replace", "data-12").want(t, 2, `--allow-replace does not take "data-12": stack "prod" has no such node`)
-	w.run("-s", "prod", "preview", "--offline", "--save-plan", filepath.Join(w.dir, "nowhere", "plan.json")).want(t, 1, "write plan ", "next: use a file in a folder that you can write to")
+	base.Run("-s", "prod", "preview", "--against", base.Dir, "--detailed-exitcode").Want(t, 0)
+	w.Run("-s", "prod", "preview", "--against", "HEAD").Want(t, 1, "--against needs a folder")
+	w.Run("-s", "prod", "preview", "--against", base.Dir, "--allow-replace", "data-12").Want(t, 2, `--allow-replace does not take "data-12": stack "prod" has no such node`)
+	w.Run("-s", "prod", "preview", "--offline", "--save-plan", filepath.Join(w.Dir, "nowhere", "plan.json")).Want(t, 1, "write plan ", "next: use a file in a folder that you can write to")
 	moved := paperWorld(t, "prod", strings.Replace(text, "clientCidrs:", "port: 7011, clientCidrs:", 1), home)
-	r = moved.run("-s", "prod", "preview", "--against", base.dir).want(t, 0)
-	said := strings.Join(strings.Fields(r.out), " ")
+	r = moved.Run("-s", "prod", "preview", "--against", base.Dir).Want(t, 0)
+	said := strings.Join(strings.Fields(r.Out), " ")
 	for _, words := range []string{
 		"users notice an outage: clients need the endpoint's new port 7011: the old port 7010 closes, with all its connections ~ on 2 of the workers",
 		"- bind :7010 + bind :7011",
 	} {
 		if !strings.Contains(said, words) {
-			t.Errorf("the preview of another port does not say %q:\n%s", words, r.out)
+			t.Errorf("the preview of another port does not say %q:\n%s", words, r.Out)
 		}
 	}
 
 	broken := paperWorld(t, "prod", text+"  devctl:services: [team.yaml]\n", home)
-	broken.write("stacks/team.yaml", "services: {web: {image: web, nmae: x}}")
-	broken.run("-s", "prod", "preview", "--against", base.dir).want(t, 2, "team.yaml:1", "nmae")
+	broken.Write("stacks/team.yaml", "services: {web: {image: web, nmae: x}}")
+	broken.Run("-s", "prod", "preview", "--against", base.Dir).Want(t, 2, "team.yaml:1", "nmae")
 
 	empty := newWorld(t)
-	r = w.run("-s", "prod", "preview", "--against", empty.dir).want(t, 0)
-	said = strings.Join(strings.Fields(r.out), " ")
-	if want := "- What exists: there is no stack prod in " + empty.dir + ", so everything looks new."; !strings.Contains(said, want) {
-		t.Errorf("the preview does not say %q:\n%s", want, r.out)
+	r = w.Run("-s", "prod", "preview", "--against", empty.Dir).Want(t, 0)
+	said = strings.Join(strings.Fields(r.Out), " ")
+	if want := "- What exists: there is no stack prod in " + empty.Dir + ", so everything looks new."; !strings.Contains(said, want) {
+		t.Errorf("the preview does not say %q:\n%s", want, r.Out)
 	}
 	if left, err := os.ReadDir(home); err != nil || len(left) > 0 {
 		t.Errorf("it left %v in the data folder, %v", left, err)
@@ -335,14 +283,14 @@ func TestPreviewAgainst(t *testing.T) {
 // TestPreviewThatFails checks that the log named in the error is kept.
 func TestPreviewThatFails(t *testing.T) {
 	t.Parallel()
-	w := paperWorld(t, "prod", exampleSpecs[stacks.ProviderDigitalOcean], t.TempDir())
-	w.deps.images = func() (*images.Set, error) {
-		set := paperImages()
+	w := paperWorld(t, "prod", clitest.ExampleSpecs[stacks.ProviderDigitalOcean], t.TempDir())
+	w.Session.Images = func() (*images.Set, error) {
+		set := clitest.PaperImages()
 		set.Services[0].Ref = "" // the program does not run without etcd
 		return set, nil
 	}
-	r := w.run("-s", "prod", "preview", "--offline").want(t, 1, "preview failed:", "the log is in")
-	_, dir, _ := strings.Cut(r.err, "the log is in ")
+	r := w.Run("-s", "prod", "preview", "--offline").Want(t, 1, "preview failed:", "the log is in")
+	_, dir, _ := strings.Cut(r.Err, "the log is in ")
 	dir, _, _ = strings.Cut(strings.TrimSpace(dir), "\n")
 	if _, err := os.Stat(dir); err != nil {
 		t.Errorf("there is no log in %q: %v", dir, err)
@@ -358,16 +306,24 @@ func TestPreviewThatFails(t *testing.T) {
 func TestPreviewWithDisks(t *testing.T) {
 	size.Long(t, "it runs the engine many times")
 	t.Parallel()
-	text := strings.Replace(exampleSpecs[stacks.ProviderDigitalOcean], "data: {", "data: {disk: 20GiB, ", 1)
+	text := strings.Replace(clitest.ExampleSpecs[stacks.ProviderDigitalOcean], "data: {", "data: {disk: 20GiB, ", 1)
 	home := upOnPaper(t, stacks.ProviderDigitalOcean, text)
 	for edit, want := range map[[2]string]string{
 		{"count: 4", "count: 3"}:       "a disk is deleted with everything on it.*--allow-replace data-4,disk-data-4",
 		{"s-2vcpu-4gb", "s-4vcpu-8gb"}: "services with volumes stop until their node is back",
 	} {
 		w := paperWorld(t, stacks.ProviderDigitalOcean, strings.Replace(text, edit[0], edit[1], 1), home)
-		out := w.run("-s", stacks.ProviderDigitalOcean, "preview", "--offline").want(t, 0).out
+		out := w.Run("-s", stacks.ProviderDigitalOcean, "preview", "--offline").Want(t, 0).Out
 		if !regexp.MustCompile(want).MatchString(strings.Join(strings.Fields(out), " ")) {
 			t.Errorf("the preview does not say %q:\n%s", want, out)
 		}
 	}
+}
+
+// newWorld returns devctl with the real programs of the clouds.
+func newWorld(t *testing.T) *clitest.World {
+	t.Helper()
+	w := clitest.NewWorld(t)
+	w.Session.Cloud = program.Cloud
+	return w
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"devctl/internal/cli/session"
 	"devctl/internal/clouds/aws/awstest"
 )
 
@@ -48,7 +49,7 @@ func TestPulumiGetsTheSignIn(t *testing.T) {
 	for terminal, want := range map[bool]string{false: "there is no terminal to ask for the code", true: `stack "prod" is not up`} {
 		reached.Store(false)
 		var said strings.Builder
-		Run(t.Context(), Streams{
+		Run(t.Context(), session.Streams{
 			Out: &said, Err: &said, InTerminal: terminal, ErrTerminal: terminal, Size: func() (int, int) { return 0, 0 },
 			Hidden: func() (func() (string, error), func(), error) {
 				return func() (string, error) { return awstest.Code, nil }, func() {}, nil

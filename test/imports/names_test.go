@@ -24,12 +24,13 @@ var names = []struct {
 			"internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
 			"api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
-			"internal/cli/redis.go", "internal/cli/redis_views.go", "internal/cli/servers.go", "internal/cli/backup.go",
+			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
 			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/status.go", // older versions read the kinds' fields in these messages
-			"internal/cli/cli.go", // lists the command "redis"
+			"internal/cli/commands/commands.go", "internal/cli/session/access.go", // list the command "redis"
+			"internal/cli/upcmd/destroy.go", "internal/cli/statuscmd/status.go", // describe backups
 		},
 	},
 	{
@@ -47,7 +48,7 @@ func TestNames(t *testing.T) {
 	for _, rule := range names {
 		needed := map[string]bool{}
 		for name, p := range all {
-			if matches("test/...", name) || matches("examples/...", name) {
+			if matches("test/...", name) || matches("examples/...", name) || name == "internal/cli/clitest" {
 				continue
 			}
 			for _, file := range p.GoFiles {

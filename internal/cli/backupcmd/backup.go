@@ -1,0 +1,238 @@
+// Package backupcmd has the commands for backups and for etcd's snapshots.
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+)
+
+const (
+	backupTimeout  = 15 * time.Minute
+	restoreTimeout = time.Hour
+)
+
+func NewBackupCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "backup",
+		Short: "Back up and restore the data of Redis",
+		Long: `Copies the data of every shard from a replica in sync, and restores it into an empty stack. The number of shards
+may be different there. Each shard is copied as it is at one moment, but not all shards at the same moment.
+A backup also contains the servers from "devctl redis create" and from mr-redis.
+
+The controllers take backups as devctl:backups says:
+
+- On local, they are in a Docker volume that outlives the stack. "destroy" prints its name, and a new stack of the
+  same name finds it.
+- On AWS, they are in your own bucket.
+- On DigitalOcean, nodes keep none. Run "devctl backup save" regularly, for example in CI.`,
+		Example: `  devctl backup create
+  devctl backup list
+  devctl backup restore --latest`,
+	}, newBackupCreateCommand(d), newBackupSaveCommand(d), newBackupListCommand(d), newBackupRestoreCommand(d))
+}
+
+func newBackupCreateCommand(d *session.Session) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "create",
+		Short: "Create a backup now",
+		Long: `Takes a backup and waits until it is complete. Old backups go by the rule in devctl:backups.
+If you interrupt devctl, the controllers continue. It does not work on DigitalOcean.`,
+		Example: `  devctl backup create
+  devctl backup create --timeout 1h`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupCreate(cmd.Context(), d, timeout) },
+	}
+	session.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
+	return cmd
+}
+
+func newBackupSaveCommand(d *session.Session) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "save",
+		Short: "Save a backup on this machine",
+		Long: `Writes a backup to devctl's data folder, in backups/STACK, which keeps the last 28. You can copy that folder
+elsewhere, or to the data folder of another machine: "list" and "restore" find backups there. The files are not
+encrypted, but only you can read them.`,
+		Example: `  devctl backup save
+  devctl -s prod backup save --timeout 1h`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupSave(cmd.Context(), d, timeout) },
+	}
+	session.AddTimeout(cmd, &timeout, backupTimeout, "time limit for the backup")
+	return cmd
+}
+
+func newBackupListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the backups of a stack, the latest first",
+		Long:    `Lists all complete backups, wherever they are stored. It also works for a destroyed stack.`,
+		Example: `  devctl backup list
+  devctl backup list -o json | jq -r '.[0].name'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runBackupList(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newBackupRestoreCommand(d *session.Session) *cobra.Command {
+	var latest bool
+	var servers []string
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "restore NAME",
+		Short: "Restore a backup into an empty stack",
+		Long: `Restores all keys with their expiry times, and all functions. The stack may have a different number of shards than
+the backup. It must have no keys: a restore never replaces data. Expired keys are counted, but not restored.
+
+It also restores the Redis servers, except those that have keys. A missing one is created with a new password,
+and with its old port if that is free. With --server, it restores nothing else.
+
+If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,
+		Example: `  devctl backup restore --latest
+  devctl backup restore 20261121T075600.123Z
+  devctl backup restore --latest --server cache`,
+		Args: session.AtMostOne("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if latest == (len(args) == 1) {
+				return session.Usagef(cmd, "give either the name of a backup or --latest")
+			}
+			return runBackupRestore(cmd.Context(), d, append(args, "")[0], servers, timeout)
+		},
+	}
+	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
+	cmd.Flags().StringArrayVar(&servers, "server", nil, "only restore the Redis server with this `name`; can be repeated")
+	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
+	return cmd
+}
+
+// backupsOf returns the backups of the selected stack.
+func backupsOf(d *session.Session) (ops.Catalog, error) {
+	spec, err := d.Spec()
+	if err != nil {
+		return ops.Catalog{}, err
+	}
+	home, err := host.DataDir(d.Getenv)
+	return ops.Catalog{Spec: spec, Home: home, Local: d.Backups, Volume: localcloud.BackupVolume(spec.Stack)}, err
+}
+
+func runBackupList(ctx context.Context, d *session.Session, format output.Format) error {
+	backups, err := backupsOf(d)
+	if err != nil {
+		return err
+	}
+	all, err := backups.List(ctx)
+	if err != nil {
+		return err
+	}
+	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+		if len(all) == 0 {
+			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", backups.Spec.Stack)
+			return err
+		}
+		g := output.NewGrid("NAME", "AGE", "SHARDS", "SERVERS", "KEYS", "SIZE", "WHERE")
+		for _, b := range all {
+			g.Row(b.Name, view.Age(d.Now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(len(b.Servers)), fmt.Sprint(b.Keys), view.Kib(b.Size), b.Where)
+		}
+		return g.Write(w)
+	})
+}
+
+func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Duration) error {
+	backups, err := backupsOf(d)
+	if err != nil {
+		return err
+	}
+	spec := backups.Spec
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	show := d.Display()
+	defer show.Close()
+	done, err := d.Stack(c).Backup(ctx, timeout)
+	if err != nil {
+		return err
+	}
+	show.Close()
+	if done.Keys == 0 {
+		d.Say("Stack %s has no keys, so there is nothing to back up.", spec.Stack)
+		return nil
+	}
+	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.KeyCount(done.Keys), backups.KeptIn())
+	return nil
+}
+
+func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duration) error {
+	backups, err := backupsOf(d)
+	if err != nil {
+		return err
+	}
+	spec, dir := backups.Spec, backups.Dir()
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	show := d.Display()
+	defer show.Close()
+	info, err := d.Stack(c).SaveBackup(ctx, dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
+	if err != nil {
+		return err
+	}
+	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.KeyCount(info.Keys()), dir)
+	if len(info.Missing) > 0 {
+		return ops.WithNext(errors.New(info.Lacks()), d.Command("redis list")+" shows the state of the servers")
+	}
+	return nil
+}
+
+func runBackupRestore(ctx context.Context, d *session.Session, name string, servers []string, timeout time.Duration) error {
+	backups, err := backupsOf(d)
+	if err != nil {
+		return err
+	}
+	spec := backups.Spec
+	info, err := backups.Choose(ctx, name, servers)
+	if err != nil {
+		return err
+	}
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	show := d.Display()
+	defer show.Close()
+	keys, err := d.Stack(c).Restore(ctx, info, servers, timeout)
+	if err != nil {
+		return err
+	}
+	show.Close()
+	d.Say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, view.KeyCount(keys))
+	if len(info.Servers) > 0 {
+		d.Say("Servers that were missing have new passwords. %s prints the URL of one.", d.Command("redis show NAME --show-secrets"))
+	}
+	if len(info.Missing) > 0 && len(servers) == 0 {
+		d.Say("Note: %s. %s finds an older one.", info.Lacks(), d.Command("backup restore --latest --server NAME"))
+	}
+	return nil
+}

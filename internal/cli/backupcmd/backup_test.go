@@ -1,0 +1,213 @@
+package backupcmd_test
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"hash/crc64"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/cli/clitest"
+	"devctl/internal/cli/session"
+)
+
+func testBackups() []backup.Info {
+	var all []backup.Info
+	for _, t := range []time.Time{clitest.Time.Add(-time.Minute), clitest.Time.Add(-6 * time.Hour)} {
+		all = append(all, backup.Info{Name: backup.Name(t), Time: t, Shards: []backup.File{
+			{Keys: 2, Size: 5000, SHA256: "aa"}, {Keys: 1, Size: 700, SHA256: "bb"}, {Keys: 0, Size: 100, SHA256: "cc"},
+		}})
+	}
+	return all
+}
+
+func TestBackupList(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	if got := w.Run("backup", "list").Want(t, 0).Out; got != "There is no backup of stack local.\n" {
+		t.Errorf("without any it says %q", got)
+	}
+	w.Session.Backups = &clitest.FakeBackups{All: testBackups()}
+	clitest.Golden(t, "backup/list.txt", w.Run("backup", "list").Want(t, 0).Out)
+	clitest.Golden(t, "backup/list.json", w.Run("backup", "list", "-o", "json").Want(t, 0).Out)
+}
+
+// during returns the statuses while a task runs and after it has ended.
+func during(set func(*api.BackupStatus, *api.BackupTask), task api.BackupTask, ended api.BackupTask) []api.Status {
+	var all []api.Status
+	for _, t := range []api.BackupTask{task, ended} {
+		st := clitest.Status()
+		set(&st.Backups, &t)
+		all = append(all, st)
+	}
+	return all
+}
+
+func TestBackupCreate(t *testing.T) {
+	t.Parallel()
+	taken := func(b *api.BackupStatus, t *api.BackupTask) { b.Backup = t }
+	task := api.BackupTask{Backup: "20261121T120000.000Z", Begun: clitest.Time, Of: 3}
+	for name, tc := range map[string]struct {
+		ended api.BackupTask
+		code  int
+		want  []string
+	}{
+		"complete": {api.BackupTask{Keys: 3}, 0, []string{"Backup 20261121T120000.000Z of stack local has 3 keys. It is in volume devctl-local-backups."}},
+		"no keys":  {api.BackupTask{}, 0, []string{"Stack local has no keys, so there is nothing to back up."}},
+		"failed": {api.BackupTask{Problem: "no space left on device"}, 1,
+			[]string{"error: backup 20261121T120000.000Z: no space left on device\n", "next: devctl backup create tries again"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := clitest.NewWorld(t)
+			tc.ended.Backup, tc.ended.Begun, tc.ended.Ended = task.Backup, clitest.Time, clitest.Time.Add(time.Second)
+			w.Cluster.Task, w.Cluster.Statuses = task, during(taken, task, tc.ended)
+			w.Run("backup", "create").Want(t, tc.code, tc.want...)
+		})
+	}
+}
+
+func TestBackupRestore(t *testing.T) {
+	t.Parallel()
+	restored := func(b *api.BackupStatus, t *api.BackupTask) { b.Restore = t }
+	task := api.BackupTask{Backup: testBackups()[0].Name, Begun: clitest.Time, Of: 3}
+	for name, tc := range map[string]struct {
+		ended api.BackupTask
+		code  int
+		want  []string
+	}{
+		"complete": {api.BackupTask{Writing: true, Keys: 3}, 0, []string{"Restored backup 20261121T115900.000Z into stack local: 3 keys."}},
+		"not empty": {api.BackupTask{Problem: "the stack has 1 key"}, 1,
+			[]string{"error: backup 20261121T115900.000Z: the stack has 1 key\n", "next: devctl destroy and devctl up empty the stack"}},
+		"interrupted": {api.BackupTask{Problem: "no replica confirms it", Writing: true}, 1, []string{"next: devctl backup restore 20261121T115900.000Z continues"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := clitest.NewWorld(t)
+			w.Session.Backups = &clitest.FakeBackups{All: testBackups()}
+			tc.ended.Backup, tc.ended.Begun, tc.ended.Ended, tc.ended.Of = task.Backup, clitest.Time, clitest.Time.Add(time.Second), 3
+			w.Cluster.Task, w.Cluster.Statuses = task, during(restored, task, tc.ended)
+			w.Run("backup", "restore", "--latest").Want(t, tc.code, tc.want...)
+			if len(w.Cluster.Restored) != 1 || w.Cluster.Restored[0] != task.Backup {
+				t.Errorf("the controllers were asked to restore %q", w.Cluster.Restored)
+			}
+		})
+	}
+	w, all := clitest.NewWorld(t), testBackups()
+	all[0].Servers = []backup.Server{{SavedServer: api.SavedServer{Name: "cache"}}}
+	w.Session.Backups, w.Cluster.Task = &clitest.FakeBackups{All: all}, task
+	ctx, cancel := context.WithCancel(t.Context())
+	w.Cluster.Statuses, w.Cluster.OnStatus = during(restored, task, task), func(int) { cancel() }
+	w.RunContext(ctx, "backup", "restore", "--latest").Want(t, 130, "devctl backup restore 20261121T115900.000Z --server cache restores the Redis servers")
+
+	w = clitest.NewWorld(t)
+	w.Run("backup", "restore", "--latest").Want(t, 1, `there is no backup of stack "local"`, "next: devctl backup save takes one")
+	w.Run("backup", "restore").Want(t, session.ExitUsage, "give either the name of a backup or --latest")
+}
+
+func TestDestroyLeavesBackups(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Session.Backups = &clitest.FakeBackups{All: testBackups()}
+	clitest.Golden(t, "backup/destroy.txt", w.Run("destroy", "--yes").Want(t, 0).Err)
+}
+
+// redisFile returns a Redis file with the given keys. The value of each key is the key.
+func redisFile(keys ...string) string {
+	file := []byte("REDIS0010")
+	for _, key := range keys {
+		text := string(rune(len(key))) + key
+		file = append(file, "\x00"+text+text...)
+	}
+	file = append(file, 0xff)
+	return string(binary.LittleEndian.AppendUint64(file, ^crc64.Update(^uint64(0), crc64.MakeTable(0x95ac9329ac4bc9b5), file)))
+}
+
+// TestBackupSave saves a backup on this machine and restores it from there.
+func TestBackupSave(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	w.Cluster.Shards = []string{redisFile("a", "b"), redisFile(), redisFile("c")}
+	w.Run("backup", "save").Want(t, 0, "Backup 20261121T120000.000Z of stack local has 3 keys. It is in ")
+	if out := w.Run("backup", "list").Want(t, 0).Out; !strings.Contains(out, "20261121T120000.000Z  0s   3       0        3 ") {
+		t.Errorf("the list is\n%s", out)
+	}
+	w.Run("backup", "restore", "--latest").Want(t, 0, "Restored backup 20261121T120000.000Z into stack local: 3 keys.")
+	want := []string{"20261121T120000.000Z 0/3 false true", "20261121T120000.000Z 2/3 false true", "20261121T120000.000Z 2/3 true true"}
+	if diff := cmp.Diff(want, w.Cluster.SentKeys); diff != "" {
+		t.Errorf("the controllers were given (-want +got):\n%s", diff)
+	}
+	w.Cluster.Refuse = &api.Error{Status: http.StatusConflict, Message: "the stack has 3 keys"}
+	w.Run("backup", "restore", "--latest").Want(t, 1, "the stack has 3 keys", "next: devctl destroy and devctl up empty the stack")
+	w.Cluster.Refuse = errors.New("the connection is lost")
+	w.Run("backup", "restore", "20261121T120000.000Z").Want(t, 1, "the connection is lost", "next: devctl backup restore 20261121T120000.000Z continues")
+	w.Run("backup", "restore", "other").Want(t, 1, `there is no backup "other" of stack "local"`, "next: devctl backup list shows the names")
+
+	full := w.Cluster.Shards
+	w.Cluster.Shards = []string{redisFile(), redisFile(), redisFile()}
+	w.Session.Now = func() time.Time { return clitest.Time.Add(time.Minute) }
+	w.Run("backup", "save").Want(t, 1, "save a backup: there are no keys to back up")
+	if out := w.Run("backup", "list").Want(t, 0).Out; strings.Count(out, "\n") != 2 {
+		t.Errorf("after an empty one the list is\n%s", out)
+	}
+	w.Cluster.Shards = full
+
+	file := filepath.Join(w.Environ["DEVCTL_HOME"], "backups", "local", "20261121T120000.000Z", "shard-1.rdb")
+	if err := os.WriteFile(file, []byte(redisFile("a", "x")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	w.Cluster.Refuse, w.Cluster.SentKeys = nil, nil
+	w.Run("backup", "restore", "--latest").Want(t, 1, "shard 1 of backup 20261121T120000.000Z is damaged")
+	if len(w.Cluster.SentKeys) > 0 {
+		t.Errorf("keys of a damaged backup were sent: %q", w.Cluster.SentKeys)
+	}
+
+	broken := clitest.Status()
+	broken.Redis.State = "fail"
+	w.Cluster.Statuses = []api.Status{broken}
+	w.Run("backup", "save").Want(t, 1, "save a backup: the Redis Cluster is not complete: state fail", "next: devctl status shows the state of Redis")
+}
+
+func TestBackupOfServers(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	st := clitest.Status()
+	st.Endpoint.Port = 0 // there is no Redis Cluster
+	w.Cluster.Statuses, w.Cluster.Shards = []api.Status{st}, []string{redisFile("a", "b")}
+	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}, {Name: "broken"}, {Name: "page", Expires: clitest.Time}, {Name: "gone", Deleted: true}, {Name: "queue"}}
+	const name = "20261121T120000.000Z"
+	w.Run("backup", "save").Want(t, 1, "has 4 keys", "lacks the server broken (it does not run)")
+	w.Run("backup", "restore", name).Want(t, 0, "4 keys", "lacks the server broken")
+	w.Run("backup", "restore", "--latest", "--server", "queue").Want(t, 0, "2 keys")
+	w.Run("backup", "restore", "--latest", "--server", "broken").Want(t, 1, "there is no backup with keys of broken")
+	if diff := cmp.Diff([]string{name + " cache", name + " queue", name + " queue"}, w.Cluster.Restored); diff != "" {
+		t.Errorf("restored (-want +got):\n%s", diff)
+	}
+	w.Cluster.Refuse = &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty"}
+	w.Run("backup", "restore", name).Want(t, 0, "Skipped Redis server cache", "0 keys")
+	w.Cluster.Refuse = errors.New("the connection is lost")
+	w.Run("backup", "restore", name).Want(t, 1, "next: devctl backup restore "+name+" --server cache --server queue continues")
+}
+
+// TestLatestBackupOfEmptyCluster has a backup that was taken for a server, after the Redis Cluster had lost its keys.
+func TestLatestBackupOfEmptyCluster(t *testing.T) {
+	t.Parallel()
+	w, all := clitest.NewWorld(t), testBackups()
+	all[0].Shards = make([]backup.File, 3)
+	all[0].Servers = []backup.Server{{SavedServer: api.SavedServer{Name: "cache"}, File: backup.File{Keys: 1}}}
+	w.Session.Backups = &clitest.FakeBackups{All: all}
+	w.Run("backup", "restore", "--latest").Want(t, 1, "has no keys of the Redis Cluster", "next: devctl backup restore "+all[1].Name)
+	if len(w.Cluster.Restored) > 0 {
+		t.Errorf("restored %q", w.Cluster.Restored)
+	}
+}

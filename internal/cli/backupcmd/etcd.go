@@ -1,0 +1,132 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+func NewEtcdCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "etcd",
+		Short: "Back up and restore etcd",
+		Long: `etcd runs on the main nodes and stores everything that the controllers know: what is deployed, what runs where,
+permissions, and the services' passwords. If you lose one main node, it is replaced. If you lose all of them,
+Redis and the endpoint keep running, and you can restore the main nodes from a snapshot.`,
+		Example: `  devctl etcd snapshot list
+  devctl etcd snapshot save before-the-move.db
+  devctl etcd snapshot restore --latest`,
+	}, session.NewGroup(&cobra.Command{
+		Use:   "snapshot",
+		Short: "Create, list and restore snapshots of etcd",
+		Long: `The leading controller takes a snapshot a few seconds after each change, and every 15 minutes. Snapshots survive
+the loss of all main nodes, but are removed with the stack:
+
+- On local, the last 24 are in a Docker volume of the stack.
+- On AWS, those of the last week are in the stack's bucket.
+- On DigitalOcean, none are kept, because droplets have no access to Spaces. Run "devctl etcd snapshot save".
+
+Snapshots contain passwords, so only their owner can read the files.`,
+		Example: `  devctl etcd snapshot list -o json | jq -r '.[0].name'
+  devctl etcd snapshot save
+  devctl etcd snapshot restore 20261121T075600.123Z`,
+	}, newSnapshotSaveCommand(d), newSnapshotListCommand(d), newSnapshotRestoreCommand(d)))
+}
+
+func newSnapshotSaveCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "save [FILE]",
+		Short: "Save a snapshot of etcd on this machine",
+		Long: `Takes a snapshot now and writes it to FILE. Without FILE, it writes to devctl's data folder, which keeps the last
+24 of each stack. The file only appears when it is complete and its hash is correct. It contains the stack's
+passwords, so only you can read it.`,
+		Example: `  devctl etcd snapshot save
+  devctl etcd snapshot save before-the-move.db`,
+		Args: session.AtMostOne("FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runSnapshotSave(cmd.Context(), d, append(args, "")[0])
+		},
+	}
+}
+
+func newSnapshotListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the snapshots of etcd, the latest first",
+		Long: `Lists the snapshots of the controllers, and those that "devctl etcd snapshot save" wrote to devctl's data folder.
+It works without a running main node.`,
+		Example: `  devctl etcd snapshot list
+  devctl etcd snapshot list -o json | jq -r '.[0].name'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSnapshotList(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+// snapshotsOf returns the snapshots of a stack.
+func snapshotsOf(d *session.Session, spec *stacks.Spec) (ops.Snapshots, error) {
+	home, err := host.DataDir(d.Getenv)
+	return ops.Snapshots{Spec: spec, Home: home, Local: d.Snapshots, Volume: localcloud.SnapshotVolume(spec.Stack)}, err
+}
+
+func runSnapshotList(ctx context.Context, d *session.Session, format output.Format) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	snapshots, err := snapshotsOf(d, spec)
+	if err != nil {
+		return err
+	}
+	all, err := snapshots.List(ctx)
+	if err != nil {
+		return err
+	}
+	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+		if len(all) == 0 {
+			_, err := fmt.Fprintf(w, "There is no snapshot of stack %s.\n", spec.Stack)
+			return err
+		}
+		g := output.NewGrid("NAME", "AGE", "SIZE", "REVISION", "SHA256", "WHERE")
+		for _, s := range all {
+			g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), view.Kib(s.Size), fmt.Sprint(s.Revision), s.SHA256[:12], s.Where)
+		}
+		return g.Write(w)
+	})
+}
+
+func runSnapshotSave(ctx context.Context, d *session.Session, file string) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	snapshots, err := snapshotsOf(d, spec)
+	if err != nil {
+		return err
+	}
+	file, revision, err := d.Stack(c).SaveSnapshot(ctx, snapshots.Dir(), file, d.Now())
+	if err != nil {
+		return err
+	}
+	d.Say("Saved a snapshot of stack %s at revision %d to %s. It contains passwords, so keep it secret.", spec.Stack, revision, file)
+	return nil
+}

@@ -1,0 +1,129 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+)
+
+type restoreOptions struct {
+	latest bool
+	force  string // the stack whose main nodes may be replaced while they run
+}
+
+func newSnapshotRestoreCommand(d *session.Session) *cobra.Command {
+	var opts restoreOptions
+	cmd := &cobra.Command{
+		Use:   "restore [NAME|FILE]",
+		Short: "Restore all main nodes from a snapshot of etcd",
+		Long: `Replaces all main nodes, and starts a new etcd cluster from the snapshot. Use it when all main nodes are lost, or
+too many of them for a quorum. It only works on local.
+
+The other nodes keep running and are found again. The controllers forget all changes after the snapshot. "devctl
+up" applies them again. Redis servers stay as they are now, also those that are newer than the snapshot.
+
+While a quorum of main nodes runs or answers, devctl refuses to restore. "devctl up" then replaces missing main
+nodes without losing data. --force STACK deletes the running main nodes anyway.
+
+Give the NAME of a snapshot from "devctl etcd snapshot list", a FILE, or --latest. If the restore is interrupted,
+run it again: it starts from scratch.`,
+		Example: `  devctl etcd snapshot restore --latest
+  devctl etcd snapshot restore 20261121T075600.123Z
+  devctl etcd snapshot restore before-the-move.db --yes
+  devctl etcd snapshot restore --latest --force alpha -s alpha`,
+		Args: session.AtMostOne("NAME|FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if opts.latest == (len(args) == 1) {
+				return session.Usagef(cmd, "give either the name or file of a snapshot, or --latest")
+			}
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runSnapshotRestore(cmd.Context(), d, append(args, "")[0], opts)
+		},
+	}
+	cmd.Flags().BoolVar(&opts.latest, "latest", false, "restore the latest snapshot")
+	cmd.Flags().StringVar(&opts.force, "force", "", "delete the running main nodes of `STACK`")
+	return cmd
+}
+
+func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, opts restoreOptions) error {
+	spec, err := session.Preflight(ctx, d)
+	if err != nil {
+		return err
+	}
+	snapshots, err := snapshotsOf(d, spec)
+	if err == nil {
+		err = snapshots.CheckRestore(opts.force)
+	}
+	if err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, restoreOp)
+	if err != nil {
+		return err
+	}
+	defer release()
+	out, err := d.Outputs(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	chosen, err := snapshots.Choose(ctx, wanted)
+	if err != nil {
+		return err
+	}
+	connect := func() (ops.Stack, error) { return d.Connected(out) }
+	if opts.force == "" {
+		if err := snapshots.CheckLost(ctx, connect); err != nil {
+			return err
+		}
+	}
+	question := fmt.Sprintf("This replaces the %d main nodes of stack %s and restores etcd from snapshot %s (%s old). Continue?",
+		len(spec.Mains()), spec.Stack, chosen.Name, d.Now().Sub(chosen.Time).Round(time.Second))
+	if err := session.Confirm(ctx, d, question); err != nil { // ask first: the latest keys may change while the question is open
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	st, err := ops.Recovery{
+		Snapshots: snapshots, Etcdutl: filepath.Join(host.BinDir(d.Getenv), "etcdutl"), Connect: connect,
+		Revive: func(ctx context.Context, data ops.EtcdData) (ops.Revived, error) { return d.Revive(ctx, spec, data) },
+		Operate: func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+			return session.RunOperation(ctx, d, show, renamed(op, restoreOp, restoreOp+" "+session.Quoted(chosen.Name)), title, done)
+		},
+		Status: func(st api.Status) { view.ShowNodes(d, show, spec, st) },
+	}.Run(ctx, chosen)
+	if err != nil {
+		return err
+	}
+	show.Close()
+	d.Say("Restored the main nodes of stack %s from snapshot %s: %d nodes, %s, deployment %s.",
+		spec.Stack, chosen.Name, len(st.Nodes), view.ShardCount(st), st.Deployed)
+	return nil
+}
+
+// renamed gives an operation another name in its error, and another command that continues it.
+func renamed(op ops.Operation, name, command string) ops.Operation {
+	return func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		summary, err := op(ctx, each)
+		summary.Op = command
+		if failed, ok := errors.AsType[*engine.FailedError](err); ok {
+			failed.Op = name
+		}
+		return summary, err
+	}
+}
+
+// restoreOp is the name of a restore in messages.
+const restoreOp = "etcd snapshot restore"

@@ -1,0 +1,191 @@
+// Package clitest runs commands in tests, with a simulated engine and simulated controllers.
+package clitest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/components"
+	"devctl/components/local"
+	"devctl/images"
+	"devctl/internal/cli/commands"
+	"devctl/internal/cli/configcmd"
+	"devctl/internal/cli/session"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+var Update = flag.Bool("update", false, "rewrite the golden files")
+
+// Golden compares text with a file in testdata, or updates the file.
+func Golden(t *testing.T, name, got string) {
+	t.Helper()
+	file := filepath.Join("testdata", name)
+	if *Update {
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := cmp.Diff(string(want), got); d != "" {
+		t.Errorf("%s (-want +got):\n%s", file, d)
+	}
+}
+
+const LocalSpec = `config:
+  devctl:provider: local
+  devctl:nodes:
+    main: {count: 3}
+    worker: {min: 2, max: 2}
+    data: {count: 3}
+  devctl:redis: {shards: 3, replicas: 1}
+`
+
+// World is devctl with its own project folder and simulated dependencies.
+type World struct {
+	T        *testing.T
+	Session  *session.Session
+	Dir      string
+	Environ  map[string]string
+	Cluster  *fakeCluster
+	Env      *fakeEnvironment
+	State    *fakeState
+	out, Err syncBuffer
+}
+
+// syncBuffer is a buffer that is safe for concurrent use, like a file.
+type syncBuffer struct {
+	mu sync.Mutex
+	B  bytes.Buffer
+}
+
+func (s *syncBuffer) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.B.Write(p)
+}
+
+func (s *syncBuffer) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.B.String()
+}
+
+func NewWorld(t *testing.T) *World {
+	t.Helper()
+	w := &World{T: t, Dir: t.TempDir(), Environ: map[string]string{}, Cluster: &fakeCluster{}, Env: newFakeEnvironment(), State: newFakeState()}
+	w.Write("Pulumi.yaml", "name: devctl\ndescription: A test\nruntime: go\nmain: .\nstackConfigDir: stacks\n")
+	w.Write("stacks/Pulumi.local.yaml", LocalSpec)
+	w.Environ["DEVCTL_HOME"] = filepath.Join(t.TempDir(), "home")
+	w.Session = &session.Session{
+		Streams: session.Streams{In: strings.NewReader(""), Out: &w.out, Err: &w.Err},
+		Program: "devctl",
+		Hard:    t.Context(),
+		Getenv:  func(name string) string { return w.Environ[name] },
+		Environ: func() []string { return nil },
+		Now:     func() time.Time { return Time },
+		After: func(time.Duration) <-chan time.Time {
+			c := make(chan time.Time, 1)
+			c <- Time
+			return c
+		},
+		Cloud: func(_ *stacks.Spec, set *images.Set, _ string, _ func(string) bool) components.Cloud {
+			return local.New(set)
+		},
+		Images: func() (*images.Set, error) { return Images(), nil },
+		Hold:   func(string, string) (func(), error) { return func() {}, nil },
+		Dial: func(o *stacks.Outputs) (session.Cluster, error) {
+			w.Cluster.Mu.Lock()
+			defer w.Cluster.Mu.Unlock()
+			w.Cluster.dialled = append(w.Cluster.dialled, o.Controllers...)
+			return w.Cluster, nil
+		},
+		Exec: func(context.Context, string, string, localcloud.ExecOptions) (int, error) {
+			return 0, errors.New("no node answers in this test")
+		},
+		Backups:     &FakeBackups{},
+		Preflight:   func(context.Context, localcloud.PreflightArgs) []error { return nil },
+		Credentials: func(context.Context, *stacks.Spec) error { return nil },
+		Leftovers:   func(context.Context, string) ([]string, error) { return nil, nil },
+		WithData:    func(context.Context, string) ([]string, error) { return nil, nil },
+		Checks:      func() []host.Check { return nil },
+	}
+	w.wire()
+	spec, err := stacks.Parse("Pulumi.local.yaml", []byte(LocalSpec), "local")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Cluster.Assigned = configcmd.Assignments(spec, Images().Deployed())
+	return w
+}
+
+func (w *World) Write(name, content string) {
+	w.T.Helper()
+	path := filepath.Join(w.Dir, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		w.T.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
+		w.T.Fatal(err)
+	}
+}
+
+// Terminal makes all streams terminals, and types the given lines.
+func (w *World) Terminal(lines ...string) *World {
+	w.Session.Streams.InTerminal, w.Session.Streams.OutTerminal, w.Session.Streams.ErrTerminal = true, true, true
+	w.Session.Streams.In = strings.NewReader(strings.Join(lines, "\n") + "\n")
+	w.Session.Streams.Size = func() (int, int) { return 100, 40 }
+	w.Environ["NO_COLOR"] = "1"
+	return w
+}
+
+type Result struct {
+	code     int
+	Out, Err string
+}
+
+func (w *World) Run(args ...string) Result {
+	w.T.Helper()
+	return w.RunContext(w.T.Context(), args...)
+}
+
+func (w *World) RunContext(ctx context.Context, args ...string) Result {
+	w.T.Helper()
+	w.out, w.Err = syncBuffer{}, syncBuffer{}
+	w.Environ["DEVCTL_PROJECT_DIR"] = w.Dir
+	code := commands.Run(ctx, w.Session, args)
+	// The project's path differs between runs, and commands to paste contain it.
+	where := strings.NewReplacer(" -C "+w.Dir, "", w.Dir, "DIR")
+	return Result{code: code, Out: where.Replace(w.out.String()), Err: where.Replace(w.Err.String())}
+}
+
+// Want checks the exit code and that the output contains the messages.
+func (r Result) Want(t *testing.T, code int, messages ...string) Result {
+	t.Helper()
+	if r.code != code {
+		t.Errorf("exit code %d, want %d\nstdout:\n%s\nstderr:\n%s", r.code, code, r.Out, r.Err)
+	}
+	for _, message := range messages {
+		if !strings.Contains(r.Err, message) {
+			t.Errorf("stderr does not say %q:\n%s", message, r.Err)
+		}
+	}
+	return r
+}

@@ -1,0 +1,6 @@
+package commands
+
+type VersionView = versionView
+
+var NewRootCommand = newRootCommand
+var WriteDocs = writeDocs

@@ -1,0 +1,121 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/base/version"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/stacks"
+)
+
+const versionTimeout = 3 * time.Second
+
+// versionView is the output of `devctl version`.
+type versionView struct {
+	Devctl      string              `json:"devctl"`
+	Go          string              `json:"go"`
+	Platform    string              `json:"platform"`
+	Engine      string              `json:"engine"` // of Pulumi
+	Stack       string              `json:"stack"`
+	Controllers []controllerVersion `json:"controllers"` // empty if the stack is not up
+}
+
+type controllerVersion struct {
+	Address string `json:"address"`
+	Node    string `json:"node,omitempty"`
+	Version string `json:"version,omitempty"`
+	Leader  bool   `json:"leader"`
+	Error   string `json:"error,omitempty"` // why there is no version
+}
+
+type versionOptions struct {
+	format output.Format
+	client bool
+}
+
+func newVersionCommand(d *session.Session) *cobra.Command {
+	var opts versionOptions
+	cmd := &cobra.Command{
+		Use:   "version",
+		Short: "Show the versions of devctl, its engine and the controllers",
+		Long: `Shows the versions of devctl and of its Pulumi engine. If the stack is up, it also shows the versions of the
+controllers. It does not fail if they do not respond.`,
+		Example: `  devctl version
+  devctl version --client -o json | jq -r .devctl`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runVersion(cmd.Context(), d, opts) },
+	}
+	session.AddFormat(cmd, &opts.format)
+	cmd.Flags().BoolVar(&opts.client, "client", false, "do not ask the controllers")
+	return cmd
+}
+
+func runVersion(ctx context.Context, d *session.Session, opts versionOptions) error {
+	v := versionView{
+		Devctl: version.Version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Engine: engine.Version(), Stack: d.Global.Stack, Controllers: []controllerVersion{},
+	}
+	if !opts.client {
+		v.Controllers = controllerVersions(ctx, d)
+	}
+	return output.Write(d.Streams.Out, opts.format, v, func(w io.Writer) error {
+		g := output.NewGrid()
+		g.Row("devctl", v.Devctl+" ("+v.Go+", "+v.Platform+")")
+		g.Row("engine", "pulumi "+v.Engine)
+		for _, c := range v.Controllers {
+			switch {
+			case c.Error != "":
+				g.Row("controller", fmt.Sprintf("%s does not respond", c.Address))
+			case c.Leader:
+				g.Row("controller", fmt.Sprintf("%s on %s (leader)", c.Version, c.Node))
+			default:
+				g.Row("controller", fmt.Sprintf("%s on %s", c.Version, c.Node))
+			}
+		}
+		return g.Write(w)
+	})
+}
+
+// controllerVersions asks every controller of the stack for its version. It returns none if the stack is not up.
+func controllerVersions(ctx context.Context, d *session.Session) []controllerVersion {
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
+	defer cancel()
+	_, out, err := d.Standing(ctx)
+	if err != nil {
+		return []controllerVersion{}
+	}
+	all := make([]controllerVersion, len(out.Controllers))
+	var g errgroup.Group
+	for i, address := range out.Controllers {
+		g.Go(func() error {
+			all[i] = askVersion(ctx, d, out, address)
+			return nil
+		})
+	}
+	_ = g.Wait() // errors are part of the answers
+	return all
+}
+
+func askVersion(ctx context.Context, d *session.Session, out *stacks.Outputs, address string) controllerVersion {
+	only := *out
+	only.Controllers = []string{address}
+	c, err := d.Dial(&only)
+	if err != nil {
+		return controllerVersion{Address: address, Error: err.Error()}
+	}
+	defer c.Close()
+	health, err := c.Health(ctx)
+	if err != nil {
+		return controllerVersion{Address: address, Error: err.Error()}
+	}
+	return controllerVersion{Address: address, Node: health.Node, Version: health.Version, Leader: health.Leader}
+}

@@ -1,0 +1,122 @@
+// Package configcmd has the commands that check, compare and render specs.
+package configcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops/compose"
+	"devctl/stacks"
+)
+
+func NewConfigCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "config",
+		Short: "Describe, check and compare specs",
+		Long: `Describes the keys of a spec (stacks/Pulumi.<stack>.yaml), checks specs and compares them. These commands change
+nothing.`,
+		Example: `  devctl config check
+  devctl config diff staging prod
+  devctl config schema`,
+	}, newConfigCheckCommand(d), newConfigDiffCommand(d), newConfigSchemaCommand(d))
+}
+
+func newConfigSchemaCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "schema",
+		Short: "Print the JSON Schema of specs",
+		Long: `Prints the JSON Schema of specs, which lets editors complete and check them. Write it to a file, and start the
+spec with the line "# yaml-language-server: $schema=FILE".`,
+		Example: "  devctl config schema > stacks/schema.json",
+		Args:    session.Exactly(),
+		RunE: func(*cobra.Command, []string) error {
+			_, err := io.WriteString(d.Streams.Out, strings.TrimRight(string(stacks.Schema()), "\n")+"\n")
+			return err
+		},
+	}
+}
+
+func newConfigCheckCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "check [FILE|-]",
+		Short: "Check a spec and report all problems at once",
+		Long: `Checks the spec of the stack, a file, or stdin ("-"). It reports all problems at once, each with its line, its
+value and what is valid. If there are problems, the exit code is 2.`,
+		Example: `  devctl config check
+  devctl config check stacks/Pulumi.local.yaml
+  sed 's/count: 3/count: 4/' stacks/Pulumi.local.yaml | devctl config check -`,
+		Args: session.AtMostOne("FILE"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return checkStack(d)
+			}
+			return checkFile(d, args[0])
+		},
+	}
+}
+
+func checkStack(d *session.Session) error {
+	spec, err := d.CheckedSpec()
+	if err != nil {
+		return err
+	}
+	if _, err := d.Services().Load(spec, &compose.Vault{}); err != nil {
+		return err
+	}
+	return checked(d, "the spec of stack "+spec.Stack, spec)
+}
+
+func checkFile(d *session.Session, file string) error {
+	name, data, err := readFile(d, file)
+	if err != nil {
+		return err
+	}
+	spec, err := stacks.Parse(name, data, stackOf(file, d.Global.Stack))
+	if err != nil {
+		return err
+	}
+	if len(spec.Services) > 0 {
+		d.Global.Stack = spec.Stack
+		d.Say("This does not check its Compose files: %s does.", d.Command("config check"))
+	}
+	return checked(d, name, spec)
+}
+
+func readFile(d *session.Session, file string) (name string, data []byte, err error) {
+	data, err = session.ReadInput(d, file)
+	if err != nil {
+		return "", nil, &session.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
+	}
+	if file == "-" {
+		file = "stdin"
+	}
+	return file, data, nil
+}
+
+// stackOf returns the stack named by a spec's file name, or else the selected stack.
+func stackOf(file, stack string) string {
+	name, isSpec := strings.CutPrefix(filepath.Base(file), "Pulumi.")
+	if name, isYAML := strings.CutSuffix(name, ".yaml"); isSpec && isYAML && name != "" {
+		return name
+	}
+	return stack
+}
+
+func checked(d *session.Session, what string, spec *stacks.Spec) error {
+	if d.Global.Quiet {
+		return nil
+	}
+	endpoint := fmt.Sprintf("on port %d", spec.EndpointPort()) // a cloud chooses the address
+	if host := cmp.Or(spec.EndpointAddress(), spec.EndpointName()); host != "" {
+		endpoint = view.JoinPort(host, spec.EndpointPort())
+	}
+	_, err := fmt.Fprintf(d.Streams.Err, "%s is valid: provider %s, %d nodes, endpoint %s\n", what, spec.Provider, spec.Size(), endpoint)
+	return err
+}

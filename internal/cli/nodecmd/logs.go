@@ -1,0 +1,358 @@
+package nodecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"devctl/api"
+	"devctl/internal/base/suggest"
+	"devctl/internal/cli/configcmd"
+	"devctl/internal/cli/session"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/stacks"
+	"devctl/units"
+)
+
+type logsOptions struct {
+	follow bool
+	lines  int
+}
+
+// journals are the logs of a stack's nodes.
+type journals struct {
+	stack    string
+	nodes    []string
+	units    []string          // without ".service"
+	services []compose.Service // the stack's own
+	read     func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (exit int, err error)
+}
+
+func NewLogsCommand(d *session.Session) *cobra.Command {
+	var opts logsOptions
+	cmd := &cobra.Command{
+		Use:   "logs NODE [UNIT...] | UNIT...",
+		Short: "Show the journal of a node, or of a unit or service on all nodes that run it",
+		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes, and each
+line starts with the node's name. The name of one of your own services stands for all of its instances. You can omit
+".service". On a local stack, the logs come directly from the nodes, so you can read them when no controller answers.
+Otherwise, the controllers get them.`,
+		Example: `  devctl logs main-1 -n 50
+  devctl logs data-1 redis-1
+  devctl logs redis-1 -f             # on every node that runs it
+  devctl logs web -f                 # all instances of the service web
+  devctl logs devctl-controller -f   # of all controllers`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return session.Usagef(cmd, "node or unit is missing: usage: %s", cmd.UseLine())
+			}
+			if opts.lines < 0 {
+				return session.Usagef(cmd, "--lines does not take \"%d\": use 0 or more", opts.lines)
+			}
+			return nil
+		},
+		ValidArgsFunction: completeLogs(d),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runLogs(cmd.Context(), d, opts, args) },
+	}
+	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "follow new lines")
+	cmd.Flags().IntVarP(&opts.lines, "lines", "n", 200, "number of lines per node")
+	return cmd
+}
+
+func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []string) error {
+	from, mistakes, err := openJournals(ctx, d)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(from.nodes, args[0]) {
+		return nodeLogs(ctx, d, opts, from, args[0], args[1:])
+	}
+	if from.unknown(args) >= 0 { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
+		if deployed, err := deployedJournals(ctx, d); err == nil {
+			from.services = append(from.services, deployed.services...)
+		}
+	}
+	at := from.unknown(args)
+	switch {
+	case at < 0:
+		return unitLogs(ctx, d, opts, from, args)
+	case mistakes != nil: // it may be the name of a service
+		return mistakes
+	}
+	unit, names := args[at], from.names()
+	return &session.UsageError{Command: "devctl logs", Err: fmt.Errorf("stack %q has neither a node nor a unit %q%s (nodes: %s; units: %s)",
+		from.stack, unit, suggest.Hint(unit, append(from.nodes, names...)), strings.Join(from.nodes, ", "), strings.Join(names, ", "))}
+}
+
+// names returns the names of the services, and then those of the units.
+func (j journals) names() []string {
+	return append(slices.Compact(slices.Sorted(slices.Values(session.ServiceNames(j.services)))), j.units...)
+}
+
+// unknown returns the index of the first name that is neither a service nor a unit, or -1.
+func (j journals) unknown(names []string) int {
+	return slices.IndexFunc(names, func(name string) bool { return !slices.Contains(j.names(), strings.TrimSuffix(name, ".service")) })
+}
+
+// openJournals finds the logs of the selected stack. The logs of most units must be readable even if the Compose files contain
+// mistakes, which it returns separately.
+func openJournals(ctx context.Context, d *session.Session) (from journals, mistakes, err error) {
+	if d.Global.Access == "" {
+		spec, err := d.Spec()
+		if err != nil {
+			return from, nil, err
+		}
+		if spec.Provider == stacks.ProviderLocal {
+			from = journals{stack: spec.Stack, nodes: ops.NodeNames(spec), units: shortUnits(spec)}
+			for _, spare := range spec.Spares() { // only those that run; logs must work without controllers
+				if _, err := d.Exec(ctx, spec.Stack, spare.Name, localcloud.ExecOptions{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
+					from.nodes = slices.DeleteFunc(from.nodes, func(name string) bool { return name == spare.Name })
+				}
+			}
+			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
+				return d.Exec(ctx, spec.Stack, req.Node, localcloud.ExecOptions{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
+			}
+			from.services, mistakes = d.Services().Load(spec, &compose.Vault{})
+			return from, mistakes, nil
+		}
+	}
+	from, err = deployedJournals(ctx, d)
+	return from, nil, err
+}
+
+// deployedJournals returns the logs that the controllers know.
+func deployedJournals(ctx context.Context, d *session.Session) (from journals, err error) {
+	c, err := d.Connect(ctx) // devctl ends before its connections matter
+	if err != nil {
+		return from, err
+	}
+	st, err := session.AskStatus(ctx, d, c)
+	if err != nil {
+		return from, err
+	}
+	from.stack = st.Stack
+	for _, n := range slices.Concat(st.Nodes, st.Missing) {
+		from.nodes = append(from.nodes, n.Name)
+		for _, u := range n.Units {
+			from.units = append(from.units, strings.TrimSuffix(u.Name, ".service"))
+		}
+	}
+	slices.Sort(from.units)
+	from.units = slices.Compact(from.units)
+	for _, s := range st.Services {
+		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Name, Instances: s.Instances, Trigger: s.Trigger}})
+	}
+	from.read = func(ctx context.Context, req api.LogsRequest, stdout, _ io.Writer) (int, error) {
+		return 0, c.Logs(ctx, req, stdout)
+	}
+	return from, nil
+}
+
+// nodeLogs prints the journal of one node. Units that devctl does not know have logs too. A name is therefore only
+// wrong if it has no logs.
+func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, node string, units []string) error {
+	var printed bool
+	out := &prefixWriter{mu: new(sync.Mutex), w: d.Streams.Out, printed: &printed}
+	code, err := from.read(ctx, from.request(opts, node, units), out, d.Streams.Err)
+	out.flush()
+	if err := logsError(ctx, d, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || len(units) == 0 {
+		return err
+	}
+	hint := ""
+	for _, unit := range units {
+		if !slices.Contains(from.units, strings.TrimSuffix(unit, ".service")) {
+			hint += suggest.Hint(unit, from.units)
+		}
+	}
+	return ops.WithNext(fmt.Errorf("%s has no log of %s%s", node, strings.Join(units, ", "), hint),
+		d.Command("exec "+node+" -- systemctl list-units")+" shows its units")
+}
+
+// unitLogs shows units on all nodes. The controllers know which nodes run a unit, but logs must also work when the
+// controllers do not.
+func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, units []string) error {
+	var (
+		mu       sync.Mutex // one line at a time on stdout
+		printed  bool
+		failures = make([]error, len(from.nodes))
+		g        errgroup.Group
+	)
+	warn := func(err error) { fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+err.Error()) }
+	width := 0
+	for _, node := range from.nodes {
+		width = max(width, len(node))
+	}
+	pages := make([]bytes.Buffer, len(from.nodes)) // by node, printed in this order
+	for i, node := range from.nodes {
+		var page io.Writer = &pages[i]
+		if opts.follow {
+			page = d.Streams.Out
+		}
+		g.Go(func() error {
+			out := &prefixWriter{mu: &mu, w: page, printed: &printed, prefix: fmt.Sprintf("%-*s | ", width, node)}
+			var complaint bytes.Buffer
+			code, err := from.read(ctx, from.request(opts, node, units), out, &complaint)
+			out.flush()
+			if failures[i] = logsError(ctx, d, node, code, err); failures[i] != nil && complaint.Len() > 0 {
+				failures[i] = fmt.Errorf("%w: %s", failures[i], strings.TrimSpace(complaint.String()))
+			}
+			if failures[i] != nil && opts.follow { // the others may continue for hours
+				mu.Lock()
+				defer mu.Unlock()
+				warn(failures[i])
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // failures are kept by node, so that the logs of the others are shown
+	for i := range pages {
+		if _, err := pages[i].WriteTo(d.Streams.Out); err != nil {
+			return err
+		}
+	}
+	if ctx.Err() != nil {
+		return logsError(ctx, d, "", 0, nil)
+	}
+	failed := slices.DeleteFunc(failures, func(err error) bool { return err == nil })
+	switch {
+	case opts.follow && len(failed) > 0:
+		return ops.WithNext(errors.New("no node sends its journal any longer"), d.Command("status")+" shows the nodes")
+	case printed:
+		for _, err := range failed {
+			warn(err)
+		}
+		return nil
+	case len(failed) > 0:
+		return failed[0]
+	}
+	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), d.Command("status")+" shows the units")
+}
+
+// request asks for the log lines of the named units and services on a node.
+func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
+	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
+	for _, unit := range names {
+		if i := slices.Index(session.ServiceNames(j.services), unit); i >= 0 {
+			req.Units = append(req.Units, units.Patterns(j.services[i].Service)...)
+		} else {
+			req.Units = append(req.Units, unitFile(unit))
+		}
+	}
+	return req
+}
+
+// logsError returns the error of reading a journal. Ctrl-C is not an error: it is how you stop following.
+func logsError(ctx context.Context, d *session.Session, node string, code int, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return nil
+	case err != nil:
+		return ops.WithNext(fmt.Errorf("read the journal of %s: %w", node, err), d.Command("status")+" shows the nodes, "+d.Command("up")+" replaces missing ones")
+	case code != 0:
+		return fmt.Errorf("read the journal of %s: journalctl exited with code %d", node, code)
+	}
+	return nil
+}
+
+// unitFile returns a unit's full name.
+func unitFile(unit string) string {
+	if strings.Contains(unit, ".") {
+		return unit
+	}
+	return unit + ".service"
+}
+
+// unitNames lists all units that devctl may run on a node of the stack. They do not depend on the images.
+func unitNames(spec *stacks.Spec) []string {
+	var names []string
+	for _, role := range api.Roles() {
+		for _, unit := range units.Node(role, units.NodeArgs{}) {
+			names = append(names, unit.Name)
+		}
+	}
+	for _, a := range configcmd.Assignments(spec, api.ServiceImages{}) {
+		names = append(names, a.Unit)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// shortUnits returns the unit names without ".service".
+func shortUnits(spec *stacks.Spec) []string {
+	names := unitNames(spec)
+	for i, name := range names {
+		names[i] = strings.TrimSuffix(name, ".service")
+	}
+	return names
+}
+
+// prefixWriter writes whole lines with a prefix, so that lines from several nodes do not mix.
+type prefixWriter struct {
+	mu      *sync.Mutex
+	w       io.Writer
+	printed *bool
+	prefix  string
+	rest    []byte // the incomplete line
+}
+
+func (p *prefixWriter) Write(data []byte) (int, error) {
+	p.rest = append(p.rest, data...)
+	end := bytes.LastIndexByte(p.rest, '\n')
+	if end < 0 {
+		return len(data), nil
+	}
+	lines := p.rest[:end+1]
+	defer func() { p.rest = append([]byte(nil), p.rest[end+1:]...) }()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	*p.printed = true
+	for line := range bytes.Lines(lines) {
+		if _, err := p.w.Write(append([]byte(p.prefix), bytes.Map(harmless, line)...)); err != nil {
+			return 0, err
+		}
+	}
+	return len(data), nil
+}
+
+// harmless removes the characters with which a node could control the terminal.
+func harmless(r rune) rune {
+	if unicode.IsControl(r) && r != '\n' && r != '\t' {
+		return -1
+	}
+	return r
+}
+
+// flush completes a last line without a line break.
+func (p *prefixWriter) flush() {
+	if len(p.rest) > 0 {
+		_, _ = p.Write([]byte("\n"))
+	}
+}
+
+// completeLogs offers nodes and units as the first argument. After that it offers units that were not given yet.
+func completeLogs(d *session.Session) cobra.CompletionFunc {
+	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+		var offers []string
+		if len(args) == 0 {
+			offers = ops.NodeNames(spec)
+		}
+		services, _ := d.Services().Load(spec, &compose.Vault{})
+		for _, unit := range append(session.ServiceNames(services), unitNames(spec)...) {
+			if !slices.Contains(args, unit) {
+				offers = append(offers, unit)
+			}
+		}
+		return offers
+	})
+}

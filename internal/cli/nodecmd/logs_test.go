@@ -1,0 +1,82 @@
+package nodecmd_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/internal/cli/clitest"
+	"devctl/internal/clouds/localcloud"
+)
+
+func TestLogsOfANode(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	nodes := &clitest.FakeNodes{Out: map[string]string{"data-1": "line\n"}}
+	w.Session.Exec = nodes.Exec
+	r := w.Run("logs", "data-1", "redis-1", "crond.timer", "-n", "5", "-f").Want(t, 0)
+	if r.Out != "line\n" {
+		t.Errorf("stdout %q", r.Out)
+	}
+	const want = `--follow sh journalctl --no-pager --quiet --output=short-iso --lines=5 --unit=redis-1.service --unit=crond.timer`
+	if len(nodes.Calls) != 1 || !strings.HasPrefix(nodes.Calls[0], "local/data-1: ") || !strings.HasSuffix(nodes.Calls[0], want) {
+		t.Errorf("the nodes ran %q", nodes.Calls)
+	}
+}
+
+func TestLogsOfAUnitOnAllNodes(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	nodes := &clitest.FakeNodes{
+		Out: map[string]string{"data-1": "one\ntwo\n", "data-3": "no line end"},
+		Err: map[string]error{"main-2": errors.New("node is not running")},
+	}
+	w.Session.Exec = nodes.Exec
+	r := w.Run("logs", "redis-1").Want(t, 0, "warning: read the journal of main-2: node is not running")
+	lines := strings.Split(strings.TrimRight(r.Out, "\n"), "\n")
+	slices.Sort(lines)
+	if d := cmp.Diff([]string{"data-1   | one", "data-1   | two", "data-3   | no line end"}, lines); d != "" {
+		t.Error(d)
+	}
+	if len(nodes.Calls) != 8 {
+		t.Errorf("%d nodes were asked", len(nodes.Calls))
+	}
+
+	nodes.Out, nodes.Err = nil, nil
+	w.Run("logs", "redis-1").Want(t, 1, `no node of stack "local" has a log of redis-1`, "next: devctl status")
+}
+
+func TestLogsComeInTheOrderOfNodes(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	later := make(chan struct{})
+	w.Session.Exec = func(_ context.Context, _, node string, o localcloud.ExecOptions) (int, error) {
+		switch node {
+		case "data-1":
+			<-later
+		case "data-2":
+			defer close(later)
+		default:
+			return 0, nil
+		}
+		_, _ = io.WriteString(o.Stdout, "line\n")
+		return 0, nil
+	}
+	if r := w.Run("logs", "redis-1").Want(t, 0); r.Out != "data-1   | line\ndata-2   | line\n" {
+		t.Errorf("stdout:\n%s", r.Out)
+	}
+}
+
+func TestLogsOfNothing(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Session.Exec = (&clitest.FakeNodes{}).Exec
+	w.Run("logs", "data-1", "redsi-1").Want(t, 1, `error: data-1 has no log of redsi-1; did you mean "redis-1"?`, "next: devctl exec data-1 -- systemctl list-units shows its units")
+	w.Run("logs", "data-1", "haproxy").Want(t, 1, "error: data-1 has no log of haproxy\n")
+	w.Run("logs", "data-1", "crond", "-n", "0").Want(t, 0)
+}

@@ -1,0 +1,166 @@
+// Package rediscmd has the commands for Redis Cluster and Redis servers.
+package rediscmd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/base/suggest"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops"
+	"devctl/internal/redis"
+	"devctl/stacks"
+)
+
+const redisTimeout = 5 * time.Second
+
+func NewRedisCommand(d *session.Session) *cobra.Command {
+	send := newRedisSendCommand(d)
+	cmd := session.NewGroup(&cobra.Command{
+		Use:   "redis [COMMAND [ARG...]]",
+		Short: "Create Redis servers, and send commands to Redis",
+		Long: `Creates Redis servers, each for one program, within seconds. A server has its own address, password and memory, and any
+Redis client can use it. It keeps its data if its process or its machine is replaced.
+
+"send" sends a command to one of these servers, or to the stack's Redis Cluster. You can leave out the word "send".`,
+		Example: `  devctl redis create cache --memory 256MiB
+  devctl redis list
+  devctl redis send GET greeting`,
+	}, newRedisCreateCommand(d), newRedisListCommand(d), newRedisShowCommand(d), newRedisUpdateCommand(d), newRedisDeleteCommand(d),
+		newRedisConnectCommand(d), send)
+	cmd.Flags().SetInterspersed(false)
+	cmd.Flags().AddFlagSet(send.Flags())
+	missing := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return missing(cmd, args)
+		}
+		err := send.RunE(cmd, args)
+		if refused, ok := errors.AsType[redis.ReplyError](err); ok && strings.HasPrefix(string(refused), "ERR unknown command") {
+			return ops.WithNext(fmt.Errorf("%q is not a command of Redis or of %q%s", args[0], cmd.CommandPath(), suggest.Hint(args[0], session.SubcommandNames(cmd))),
+				cmd.CommandPath()+" --help")
+		}
+		return err
+	}
+	return cmd
+}
+
+func newRedisSendCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var to string
+	cmd := &cobra.Command{
+		Use:   "send COMMAND [ARG...]",
+		Short: "Send one command to Redis",
+		Long: `Sends one command to the stack's Redis Cluster through the endpoint, and prints the answer. It uses the applications'
+user, and follows redirections between shards. With --to, it sends the command to a Redis server from "redis create".
+It does not need redis-cli, and does not show the password in arguments or process lists.`,
+		Example: `  devctl redis send SET greeting hello
+  devctl redis send GET greeting
+  devctl redis send --to cache INFO memory
+  devctl redis send -o json CLUSTER SHARDS`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return session.Exactly("COMMAND")(cmd, args)
+			}
+			return nil
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runRedisSend(cmd.Context(), d, to, format, args)
+		},
+	}
+	cmd.Flags().SetInterspersed(false) // flags after COMMAND belong to it
+	cmd.Flags().StringVar(&to, "to", "", "name of a Redis server; without it, the Redis Cluster")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runRedisSend(ctx context.Context, d *session.Session, to string, format output.Format, args []string) error {
+	address, credentials, encryption, err := redisAt(ctx, d, to)
+	if err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, redisTimeout)
+	defer cancel()
+	answer, err := redis.Ask(limited, address, credentials, encryption, args...)
+	refused := redis.ReplyError("")
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return ctx.Err()
+	case errors.As(err, &refused):
+		return fmt.Errorf("redis refused %s: %w", strings.ToUpper(args[0]), err)
+	case err != nil && to != "":
+		return ops.WithNext(fmt.Errorf("connect to Redis server %s at %s: %w", to, address, err), d.Command("redis show "+to)+" shows its state")
+	case err != nil:
+		return ops.WithNext(fmt.Errorf("connect to redis at %s: %w", address, err), d.Command("status")+" shows the state of the cluster and its endpoint")
+	}
+	return output.Write(d.Streams.Out, format, answer, func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, answerText(answer, ""))
+		return err
+	})
+}
+
+// redisAt returns how to log in to a Redis server, or to the Redis Cluster if the name is empty. encryption is nil if there is none.
+func redisAt(ctx context.Context, d *session.Session, name string) (address string, credentials redis.Credentials, encryption *tls.Config, err error) {
+	if name != "" {
+		err = withServer(ctx, d, name, func(out *stacks.Outputs, s api.RedisServerStatus) error {
+			address, credentials = view.JoinPort(out.Endpoint.Address, s.Port), redis.Credentials{User: ops.ServerUser, Password: s.Password}
+			encryption = out.ClientTLS(s.TLS)
+			return nil
+		})
+		return address, credentials, encryption, err
+	}
+	spec, out, err := d.Standing(ctx)
+	if err != nil {
+		return "", credentials, nil, err
+	}
+	o := view.NewCluster(out, true).Redis
+	if o == nil {
+		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.Command("up"))
+	}
+	return view.JoinPort(o.Address, o.Port), redis.Credentials{User: o.Username, Password: o.Password}, out.ClientTLS(out.Endpoint.TLS), nil
+}
+
+// answerText formats an answer as text, with nested values indented.
+func answerText(v any, indent string) string {
+	switch v := v.(type) {
+	case nil:
+		return indent + "(nil)"
+	case []any:
+		if len(v) == 0 {
+			return indent + "(none)"
+		}
+		var lines []string
+		for _, item := range v {
+			inner := answerText(item, indent+"  ")
+			lines = append(lines, indent+"- "+strings.TrimPrefix(inner, indent+"  "))
+		}
+		return strings.Join(lines, "\n")
+	case map[string]any:
+		if len(v) == 0 {
+			return indent + "(none)"
+		}
+		var lines []string
+		for _, key := range session.SortedKeys(v) {
+			switch item := v[key].(type) {
+			case []any, map[string]any:
+				lines = append(lines, indent+key+":\n"+answerText(item, indent+"  "))
+			default:
+				lines = append(lines, indent+key+": "+answerText(item, ""))
+			}
+		}
+		return strings.Join(lines, "\n")
+	default:
+		return indent + strings.ReplaceAll(strings.TrimRight(fmt.Sprint(v), "\r\n"), "\n", "\n"+indent)
+	}
+}

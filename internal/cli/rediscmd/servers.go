@@ -1,0 +1,340 @@
+package rediscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/nodecmd"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops"
+	"devctl/internal/redis"
+	"devctl/stacks"
+)
+
+const serverTimeout = 2 * time.Minute
+
+// serverView is a Redis server in the output of commands.
+type serverView struct {
+	Name    string `json:"name"`
+	State   string `json:"state"`
+	Problem string `json:"problem,omitempty"` // why it or a replica does not run
+	Node    string `json:"node,omitempty"`    // of its primary
+	// Replicas are the nodes of its replicas.
+	Replicas []string    `json:"replicas,omitempty"`
+	Memory   stacks.Size `json:"memory"`
+	Address  string      `json:"address"`
+	Port     int         `json:"port"`
+	URL      string      `json:"url"`
+	TLSURL   string      `json:"tlsUrl,omitempty"` // the same with TLS
+	Created  time.Time   `json:"created"`
+}
+
+// newServerView describes a server behind the stack's endpoint. If s has no password, the URL hides it.
+func newServerView(endpoint string, s api.RedisServerStatus) serverView {
+	v := serverView{
+		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
+		Created: s.Created,
+	}
+	v.URL, v.TLSURL = view.LoginURLs(view.JoinPort(endpoint, s.Port), url.UserPassword(ops.ServerUser, s.Password), s.TLS, s.Password != "")
+	return v
+}
+
+func newRedisCreateCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	var replicas int
+	var durable bool
+	memory := 64 * stacks.MiB
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a Redis server, and print its address",
+		Long: `Creates a Redis server and waits until it answers. Then it prints the URL for clients, with the password. The address
+stays the same as long as the server exists.
+
+The server refuses writes when its data reaches --memory. One node keeps its data on disk. If that machine is lost,
+the server waits until the machine is back.
+
+With --replicas, other nodes have copies of the data. If the machine is lost, one of them takes over within seconds.
+With --durable, each confirmed write is on the disk. With replicas, it refuses writes while none is connected.
+
+On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl:endpoint.clientCidrs.`,
+		Example: `  devctl redis create cache
+  devctl redis create sessions --memory 256MiB --replicas 2
+  export REDIS_URL=$(devctl redis create queue -o json | jq -r .url)`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}, timeout, format, true)
+		},
+	}
+	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
+	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of copies that can take over")
+	cmd.Flags().BoolVar(&durable, "durable", false, "write to the disk before a write is confirmed (slower)")
+	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newRedisListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the Redis servers",
+		Long:    `Lists the Redis servers from "redis create", with their state, node and address.`,
+		Example: `  devctl redis list
+  devctl redis list -o json`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runRedisList(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newRedisShowCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var secrets bool
+	cmd := &cobra.Command{
+		Use:   "show NAME",
+		Short: "Show the state and the URL of a Redis server",
+		Long: `Shows the state of a Redis server, why it does not run, and the URL for clients. The password is hidden unless you
+use --show-secrets.`,
+		Example: `  devctl redis show cache
+  redis-cli -u "$(devctl redis show cache -o json --show-secrets | jq -r .url)"`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withServer(cmd.Context(), d, args[0], func(out *stacks.Outputs, s api.RedisServerStatus) error {
+				if !secrets {
+					s.Password = ""
+				}
+				return writeServer(d, format, out, s)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show the password")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newRedisUpdateCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	var memory stacks.Size
+	var replicas int
+	cmd := &cobra.Command{
+		Use:   "update NAME [--memory SIZE] [--replicas N]",
+		Short: "Change the memory or the replicas of a Redis server",
+		Long: `Changes the maximum size of the data or the number of replicas, and waits until the server is as wanted. Clients
+keep their connections, unless their primary is one of the copies that go.`,
+		Example: `  devctl redis update cache --memory 256MiB
+  devctl redis update cache --replicas 1`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory)}
+			if cmd.Flags().Changed("replicas") {
+				req.Replicas = &replicas
+			}
+			if req.Replicas == nil && memory == 0 {
+				return session.Usagef(cmd, "--memory or --replicas is missing:\n%s", cmd.Example)
+			}
+			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
+		},
+	}
+	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
+	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of copies that can take over")
+	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newRedisConnectCommand(d *session.Session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "connect NAME [ARG...]",
+		Short: "Open redis-cli for a Redis server",
+		Long: `Opens redis-cli for a Redis server, or runs it with the given arguments. You do not need to install it, because it
+runs on the server's node.`,
+		Example: `  devctl redis connect cache
+  devctl redis connect cache < commands.txt
+  devctl redis connect cache --bigkeys`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			return session.Exactly("NAME")(cmd, args[:min(1, len(args))])
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withServer(cmd.Context(), d, args[0], func(_ *stacks.Outputs, s api.RedisServerStatus) error {
+				if s.State != api.ServerRunning {
+					return ops.WithNext(fmt.Errorf("connect to Redis server %s: it is %s: %s", s.Name, s.State, cmp.Or(s.Problem, "try again in a moment")), d.Command("redis show "+s.Name)+" shows its state")
+				}
+				enter := nodecmd.EnterContainer(d, fmt.Sprintf("%s%s-%d", api.InstancePrefix, s.Service(), max(1, s.Primary)), "--env=REDISCLI_AUTH")
+				return nodecmd.RunOnNode(cmd.Context(), d, s.Node, slices.Concat(enter, []string{"redis-cli", "-s", redis.ServerSocket}, args[1:]), "REDISCLI_AUTH="+s.Password)
+			})
+		},
+	}
+	cmd.Flags().SetInterspersed(false) // flags after NAME belong to redis-cli
+	return cmd
+}
+
+func newRedisDeleteCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:     "delete NAME",
+		Aliases: []string{"rm"},
+		Short:   "Delete a Redis server and its data",
+		Long:    "Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.",
+		Example: `  devctl redis delete cache
+  devctl redis delete cache --yes`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runRedisDelete(cmd.Context(), d, args[0], timeout, format)
+		},
+	}
+	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the data is deleted")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+// withServers connects to the controllers of the selected stack.
+func withServers(ctx context.Context, d *session.Session, use func(c session.Cluster, out *stacks.Outputs) error) error {
+	c, out, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return use(c, out)
+}
+
+// withServer calls use with one Redis server and its password.
+func withServer(ctx context.Context, d *session.Session, name string, use func(out *stacks.Outputs, s api.RedisServerStatus) error) error {
+	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+		found, err := c.RedisServers(ctx, name)
+		if err != nil {
+			return err
+		}
+		return use(out, found[0])
+	})
+}
+
+// applyServer creates or updates a server, waits until it answers, and prints how to use it. secrets shows the password.
+func applyServer(ctx context.Context, d *session.Session, action string, change ops.ServerChange, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
+	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+		show := d.Display()
+		defer show.Close()
+		ready, err := d.Stack(c).ApplyServer(ctx, action, change, req, out, timeout)
+		if err != nil {
+			return err
+		}
+		if !secrets {
+			ready.Password = ""
+		}
+		return writeServer(d, format, out, ready)
+	})
+}
+
+// hostLabel returns the heading for the node of a Redis server.
+func hostLabel(out *stacks.Outputs) string {
+	if len(out.Disks) > 0 {
+		return "node"
+	}
+	return "worker"
+}
+
+func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, status api.RedisServerStatus) error {
+	s := newServerView(out.Endpoint.Address, status)
+	return output.Write(d.Streams.Out, format, s, func(w io.Writer) error {
+		g := output.NewGrid()
+		g.Row("url", s.URL)
+		if s.TLSURL != "" && s.TLSURL != s.URL {
+			g.Row("with TLS", s.TLSURL)
+		}
+		g.Row("memory", s.Memory.String())
+		g.Row("state", s.State)
+		if s.Node != "" {
+			g.Row(hostLabel(out), s.Node)
+		}
+		if len(s.Replicas) > 0 {
+			g.Row("replicas", tally(s.Replicas))
+		}
+		if s.Problem != "" {
+			g.Row("problem", s.Problem)
+		}
+		return g.Write(w)
+	})
+}
+
+func runRedisList(ctx context.Context, d *session.Session, format output.Format) error {
+	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+		found, err := c.RedisServers(ctx, "")
+		if err != nil {
+			return err
+		}
+		all := []serverView{}
+		for _, s := range found {
+			all = append(all, newServerView(out.Endpoint.Address, s))
+		}
+		return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+			if len(all) == 0 {
+				_, err := fmt.Fprintf(w, "There are no Redis servers yet. %s creates one.\n", d.Command("redis create NAME"))
+				return err
+			}
+			g := output.NewGrid("NAME", "STATE", "MEMORY", strings.ToUpper(hostLabel(out)), "REPLICAS", "ADDRESS")
+			for _, s := range all {
+				g.Row(s.Name, s.State, s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
+			}
+			return g.Write(w)
+		})
+	})
+}
+
+func runRedisDelete(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
+	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+		found, err := c.RedisServers(ctx, name)
+		if err != nil {
+			return err
+		}
+		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete Redis server %s, with all its data?", name)); err != nil {
+			return err
+		}
+		show := d.Display()
+		defer show.Close()
+		if err := d.Stack(c).DeleteServer(ctx, found[0].RedisServer, timeout); err != nil {
+			return err
+		}
+		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: "deleted", TLS: found[0].TLS}
+		return output.Write(d.Streams.Out, format, newServerView(out.Endpoint.Address, gone), func(io.Writer) error { return nil })
+	})
+}
+
+// tally lists nodes, and names each only once: "worker-1 (2), worker-2".
+func tally(nodes []string) string {
+	counts := map[string]int{}
+	var names []string
+	for _, n := range nodes {
+		if counts[n]++; counts[n] == 1 {
+			names = append(names, n)
+		}
+	}
+	for i, n := range names {
+		if counts[n] > 1 {
+			names[i] = fmt.Sprintf("%s (%d)", n, counts[n])
+		}
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,151 @@
+package secretcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+)
+
+func NewAccessCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "access",
+		Short: "Let other users use a stack",
+		Long: `Gives users access to a stack without its state, its passphrase or any password. Each user gets a file and a role:
+
+- viewer: sees the status and the logs.
+- operator: also deploys, runs and marks your own services, and manages Redis servers on request.
+- admin: may use the whole API of the controllers. To change machines, you also need the stack's project and state.
+
+Access ends by itself. You can revoke it earlier.`,
+		Example: `  devctl access grant alice --role viewer --for 8h
+  devctl --access local-alice.json status
+  devctl access revoke alice`,
+	}, newAccessGrantCommand(d), newAccessListCommand(d), newAccessRevokeCommand(d))
+}
+
+func newAccessGrantCommand(d *session.Session) *cobra.Command {
+	var role, file string
+	var validity time.Duration
+	var roles []string
+	for _, r := range api.AccessRoles() {
+		roles = append(roles, string(r))
+	}
+	cmd := &cobra.Command{
+		Use:   "grant NAME",
+		Short: "Write a file that lets a user use the stack",
+		Long: `Writes a file that lets a user use the stack. Send it over a safe channel, because anyone with the file has the
+access. If the user already has access, the old file no longer works.`,
+		Example: `  devctl access grant alice
+  devctl access grant bob@example.com --role operator --for 720h --file bob.json`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runAccessGrant(cmd.Context(), d, api.AccessRequest{Name: args[0], Role: api.AccessRole(role), Seconds: int(validity / time.Second)}, file)
+		},
+	}
+	cmd.Flags().StringVar(&role, "role", string(api.Viewer), strings.Join(roles, "|"))
+	session.MustRegister(cmd, "role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp))
+	cmd.Flags().DurationVar(&validity, "for", 8*time.Hour, "how long the access lasts")
+	cmd.Flags().StringVar(&file, "file", "", "file to write; by default STACK-NAME.json")
+	return cmd
+}
+
+func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessRequest, file string) error {
+	c, out, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if file == "" {
+		file = d.Global.Stack + "-" + req.Name + ".json"
+	}
+	granted, err := d.Stack(c).Grant(ctx, req, out, file)
+	if err != nil {
+		return err
+	}
+	d.Say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, d.Global.Stack,
+		granted.Expires.Local().Format(time.DateTime), d.Program, session.Quoted(file))
+	return nil
+}
+
+func newAccessListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List who has access",
+		Long:  `Lists the users who have access to the stack, their roles, and when the access ends.`,
+		Example: `  devctl access list
+  devctl access list -o json`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, _, err := d.Controllers(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			all, err := c.Access(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+				if len(all) == 0 {
+					_, err := fmt.Fprintln(w, "No other user has access.")
+					return err
+				}
+				g := output.NewGrid("NAME", "ROLE", "CREATED", "EXPIRES")
+				for _, one := range all {
+					g.Row(one.Name, string(one.Role), one.Created.Local().Format(time.DateTime), one.Expires.Local().Format(time.DateTime))
+				}
+				_, err := io.WriteString(w, strings.Join(g.Lines(), "\n")+"\n")
+				return err
+			})
+		},
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newAccessRevokeCommand(d *session.Session) *cobra.Command {
+	var renew bool
+	cmd := &cobra.Command{
+		Use:   "revoke NAME",
+		Short: "End the access of a user or a node",
+		Long: `Ends the access of a user, or of a worker or data node, within seconds. This includes requests and connections that
+are open.
+
+A node that you revoke cannot join again, but its services keep running. Replace its machine, and then use --renew:
+it lets the new machine join. If only a copy of the node's certificate was stolen, use --renew at once. The node gets
+a new certificate by itself, and all older ones end.`,
+		Example: `  devctl access revoke alice
+  devctl access revoke worker-1            # somebody has taken over this machine
+  devctl access revoke worker-1 --renew    # its machine is new, or only a copy of its certificate was stolen`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, _, err := d.Controllers(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			if err := c.Revoke(cmd.Context(), args[0], renew); err != nil {
+				return err
+			}
+			if renew {
+				d.Say("All certificates that %s had are no longer valid. It now gets a new one by itself.", args[0])
+				return nil
+			}
+			d.Say("%s no longer has access to stack %s.", args[0], d.Global.Stack)
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&renew, "renew", false, "let the machine of a node get a new certificate")
+	return cmd
+}

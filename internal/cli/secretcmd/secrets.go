@@ -1,0 +1,268 @@
+// Package secretcmd has the commands for secrets, certificates and access.
+package secretcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+func NewSecretsCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "secrets",
+		Short: "Import, replace and list passwords and credentials",
+		Long: `A stack has passwords, which devctl generates unless you import them. On some providers it also needs credentials,
+which only you have. devctl encrypts imported secrets as devctl:state.secrets says, and these commands never show
+them.`,
+		Example: `  devctl secrets example > ~/local.secrets
+  devctl secrets import ~/local.secrets
+  devctl secrets ls`,
+	}, newSecretsListCommand(d), newSecretsImportCommand(d), newSecretsSetCommand(d), newSecretsRotateCommand(d), newSecretsRemoveCommand(d), newSecretsExampleCommand(d))
+}
+
+func newSecretsListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List the secrets of a stack, without their values",
+		Long: `Lists every secret of the stack, where its value comes from (generated, imported, environment), and when it was
+set. Set the missing ones before you run "devctl up".`,
+		Example: `  devctl secrets ls
+  devctl secrets ls -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSecretsList(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runSecretsList(ctx context.Context, d *session.Session, format output.Format) error {
+	_, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	return writeSecrets(ctx, d, spec, format)
+}
+
+func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, format output.Format) error {
+	views, err := d.SecretsOf(spec).List(ctx)
+	if err != nil {
+		return err
+	}
+	return output.Write(d.Streams.Out, format, views, func(w io.Writer) error {
+		s := d.OutStyle()
+		g := output.NewGrid("KEY", "FROM", "SET", "FOR")
+		for _, v := range views {
+			set := ""
+			if v.Set != nil {
+				set = v.Set.Local().Format(time.DateTime)
+			}
+			from := v.From
+			if from == ops.FromNowhere {
+				from = s.Bad(from)
+			}
+			g.Row(v.Key, from, set, s.Faint(v.Doc))
+		}
+		return g.Write(w)
+	})
+}
+
+func newSecretsImportCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "import [FILE|-]",
+		Short: "Import secrets from a copy of secrets.example",
+		Long: `Imports every KEY=VALUE line of a file or of stdin. If a key is unknown, a placeholder was not replaced or a value
+is invalid, nothing is imported. devctl then lists all problems with their lines, but without values. The next
+"devctl up" replaces generated passwords with the imported ones.`,
+		Example: `  devctl secrets import ~/prod.secrets -s prod
+  pass show devctl/prod | devctl secrets import -s prod -`,
+		Args: session.AtMostOne("FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runSecretsImport(cmd, d, append(args, "-")[0], format)
+		},
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, format output.Format) error {
+	ctx := cmd.Context()
+	_, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	if file == "-" && d.Streams.InTerminal {
+		return session.Usagef(cmd, "FILE is missing, and stdin is a terminal: usage: %s", cmd.UseLine())
+	}
+	data, err := session.ReadInput(d, file)
+	if err != nil {
+		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("read secrets: %w", err)}
+	}
+	name := file
+	if file == "-" {
+		name = "stdin"
+	} else if info, err := os.Stat(file); err == nil && info.Mode().Perm()&host.NobodyElse != 0 {
+		d.Say("%sothers can read %s (mode %04o): chmod 600 it, or remove it.", d.ErrStyle().Warn("warning: "), file, info.Mode().Perm())
+	}
+	values, err := spec.ParseSecrets(name, data)
+	if err != nil {
+		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets example")+" shows every key")
+	}
+	return setSecrets(ctx, d, spec, values, format)
+}
+
+// setSecrets saves the values for the stack and shows the result.
+func setSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, values []stacks.SecretValue, format output.Format) error {
+	state, err := d.State(ctx, spec.Stack, false)
+	if err != nil {
+		return err
+	}
+	for i, value := range values {
+		if err := state.SetSecret(ctx, value.Secret.Config, value.Value, d.Now()); err != nil {
+			return ops.WithNext(fmt.Errorf("%s set; then: %w", ops.Count(i, "secret was", "secrets were"), err), "run the command again")
+		}
+	}
+	d.Say("Set %s of stack %s. %s applies the change.", ops.Count(len(values), "secret", "secrets"), spec.Stack, d.Command("up"))
+	return writeSecrets(ctx, d, spec, format)
+}
+
+func newSecretsSetCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "set KEY",
+		Short: "Set one secret, from stdin or a hidden prompt",
+		Long: `Sets one secret of the stack. The value is read from stdin, or from a hidden prompt on a terminal. An argument
+would be visible in the shell's history and in the process list.`,
+		Example: `  devctl secrets set redis-app
+  openssl rand -hex 32 | devctl secrets set redis-app
+  devctl secrets set DIGITALOCEAN_TOKEN -s prod < token`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return session.Usagef(cmd, "others can read arguments, so give the value on stdin: usage: %s", cmd.UseLine())
+			}
+			return session.Exactly("KEY")(cmd, args)
+		},
+		ValidArgsFunction: completeSecrets(d),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsSet(cmd, d, args[0], format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
+	_, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	secret, err := spec.FindSecret(key)
+	if err != nil {
+		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets ls")+" lists the keys")
+	}
+	value, err := readSecret(cmd.Context(), d, key)
+	if err != nil {
+		return err
+	}
+	if message := secret.Check(value); message != "" {
+		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("the value of %s %s; nothing was changed", key, message)}
+	}
+	return setSecrets(cmd.Context(), d, spec, []stacks.SecretValue{{Secret: secret, Value: value}}, format)
+}
+
+// readSecret reads a value from stdin. On a terminal it hides the input.
+func readSecret(ctx context.Context, d *session.Session, key string) (string, error) {
+	if d.Streams.InTerminal {
+		return session.AskHidden(ctx, d, "Value of "+key+" (not shown): ")
+	}
+	data, err := io.ReadAll(d.Streams.In)
+	if err != nil {
+		return "", fmt.Errorf("read the value of %s from stdin: %w", key, err)
+	}
+	return strings.TrimRight(string(data), "\r\n"), nil
+}
+
+func newSecretsRemoveCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "rm KEY",
+		Aliases: []string{"remove"},
+		Short:   "Remove an imported secret",
+		Long: `Removes a secret that was imported on this machine. A password that is in use stays in use until you set another
+one, because the stack's state keeps it.`,
+		Example:           "  devctl secrets rm DIGITALOCEAN_TOKEN -s prod",
+		Args:              session.Exactly("KEY"),
+		ValidArgsFunction: completeSecrets(d),
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, d, args[0], format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
+	ctx := cmd.Context()
+	_, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	secret, err := spec.FindSecret(key)
+	if err != nil {
+		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets ls")+" lists the keys")
+	}
+	state, err := d.State(ctx, spec.Stack, false)
+	if err != nil {
+		return err
+	}
+	set, err := state.Secrets()
+	if err != nil {
+		return err
+	}
+	if _, found := set[secret.Config]; found {
+		if err := state.RemoveSecret(ctx, secret.Config); err != nil {
+			return err
+		}
+		d.Say("Removed %s of stack %s.", key, spec.Stack)
+	} else {
+		d.Say("%s was not imported for stack %s on this machine.", key, spec.Stack)
+	}
+	return writeSecrets(ctx, d, spec, format)
+}
+
+func newSecretsExampleCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "example",
+		Short: "Print secrets.example: every key, with a placeholder and a comment",
+		Long: `Prints a file to fill in for "devctl secrets import". It has every secret that a stack can have on any provider,
+and is the same as secrets.example in devctl's repository.`,
+		Example: "  devctl secrets example > ~/prod.secrets && chmod 600 ~/prod.secrets",
+		Args:    session.Exactly(),
+		RunE: func(*cobra.Command, []string) error {
+			_, err := d.Streams.Out.Write(stacks.SecretsExample())
+			return err
+		},
+	}
+}
+
+// completeSecrets offers the secrets of the stack as the only argument.
+func completeSecrets(d *session.Session) cobra.CompletionFunc {
+	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+		var offers []string
+		for _, secret := range spec.Secrets() {
+			if len(args) == 0 {
+				offers = append(offers, cobra.CompletionWithDesc(secret.Key, secret.Doc))
+			}
+		}
+		return offers
+	})
+}

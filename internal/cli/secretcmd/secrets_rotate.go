@@ -1,0 +1,100 @@
+package secretcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/upcmd"
+	"devctl/internal/ops"
+)
+
+type rotateOptions struct {
+	keys    []string // if empty, all passwords
+	keep    time.Duration
+	timeout time.Duration
+}
+
+func newSecretsRotateCommand(d *session.Session) *cobra.Command {
+	var opts rotateOptions
+	cmd := &cobra.Command{
+		Use:   "rotate [KEY...]",
+		Short: "Replace passwords while clients keep working",
+		Long: `Replaces the given passwords of the stack, or all, with new random ones. Redis does not restart. The command returns
+when the new passwords work. Then "devctl outputs --show-secrets" shows them.
+
+The old passwords also work for the time in --keep. Give your programs the new ones before it ends. If somebody knows
+an old password, use --keep 0s. Connections that are open stay open.
+
+If the command fails or is interrupted, run it again.`,
+		Example: `  devctl secrets rotate                      # all passwords
+  devctl secrets rotate redis-app --keep 1h
+  devctl secrets rotate --keep 0s --yes      # after a theft`,
+		ValidArgsFunction: completeSecrets(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.keys = args
+			if opts.keep < 0 {
+				return session.Usagef(cmd, "--keep does not take %q: use a duration, for example 12h", opts.keep)
+			}
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runSecretsRotate(cmd.Context(), d, opts)
+		},
+	}
+	session.AddTimeout(cmd, &opts.timeout, upcmd.DeployTimeout, "time limit for the nodes to accept the new passwords")
+	cmd.Flags().DurationVar(&opts.keep, "keep", api.KeepPasswords, "how long the old passwords also work")
+	return cmd
+}
+
+func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOptions) error {
+	spec, _, err := d.Standing(ctx)
+	if err != nil {
+		return err
+	}
+	secrets, err := d.SecretsOf(spec).Passwords(opts.keys)
+	if err != nil {
+		return err
+	}
+	what := ops.Count(len(secrets), "password", "passwords")
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, "secrets rotate")
+	if err != nil {
+		return err
+	}
+	defer release()
+	d.Running = strings.Join(append([]string{d.Running}, opts.keys...), " ") // errors name the command to repeat
+	if opts.keep != api.KeepPasswords {
+		d.Running += " --keep " + opts.keep.String()
+	}
+	err = d.SecretsOf(spec).Renew(ctx, secrets, d.Now(), func(ctx context.Context) error {
+		return session.UpdateOnly(ctx, d, spec, ops.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
+	})
+	if err != nil {
+		return err
+	}
+	out, err := d.Outputs(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	work, err := upcmd.Redeployment(d, show, spec, out, opts.timeout)
+	if err != nil {
+		return err
+	}
+	defer work.Stack.API.Close()
+	if err := work.Passwords(ctx, opts.keep); err != nil { // up and deploy would keep the old ones for the usual time
+		return &ops.NextError{Err: err, Next: "the old passwords may still work: %s shows the problems, %s tries again", Commands: []string{"status", d.Arguments()}}
+	}
+	show.Close()
+	d.Say("Replaced %s of stack %s. %s shows the new ones. The old ones end after %s.", what, spec.Stack, d.Command("outputs --show-secrets"), opts.keep)
+	return nil
+}

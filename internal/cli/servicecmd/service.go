@@ -1,0 +1,254 @@
+// Package servicecmd has the commands for a stack's own services and their volumes.
+package servicecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/base/suggest"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+)
+
+func NewServiceCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "service",
+		Short: "List your own services, and show where they run",
+		Long: `Your own services come from Compose files. "deploy" applies their changes. "logs", "exec" and "run" also take
+the name of a service.`,
+		Example: `  devctl service list
+  devctl service show web`,
+	}, newServiceListCommand(d), newServiceShowCommand(d), newServiceMarkCommand(d), newServiceImportCommand(d))
+}
+
+func newServiceListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List your own services",
+		Long:    "Lists the services with the number of ready instances, or the last run, and the address for clients.",
+		Example: `  devctl service list
+  devctl service list -o json`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return useStatus(cmd.Context(), d, func(_ session.Cluster, st api.Status) error {
+				return output.Write(d.Streams.Out, format, append([]api.ServiceStatus{}, st.Services...), func(w io.Writer) error {
+					if len(st.Services) == 0 {
+						_, err := fmt.Fprintf(w, "Stack %s has no services of its own.\n", st.Stack)
+						return err
+					}
+					return view.ServiceGrid(st, d.Now(), d.OutStyle()).Write(w)
+				})
+			})
+		},
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newServiceShowCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:               "show SERVICE",
+		Short:             "Show the instances of a service",
+		Long:              "Shows which worker runs each instance, what state it is in, and how others reach the service.",
+		Example:           `  devctl service show web`,
+		Args:              session.Exactly("SERVICE"),
+		ValidArgsFunction: session.CompleteServices(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runServiceShow(cmd.Context(), d, args[0], format)
+		},
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newServiceMarkCommand(d *session.Session) *cobra.Command {
+	states := []string{api.MarkUp, api.MarkDown, api.MarkAuto}
+	return &cobra.Command{
+		Use:   "mark SERVICE up|down|auto",
+		Short: "Report a service as up or down to its watchers",
+		Long: `Reports a service as up or down to its watchers, whatever its instances do. Watchers are services with the key
+x-devctl.watch. For example, one can move a DNS name before you work on the service. "auto" returns to the real
+state. The instances and their connections stay as they are.`,
+		Example: `  devctl service mark web down
+  devctl service mark web auto`,
+		Args: session.Exactly("SERVICE", "up|down|auto"),
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
+			if len(args) == 1 {
+				return states, cobra.ShellCompDirectiveNoFileComp
+			}
+			return session.CompleteServices(d)(cmd, args, word)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !slices.Contains(states, args[1]) {
+				return session.Usagef(cmd, "%q is not a state: use up, down or auto", args[1])
+			}
+			return withService(cmd.Context(), d, args[0], func(c session.Cluster, _ api.Status, s api.ServiceStatus) error {
+				if err := c.Mark(cmd.Context(), api.MarkRequest{Service: s.Name, State: args[1]}); err != nil {
+					return err
+				}
+				d.Say("Service %s is marked %s.", s.Name, args[1])
+				return nil
+			})
+		},
+	}
+}
+
+func newServiceImportCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "import FILE",
+		Short: "Convert settings of PicoRed to a Compose file",
+		Long: `Prints a Compose file with the applications in the settings of PicoRed. They are checked as before. The script runs for
+the same events and with the same arguments, but only once for each event. Then add your images to the file.`,
+		Example: `  devctl service import picored.json > stacks/team.yaml`,
+		Args:    session.Exactly("FILE"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			file, err := filepath.Abs(args[0])
+			if err != nil {
+				return fmt.Errorf("find the settings: %w", err)
+			}
+			settings, err := os.ReadFile(file)
+			if err != nil {
+				return fmt.Errorf("read the settings: %w", err)
+			}
+			text, err := compose.FromPicoRed(settings, filepath.Dir(file))
+			if err != nil {
+				return fmt.Errorf("convert %s: %w", args[0], err)
+			}
+			_, err = io.WriteString(d.Streams.Out, text)
+			return err
+		},
+	}
+}
+
+// useStatus calls use with the status of the stack.
+func useStatus(ctx context.Context, d *session.Session, use func(session.Cluster, api.Status) error) error {
+	c, err := d.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	st, err := session.AskStatus(ctx, d, c)
+	if err != nil {
+		return err
+	}
+	return use(c, st)
+}
+
+// withService calls use with the status of one service.
+func withService(ctx context.Context, d *session.Session, name string, use func(session.Cluster, api.Status, api.ServiceStatus) error) error {
+	return useStatus(ctx, d, func(c session.Cluster, st api.Status) error {
+		var names []string
+		for _, s := range st.Services {
+			if s.Name == name {
+				return use(c, st, s)
+			}
+			names = append(names, s.Name)
+		}
+		return ops.WithNext(fmt.Errorf("stack %q has no service %q%s", st.Stack, name, suggest.Hint(name, names)), d.Command("service list")+" shows the services")
+	})
+}
+
+// instanceView is one instance in `devctl service show`.
+type instanceView struct {
+	Name    string `json:"name"`
+	Node    string `json:"node"`
+	State   string `json:"state"` // as systemd names it
+	Message string `json:"message,omitempty"`
+}
+
+// serviceView is the output of `devctl service show`.
+type serviceView struct {
+	api.ServiceStatus
+	Endpoint []string       `json:"endpoint"` // for clients
+	Inside   []string       `json:"inside"`   // for other services
+	Where    []instanceView `json:"where"`
+}
+
+func runServiceShow(ctx context.Context, d *session.Session, name string, format output.Format) error {
+	return withService(ctx, d, name, func(c session.Cluster, st api.Status, s api.ServiceStatus) error {
+		now, err := c.Services(ctx)
+		if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusForbidden {
+			d.Say("Only operators and admins see the instances.")
+		} else if err != nil {
+			return ops.WithNext(err, d.Command("status")+" shows more")
+		}
+		v := serviceView{ServiceStatus: s, Endpoint: view.Published(st.Endpoint.Address, s), Inside: []string{}, Where: []instanceView{}}
+		for _, port := range s.Ports {
+			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d", s.Name, port.Target))
+		}
+		for _, a := range now.Assignments {
+			if a.Service == s.Name && a.Instance != nil {
+				v.Where = append(v.Where, instanceOn(st, a))
+			}
+		}
+		slices.SortFunc(v.Where, func(a, b instanceView) int { return plan.CompareNames(a.Name, b.Name) })
+		return output.Write(d.Streams.Out, format, v, func(w io.Writer) error { return writeService(w, d, st, v) })
+	})
+}
+
+// instanceOn returns what its node reports about an instance.
+func instanceOn(st api.Status, a api.Assignment) instanceView {
+	v := instanceView{Name: strings.TrimSuffix(strings.TrimPrefix(a.Unit, api.InstancePrefix), ".service"), Node: a.Node, State: "unknown"}
+	for _, n := range st.Nodes {
+		for _, u := range n.Units {
+			if n.Name == a.Node && u.Name == a.Unit {
+				v.State, v.Message = u.Active, u.Message
+			}
+		}
+	}
+	return v
+}
+
+func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView) error {
+	head := output.NewGrid()
+	state := fmt.Sprintf("%d of %d instances are ready", v.Ready, v.Instances)
+	if v.Trigger != nil {
+		state = view.RunText(v.ServiceStatus, d.Now(), d.OutStyle())
+		switch {
+		case v.Trigger.Schedule != "":
+			head.Row("schedule", v.Trigger.Schedule+" (UTC)")
+		case len(v.Trigger.Watches) > 0:
+			head.Row("watches", strings.Join(v.Trigger.Watches, ", "))
+		}
+	}
+	if v.Marked != "" {
+		state += ", marked " + v.Marked
+	}
+	head.Row("state", state)
+	if len(v.Endpoint) > 0 {
+		head.Row("for clients", strings.Join(v.Endpoint, ", "))
+	}
+	if len(v.Inside) > 0 {
+		head.Row("for other services", strings.Join(v.Inside, ", "))
+	}
+	lines := head.Lines()
+	if len(v.Where) > 0 {
+		g := output.NewGrid("INSTANCE", "NODE", "STATE")
+		for _, i := range v.Where {
+			g.Row(i.Name, i.Node, i.State)
+		}
+		lines = append(append(lines, ""), g.Lines()...)
+	}
+	if v.Last != nil && v.Last.Error != "" {
+		lines = append(lines, "", "The last run failed on "+v.Last.Node+":", v.Last.Error)
+	}
+	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
+	return err
+}

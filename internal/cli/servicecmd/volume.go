@@ -1,0 +1,185 @@
+package servicecmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/base/suggest"
+	"devctl/internal/cli/nodecmd"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/stacks"
+)
+
+func NewVolumeCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "volume",
+		Short: "List, back up, restore and remove the volumes of your own services",
+		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
+"destroy" deletes it. On clouds, these commands use your SSH client and your key in devctl:sshKeys.`,
+		Example: `  devctl volume list
+  devctl volume backup data data.tar
+  devctl volume restore data data.tar`,
+	}, newVolumeListCommand(d), newVolumeBackupCommand(d), newVolumeRestoreCommand(d), newVolumeRemoveCommand(d))
+}
+
+func newVolumeListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the volumes, with their nodes and services",
+		Long:    "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
+		Example: `  devctl volume list
+  devctl volume list -o json`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runVolumeList(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newVolumeBackupCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "backup VOLUME FILE",
+		Short: "Copy a volume to a file on this machine",
+		Long: `Copies a volume to a tar archive. Services that use the volume are paused meanwhile, so the copy is of one moment.
+Requests to them wait. The file only appears when it is complete, and only you can read it.
+
+For large databases, use their own tool instead: devctl exec db -- pg_dumpall > dump.sql`,
+		Example:           `  devctl volume backup data data.tar`,
+		Args:              session.Exactly("VOLUME", "FILE"),
+		ValidArgsFunction: session.CompleteVolumes(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runVolumeBackup(cmd.Context(), d, args[0], args[1])
+		},
+	}
+}
+
+func newVolumeRestoreCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "restore VOLUME FILE",
+		Short: "Create a volume from a backup",
+		Long: `Creates a volume with the data of a backup. The stack must not have a volume of that name: restore it before you deploy
+the service, or remove the volume first.`,
+		Example:           `  devctl volume restore data data.tar`,
+		Args:              session.Exactly("VOLUME", "FILE"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runVolumeRestore(cmd.Context(), d, args[0], args[1])
+		},
+	}
+}
+
+func newVolumeRemoveCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "rm VOLUME",
+		Short: "Delete a volume that no service uses",
+		Long: `Deletes a volume and its data, after you have confirmed it. If a service uses the volume, remove it from the Compose
+file first and deploy.`,
+		Example:           `  devctl volume rm data`,
+		Args:              session.Exactly("VOLUME"),
+		ValidArgsFunction: session.CompleteVolumes(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runVolumeRemove(cmd.Context(), d, args[0])
+		},
+	}
+}
+
+// withVolumes calls use with the volumes of the stack.
+func withVolumes(ctx context.Context, d *session.Session, use func(spec *stacks.Spec, volumes ops.Volumes) error) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	volumes, err := d.Stack(c).Volumes(ctx, nodecmd.ExecOn(d, spec))
+	if err != nil {
+		return err
+	}
+	return use(spec, volumes)
+}
+
+// withVolume calls use with one volume.
+func withVolume(ctx context.Context, d *session.Session, name string, use func(volumes ops.Volumes, v ops.Volume) error) error {
+	return withVolumes(ctx, d, func(spec *stacks.Spec, volumes ops.Volumes) error {
+		var names []string
+		for _, v := range volumes.All {
+			if v.Name == name {
+				return use(volumes, v)
+			}
+			names = append(names, v.Name)
+		}
+		return ops.WithNext(fmt.Errorf("stack %q has no volume %q%s", spec.Stack, name, suggest.Hint(name, names)), d.Command("volume list")+" shows the volumes")
+	})
+}
+
+func runVolumeList(ctx context.Context, d *session.Session, format output.Format) error {
+	return withVolumes(ctx, d, func(spec *stacks.Spec, volumes ops.Volumes) error {
+		return output.Write(d.Streams.Out, format, volumes.All, func(w io.Writer) error {
+			if len(volumes.All) == 0 {
+				_, err := fmt.Fprintf(w, "Stack %s has no volumes.\n", spec.Stack)
+				return err
+			}
+			g := output.NewGrid("NAME", "NODE", "SERVICES")
+			for _, v := range volumes.All {
+				g.Row(v.Name, v.Node, strings.Join(v.Services, ", "))
+			}
+			return g.Write(w)
+		})
+	})
+}
+
+func runVolumeBackup(ctx context.Context, d *session.Session, name, file string) error {
+	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
+		if err := volumes.Copy(ctx, v, file); err != nil {
+			return err
+		}
+		d.Say("Copied volume %s to %s.", name, file)
+		return nil
+	})
+}
+
+func runVolumeRestore(ctx context.Context, d *session.Session, name, file string) error {
+	return withVolumes(ctx, d, func(spec *stacks.Spec, volumes ops.Volumes) error {
+		services, err := d.Services().Render(ctx, spec, &compose.Vault{})
+		if err != nil {
+			d.Say("%sthe Compose files cannot be read, so the volume may get another node than the other volumes of its service.", d.ErrStyle().Warn("warning: "))
+		}
+		node, err := volumes.Restore(ctx, spec, services, name, file)
+		if err != nil {
+			return err
+		}
+		d.Say("Restored volume %s on %s.", name, node)
+		return nil
+	})
+}
+
+func runVolumeRemove(ctx context.Context, d *session.Session, name string) error {
+	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
+		if err := v.CheckUnused(); err != nil {
+			return err
+		}
+		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete volume %s on %s, with all its data?", name, v.Node)); err != nil {
+			return err
+		}
+		if err := volumes.Remove(ctx, v); err != nil {
+			return err
+		}
+		d.Say("Deleted volume %s.", name)
+		return nil
+	})
+}

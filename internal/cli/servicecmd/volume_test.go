@@ -1,0 +1,75 @@
+package servicecmd_test
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/cli/clitest"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops/remote"
+	"devctl/stacks"
+	"devctl/units"
+)
+
+func TestVolumes(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	lists := func(want string) {
+		t.Helper()
+		if got := w.Run("volume", "list").Want(t, 0).Out; got != want {
+			t.Errorf("the list is\n%s\nwant\n%s", got, want)
+		}
+	}
+	lists("Stack local has no volumes.\n")
+	w.Cluster.Volumes = map[string]string{"data": "worker-2", "old": "worker-1"}
+	w.Cluster.Assigned = append(w.Cluster.Assigned, api.Assignment{
+		Node: "worker-2", Unit: "app-db-1.service", Service: "db", Instance: &api.Instance{Number: 1, Volumes: []string{"data"}},
+	})
+	lists("NAME  NODE      SERVICES\ndata  worker-2  db\nold   worker-1  -\n")
+
+	w.Session.Exec = func(_ context.Context, _, _ string, o localcloud.ExecOptions) (int, error) {
+		_, err := io.WriteString(o.Stdout, strings.Repeat("\x00", 1024))
+		return 0, err
+	}
+	file := filepath.Join(t.TempDir(), "data.tar")
+	w.Run("volume", "backup", "data", file).Want(t, 0, "Copied volume data")
+	w.Run("volume", "restore", "data", file).Want(t, 1, `already has a volume data`, "devctl volume rm data")
+	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on worker-")
+	w.Run("volume", "rm", "data", "--yes").Want(t, 1, "in use by db")
+	w.Run("volume", "rm", "old", "--yes").Want(t, 0, "Deleted volume old.")
+	w.Run("volume", "rm", "odl", "--yes").Want(t, 1, `has no volume "odl"`)
+}
+
+// TestVolumesOnClouds checks that the commands use SSH, and only work on the volume's disk.
+func TestVolumesOnClouds(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
+	w.Cluster.Statuses, w.Cluster.Volumes = []api.Status{clitest.Status()}, map[string]string{"data": "data-1/vol-1"}
+	var calls []string
+	w.Session.Ssh = func(_ context.Context, s remote.Session, argv []string) (int, error) {
+		for _, disk := range []string{"vol-1", "vol-2"} {
+			if strings.HasPrefix(argv[2], units.RequireDisk(disk)) {
+				calls = append(calls, s.Address+" "+disk)
+			}
+		}
+		_, err := io.WriteString(s.Stdout, strings.Repeat("\x00", 1024))
+		return 0, err
+	}
+	file := filepath.Join(t.TempDir(), "data.tar")
+	w.Run("volume", "backup", "data", file).Want(t, 0, "Copied volume data")
+	w.Run("volume", "restore", "new", file).Want(t, 1, "has no disks for volumes", "next: set devctl:nodes.data.disk")
+	w.Cluster.Desired = &api.Deployment{Disks: map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}}, Services: []api.Service{{Name: "db"}}}
+	w.Cluster.Assigned = []api.Assignment{{Node: "data-2", Service: "db", Instance: &api.Instance{Number: 1, Disk: "vol-2"}}}
+	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on data-2.")
+	w.Run("volume", "rm", "data", "--yes").Want(t, 0, "Deleted volume data.")
+	w.Run("run", "db", "--", "ls").Want(t, 0)
+	if want := slices.Repeat([]string{"198.18.0.101 vol-1", "198.18.0.102 vol-2"}, 2); !slices.Equal(calls, want) {
+		t.Errorf("the commands ran on %q, want %q", calls, want)
+	}
+}

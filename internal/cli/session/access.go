@@ -1,0 +1,28 @@
+package session
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/ops"
+)
+
+// accessible are the commands that need nothing but the controllers. "deploy" also needs the project.
+var accessible = []string{
+	"deploy", "status", "logs", "run", "service list", "service show", "service mark",
+	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send",
+}
+
+// bindAccess selects the stack that the file of --access is for.
+func (d *Session) bindAccess(cmd *cobra.Command) error {
+	_, command, _ := strings.Cut(cmd.CommandPath(), " ")
+	if !slices.Contains(accessible, command) {
+		return Usagef(cmd, "--access does not work with this command, which needs the stack's project and state; it works with: %s", strings.Join(accessible, ", "))
+	}
+	var err error
+	d.Access, err = ops.ReadAccess(d.Global.Access, d.Now())
+	d.Global.Stack = d.Access.Stack
+	return err
+}

@@ -1,0 +1,52 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"devctl/components"
+	"devctl/images"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+// CloudOf returns the cloud of a spec. allowed are the names given with --allow-replace. Where devctl cannot replace
+// machines one by one, up replaces only these.
+func (d *Session) CloudOf(spec *stacks.Spec, set *images.Set, allowed []string) components.Cloud {
+	return d.Cloud(spec, set, host.NodeDir(host.BinDir(d.Getenv), spec.Provider), func(node string) bool { return !slices.Contains(allowed, node) })
+}
+
+// LeftoversOf returns what handles the resources of a cloud stack that are not in its state.
+func (d *Session) LeftoversOf(stack string, spec *stacks.Spec, state ops.State) ops.Leftovers {
+	left := ops.Leftovers{Stack: stack, Spec: spec, State: state, Account: d.Account, Sweeper: d.Sweeper, Say: d.Say}
+	if spec != nil {
+		left.Token = d.Getenv(clouds.Driver(spec.Provider).Token.Env)
+	}
+	return left
+}
+
+// AccessKey returns the value of a key: the one imported for the selected stack, or else the one in the environment.
+// Pulumi's providers do the same.
+func (d *Session) AccessKey(ctx context.Context, key driver.Key) (id, secret string, err error) {
+	stack, err := d.Engine(ctx, engine.Options{Stack: d.Global.Stack})
+	if err != nil {
+		return "", "", err
+	}
+	if id, err = stack.Secret(ctx, key.ID.Config); err != nil {
+		return "", "", err
+	}
+	if secret, err = stack.Secret(ctx, key.Secret.Config); err != nil {
+		return "", "", err
+	}
+	id, secret = cmp.Or(id, d.Getenv(key.ID.Env)), cmp.Or(secret, d.Getenv(key.Secret.Env))
+	if id == "" || secret == "" {
+		return "", "", ops.WithNext(errors.New("there is no access key to "+key.Service), d.Command("secrets ls")+" shows what is missing")
+	}
+	return id, secret, nil
+}

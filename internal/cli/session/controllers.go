@@ -1,0 +1,139 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/user"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/ops"
+	"devctl/internal/pki"
+	"devctl/stacks"
+)
+
+// Cluster is the part of the controllers' API that the commands use.
+type Cluster interface {
+	ops.Controllers
+	Mark(ctx context.Context, req api.MarkRequest) error
+	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
+	Access(ctx context.Context) ([]api.Access, error)
+	Revoke(ctx context.Context, name string, renew bool) error
+	Health(ctx context.Context) (api.Health, error)
+}
+
+// Reach connects to the controllers of a stack that is up. It also returns the stack's outputs.
+func (d *Session) Reach(ctx context.Context, stack string) (Cluster, *stacks.Outputs, error) {
+	out, err := d.Outputs(ctx, stack)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := d.Dial(out)
+	return c, out, err
+}
+
+// Stack returns the stack that the controllers manage, for operations on it. They use the progress that is shown.
+func (d *Session) Stack(c Cluster) ops.Stack {
+	return ops.Stack{Name: d.Global.Stack, API: c, After: d.After, Say: d.Say, Show: d.shown}
+}
+
+// Connected connects to the controllers of a stack that is up, for operations on it.
+func (d *Session) Connected(out *stacks.Outputs) (ops.Stack, error) {
+	c, err := d.Dial(out)
+	return d.Stack(c), err
+}
+
+// Last returns a stack as its last update has left it.
+func (d *Session) Last(stack string) ops.Last {
+	return ops.Last{Outputs: func(ctx context.Context) (*stacks.Outputs, error) { return ReadOutputs(ctx, d, stack) }, Connect: d.Connected}
+}
+
+// Controllers connects to the controllers of the selected stack, or of the stack that the file of --access is for. It also
+// returns the stack's outputs, or the few that are in the file.
+func (d *Session) Controllers(ctx context.Context) (Cluster, *stacks.Outputs, error) {
+	if d.Global.Access != "" {
+		out := d.Access.Outputs()
+		c, err := d.Dial(out)
+		return c, out, err
+	}
+	spec, err := d.Spec()
+	if err != nil {
+		return nil, nil, err
+	}
+	return d.Reach(ctx, spec.Stack)
+}
+
+// Connect is controllers for commands that show the status. It marks outdated nodes.
+func (d *Session) Connect(ctx context.Context) (Cluster, error) {
+	c, out, err := d.Controllers(ctx)
+	if err != nil || d.Global.Access != "" {
+		return c, err
+	}
+	return &configWatch{Cluster: c, d: d, stack: d.Global.Stack, configs: out.Configs, read: d.Now()}, nil
+}
+
+// configWatch is a cluster whose status marks outdated nodes: those with an older machine configuration than the
+// stack's.
+type configWatch struct {
+	Cluster
+	d       *Session
+	stack   string
+	configs map[api.Role]string // hashes from the outputs
+	read    time.Time           // when the outputs were read
+}
+
+// ConfigsAge is how old the outputs may get before they are read again. Another run of up may change them.
+const ConfigsAge = 10 * time.Second
+
+// Status returns the controllers' status with outdated nodes marked.
+func (c *configWatch) Status(ctx context.Context) (api.Status, error) {
+	st, err := c.Cluster.Status(ctx)
+	if err != nil {
+		return st, err
+	}
+	ops.MarkOutdated(&st, c.configs)
+	if len(ops.Outdated(st.Nodes)) == 0 || c.d.Now().Sub(c.read) < ConfigsAge {
+		return st, nil
+	}
+	c.read = c.d.Now()
+	if out, err := c.d.Outputs(ctx, c.stack); err == nil { // keep the old ones on an error
+		c.configs = out.Configs
+		ops.MarkOutdated(&st, c.configs)
+	}
+	return st, nil
+}
+
+// AskStatus asks the controllers once.
+func AskStatus(ctx context.Context, d *Session, c Cluster) (api.Status, error) {
+	st, err := d.Stack(c).Status(ctx)
+	if next := (*ops.NextError)(nil); d.Global.Access != "" && errors.As(err, &next) {
+		return st, next.Err // the next commands need more than the access of a user
+	}
+	return st, err
+}
+
+// caller says who runs which command. Events contain it.
+func (d *Session) caller() string {
+	name, host := "somebody", "an unknown machine"
+	if who, err := user.Current(); err == nil {
+		name = who.Username
+	}
+	if known, err := os.Hostname(); err == nil {
+		host = known
+	}
+	return fmt.Sprintf("%s on %s, %s", name, host, d.Running)
+}
+
+// DialControllers connects with the certificate in the outputs. It is the stack's admin, unless it is from --access.
+func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
+	config, err := pki.ClientTLS(o.CACert, pki.Pair{Cert: o.AdminCert, Key: o.AdminKey})
+	if err != nil {
+		return nil, fmt.Errorf("read the stack's admin certificate: %w", err)
+	}
+	c := api.NewClient(o.Controllers, config)
+	c.Caller = d.caller()
+	return c, nil
+}

@@ -1,0 +1,116 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// Exit codes.
+const (
+	exitDone      = 0
+	ExitFailed    = 1
+	ExitUsage     = 2 // the command line or the spec is wrong; nothing was changed
+	ExitChanges   = 2 // --detailed-exitcode: there are changes
+	ExitCancelled = 130
+)
+
+// UsageError is a wrong command line.
+type UsageError struct {
+	Command string // the command whose help explains it
+	Err     error
+}
+
+func (e *UsageError) Error() string { return e.Err.Error() }
+func (e *UsageError) Unwrap() error { return e.Err }
+
+// CancelledError means that you answered no or pressed Ctrl-C.
+type CancelledError struct{ What string }
+
+func (e *CancelledError) Error() string { return e.What }
+
+// ExitError sets the exit code without printing a message.
+type ExitError struct{ Code int }
+
+func (e *ExitError) Error() string { return fmt.Sprintf("exit code %d", e.Code) }
+
+// explainedError replaces the text of an error and keeps its cause.
+type explainedError struct {
+	text  string
+	cause error
+}
+
+func (e *explainedError) Error() string { return e.text }
+func (e *explainedError) Unwrap() error { return e.cause }
+
+func ExitCode(err error) int {
+	var (
+		exit      *ExitError
+		cancelled *CancelledError
+		usage     *UsageError
+		input     *ops.InputError
+		spec      *stacks.SpecError
+		missing   *stacks.NotFoundError
+	)
+	switch {
+	case err == nil:
+		return exitDone
+	case errors.As(err, &exit):
+		return exit.Code
+	case errors.As(err, &cancelled), errors.Is(err, context.Canceled):
+		return ExitCancelled
+	case errors.As(err, &usage), errors.As(err, &input), errors.As(err, &spec), errors.As(err, &missing):
+		return ExitUsage
+	default:
+		return ExitFailed
+	}
+}
+
+// Explain prints an error: what failed, then what to do next.
+func (d *Session) Explain(err error) {
+	w, style, program := d.Streams.Err, d.ErrStyle(), d.Program
+	var (
+		exit  *ExitError
+		usage *UsageError
+		next  *ops.NextError
+		spec  *stacks.SpecError
+	)
+	if errors.As(err, new(*ops.InputError)) {
+		err = &UsageError{Command: d.Running, Err: err}
+	}
+	switch {
+	case err == nil, errors.As(err, &exit):
+		return
+	case errors.As(err, &spec):
+		fmt.Fprintf(w, "%s%s, nothing was changed:\n", style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
+		for _, problem := range spec.Problems {
+			fmt.Fprintf(w, "  %s\n", problem)
+		}
+		if spec.Next != "" {
+			fmt.Fprintln(w, style.Bold("next: ")+spec.Next)
+			return
+		}
+		fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n", style.Bold("next: "), program, Quoted(spec.Problems[0].File))
+		return
+	case ExitCode(err) == ExitCancelled:
+		fmt.Fprintln(w, style.Warn("cancelled: ")+cancelReason(err))
+	default:
+		fmt.Fprintln(w, style.Bad("error: ")+strings.TrimSpace(err.Error()))
+	}
+	if errors.As(err, &next) {
+		fmt.Fprintln(w, style.Bold("next: ")+next.Text(d.Command))
+	} else if errors.As(err, &usage) {
+		fmt.Fprintln(w, style.Bold("next: ")+program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
+	}
+}
+
+func cancelReason(err error) string {
+	if errors.Is(err, context.Canceled) {
+		return "interrupted"
+	}
+	return err.Error()
+}

@@ -1,0 +1,55 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+// Doctor returns what checks the selected stack.
+func (d *Session) Doctor() host.Doctor {
+	spec, mistakes := d.CheckedSpec()
+	return host.Doctor{
+		Stack: d.Global.Stack, Project: d.Global.Dir, Spec: spec, Mistakes: mistakes, Getenv: d.Getenv, Environ: d.Environ, Command: d.Command,
+		Credentials: d.Credentials, Docker: d.Preflight, Supervised: d.Supervised, Leftovers: d.Leftovers, List: d.List, Exists: d.Exists,
+		Secrets: func(ctx context.Context, spec *stacks.Spec) error { return MissingSecrets(ctx, d, spec) },
+		Programs: func() error {
+			_, err := d.Images()
+			return err
+		},
+		Services: func(spec *stacks.Spec) error {
+			_, err := d.Services().Load(spec, &compose.Vault{})
+			return err
+		},
+	}
+}
+
+// Preflight returns the spec of a stack that this machine is ready to change.
+func Preflight(ctx context.Context, d *Session) (*stacks.Spec, error) {
+	doctor := d.Doctor()
+	return doctor.Spec, doctor.Preflight(ctx)
+}
+
+// SecretsOf returns the secrets of a stack.
+func (d *Session) SecretsOf(spec *stacks.Spec) ops.Secrets {
+	return ops.Secrets{Spec: spec, Getenv: d.Getenv, State: func(ctx context.Context) (ops.SecretStore, error) { return d.State(ctx, spec.Stack, false) }}
+}
+
+// MissingSecrets returns an error that names each secret that is missing but required for changes.
+func MissingSecrets(ctx context.Context, d *Session, spec *stacks.Spec) error {
+	missing, err := d.SecretsOf(spec).Missing(ctx)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	var lines []string
+	for _, v := range missing {
+		lines = append(lines, fmt.Sprintf("\n%s: %s", v.Key, v.Doc))
+	}
+	return fmt.Errorf("%s missing; set each with `%s`, or all with `%s`:%s", ops.Count(len(lines), "secret is", "secrets are"),
+		d.Command("secrets set KEY"), d.Command("secrets import FILE"), strings.Join(lines, ""))
+}

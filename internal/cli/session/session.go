@@ -1,0 +1,250 @@
+// Package session has what all commands share: streams, global flags, prompts, errors, and the way to a stack.
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/components"
+	"devctl/images"
+	"devctl/internal/cli/progress"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/engine"
+	"devctl/internal/image/bundle"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/internal/ops/remote"
+	"devctl/stacks"
+)
+
+// Session is what commands work with: the streams, the global flags and functions for everything outside the process.
+// Tests replace these functions. The real ones are in package cli.
+type Session struct {
+	Streams Streams
+	Global  GlobalOptions
+	Access  ops.AccessFile    // of --access, set by bind
+	Pull    bool              // of --pull
+	shown   *progress.Display // the last one, or nil
+	Program string            // how devctl was called, for commands to paste
+	Running string            // the command, for example "devctl redis create"
+	Hard    context.Context   // ends when devctl must stop at once, see interruptible
+
+	Getenv  func(string) string
+	Environ func() []string // all variables, as NAME=VALUE
+	Now     func() time.Time
+	After   func(time.Duration) <-chan time.Time
+
+	// Cloud is program.Cloud. Only package cli names it, because it links the providers' SDKs.
+	Cloud  func(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud
+	Images func() (*images.Set, error)
+	// Artifacts builds what local nodes need from a set of images, unless it exists.
+	Artifacts func(ctx context.Context, set *images.Set, log func(string)) error
+	// Hold locks a stack until release is called. Commands lock the stack before they read it, so it cannot change
+	// before they act.
+	Hold func(stack, command string) (release func(), err error)
+	// Open prepares a stack for changes. Without a spec, the stack can only be destroyed. allowed are the names given
+	// with --allow-replace. Machines that would otherwise be replaced all at once stay as they are.
+	Open func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (Environment, error)
+	// Revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed
+	// archive of a node's etcd folder.
+	Revive func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (Environment, error)
+	// Rotate prepares a stack for changes to the resources of one type, and nothing else.
+	Rotate    func(ctx context.Context, spec *stacks.Spec, resourceType string) (Environment, error)
+	Snapshots ops.LocalSnapshots
+	Backups   ops.Backups
+	// Read returns the outputs of a stack: engine.ErrNoStack when there is none, empty when it has no resources.
+	Read   func(ctx context.Context, stack string) (map[string]engine.Output, error)
+	Exists func(stack string) bool // in the state
+	// State opens the stored state of a stack. If moved is set, the state may be in another backend than the spec says.
+	State      func(ctx context.Context, stack string, moved bool) (StateStore, error)
+	List       func(ctx context.Context) ([]engine.StackInfo, error)
+	Dial       func(*stacks.Outputs) (Cluster, error)
+	Slots      func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
+	Exec       func(ctx context.Context, stack, node string, o localcloud.ExecOptions) (exit int, err error)
+	Ssh        func(ctx context.Context, s remote.Session, argv []string) (exit int, err error) // on cloud machines
+	Preflight  func(ctx context.Context, args localcloud.PreflightArgs) []error
+	ImageStore func(provider string) (ops.ImageStore, error) // of this machine, with images for the provider's nodes
+	Newest     ops.Releases                                  // of what machines run
+	// Buckets returns the client for the buckets in a region of a cloud.
+	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
+	// Sweeper returns the driver.Sweeper of a cloud that has one.
+	Sweeper func(cloud, token string) driver.Sweeper
+	// Account opens the account of the stack's cloud.
+	Account func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
+	// Credentials checks this machine's credentials for the stack's cloud.
+	Credentials func(ctx context.Context, spec *stacks.Spec) error
+	Leftovers   func(ctx context.Context, stack string) ([]string, error) // on this machine
+	Sweep       func(ctx context.Context, stack string) error             // removes the leftovers
+	WithData    func(ctx context.Context, stack string) ([]string, error) // see ops.Up.WorkersWithData
+	Purge       func(ctx context.Context) error
+	// Supervised returns nil if the stack's groups keep their size automatically.
+	Supervised func(ctx context.Context, stack string) error
+	Checks     func() []host.Check
+}
+
+// Environment is one stack as the engine sees it.
+type Environment interface {
+	ops.Previewable
+	ops.Updatable
+	ops.Destroyable
+	Refresh(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
+	Close()
+}
+
+// Spec loads the spec of the selected stack.
+func (d *Session) Spec() (*stacks.Spec, error) {
+	_, spec, err := d.Project()
+	return spec, err
+}
+
+// Project loads the spec of the selected stack and its project.
+func (d *Session) Project() (*stacks.Project, *stacks.Spec, error) {
+	if d.Global.Access != "" {
+		return nil, nil, fmt.Errorf("this needs the state of stack %q, and --access only gives access to its controllers", d.Global.Stack)
+	}
+	return d.Files()
+}
+
+// CheckedSpec returns the spec of a stack that is about to be created. Other stacks must leave room for its addresses. If they
+// do not, it returns the spec and an error.
+func (d *Session) CheckedSpec() (*stacks.Spec, error) {
+	project, spec, err := d.Project()
+	if err != nil {
+		return nil, err
+	}
+	if overlaps := project.Overlaps(spec); len(overlaps) > 0 {
+		return spec, &stacks.SpecError{Problems: overlaps, Next: "change one of the ranges; " + d.Command("config check") + " checks the stack again"}
+	}
+	return spec, nil
+}
+
+// Files is project for commands that do not need the stack's state.
+func (d *Session) Files() (*stacks.Project, *stacks.Spec, error) {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	spec, err := project.Load(d.Global.Stack)
+	var missing *stacks.NotFoundError
+	if errors.As(err, &missing) && d.Global.Selected != DefaultStack && d.Global.Stack == d.Global.Selected {
+		err = ops.WithNext(err, "the stack was selected with `devctl stack select`; `devctl stack select NAME` selects another one")
+	}
+	return project, spec, err
+}
+
+// Outputs reads the outputs of a stack that is up.
+func (d *Session) Outputs(ctx context.Context, stack string) (*stacks.Outputs, error) {
+	values, err := d.Read(ctx, stack)
+	if errors.Is(err, engine.ErrNoStack) || err == nil && len(values) == 0 {
+		return nil, ops.WithNext(fmt.Errorf("stack %q is not up", stack), d.Command("up"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	out, err := DecodeOutputs(values)
+	return out, ops.WithNext(err, d.Command("up")+" continues where it stopped")
+}
+
+// ReadOutputs returns nil for a stack that is not up.
+func ReadOutputs(ctx context.Context, d *Session, stack string) (*stacks.Outputs, error) {
+	values, err := d.Read(ctx, stack)
+	if errors.Is(err, engine.ErrNoStack) || err == nil && len(values) == 0 {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return DecodeOutputs(values)
+}
+
+func DecodeOutputs(values map[string]engine.Output) (*stacks.Outputs, error) {
+	plain := map[string]any{}
+	for name, output := range values {
+		plain[name] = output.Value
+	}
+	return stacks.DecodeOutputs(plain)
+}
+
+// Standing returns the spec and the outputs of the selected stack, which must be up.
+func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, error) {
+	spec, err := d.Spec()
+	if err != nil {
+		return nil, nil, err
+	}
+	out, err := d.Outputs(ctx, spec.Stack)
+	if err != nil {
+		return nil, nil, err
+	}
+	return spec, out, nil
+}
+
+// Services returns the stack's own services, for operations on them.
+func (d *Session) Services() ops.Services {
+	return ops.Services{Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record, Buckets: d.Buckets, Pull: d.Pull}
+}
+
+// projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.
+func (d *Session) projectFolder() (folder string) {
+	if project, err := stacks.FindProject(d.Global.Dir); err == nil {
+		folder, _ = projectKey(project)
+	}
+	return folder
+}
+
+// WarnOfOtherProject warns if two folders use one state. That is right for two checkouts, and wrong for two projects.
+func (d *Session) WarnOfOtherProject(stack string) {
+	if other := d.Services().OtherProject(stack); other != "" {
+		d.Say("%sstack %s was last deployed from %s, and this changes the same stack. For another one, use another stack name.",
+			d.ErrStyle().Warn("warning: "), stack, other)
+	}
+}
+
+// Command returns a devctl command to paste, for the same stack and project.
+func (d *Session) Command(rest string) string {
+	words := []string{d.Program}
+	if d.Global.Access != "" {
+		words = append(words, "--access", Quoted(d.Global.Access))
+	} else if usual := cmp.Or(d.Global.Selected, DefaultStack); d.Global.Stack != "" && (d.Global.Stack != usual || cmp.Or(d.Getenv("DEVCTL_STACK"), usual) != usual) {
+		words = append(words, "-s", Quoted(d.Global.Stack))
+	}
+	if d.Global.Dir != "" && d.Global.Dir != "." {
+		words = append(words, "-C", Quoted(d.Global.Dir))
+	}
+	return strings.Join(append(words, rest), " ")
+}
+
+// Arguments returns the running command without the program, to run it again.
+func (d *Session) Arguments() string {
+	_, rest, _ := strings.Cut(d.Running, " ")
+	return rest
+}
+
+// Quoted quotes a word for a shell, if needed.
+func Quoted(word string) string {
+	plain := func(r rune) bool {
+		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+=:@", r)
+	}
+	if strings.IndexFunc(word, func(r rune) bool { return !plain(r) }) < 0 {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// Say prints a message to stderr, unless --quiet is set. If progress is shown, the message becomes part of it.
+func (d *Session) Say(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if d.Global.Quiet || d.shown != nil && d.shown.Print(progress.Info, text) {
+		return
+	}
+	fmt.Fprintln(d.Streams.Err, text)
+}
+
+func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

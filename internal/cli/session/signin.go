@@ -1,0 +1,44 @@
+package session
+
+import (
+	"context"
+	"errors"
+
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/stacks"
+)
+
+// NewSignIns returns what keeps a command's sign-ins. Its questions end with ctx.
+func (d *Session) NewSignIns(ctx context.Context) *driver.Session {
+	if !d.Streams.InTerminal || !d.Streams.ErrTerminal {
+		return &driver.Session{}
+	}
+	return &driver.Session{Ask: func(question string) (string, error) {
+		if d.shown != nil {
+			defer d.shown.Pause()()
+		}
+		answer, err := AskHidden(ctx, d, question)
+		if errors.As(err, new(*CancelledError)) { // a long command may have changed something before it asks again
+			err = &CancelledError{What: "no code for the sign-in"}
+		}
+		return answer, err
+	}}
+}
+
+// InSession gives the command's session to a context from elsewhere, such as a request of Pulumi.
+func (d *Session) InSession(ctx context.Context) context.Context {
+	return driver.WithSession(ctx, driver.SessionOf(d.Hard))
+}
+
+// signIn returns the credentials that Pulumi needs and cannot get itself, as environment variables.
+func (d *Session) signIn(ctx context.Context, o engine.Options) ([]string, error) {
+	spec := &stacks.Spec{}
+	if project, err := stacks.FindProject(d.Global.Dir); err == nil && o.Download { // without plugins, Pulumi only uses the state
+		if found, err := project.Load(o.Stack); err == nil {
+			spec = found
+		}
+	}
+	return clouds.Environment(d.InSession(ctx), spec, o.Backend, o.SecretsProvider)
+}

@@ -1,0 +1,130 @@
+package session
+
+import (
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"golang.org/x/term"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/progress"
+	"devctl/internal/clouds/localcloud"
+)
+
+// Streams are a command's input and outputs, and their properties.
+type Streams struct {
+	In  io.Reader
+	Out io.Writer // data
+	Err io.Writer // everything else
+
+	InTerminal, OutTerminal, ErrTerminal bool
+
+	Size func() (width, height int) // of the terminal, or zeros
+	// Hidden prepares to read a line from the terminal without showing the input. restore shows the input again, even
+	// if read never returned.
+	Hidden func() (read func() (string, error), restore func(), err error)
+	// Raw prepares the terminal for a program on a node until restore is called. Keys go to the program unchanged, and
+	// sizes reports the terminal's size.
+	Raw func() (sizes <-chan localcloud.Size, restore func(), err error)
+}
+
+// Terminal reports whether a program on a node can use the terminal.
+func (s Streams) Terminal() bool { return s.InTerminal && s.OutTerminal && s.ErrTerminal }
+
+// StandardStreams returns the streams of a process's files.
+func StandardStreams(in, out, err *os.File) Streams {
+	terminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+	return Streams{
+		In: in, Out: out, Err: err,
+		InTerminal: terminal(in), OutTerminal: terminal(out), ErrTerminal: terminal(err),
+		Size: func() (int, int) {
+			for _, f := range []*os.File{err, out, in} {
+				if width, height, e := term.GetSize(int(f.Fd())); e == nil {
+					return width, height
+				}
+			}
+			return 0, 0
+		},
+		Hidden: func() (func() (string, error), func(), error) {
+			state, e := term.GetState(int(in.Fd()))
+			if e != nil {
+				return nil, nil, e
+			}
+			read := func() (string, error) {
+				line, e := term.ReadPassword(int(in.Fd()))
+				return string(line), e
+			}
+			return read, func() { _ = term.Restore(int(in.Fd()), state) }, nil
+		},
+		Raw: func() (<-chan localcloud.Size, func(), error) {
+			state, e := term.MakeRaw(int(in.Fd()))
+			if e != nil {
+				return nil, nil, e
+			}
+			sizes, stop := followSize(in)
+			return sizes, func() {
+				stop()
+				_ = term.Restore(int(in.Fd()), state)
+			}, nil
+		},
+	}
+}
+
+// followSize sends the size of a terminal, now and after each change, until stop is called.
+func followSize(terminal *os.File) (sizes <-chan localcloud.Size, stop func()) {
+	changes := make(chan os.Signal, 1)
+	signal.Notify(changes, syscall.SIGWINCH)
+	changes <- syscall.SIGWINCH // for the initial size
+	all, done := make(chan localcloud.Size), make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-changes:
+			}
+			width, height, err := term.GetSize(int(terminal.Fd()))
+			if err != nil || width <= 0 || height <= 0 {
+				continue
+			}
+			select {
+			case <-done:
+				return
+			case all <- localcloud.Size{Width: uint(width), Height: uint(height)}:
+			}
+		}
+	}()
+	return all, func() {
+		signal.Stop(changes)
+		close(done)
+	}
+}
+
+// OutStyle returns the style of stdout. It uses colours only on a terminal.
+func (d *Session) OutStyle() output.Style {
+	return output.Style{On: d.Streams.OutTerminal && d.colour()}
+}
+
+func (d *Session) ErrStyle() output.Style {
+	return output.Style{On: d.Streams.ErrTerminal && d.colour()}
+}
+
+// colour also reads NO_COLOR itself, because errors in the command line happen before flags are read from the
+// environment.
+func (d *Session) colour() bool {
+	return !d.Global.NoColor && d.Getenv("NO_COLOR") == "" && d.Getenv("TERM") != "dumb"
+}
+
+// Display starts showing progress on stderr; the caller closes it.
+func (d *Session) Display() *progress.Display {
+	d.shown = progress.New(d.Streams.Err, progress.Options{
+		Live:  d.Streams.ErrTerminal && d.Getenv("TERM") != "dumb",
+		Size:  d.Streams.Size,
+		Style: d.ErrStyle(),
+		Quiet: d.Global.Quiet,
+		Now:   d.Now,
+	})
+	return d.shown
+}

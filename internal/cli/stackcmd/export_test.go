@@ -1,0 +1,3 @@
+package stackcmd
+
+type StackView = stackView

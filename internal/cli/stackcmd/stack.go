@@ -1,0 +1,120 @@
+// Package stackcmd has the commands for a project's stacks and their states.
+package stackcmd
+
+import (
+	"context"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/stacks"
+)
+
+// stackView is one stack in `devctl stack ls`.
+type stackView struct {
+	Name     string     `json:"name"`
+	Provider string     `json:"provider"` // "" if the spec cannot be read
+	State    string     `json:"state"`    // not created | created | changing | unknown
+	Nodes    int        `json:"nodes"`    // in the spec
+	Updated  *time.Time `json:"updated"`  // when the last update finished; null if there was none
+	Spec     string     `json:"spec"`     // ok | missing | invalid
+	Selected bool       `json:"selected"` // the default stack for commands
+}
+
+func NewStackCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "stack",
+		Short: "Create, select, move and remove stacks",
+		Long: `A stack is one environment. Its spec is stacks/Pulumi.<stack>.yaml in the project. Its state is in devctl's data
+folder, or where the spec's devctl:state.backend says.`,
+		Example: `  devctl stack init alpha --from local
+  devctl stack select alpha
+  devctl stack ls`,
+	}, newStackInitCommand(d), newStackListCommand(d), newStackSelectCommand(d), newStackRemoveCommand(d),
+		newStackExportCommand(d), newStackImportCommand(d), newStackUnlockCommand(d))
+}
+
+func newStackListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List the stacks of the project and all existing stacks",
+		Long: `Lists every stack that has a spec in the project, and every existing stack, even if its spec is missing. An
+asterisk marks the selected stack, which commands use by default.`,
+		Example: `  devctl stack ls
+  devctl stack ls -o json | jq -r '.[] | select(.state == "created") | .name'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runStackList(ctx context.Context, d *session.Session, format output.Format) error {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return err
+	}
+	names, err := project.Stacks()
+	if err != nil {
+		return err
+	}
+	existing, err := d.List(ctx)
+	if err != nil {
+		return err
+	}
+	views := map[string]stackView{}
+	for _, name := range names {
+		v := stackView{Name: name, State: "not created", Spec: "ok"}
+		if spec, err := project.Load(name); err != nil {
+			v.Spec = "invalid"
+		} else {
+			v.Provider, v.Nodes = spec.Provider, spec.Size()
+		}
+		views[name] = v
+	}
+	for _, info := range existing {
+		v, hasSpec := views[info.Name]
+		if !hasSpec && info.State() == engine.NotCreated {
+			continue // only previewed
+		}
+		if !hasSpec {
+			v = stackView{Name: info.Name, Spec: "missing"}
+		}
+		v.State = info.State()
+		if info.Unknown != nil {
+			d.Say("%sstack %s is unknown: %s", d.ErrStyle().Warn("warning: "), info.Name, info.Unknown)
+		}
+		if !info.LastUpdate.IsZero() {
+			v.Updated = &info.LastUpdate
+		}
+		views[info.Name] = v
+	}
+	all := []stackView{}
+	for _, name := range session.SortedKeys(views) {
+		v := views[name]
+		v.Selected = name == d.Global.Selected
+		all = append(all, v)
+	}
+	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+		g := output.NewGrid("STACK", "PROVIDER", "STATE", "NODES", "LAST UPDATE", "SPEC")
+		for _, v := range all {
+			updated := ""
+			if v.Updated != nil {
+				updated = v.Updated.Local().Format(time.DateTime)
+			}
+			name := v.Name
+			if v.Selected {
+				name += " *"
+			}
+			g.Row(name, v.Provider, v.State, strconv.Itoa(v.Nodes), updated, v.Spec)
+		}
+		return g.Write(w)
+	})
+}

@@ -1,0 +1,103 @@
+package stackcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+type stackRemoveOptions struct {
+	keepSpec bool
+}
+
+func newStackRemoveCommand(d *session.Session) *cobra.Command {
+	var opts stackRemoveOptions
+	cmd := &cobra.Command{
+		Use:     "rm NAME",
+		Aliases: []string{"remove"},
+		Short:   "Remove a stack that has no resources",
+		Long: `Removes a stack's spec file, its entry in the state and its imported secrets. If the stack has resources, run
+"devctl destroy" first. You must type the stack's name to confirm, unless you use --yes.`,
+		Example: `  devctl destroy -s alpha && devctl stack rm alpha
+  devctl stack rm alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: firstStack(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runStackRemove(cmd.Context(), d, args[0], opts)
+		},
+	}
+	cmd.Flags().BoolVar(&opts.keepSpec, "keep-spec", false, "keep the spec file")
+	return cmd
+}
+
+func runStackRemove(ctx context.Context, d *session.Session, stack string, opts stackRemoveOptions) error {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return err
+	}
+	names, err := project.Stacks()
+	if err != nil {
+		return err
+	}
+	hasSpec := slices.Contains(names, stack)
+	state, err := d.State(ctx, stack, false)
+	if err != nil {
+		return err
+	}
+	if !hasSpec && !state.Exists() {
+		return &stacks.NotFoundError{Stack: stack, Project: project, Existing: names}
+	}
+	release, err := d.Hold(stack, "stack rm")
+	if err != nil {
+		return err
+	}
+	defer release()
+	leftovers := d.Leftovers
+	if spec, err := project.Load(stack); err == nil && spec.Provider != stacks.ProviderLocal {
+		leftovers = nil
+	}
+	if err := ops.CheckEmpty(ctx, stack, state, leftovers); err != nil {
+		d.Global.Stack = stack // for the commands in the error
+		return err
+	}
+	removesSpec := hasSpec && !opts.keepSpec && project.Root != ""
+	what := "the state and secrets of stack " + stack
+	if removesSpec {
+		what = "stack " + stack + " and its spec"
+	}
+	if err := session.ConfirmName(ctx, d, fmt.Sprintf("This removes %s.\nType the stack's name to continue: ", what), stack); err != nil {
+		return err
+	}
+	if state.Exists() {
+		if err := state.Remove(ctx); err != nil {
+			return err
+		}
+	}
+	if err := state.Forget(); err != nil {
+		return err
+	}
+	if removesSpec {
+		file, err := project.Delete(stack)
+		if err != nil {
+			return err
+		}
+		d.Say("Removed %s.", file)
+	}
+	if d.Global.Selected == stack && stack != session.DefaultStack {
+		if err := d.Remember(project, session.DefaultStack); err != nil {
+			return err
+		}
+		d.Say("Commands in this project use stack %s again.", session.DefaultStack)
+	}
+	d.Say("Removed stack %s.", stack)
+	return nil
+}

@@ -1,0 +1,56 @@
+package stackcmd
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+func newStackSelectCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "select NAME",
+		Short: "Select the stack that commands use",
+		Long: `Selects the stack for this project, on this machine. Every command uses it, unless --stack or DEVCTL_STACK names
+another one. "devctl stack select local" selects the default stack again.`,
+		Example: `  devctl stack select staging
+  devctl status                  # shows staging
+  devctl status -s prod          # shows prod`,
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: firstStack(d),
+		RunE:              func(_ *cobra.Command, args []string) error { return runStackSelect(d, args[0]) },
+	}
+}
+
+func runStackSelect(d *session.Session, stack string) error {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return err
+	}
+	names, err := project.Stacks()
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(names, stack) {
+		return ops.WithNext(&stacks.NotFoundError{Stack: stack, Project: project, Existing: names}, d.Command("stack ls")+" lists the stacks")
+	}
+	if err := d.Remember(project, stack); err != nil {
+		return err
+	}
+	d.Say("Commands in this project now use stack %s, unless --stack or DEVCTL_STACK names another one.", stack)
+	return nil
+}
+
+// firstStack offers the stacks of the project as the only argument.
+func firstStack(d *session.Session) cobra.CompletionFunc {
+	all := session.CompleteStacks(d)
+	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return all(cmd, args, toComplete)
+	}
+}

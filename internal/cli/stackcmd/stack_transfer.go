@@ -1,0 +1,165 @@
+package stackcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+)
+
+func newStackExportCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "export [FILE|-]",
+		Short: "Write the state of a stack to a file or to stdout",
+		Long: `Writes the stack's state as JSON, as a backup or to move it to another backend. Secrets in it stay encrypted. Also
+keep the passphrase file or the KMS key that they are encrypted with.`,
+		Example: `  devctl stack export backup.json
+  devctl stack export -s prod - | gzip > prod.json.gz`,
+		Args: session.AtMostOne("FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runStackExport(cmd.Context(), d, append(args, "-")[0])
+		},
+	}
+}
+
+func runStackExport(ctx context.Context, d *session.Session, file string) error {
+	state, err := d.State(ctx, d.Global.Stack, false)
+	if err != nil {
+		return err
+	}
+	data, err := state.Export(ctx)
+	if err != nil {
+		return err
+	}
+	if file == "-" {
+		_, err := d.Streams.Out.Write(data)
+		return err
+	}
+	if err := atomicfile.Write(file, data, 0o600); err != nil {
+		return fmt.Errorf("export stack %q: %w", d.Global.Stack, err)
+	}
+	d.Say("Wrote the state of stack %s to %s.", d.Global.Stack, file)
+	return nil
+}
+
+type stackImportOptions struct {
+	format output.Format
+	force  bool
+}
+
+// importedView is the output of `devctl stack import`.
+type importedView struct {
+	Stack     string `json:"stack"`
+	Resources int    `json:"resources"` // including the engine's own
+}
+
+func newStackImportCommand(d *session.Session) *cobra.Command {
+	var opts stackImportOptions
+	cmd := &cobra.Command{
+		Use:   "import FILE|-",
+		Short: "Replace the state of a stack with an exported one",
+		Long: `Replaces the state of the stack with one that "devctl stack export" wrote, in the backend that the spec names now.
+It does not change machines. "devctl refresh" compares the state with them.
+
+devctl refuses the state of another stack, because the next "up" would remove everything in it. It also refuses to
+replace a state with an older or an empty one. Use --force to import such a state anyway.`,
+		Example: `  devctl stack import backup.json
+  gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
+		Args: session.Exactly("FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			if args[0] == "-" && !d.Global.Yes {
+				return session.Usagef(cmd, "stdin cannot contain both the state and an answer: use --yes")
+			}
+			return runStackImport(cmd, d, args[0], opts)
+		},
+	}
+	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an older or empty one")
+	session.AddFormat(cmd, &opts.format)
+	return cmd
+}
+
+func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts stackImportOptions) error {
+	ctx, stack := cmd.Context(), d.Global.Stack
+	data, err := session.ReadInput(d, file)
+	if err != nil {
+		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("read state: %w", err)}
+	}
+	release, err := d.Hold(stack, "stack import")
+	if err != nil {
+		return err
+	}
+	defer release()
+	state, err := d.State(ctx, stack, true)
+	if err != nil {
+		return err
+	}
+	resources, foreign, err := ops.CheckImport(ctx, stack, state, data, opts.force)
+	if err != nil {
+		return err
+	}
+	if foreign != nil {
+		d.Say("%s%s; the next %s removes everything in it.", d.ErrStyle().Warn("warning: "), foreign, d.Command("up"))
+	}
+	question := fmt.Sprintf("Replace the state of stack %s with %s?", stack, file)
+	if !state.Exists() {
+		question = fmt.Sprintf("Create stack %s from %s?", stack, file)
+	}
+	if err := session.Confirm(ctx, d, question); err != nil {
+		return err
+	}
+	if err := state.Import(ctx, data, opts.force); err != nil {
+		return err
+	}
+	view := importedView{Stack: stack, Resources: resources}
+	return output.Write(d.Streams.Out, opts.format, view, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "Imported the state of stack %s. %s compares it with the real resources.\n", stack, d.Command("refresh"))
+		return err
+	})
+}
+
+func newStackUnlockCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "unlock NAME",
+		Short: "Remove the locks that a killed command left",
+		Long: `Removes the locks of a stack whose last command was killed. If the state is on this machine, devctl removes the
+locks of its dead processes by itself. If the command ran on another machine, or the state is in a bucket, first
+check that no command is still running. Two commands at once damage the state.`,
+		Example:           "  devctl stack unlock prod",
+		Args:              session.Exactly("NAME"),
+		ValidArgsFunction: firstStack(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runStackUnlock(cmd.Context(), d, args[0])
+		},
+	}
+}
+
+func runStackUnlock(ctx context.Context, d *session.Session, stack string) error {
+	state, err := d.State(ctx, stack, false)
+	if err != nil {
+		return err
+	}
+	if !state.Exists() {
+		return fmt.Errorf("stack %q: %w", stack, engine.ErrNoStack)
+	}
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Remove the locks of stack %s? Only do this if no command is changing it.", stack)); err != nil {
+		return err
+	}
+	if err := state.Unlock(ctx); err != nil {
+		return err
+	}
+	d.Say("Stack %s is not locked.", stack)
+	return nil
+}

@@ -1,0 +1,63 @@
+package statuscmd
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops/host"
+)
+
+type doctorOptions struct {
+	format output.Format
+}
+
+func NewDoctorCommand(d *session.Session) *cobra.Command {
+	var opts doctorOptions
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "Find problems on this machine, in the project and in the state",
+		Long: `Checks this machine (Docker, binaries, disk, memory, cgroups, capabilities), the spec, and what earlier runs left
+behind. It changes nothing, and tells you how to fix problems. The exit code is 1 if a check failed, but not for
+warnings.`,
+		Example: `  devctl doctor
+  devctl doctor -o json | jq -r '.[] | select(.verdict != "ok") | .fix'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, opts) },
+	}
+	session.AddFormat(cmd, &opts.format)
+	return cmd
+}
+
+func runDoctor(ctx context.Context, d *session.Session, opts doctorOptions) error {
+	findings, failed := []host.Finding{}, false
+	for _, c := range d.Checks() {
+		f := c.Run(ctx)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		f.Check = c.Name
+		failed = failed || f.Verdict == host.VerdictFail
+		findings = append(findings, f)
+	}
+	err := output.Write(d.Streams.Out, opts.format, findings, func(w io.Writer) error { return findingGrid(findings, d.OutStyle()).Write(w) })
+	if err == nil && failed {
+		return &session.ExitError{Code: session.ExitFailed}
+	}
+	return err
+}
+
+func findingGrid(findings []host.Finding, s output.Style) *output.Grid {
+	g := output.NewGrid()
+	for _, f := range findings {
+		paint := map[string]func(string) string{host.VerdictOK: s.Good, host.VerdictWarn: s.Warn, host.VerdictFail: s.Bad}[f.Verdict]
+		g.Row(paint(f.Verdict), f.Check, f.Detail)
+		if f.Fix != "" {
+			g.Row(" ", " ", "fix: "+f.Fix)
+		}
+	}
+	return g
+}

@@ -1,0 +1,3 @@
+package statuscmd
+
+var StatusLines = statusLines

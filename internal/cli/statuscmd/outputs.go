@@ -1,0 +1,107 @@
+package statuscmd
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/stacks"
+)
+
+const statsUser = "stats"
+
+// outputsView is the output of `devctl outputs`: everything that a client of the stack needs.
+type outputsView struct {
+	Stack string `json:"stack"`
+	view.ClusterView
+	Endpoint endpointView `json:"endpoint"`
+	Stats    statsView    `json:"stats"`
+	API      []string     `json:"api"` // URLs of the controllers
+	CA       string       `json:"ca"`  // the certificate (PEM) with which clients check the endpoint
+	// Instances are the addresses of Redis servers on request, for programs and users without devctl.
+	Instances view.Instances `json:"instances,omitzero"`
+}
+
+type endpointView struct {
+	Address string `json:"address"`
+	Port    int    `json:"port,omitempty"` // for Redis clients
+}
+
+type statsView struct {
+	URL      string `json:"url"`
+	Username string `json:"username"`
+	Password string `json:"password"`
+}
+
+type outputsOptions struct {
+	format      output.Format
+	showSecrets bool
+}
+
+func NewOutputsCommand(d *session.Session) *cobra.Command {
+	var opts outputsOptions
+	cmd := &cobra.Command{
+		Use:   "outputs",
+		Short: "Show the addresses, users and passwords of the stack",
+		Long: `Shows the address, user and password for Redis clients, the stats page, and the controllers' API. Passwords are
+hidden unless you use --show-secrets.
+
+Redis clients must support Redis Cluster. With redis-cli, use the option -c.`,
+		Example: `  devctl outputs
+  export REDIS_URL=$(devctl outputs -o json --show-secrets | jq -r .redis.url)
+  REDISCLI_AUTH=$(devctl outputs -o json --show-secrets | jq -r .redis.password) \
+    redis-cli -c -h 198.18.0.10 -p 7010 --user app`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runOutputs(cmd.Context(), d, opts) },
+	}
+	session.AddFormat(cmd, &opts.format)
+	cmd.Flags().BoolVar(&opts.showSecrets, "show-secrets", false, "show passwords")
+	return cmd
+}
+
+func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) error {
+	spec, out, err := d.Standing(ctx)
+	if err != nil {
+		return err
+	}
+	v := publicOutputs(spec, out, opts.showSecrets)
+	return output.Write(d.Streams.Out, opts.format, v, func(w io.Writer) error {
+		g := output.NewGrid()
+		if !v.ClusterView.AddRows(d, g) {
+			g.Row("endpoint", v.Endpoint.Address)
+		}
+		g.Row("stats", v.Stats.URL)
+		g.Row("  user", v.Stats.Username)
+		g.Row("  password", v.Stats.Password)
+		v.Instances.AddRows(g, "", "page")
+		for i, address := range v.API {
+			g.Row(map[bool]string{true: "api", false: " "}[i == 0], address)
+		}
+		return g.Write(w)
+	})
+}
+
+// publicOutputs returns the stack's outputs without internal ones. It contains passwords only if showSecrets is set.
+func publicOutputs(spec *stacks.Spec, o *stacks.Outputs, showSecrets bool) outputsView {
+	v := outputsView{
+		Stack:       spec.Stack,
+		ClusterView: view.NewCluster(o, showSecrets),
+		Instances:   view.NewInstances(spec, o),
+		Endpoint:    endpointView{Address: o.Endpoint.Address, Port: o.Endpoint.Port},
+		Stats:       statsView{URL: o.StatsURL, Username: statsUser, Password: view.Masked},
+		API:         []string{},
+		CA:          o.CACert,
+	}
+	if showSecrets {
+		v.Stats.Password = o.Secrets[api.SecretStats]
+	}
+	for _, address := range o.Controllers {
+		v.API = append(v.API, "https://"+address)
+	}
+	return v
+}

@@ -1,0 +1,194 @@
+// Package statuscmd has the commands that show how a stack is doing.
+package statuscmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/ops"
+)
+
+type statusOptions struct {
+	format output.Format
+	watch  bool
+}
+
+func NewStatusCommand(d *session.Session) *cobra.Command {
+	var opts statusOptions
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the state of the stack: nodes, units, etcd, Redis, endpoint",
+		Long: `Shows the nodes with their units, etcd, the shards of the Redis cluster, and the worker that holds the endpoint's
+address. The information comes from the stack's controllers. They warn 30 days before a certificate expires.
+
+A node has one of these states:
+
+- ready: it sends heartbeats, and all its units work.
+- degraded: a unit does not work. Its last log lines are shown.
+- missing: it sends no heartbeats. It has not joined yet, hangs, or is being replaced.
+
+A node is outdated if it runs an older machine configuration than the stack's newest.
+
+The exit code is 0 if the controllers answered, even if the stack is not healthy. In JSON, check the field
+"healthy". Missing nodes are in "missing", not in "nodes".
+
+With --watch, a terminal is updated every 2 seconds. Other outputs get a line for each change, or a document with
+-o json.`,
+		Example: `  devctl status
+  devctl status --watch
+  devctl status -o json | jq -r '.nodes + .missing | .[] | select(.state != "ready") | .name'
+  devctl status -o json | jq -r '.nodes[] | select(.outdated) | .name'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runStatus(cmd.Context(), d, opts) },
+	}
+	session.AddFormat(cmd, &opts.format)
+	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep updating until interrupted")
+	return cmd
+}
+
+func runStatus(ctx context.Context, d *session.Session, opts statusOptions) error {
+	c, err := d.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if opts.watch {
+		return watchStatus(ctx, d, c, opts)
+	}
+	st, err := session.AskStatus(ctx, d, c)
+	if err != nil {
+		return err
+	}
+	return writeStatus(d.Streams.Out, d, opts.format, st)
+}
+
+func writeStatus(w io.Writer, d *session.Session, format output.Format, st api.Status) error {
+	return output.Write(w, format, st, func(w io.Writer) error {
+		_, err := io.WriteString(w, strings.Join(statusLines(st, d.Now(), d.OutStyle()), "\n")+"\n")
+		return err
+	})
+}
+
+// statusLines returns the status as text.
+func statusLines(st api.Status, now time.Time, s output.Style) []string {
+	health := s.Good("healthy")
+	if len(st.Problems) > 0 {
+		health = s.Warn("healthy, but there are problems")
+	}
+	if !st.Healthy {
+		health = s.Bad("not healthy")
+	}
+	deployed := "nothing deployed yet"
+	if st.Deployed != "" {
+		deployed = "deployment " + st.Deployed + " runs"
+		if !st.Settled {
+			deployed = "deployment " + st.Deployed + " in progress"
+		}
+	}
+	lines := []string{fmt.Sprintf("Stack %s: %s, %s", s.Bold(st.Stack), health, deployed), ""}
+	expected := slices.SortedFunc(slices.Values(slices.Concat(st.Nodes, st.Missing)), plan.CompareNodes)
+	lines = append(lines, nodeGrid(expected, now, s).Lines()...)
+	if names := ops.Outdated(st.Nodes); len(names) > 0 {
+		lines = append(lines, s.Warn(ops.OutdatedText(names)))
+	}
+	lines = append(lines, unitLines(st.Nodes, s)...)
+	lines = append(lines, "")
+	lines = append(lines, serviceLines(st, now, s)...)
+	if len(st.Problems) > 0 {
+		lines = append(lines, "", s.Bold("Problems"))
+		for _, problem := range st.Problems {
+			lines = append(lines, "  "+strings.ReplaceAll(problem, "\n", "\n    "))
+		}
+	}
+	return lines
+}
+
+func nodeGrid(nodes []api.NodeStatus, now time.Time, s output.Style) *output.Grid {
+	g := output.NewGrid("NODE", "ROLE", "ZONE", "ADDRESS", "STATE", "UNITS", "HEARTBEAT", "ID")
+	for _, n := range nodes {
+		heartbeat := "-"
+		if !n.LastHeartbeat.IsZero() {
+			heartbeat = ago(now.Sub(n.LastHeartbeat))
+		}
+		g.Row(n.Name, string(n.Role), n.Zone, n.Address, view.NodeState(n, s), view.UnitCount(n), heartbeat, shortID(n.ID))
+	}
+	return g
+}
+
+// unitLines lists the units that are not ready, with their last messages.
+func unitLines(nodes []api.NodeStatus, s output.Style) []string {
+	var lines []string
+	for _, n := range nodes {
+		for _, u := range n.Units {
+			if u.Ready() {
+				continue
+			}
+			lines = append(lines, "  "+s.Bad(u.On(n.Name)))
+			for line := range strings.Lines(strings.TrimSpace(u.Message)) {
+				lines = append(lines, s.Faint("    "+strings.TrimRight(line, "\n")))
+			}
+		}
+	}
+	if len(lines) > 0 {
+		lines = append([]string{""}, lines...)
+	}
+	return lines
+}
+
+// serviceLines describes etcd, Redis, the endpoint and the stack's own services.
+func serviceLines(st api.Status, now time.Time, s output.Style) []string {
+	endpoint := "none yet"
+	if st.Endpoint.Address != "" {
+		endpoint = fmt.Sprintf("%s, held by %s, stats %s", view.JoinPort(st.Endpoint.Address, st.Endpoint.Port), view.OrNone(st.Endpoint.Holder), st.Endpoint.StatsURL)
+	}
+	lines := []string{
+		fmt.Sprintf("etcd      %s of %d members healthy, leader %s", view.Strengthen(st.Etcd.Healthy, st.Etcd.Members, s), st.Etcd.Members, view.OrNone(st.Etcd.Leader)),
+		"endpoint  " + endpoint,
+		"backups   " + backupText(st.Backups, now),
+	}
+	if c := st.Certificate; c.Owner != "" { // older controllers do not say
+		lines = append(lines, fmt.Sprintf("tls       next certificate expires on %s (%s)", c.Expires.Format(time.DateOnly), c.Owner))
+	}
+	lines = append(lines, view.ShardLines(st, s)...)
+	if len(st.Services) > 0 {
+		lines = append(lines, "")
+		lines = append(lines, view.ServiceGrid(st, now, s).Lines()...)
+	}
+	return lines
+}
+
+func ago(d time.Duration) string {
+	return fmt.Sprintf("%ds ago", max(0, int(d.Round(time.Second).Seconds())))
+}
+
+// shortID shortens an ID like Docker does.
+func shortID(id string) string { return id[:min(12, len(id))] }
+
+// backupText says how old the latest backups are.
+func backupText(b api.BackupStatus, now time.Time) string {
+	text := "none of Redis"
+	if b.Last != nil {
+		text = fmt.Sprintf("Redis %s ago (%s, %s)", view.Age(now.Sub(b.Last.Time)), view.KeyCount(b.Last.Keys), view.Kib(b.Last.Size))
+	}
+	switch {
+	case b.Restore.Running():
+		text += ", restoring one: " + b.Restore.Progress()
+	case b.Backup.Running():
+		text += ", taking one: " + b.Backup.Progress()
+	}
+	if b.Snapshot.IsZero() {
+		return text + ", none of etcd"
+	}
+	return text + fmt.Sprintf(", etcd %s ago", view.Age(now.Sub(b.Snapshot)))
+}

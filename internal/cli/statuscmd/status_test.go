@@ -1,0 +1,134 @@
+package statuscmd_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/api"
+	"devctl/internal/cli/clitest"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/statuscmd"
+)
+
+func TestStatusLines(t *testing.T) {
+	t.Parallel()
+	for name, st := range map[string]api.Status{
+		"healthy": clitest.Status(),
+		"broken":  clitest.BrokenStatus(),
+		"empty":   {Stack: "local", Problems: []string{"Nothing is deployed."}, Redis: api.RedisStatus{State: "none"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			clitest.Golden(t, "status/"+name+".txt", strings.Join(statuscmd.StatusLines(st, clitest.Time, output.Style{}), "\n")+"\n")
+		})
+	}
+}
+
+func TestStatusJSONIsTheAPIsShape(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Statuses = []api.Status{clitest.BrokenStatus()}
+	r := w.Run("status", "-o", "json").Want(t, 0)
+	var got api.Status
+	if err := json.Unmarshal([]byte(r.Out), &got); err != nil {
+		t.Fatal(err)
+	}
+	if d := cmp.Diff(clitest.BrokenStatus(), got); d != "" {
+		t.Error(d)
+	}
+	if r.Err != "" {
+		t.Errorf("stderr %q", r.Err)
+	}
+}
+
+func TestStatusWithoutAnswer(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	r := w.Run("status", "-o", "json").Want(t, 1, `error: reach stack "local": no controller answered`, "next: devctl logs main-1 devctl-controller")
+	if r.Out != "" {
+		t.Errorf("stdout %q", r.Out)
+	}
+}
+
+func TestStatusOfAStackThatIsNotUp(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Env.Outputs = nil
+	w.Run("status").Want(t, 1, `stack "local" is not up`, "next: devctl up")
+}
+
+func TestStatusWatchTellsChangesLineByLine(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	w.Cluster.Statuses = []api.Status{clitest.Status(), clitest.Status(), clitest.BrokenStatus(), clitest.Status()}
+	w.Cluster.OnStatus = func(asked int) {
+		if asked == 6 {
+			cancel()
+		}
+	}
+	r := w.RunContext(ctx, "status", "--watch").Want(t, 0)
+	_, changes, found := strings.Cut(r.Out, "10923-16383")
+	if !found {
+		t.Fatalf("the first status is missing:\n%s", r.Out)
+	}
+	clitest.Golden(t, "status/watch.txt", changes)
+}
+
+func TestStatusWatchSaysOnceThatNobodyAnswers(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	gone := errors.New("no controller answered")
+	w.Cluster.Failures = []error{gone, gone, gone}
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	w.Cluster.OnStatus = func(asked int) {
+		if asked == 6 {
+			cancel()
+		}
+	}
+	r := w.RunContext(ctx, "status", "--watch", "-o", "json").Want(t, 0)
+	if n := strings.Count(r.Err, "no controller answered"); n != 1 {
+		t.Errorf("said %d times that no controller answers:\n%s", n, r.Err)
+	}
+	var got api.Status
+	if err := json.Unmarshal([]byte(r.Out), &got); err != nil {
+		t.Errorf("stdout is not one document: %v\n%s", err, r.Out)
+	}
+}
+
+func TestStatusWatchRedrawsATerminal(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t).Terminal()
+	ctx, cancel := context.WithCancel(t.Context())
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	w.Session.After = func(time.Duration) <-chan time.Time {
+		if w.Cluster.Asked == 2 {
+			cancel()
+		}
+		c := make(chan time.Time, 1)
+		c <- clitest.Time
+		return c
+	}
+	r := w.RunContext(ctx, "status", "-w").Want(t, 0)
+	if n := strings.Count(r.Out, "\x1b[H"); n != 2 {
+		t.Errorf("%d frames, want 2", n)
+	}
+	for _, frame := range strings.Split(r.Out, "\x1b[H")[1:] {
+		lines := strings.Split(frame, "\n")
+		if last := lines[len(lines)-1]; last != "\x1b[J" {
+			t.Errorf("a frame ends in %q", last)
+		}
+		for _, line := range lines[:len(lines)-1] {
+			if !strings.HasSuffix(line, "\x1b[K") || output.Width(line) > 100+len("[K") {
+				t.Errorf("line %q", line)
+			}
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/planview"
+	"devctl/internal/cli/progress"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+const (
+	DeployTimeout = 5 * time.Minute
+	pollEvery     = 100 * time.Millisecond
+)
+
+type deployOptions struct {
+	timeout time.Duration
+	preview bool
+	format  previewFormat // of the preview
+}
+
+func NewDeployCommand(d *session.Session) *cobra.Command {
+	opts := deployOptions{format: previewText}
+	cmd := &cobra.Command{
+		Use:   "deploy",
+		Short: "Deploy Redis, the load balancers and your own services on an existing stack",
+		Long: `Tells the controllers what to run on the nodes, and waits until everything is ready. It does not change machines.
+"devctl up" does the same after it has updated the machines.
+
+A tag such as postgres:17 stays at the image that the stack has, also in a Dockerfile. With --pull, all tags get the
+newest images of their registries. "devctl outdated" lists these.
+
+With --preview, it only shows what would change on each node: the units and their files.
+
+With --access and the role operator, it only deploys your own services. It needs the project, but not its state.`,
+		Example: `  devctl deploy
+  devctl deploy --preview
+  devctl deploy --pull
+  devctl deploy --timeout 10m
+  devctl --access local-bob.json deploy`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case opts.preview:
+				return runDeployPreview(cmd.Context(), d, opts.format)
+			case cmd.Flags().Changed("output"):
+				return session.Usagef(cmd, "--output only works with --preview")
+			}
+			return runDeploy(cmd.Context(), d, opts)
+		},
+	}
+	session.AddTimeout(cmd, &opts.timeout, DeployTimeout, "time limit for the deployment")
+	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
+	addPull(d, cmd)
+	addPreviewFormat(cmd, &opts.format)
+	return cmd
+}
+
+func addPull(d *session.Session, cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&d.Pull, "pull", false, "use the newest images and base images for your services")
+}
+
+func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) error {
+	spec, out, release, err := deployable(ctx, d)
+	if err != nil {
+		return err
+	}
+	defer release()
+	show := d.Display()
+	defer show.Close()
+	work, err := Redeployment(d, show, spec, out, opts.timeout)
+	if err != nil {
+		return err
+	}
+	defer work.Stack.API.Close()
+	run := work.RunAlone
+	if d.Global.Access != "" {
+		run = work.RunServices
+	}
+	st, changed, err := run(ctx)
+	if err != nil {
+		return err
+	}
+	show.Close()
+	if !changed {
+		d.Say("No changes: deployment %s of stack %s runs.", st.Deployed, spec.Stack)
+	}
+	warnOfBroken(d, st)
+	return nil
+}
+
+// warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
+func warnOfBroken(d *session.Session, st api.Status) {
+	for _, s := range st.Services {
+		if s.Ready < s.Instances {
+			d.Say("%sservice %s has %d of %d instances ready; %s shows why.", d.ErrStyle().Warn("warning: "), s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
+		}
+	}
+}
+
+// deployable returns the spec and the outputs of a stack that is up, and locks it. Without its state there is no lock: the
+// controllers then refuse a deployment that would undo another one.
+func deployable(ctx context.Context, d *session.Session) (spec *stacks.Spec, out *stacks.Outputs, release func(), err error) {
+	if d.Global.Access != "" {
+		_, spec, err = d.Files()
+		return spec, d.Access.Outputs(), func() {}, err
+	}
+	if spec, err = d.Spec(); err != nil {
+		return nil, nil, nil, err
+	}
+	if release, err = d.Hold(spec.Stack, "deploy"); err != nil {
+		return nil, nil, nil, err
+	}
+	if out, err = d.Outputs(ctx, spec.Stack); err != nil {
+		release()
+		return nil, nil, nil, err
+	}
+	d.WarnOfOtherProject(spec.Stack)
+	return spec, out, release, nil
+}
+
+func runDeployPreview(ctx context.Context, d *session.Session, format previewFormat) error {
+	_, spec, err := d.Files()
+	if err != nil {
+		return err
+	}
+	in := planview.InputOf(spec)
+	found := previewDeployment(ctx, d, spec)
+	if found.Unknown != "" {
+		return unknown(d, spec.Stack, found)
+	}
+	in.Deployment = (*planview.Deployment)(&found)
+	if err := printPlan(d, format, planview.New(in), "deploy --preview"); err != nil {
+		return err
+	}
+	return found.Check()
+}
+
+// deployment returns the deployment of a spec, for ops.Deploy and ops.Up.
+func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration) (ops.Deploy, error) {
+	set, err := d.Images()
+	return ops.Deploy{
+		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Timeout: timeout,
+		Event:   func(e api.Event) { show.Print(eventLine(e)) },
+		Status:  func(st api.Status) { view.ShowNodes(d, show, spec, st) },
+		Started: func() {},
+	}, err
+}
+
+// Redeployment is deployment for a stack that is up. Its caller closes the connection to the controllers.
+func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (ops.Deploy, error) {
+	work, err := deployment(d, show, spec, timeout)
+	if err != nil {
+		return work, err
+	}
+	work.Outputs = out
+	work.Stack, err = d.Connected(out)
+	return work, err
+}
+
+func eventLine(e api.Event) (progress.Level, string) {
+	level := progress.Info
+	switch e.Level {
+	case "warning":
+		level = progress.Warn
+	case "error":
+		level = progress.Bad
+	}
+	where := ""
+	for _, name := range []string{e.Node, e.Unit} {
+		if name != "" && !strings.Contains(e.Message, name) {
+			where += name + " "
+		}
+	}
+	if where != "" {
+		where = strings.TrimSpace(where) + ": "
+	}
+	return level, where + e.Message
+}
+
+// unknown returns the error of a comparison with a stack that does not say what runs on it.
+func unknown(d *session.Session, stack string, found ops.Redeployment) error {
+	if found.Incompatible != nil {
+		return found.Incompatible
+	}
+	return ops.WithNext(fmt.Errorf("cannot find out what runs on stack %q: %s", stack, found.Unknown), d.Command("status")+" and "+d.Command("doctor")+" show more")
+}

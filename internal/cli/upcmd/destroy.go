@@ -1,0 +1,141 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/backup"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+type destroyOptions struct {
+	purgeCache bool
+}
+
+func NewDestroyCommand(d *session.Session) *cobra.Command {
+	var opts destroyOptions
+	cmd := &cobra.Command{
+		Use:   "destroy",
+		Short: "Remove a stack and everything in it",
+		Long: `Removes the stack's nodes, network and data. Backups are kept, and devctl prints where they are. You must type the
+stack's name to confirm. Without a terminal, use --yes.
+
+It also removes broken and partly created stacks, even if their spec or state is missing. It never changes other
+stacks. Cached images are kept for the next "up", unless you use --purge-cache.`,
+		Example: `  devctl destroy
+  devctl destroy -s alpha --yes
+  devctl destroy --purge-cache`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runDestroy(cmd.Context(), d, opts)
+		},
+	}
+	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
+	return cmd
+}
+
+func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) error {
+	stack, spec, err := destroyable(ctx, d)
+	if err != nil {
+		return err
+	}
+	work := ops.Destroy{
+		Stack: stack, Services: d.Services(), Local: spec == nil || spec.Provider == stacks.ProviderLocal,
+		Leftovers: d.Leftovers, Sweep: d.Sweep, Backups: d.Backups, Say: d.Say,
+	}
+	if err := work.Check(ctx); err != nil {
+		return err
+	}
+	d.WarnOfOtherProject(stack)
+	what := "everything that is left of it"
+	if spec != nil {
+		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
+	}
+	if spec != nil && len(spec.Services) > 0 {
+		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume backup") + " saves one"
+	}
+	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)
+	if err := session.ConfirmName(ctx, d, question, stack); err != nil {
+		return err
+	}
+	release, err := d.Hold(stack, "destroy")
+	if err != nil {
+		return err
+	}
+	defer release()
+	env, err := d.Open(ctx, stack, nil, nil)
+	if err != nil {
+		return err
+	}
+	defer env.Close()
+	left, err := work.Run(ctx, env, d.LeftoversOf(stack, spec, env), func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+		show := d.Display()
+		defer show.Close()
+		return session.RunOperation(ctx, d, show, op, title, done)
+	})
+	if err != nil {
+		return err
+	}
+	switch {
+	case len(left.Backups) > 0:
+		d.Say("Removed stack %s. %s", stack, backupsLeft(d, stack, left.Backups))
+	case len(left.UsedTags) > 0:
+		d.Say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(left.UsedTags, ", "))
+	case len(left.UncheckedTags) > 0:
+		d.Say("Removed stack %s. These tags stay, because it had no valid spec and no imported token: %s. If nothing else has them, delete them in %s.",
+			stack, strings.Join(left.UncheckedTags, ", "), left.Console)
+	case len(left.Unmarked) > 0:
+		d.Say("Removed stack %s. These resources stay, because their owner is not known: %s.", stack, strings.Join(left.Unmarked, ", "))
+	case left.Unsearched:
+		d.Say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
+	case left.Found:
+		d.Say("Removed stack %s completely.", stack)
+	default:
+		d.Say("Nothing to destroy: stack %s is not up.", stack)
+	}
+	if opts.purgeCache {
+		if err := d.Purge(ctx); err != nil {
+			return fmt.Errorf("remove cached images: %w", err)
+		}
+		d.Say("Removed cached images and volumes. The next up builds them again.")
+	}
+	return nil
+}
+
+// destroyable returns the selected stack. The spec is nil if it is broken or missing but parts of the stack still
+// exist.
+func destroyable(ctx context.Context, d *session.Session) (stack string, spec *stacks.Spec, err error) {
+	spec, err = d.Spec()
+	if err == nil {
+		return spec.Stack, spec, nil
+	}
+	source := "the state"
+	if !d.Exists(d.Global.Stack) {
+		left, _ := d.Leftovers(ctx, d.Global.Stack) // without an answer, only the spec's error is left to report
+		if len(left) == 0 {
+			return "", nil, err
+		}
+		source = "the Docker resources"
+	}
+	d.Say("%s%s; using %s of stack %s instead.", d.ErrStyle().Warn("warning: "), err, source, d.Global.Stack)
+	return d.Global.Stack, nil, nil
+}
+
+// backupsLeft says where the backups of a destroyed stack are, and what to do with them.
+func backupsLeft(d *session.Session, stack string, all []backup.Info) string {
+	return fmt.Sprintf("Its Redis data is in %s in %s, the latest %s old with %s.\n"+
+		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
+		ops.Count(len(all), "backup", "backups"), d.Backups.Where(stack), view.Age(d.Now().Sub(all[0].Time)), view.KeyCount(all[0].Keys()),
+		d.Command("up"), d.Command("backup restore --latest"), localcloud.BackupVolume(stack))
+}

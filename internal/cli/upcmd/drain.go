@@ -1,0 +1,65 @@
+package upcmd
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+)
+
+func NewDrainCommand(d *session.Session) *cobra.Command {
+	var undo bool
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "drain WORKER",
+		Short: "Move your services away from a worker",
+		Long: `Starts each instance on another worker, and stops the old one when the new one is healthy. Services with volumes,
+global services and Redis servers stay.
+
+The worker gets no new instances until you use --undo, or until its machine is replaced. "up" on local stacks and
+"scale" on AWS drain workers by themselves.`,
+		Example: `  devctl drain worker-2
+  devctl drain worker-2 --undo`,
+		Args:              session.Exactly("WORKER"),
+		ValidArgsFunction: session.CompleteNodes(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runDrain(cmd.Context(), d, args[0], undo, timeout)
+		},
+	}
+	cmd.Flags().BoolVar(&undo, "undo", false, "let the worker take instances again")
+	session.AddTimeout(cmd, &timeout, scaleTimeout, "time limit for the instances to move")
+	return cmd
+}
+
+func runDrain(ctx context.Context, d *session.Session, node string, undo bool, timeout time.Duration) error {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if undo {
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		if _, err = c.Drain(limited, api.DrainRequest{Node: node, Undo: true}); err == nil {
+			d.Say("%s takes instances again.", node)
+		}
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	show.Start("Draining " + node)
+	staying, err := d.Stack(c).DrainWorker(ctx, node, timeout)
+	if err != nil {
+		return err
+	}
+	show.Done("Drained " + node)
+	if len(staying) > 0 {
+		d.Say("These services cannot move, and still run there: %s.", strings.Join(staying, ", "))
+	}
+	d.Say("%s lets it take instances again.", d.Command("drain "+node+" --undo"))
+	return nil
+}

@@ -1,0 +1,5 @@
+package upcmd
+
+type OutdatedView = outdatedView
+
+var Renewal = renewal

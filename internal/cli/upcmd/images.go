@@ -1,0 +1,26 @@
+package upcmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+)
+
+// NewImagesCommand returns the command that `make up` runs while pulumi is compiled.
+func NewImagesCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "images",
+		Hidden:  true,
+		Short:   "Build the images of local nodes",
+		Long:    `Builds the images of local nodes that are missing. "up" does this too.`,
+		Example: "  devctl images",
+		Args:    session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			set, err := d.Images()
+			if err != nil {
+				return err
+			}
+			return d.Artifacts(cmd.Context(), set, func(line string) { d.Say("%s", line) })
+		},
+	}
+}

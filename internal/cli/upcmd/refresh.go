@@ -1,0 +1,80 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/resources"
+)
+
+func NewRefreshCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "refresh",
+		Short: "Update the state from the real resources",
+		Long: `Checks every resource of the stack, and records in the state what was changed or deleted outside devctl. It
+changes no machines. "up" also checks the resources, and repairs them.`,
+		Example: `  devctl refresh
+  devctl refresh --yes && devctl preview`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runRefresh(cmd.Context(), d)
+		},
+	}
+}
+
+func runRefresh(ctx context.Context, d *session.Session) error {
+	spec, err := session.Preflight(ctx, d)
+	if err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, "refresh")
+	if err != nil {
+		return err
+	}
+	defer release()
+	env, err := d.Open(ctx, spec.Stack, spec, nil)
+	if err != nil {
+		return err
+	}
+	defer env.Close()
+	if !env.Exists() {
+		return ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), d.Command("up"))
+	}
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	var drift []engine.Event
+	refresh := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		return env.Refresh(ctx, func(e engine.Event) {
+			if e.Kind == engine.KindFinished && (e.Op == engine.OpUpdate || e.Op == engine.OpDelete) {
+				drift = append(drift, e)
+				return
+			}
+			each(e)
+		})
+	}
+	if _, err := session.RunOperation(ctx, d, show, refresh, "Refreshing stack "+spec.Stack, "Refreshed stack "+spec.Stack); err != nil {
+		return err
+	}
+	show.Close()
+	for _, e := range drift {
+		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
+		d.Say("%s: %s", resources.Noun(e.Type, e.Name), found)
+	}
+	if len(drift) == 0 {
+		d.Say("No changes: the state of stack %s is up to date.", spec.Stack)
+		return nil
+	}
+	d.Say("%s repairs it.", d.Command("up"))
+	return nil
+}

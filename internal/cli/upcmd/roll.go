@@ -1,0 +1,229 @@
+package upcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/base/suggest"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/planview"
+	"devctl/internal/cli/progress"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// RollTimeout is how long a replacement may take: the old machine stops, its group notices, the new machine boots and
+// gets its data.
+const RollTimeout = 20 * time.Minute
+
+type rollOptions struct {
+	timeout time.Duration
+	nodes   []string // if empty, the outdated nodes
+}
+
+func NewRollCommand(d *session.Session) *cobra.Command {
+	var opts rollOptions
+	cmd := &cobra.Command{
+		Use:   "roll [NODE...]",
+		Short: "Replace outdated main and data nodes on AWS, one by one",
+		Long: `Replaces outdated main and data nodes, or the given ones, one at a time and main nodes first. Outdated nodes run
+an older machine configuration than the stack's. AWS does not replace them by itself, and "up" only changes the
+configuration of their next machine.
+
+devctl waits until the other nodes can take over: etcd keeps its quorum, and every shard has a copy in sync. Then
+it terminates the machine, and the autoscaling group creates a new one. devctl continues when the new machine has
+joined with the stack's configuration and the stack is healthy. If that takes too long, it stops.
+
+The first Ctrl-C finishes the current node. The second stops at once, but AWS still replaces a terminated machine.
+
+AWS replaces workers by itself. On local, "up" replaces outdated nodes. On DigitalOcean, use "up --allow-replace
+NODE".`,
+		Example: `  devctl roll
+  devctl roll main-2            # even if it is not outdated
+  devctl -s prod roll --yes --timeout 30m`,
+		ValidArgsFunction: completeSlots(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.nodes = args
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runRoll(cmd.Context(), d, opts)
+		},
+	}
+	session.AddTimeout(cmd, &opts.timeout, RollTimeout, "time limit for each node, until the stack is healthy")
+	return cmd
+}
+
+// completeSlots offers main and data nodes that were not given yet.
+func completeSlots(d *session.Session) cobra.CompletionFunc {
+	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
+		return slices.DeleteFunc(slotNames(spec), func(name string) bool { return slices.Contains(args, name) })
+	})
+}
+
+func slotNames(spec *stacks.Spec) []string {
+	var names []string
+	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)) {
+		names = append(names, id.Name)
+	}
+	return names
+}
+
+func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	if err := rollable(spec, opts.nodes); err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, "roll")
+	if err != nil {
+		return err
+	}
+	defer release()
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	st, err := session.AskStatus(ctx, d, c)
+	if err != nil {
+		return err
+	}
+	ops.MarkOutdated(&st, out.Configs)
+	nodes := ops.ToRoll(spec, st, opts.nodes)
+	if len(nodes) == 0 {
+		d.Say("No changes: no main or data node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
+		return nil
+	}
+	machines, err := d.Slots(ctx, spec)
+	if err != nil {
+		return err
+	}
+	for _, line := range rollPlan(spec, nodes, d.ErrStyle()) {
+		d.Say("%s", line)
+	}
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
+		return err
+	}
+	return RollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
+}
+
+// RollNodes replaces the machines of nodes, and shows the progress.
+func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, machines driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
+	show := d.Display()
+	defer show.Close()
+	stack, err := d.Connected(out)
+	if err != nil {
+		return err
+	}
+	defer stack.API.Close()
+	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
+	show.Start("Rolling " + what)
+	began := d.Now()
+	roll := ops.Roll{
+		Cloud: facts.Of(spec.Provider).Title,
+		Stack: stack, Machines: machines, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
+		Replaced: func(node api.Identity, id string) {
+			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.Now().Sub(began))))
+			began = d.Now()
+		},
+		Finishing: func(node api.Identity) {
+			show.Print(progress.Warn, "Interrupted: finishing "+node.Name+". Ctrl-C again stops at once.")
+		},
+	}
+	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
+		show.Close()
+		return rollError(d, roll.Cloud, nodes, done, stopped, err)
+	}
+	show.Done("Rolled " + what)
+	return nil
+}
+
+// rollable refuses nodes that this command does not replace.
+func rollable(spec *stacks.Spec, names []string) error {
+	known := slotNames(spec)
+	for _, name := range names {
+		switch {
+		case slices.Contains(known, name):
+		case strings.HasPrefix(name, string(api.RoleWorker)+"-"):
+			how := "up replaces it when its configuration changes"
+			if by := facts.Of(spec.Provider).Replacer; by != "" {
+				how = by + " replaces workers by itself"
+			}
+			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: %s", name, how)}
+		default:
+			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
+		}
+	}
+	return ops.CheckRoll(spec, names)
+}
+
+// rollPlan says which nodes are replaced and what you will notice.
+func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string {
+	var lines []string
+	for _, role := range []api.Role{api.RoleMain, api.RoleData} {
+		var names []string
+		for _, n := range nodes {
+			if n.Role == role {
+				names = append(names, n.Name)
+			}
+		}
+		if len(names) > 0 {
+			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+planview.InputOf(spec).NoticedOfRoll(role))
+		}
+	}
+	return lines
+}
+
+// rollError says how far the roll got. done is the number of replaced nodes. stopped is set if the machine of the next one
+// was already stopped.
+func rollError(d *session.Session, cloud string, nodes []api.Identity, done int, stopped bool, err error) error {
+	if !errors.Is(err, context.Canceled) {
+		left := ""
+		if done+1 < len(nodes) {
+			left = "\n  not started: " + names(nodes[done+1:])
+		}
+		return ops.WithNext(fmt.Errorf("%w%s", view.WithCopies(d, err), left), fmt.Sprintf("%s shows when the stack is healthy again, then %s continues", d.Command("status --watch"), d.Command("roll")))
+	}
+	what, rest := "replaced so far: "+names(nodes[:done]), nodes[done:]
+	if stopped {
+		what += "; " + cloud + " still replaces " + rest[0].Name
+		rest = rest[1:]
+	}
+	if len(rest) > 0 {
+		what += "; not started: " + names(rest)
+	}
+	return ops.WithNext(&session.CancelledError{What: what}, fmt.Sprintf("%s shows when the stack is healthy, then %s continues", d.Command("status"), d.Command("roll")))
+}
+
+func names(nodes []api.Identity) string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, n.Name)
+	}
+	return view.OrNone(strings.Join(all, ", "))
+}
+
+// Gate returns a function that waits for a node of a roll.
+func Gate(d *session.Session, outputs func() (*stacks.Outputs, error), wait func(ops.Stack, context.Context, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
+	last := ops.Last{Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() }, Connect: d.Connected}
+	return func(ctx context.Context, node api.Identity) error {
+		return view.WithCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+			_, err := wait(s, ctx, node)
+			return err
+		}))
+	}
+}

@@ -1,0 +1,237 @@
+// Package upcmd has the commands that create, change and remove a stack.
+package upcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/planview"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/ops"
+	"devctl/internal/ops/planfile"
+	"devctl/stacks"
+)
+
+type Options struct {
+	Timeout      time.Duration // 0: see limit
+	plan         string        // file of an approved plan
+	AllowReplace []string      // names that may be deleted or replaced although they hold data
+	shrinks      bool          // see ops.Approval
+	Confirmed    bool          // do not ask
+}
+
+// Limit returns the time limit for the deployment on a provider.
+func (o Options) Limit(provider string) time.Duration {
+	if o.Timeout > 0 {
+		return o.Timeout
+	}
+	return DeployTimeout + facts.Of(provider).ResizePause
+}
+
+// defaultLimits describes the time limits without --timeout.
+func defaultLimits() string {
+	text := fmt.Sprintf("default %.0fm", DeployTimeout.Minutes())
+	for _, cloud := range facts.Clouds() {
+		if cloud.ResizePause > 0 {
+			text += fmt.Sprintf(", on %s %.0fm", cloud.Title, Options{}.Limit(cloud.Name).Minutes())
+		}
+	}
+	return text
+}
+
+func NewUpCommand(d *session.Session) *cobra.Command {
+	var opts Options
+	cmd := &cobra.Command{
+		Use:   "up",
+		Short: "Create a stack, or update it to match its spec",
+		Long: `Creates the stack, or updates it to match its spec: the network, the nodes, and Redis, HAProxy and keepalived on
+them. It first checks the spec and this machine. Then it shows the changes, asks for confirmation and shows
+progress. Existing resources are kept. At the end it prints the stack's addresses.
+
+Main nodes, data nodes, their disks and the network are only deleted or replaced if --allow-replace names them.
+
+If the configuration of machines changes, main and data nodes are replaced one at a time:
+
+- On local, up replaces each node when the others can take over.
+- On AWS, run "devctl roll" after up.
+- On DigitalOcean, up replaces the node that --allow-replace names.
+
+At the end, up lists the nodes that are still outdated.
+
+With --pull, your own services get the newest images, as with "deploy --pull".
+A plan from "preview --pull" needs it too.
+
+With --plan, up does not ask. It applies the plan that "preview --save-plan" wrote to the file. It refuses if the
+spec, the program, the state or the resulting changes are different now.
+
+If up fails or is interrupted, run it again to continue. The first Ctrl-C finishes the running step, the second
+stops at once.`,
+		Example: `  devctl up
+  devctl up --yes               # skip confirmation
+  devctl up -s alpha --yes      # the stack of stacks/Pulumi.alpha.yaml
+  devctl up --plan plan.json    # apply the plan of preview --save-plan plan.json
+  devctl up --allow-replace data-4`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if opts.plan == "" {
+				if err := session.MayAsk(cmd, d); err != nil {
+					return err
+				}
+			}
+			opts.Confirmed = d.Global.Yes
+			return runUp(cmd.Context(), d, opts)
+		},
+	}
+	session.AddTimeout(cmd, &opts.Timeout, 0, "time limit for the deployment ("+defaultLimits()+")")
+	cmd.Flags().StringVar(&opts.plan, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
+	addPull(d, cmd)
+	addAllowReplace(d, cmd, &opts.AllowReplace)
+	return cmd
+}
+
+func addAllowReplace(d *session.Session, cmd *cobra.Command, allowed *[]string) {
+	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, a disk or the network; repeatable")
+	session.MustRegister(cmd, "allow-replace", completeLosses(d))
+}
+
+// completeLosses completes what --allow-replace takes.
+func completeLosses(d *session.Session) cobra.CompletionFunc {
+	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		spec, err := d.Spec()
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return ops.Losable(spec, nil), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// readPlan reads the plan of `up --plan`. It returns nil without one.
+func readPlan(d *session.Session, path string) (*planfile.File, error) {
+	if path == "" {
+		return nil, nil
+	}
+	f, err := planfile.Read(path)
+	if err != nil {
+		return nil, ops.WithNext(fmt.Errorf("nothing was changed: %w", err), d.Command("preview --save-plan FILE")+" creates a plan")
+	}
+	return &f, nil
+}
+
+func runUp(ctx context.Context, d *session.Session, opts Options) error {
+	approved, err := readPlan(d, opts.plan)
+	if err != nil {
+		return err
+	}
+	spec, err := session.Preflight(ctx, d)
+	if err != nil {
+		return err
+	}
+	d.WarnOfOtherProject(spec.Stack)
+	release, err := d.Hold(spec.Stack, "up")
+	if err != nil {
+		return err
+	}
+	defer release()
+	now, err := BringUp(ctx, d, spec, approved, opts)
+	if err != nil {
+		return err
+	}
+	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
+	return writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed)
+}
+
+// BringUp updates a stack that the caller has locked. saved is an approved plan, or nil.
+func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *planfile.File, opts Options) (now ops.Running, err error) {
+	approval := ops.Approval{
+		Saved: saved, Confirmed: opts.Confirmed, Allowed: opts.AllowReplace, Shrinks: opts.shrinks,
+		Show: func(found ops.Preview) (bool, error) {
+			plan := PlanOf(planview.InputOf(spec), found)
+			if plan.Empty() && found.Deployment.Unknown == "" {
+				return false, nil
+			}
+			return true, writePlan(d.Streams.Err, plan, d.ErrStyle())
+		},
+		Ask: func(ctx context.Context) error {
+			return session.Confirm(ctx, d, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
+		},
+	}
+	env, err := d.Open(ctx, spec.Stack, spec, approval.Allows())
+	if err != nil {
+		return now, err
+	}
+	defer env.Close()
+	previewer, err := Previewer(d, spec, env)
+	if err != nil {
+		return now, err
+	}
+	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.WithData}
+	update, err := up.Approve(ctx, approval)
+	if err != nil {
+		return now, view.WithCopies(d, err)
+	}
+	show := d.Display()
+	defer show.Close()
+	work, err := deployment(d, show, spec, opts.Limit(spec.Provider))
+	if err != nil {
+		return now, err
+	}
+	if now, err = update.Run(ctx, d.Operate(show), work); err != nil {
+		return now, err
+	}
+	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, localcloud.ErrNoSocket) {
+		return now, ops.WithNext(fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, now.Unsupervised), d.Command("up")+" tries again")
+	}
+	show.Close()
+	warnOfBroken(d, now.Status)
+	if now.Unsupervised != nil {
+		d.Say("%s%s.", d.ErrStyle().Warn("warning: "), now.Unsupervised)
+	}
+	return now, nil
+}
+
+// writeUp prints the result of `up`: how to reach the stack and what to try.
+func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
+	s := d.OutStyle()
+	head := fmt.Sprintf("Stack %s is up: %d nodes", s.Bold(st.Stack), len(st.Nodes))
+	if !changed {
+		head = fmt.Sprintf("No changes: stack %s is up, %d nodes", s.Bold(st.Stack), len(st.Nodes))
+	}
+	reach, try := output.NewGrid(), output.NewGrid()
+	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
+	head += view.IntroduceKinds(d, spec, out, st, reach, try)
+	reach.Row("  Stats page", out.StatsURL)
+	for _, service := range st.Services {
+		for _, address := range view.Published(out.Endpoint.Address, service) {
+			reach.Row("  "+service.Name, address)
+		}
+	}
+	lines := append([]string{head + "."}, reach.Lines()...)
+	if names := ops.Outdated(st.Nodes); len(names) > 0 {
+		lines = append(lines, "", s.Warn(ops.OutdatedText(names)+"."))
+		for _, line := range renewal(d, spec.Provider, st.Nodes) {
+			lines = append(lines, "  "+line)
+		}
+	}
+	if names := ops.Displaced(spec, st.Nodes); len(names) > 0 {
+		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
+			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
+	}
+	lines = append(lines, "", "Try:")
+	for _, line := range append(lines, try.Lines()...) {
+		if _, err := fmt.Fprintln(w, line); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package upcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/images"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/image/pins"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+type outdatedOptions struct {
+	format           output.Format
+	update           bool
+	detailedExitCode bool
+}
+
+// outdatedView is the output of `devctl outdated`.
+type outdatedView struct {
+	Stack    string           `json:"stack"`
+	Outdated []images.Package `json:"outdated"`
+	Changed  []string         `json:"changed"`            // files that --update wrote
+	Images   []pins.Newer     `json:"images,omitempty"`   // of the stack's own services
+	Unknowns []string         `json:"unknowns,omitempty"` // why images were not checked
+}
+
+func NewOutdatedCommand(d *session.Session) *cobra.Command {
+	var opts outdatedOptions
+	cmd := &cobra.Command{
+		Use:   "outdated",
+		Short: "Find newer Debian packages, Fedora CoreOS and images of your services",
+		Long: `Asks Debian and Fedora for newer versions of what the stack's machines run: the Debian packages in devctl's images, and
+the release of Fedora CoreOS on clouds. No other command looks for them, so "up" stays fast and works offline.
+
+With --update, it writes the newest versions into files next to the spec. "preview" then shows them, and "up" installs
+them. Commit these files, so that other machines and CI use the same images. --update needs Docker.
+
+It also lists the images and base images of your own services whose tags have moved in their registries. This needs
+access to the running stack. "deploy --pull" installs them.`,
+		Example: `  devctl outdated
+  devctl outdated --update && devctl up
+  devctl outdated --detailed-exitcode        # in CI, every night: 2 means that there are newer versions
+  devctl outdated -o json | jq -r '.outdated[].package'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runOutdated(cmd.Context(), d, opts) },
+	}
+	session.AddFormat(cmd, &opts.format)
+	cmd.Flags().BoolVar(&opts.update, "update", false, "use the newest versions from the next up on")
+	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with 2 if there are newer versions")
+	return cmd
+}
+
+func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) error {
+	project, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	if opts.update && project.Root == "" {
+		return ops.WithNext(errors.New("the versions belong next to the spec, and this folder is not a project"),
+			"%s creates one for the same stack", "stack init "+spec.Stack+" --from "+spec.Provider)
+	}
+	set, err := d.Images()
+	if err != nil {
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	show.Start("Looking for newer versions of what stack " + spec.Stack + " runs")
+	show.Wait("Debian")
+	found, err := ops.Updates{Spec: spec, Images: set, Store: d.ImageStore, Newest: d.Newest, Say: d.Say}.Find(ctx, opts.update)
+	if err != nil {
+		return err
+	}
+	v := outdatedView{Stack: spec.Stack, Outdated: append([]images.Package{}, found.Outdated...), Changed: []string{}}
+	if len(spec.Services) > 0 {
+		show.Wait("the registries")
+		if v.Images, v.Unknowns, err = newerImages(ctx, d, spec); err != nil {
+			v.Unknowns = []string{fmt.Sprintf("The images of your services were not checked: %s.", err)}
+		}
+	}
+	show.Close()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if opts.update {
+		changed, err := project.Update(spec, found.Packages, found.CoreOS)
+		if err != nil {
+			return err
+		}
+		v.Changed = append(v.Changed, changed...)
+	}
+	err = output.Write(d.Streams.Out, opts.format, v, v.writeTables)
+	switch {
+	case err != nil:
+		return err
+	case len(v.Changed) > 0:
+		d.Say("Wrote %s. %s shows what changes, and %s installs it.", strings.Join(v.Changed, " and "), d.Command("preview"), d.Command("up"))
+	case len(v.Outdated) > 0:
+		d.Say("%s uses them from the next up on.", d.Command("outdated --update"))
+	case len(v.Images) == 0:
+		d.Say("There are no newer versions than in the images for stack %s.", spec.Stack)
+	}
+	if len(v.Images) > 0 {
+		d.Say("%s gives your services the newer images.", d.Command("deploy --pull"))
+	}
+	for _, unknown := range v.Unknowns {
+		d.Say("%s%s", d.ErrStyle().Warn("warning: "), unknown)
+	}
+	if opts.detailedExitCode && len(v.Outdated)+len(v.Images) > 0 {
+		return &session.ExitError{Code: session.ExitChanges}
+	}
+	return nil
+}
+
+func newerImages(ctx context.Context, d *session.Session, spec *stacks.Spec) (newer []pins.Newer, unknowns []string, _ error) {
+	controllers, _, err := d.Controllers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer controllers.Close()
+	return d.Services().Newer(ctx, spec, controllers)
+}
+
+func (v outdatedView) writeTables(w io.Writer) error {
+	if len(v.Outdated) > 0 {
+		g := output.NewGrid("IMAGE", "PACKAGE", "VERSION", "NEWEST")
+		for _, p := range v.Outdated {
+			g.Row(p.Image, p.Name, p.Old, p.New)
+		}
+		if err := g.Write(w); err != nil || len(v.Images) == 0 {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	if len(v.Images) == 0 {
+		return nil
+	}
+	short := func(digest string) string {
+		return fmt.Sprintf("%.12s", strings.TrimPrefix(cmp.Or(digest, "unknown"), "sha256:"))
+	}
+	g := output.NewGrid("SERVICE", "IMAGE", "DIGEST", "NEWEST")
+	for _, n := range v.Images {
+		g.Row(n.Service, n.Image, short(n.Old), short(n.New))
+	}
+	return g.Write(w)
+}

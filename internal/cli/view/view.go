@@ -1,0 +1,47 @@
+// Package view has the words and tables that several groups of commands print.
+package view
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/internal/ops"
+)
+
+func Kib(size int64) string { return fmt.Sprintf("%d KiB", (size+1023)/1024) }
+
+// Age formats a duration to the second, or to the minute if it is an hour or more: 42s, 5m, 2h5m.
+func Age(d time.Duration) string {
+	unit := time.Second
+	if d >= time.Hour {
+		unit = time.Minute
+	}
+	text := d.Round(unit).String()
+	if minutes, whole := strings.CutSuffix(text, "m0s"); whole {
+		return minutes + "m"
+	}
+	return text
+}
+
+func KeyCount(n int64) string { return ops.Count(int(n), "key", "keys") }
+
+func OrNone(s string) string {
+	if s == "" {
+		return "none"
+	}
+	return s
+}
+
+// Masked replaces secrets unless they are requested.
+const Masked = "********"
+
+// JoinPort returns host:port, or only the host if the port is 0.
+func JoinPort(host string, port int) string {
+	if port == 0 {
+		return host
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}
