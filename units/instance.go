@@ -84,6 +84,10 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 			options = append(options, fmt.Sprintf("--publish=%s:%d:%d", address, ports[target], target))
 		}
 	}
+	for _, target := range slices.Sorted(maps.Keys(reach.UDP)) {
+		published = append(published, strconv.Itoa(reach.UDP[target]))
+		options = append(options, fmt.Sprintf("--publish=%s:%d:%d/udp", address, reach.UDP[target], target))
+	}
 	options = append(options, "--stop-timeout="+strconv.Itoa(s.StopGrace))
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(s.Health)...))...)
 	unit := run(options, s.Image, quotedAll(s.Command), s.StopGrace)
@@ -106,7 +110,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 	unit.StartPre = Command{"/bin/sh", "-c", "'" + before + "'"}
 	if s.Singleton {
 		unit = fenced(unit)
-	} else if len(published) > 0 {
+	} else if len(reach.Ports) > 0 {
 		unit.admit, unit.Yield = admission(s, address, reach), Command{api.Daemon, "drain", "%N"}
 		if slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.HTTP }) {
 			unit.Environment = []string{fmt.Sprintf("%s=%ds", DrainVariable, s.StopGrace)}

@@ -51,6 +51,7 @@ func rendered() map[string]Unit {
 			Files: []api.File{{Path: "/etc/server.conf"}}, Volumes: []api.Volume{{Name: "cache_redis-2", Target: "/var/lib/redis"}},
 		}, 2),
 		Endpoint("haproxy.service"),
+		Relay(),
 		haproxy.ServicesUnit("localhost/devctl/haproxy:0123456789ab", ""),
 		Run(api.Service{
 			Name: "clean", Image: "localhost/devctl-services/clean:0123456789ab", StopGrace: 10, Command: []string{"tidy", "--all of it"},

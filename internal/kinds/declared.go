@@ -54,7 +54,24 @@ func WorkerPorts(d api.Deployment) map[int]string {
 	if d.Endpoint.Platform.Cloud() {
 		taken[routes.SSHPort] = "SSH"
 	}
+	return addTaken(taken, d, "tcp")
+}
+
+// TakenUDP is TakenPorts for UDP.
+func TakenUDP(d api.Deployment) map[int]string {
+	taken := map[int]string{}
+	if d.Endpoint.Platform.Cloud() {
+		taken[68] = "the machine's DHCP client"
+	}
+	return addTaken(taken, d, "udp")
+}
+
+// addTaken adds the ports of a protocol that the kinds use on workers.
+func addTaken(taken map[int]string, d api.Deployment, protocol string) map[int]string {
 	for _, p := range Ports(d) {
+		if cmp.Or(p.Protocol, "tcp") != protocol {
+			continue
+		}
 		for port := p.First; p.Role == api.RoleWorker && p.User != "" && port <= p.Last; port++ {
 			taken[port] = p.User
 		}

@@ -27,7 +27,8 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	slices.SortStableFunc(reachable, func(a, b schedule.Instance) int {
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
-	routes := slices.Concat(withoutSSH(d, listeners(reachable)), ofKinds(d), toEndpoint(d, current))
+	routes := slices.Concat(withoutSSH(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current)), ofKinds(d), toEndpoint(d, current))
+	out = relays(d, reachable)
 	shared := hosts(reachable)
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(sentinels))
@@ -111,7 +112,7 @@ func certificate(service string, current []api.Assignment) string {
 
 // listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
 // leads to the instances of both.
-func listeners(all []schedule.Instance) []haproxy.Listener {
+func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
 	var out []haproxy.Listener
 	for _, i := range all {
 		for _, port := range i.Service.Ports {
@@ -123,10 +124,10 @@ func listeners(all []schedule.Instance) []haproxy.Listener {
 			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.Service.Name && l.Port == port.Target })
 			if at < 0 {
 				at = len(out)
-				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target})
+				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target, Trusted: trusted})
 			}
 			l := &out[at]
-			l.HTTP, l.Certificate = l.HTTP || port.HTTP, cmp.Or(l.Certificate, i.Service.Certificate)
+			l.HTTP, l.HTTP2, l.Certificate = l.HTTP || port.HTTP, l.HTTP2 || port.HTTP2, cmp.Or(l.Certificate, i.Service.Certificate)
 			if !slices.Contains(l.Instances, server) {
 				l.Instances = append(l.Instances, server)
 			}
@@ -141,6 +142,21 @@ func listeners(all []schedule.Instance) []haproxy.Listener {
 		}
 	}
 	return out
+}
+
+// withoutNodePorts publishes no port that still leads to an instance. The proxy could not open it, and the instance only gets another
+// one after the proxy has reloaded.
+func withoutNodePorts(all []haproxy.Listener, current []api.Assignment) []haproxy.Listener {
+	held := map[int]bool{}
+	for _, a := range current {
+		for _, port := range schedule.NodePorts(a) {
+			held[port] = true
+		}
+	}
+	for i := range all {
+		all[i].Published = slices.DeleteFunc(all[i].Published, func(port int) bool { return held[port] })
+	}
+	return all
 }
 
 // withoutSSH takes port 22 off the addresses of services on clouds. The machine's SSH server has it on all addresses, so the proxy

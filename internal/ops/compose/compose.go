@@ -93,6 +93,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
 	l.environment(filepath.Join(filepath.Dir(files[0]), ".env"))
 	details.Environment = l.env
+	l.refuseFloods()
 	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)})
 	if len(l.problems) > 0 {
 		return nil, l.err()

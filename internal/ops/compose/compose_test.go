@@ -326,16 +326,14 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 		"devctl's key in a wrong place": {"x-a: &a {x-devctl: {singleton: true}}\nservices:\n  a: {<<: *a, image: a}\n  b: {image: b, deploy: {x-devctl: {singleton: true}}}\n",
 			"team.yaml:4:26: services.b.deploy.x-devctl: " + noEffect + "\n"},
 		"ports": {"services:\n  a: {image: a, ports: [\"80:80\"]}\n  b: {image: b, ports: [\"80:81\", \"53:53/udp\", \"9000\"]}\n",
-			"team.yaml:3:17: services.b.ports: has a port for udp, must be tcp\n" +
-				"team.yaml:3:17: services.b.ports: does not say where port 9000 is published: write \"9000:9000\", or expose for a port that only other services use\n" +
-				"team.yaml:3:17: services.b.ports: publishes port 80, as a does: choose another one\n"},
+			"team.yaml:3:17: services.b.ports: publishes port 80, as a does: choose another one\n"},
 		"a port of the stack": {"services:\n  a: {image: a, ports: [\"7010:80\"]}\n", "team.yaml:2:17: services.a.ports: publishes port 7010, as Redis does: choose another one\n"},
 		"folders of this machine": {"services: {a: {image: a, volumes: [\"./x:/x\", /y]}}",
 			"team.yaml:1:26: services.a.volumes: has a bind of DIR/x, must be a named volume, or a read-only file (FILE:/x:ro): copy other files into the image\n" +
 				"team.yaml:1:26: services.a.volumes: has a volume without a name at /y: write NAME:/y, and the name under volumes at the top level\n"},
 		"a name like an instance's": {"services: {a: {image: a, scale: 2}, a-2: {image: a}}", "team.yaml:1:37: services.a-2: is also the name of an instance of a: choose another one\n"},
-		"a port of the nodes": {"services: {a: {image: a, ports: [\"20000:80\"]}}",
-			"team.yaml:1:26: services.a.ports: publishes port 20000, must not be from 20000 to 31999: devctl uses these ports itself\n"},
+		"a port of the nodes": {"services: {a: {image: a, ports: [\"9445:80\"]}}",
+			"team.yaml:1:26: services.a.ports: publishes port 9445, as the agent does: choose another one\n"},
 		"a variable's name": {"services: {a: {image: a, environment: {\"$${secret:x}\": y}}}",
 			"team.yaml:1:26: services.a.environment: has the name \"$${secret:x}\", must be letters, digits and underscores\n"},
 		"an invalid host name": {"services: {My_App: {image: a}}",
@@ -745,8 +743,7 @@ func TestPortOfThePage(t *testing.T) {
 	t.Parallel()
 	spec := team(files(t, map[string]string{"team.yaml": `services: {web: {image: "web:1", ports: ["8080:80"]}}`}))
 	spec.Page.Port = 8080
-	const want = "change devctl:page.port in the spec, or remove devctl:page to turn it off"
-	if _, err := Load(spec, nil, &Vault{}); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("got %v, want %q", err, want)
+	if got := WithPorts(*spec, nil).Page.Port; got != 8081 {
+		t.Errorf("the page has port %d, want 8081", got)
 	}
 }

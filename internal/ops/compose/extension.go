@@ -118,7 +118,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 
 // certificate returns the certificate and the key for the published ports of a service.
 func (l *reader) certificate(path string, s Service, name string) string {
-	if !slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Published > 0 }) {
+	if !l.publishesTCP(s.Name) {
 		l.report(path, "only works for a service with published ports")
 	}
 	secret, found := l.project.Secrets[name]
