@@ -148,7 +148,7 @@ func (s state) services() []api.ServiceStatus {
 	now := s.observed()
 	var out []api.ServiceStatus
 	for _, service := range s.target().Services {
-		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, Trigger: service.Trigger, Marked: s.runs.Marks[service.Name]}
+		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, Trigger: service.Trigger, Marked: s.runs.Marks[service.Name]}
 		st.Running = s.runs.first(service.Name)
 		if last, known := s.runs.Last[service.Name]; known {
 			st.Last = &last
