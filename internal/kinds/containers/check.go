@@ -83,6 +83,9 @@ func Refusals(d api.Deployment, services []api.Service, taken map[int]string) []
 				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
 			}
 		}
+		for _, problem := range processRefusals(s.Process, d.Service(s.Name)) {
+			no("%s", problem)
+		}
 		for _, name := range s.CapAdd {
 			if !slices.Contains(has[s.Name], name) && !slices.Contains(harmless, Capability(name)) {
 				no("needs the capability %s, with which a program may control its worker: an admin must deploy this", name)
