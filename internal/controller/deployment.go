@@ -174,17 +174,14 @@ func (c *controller) forgetSecrets(ctx context.Context, deployment string, s sta
 	if err != nil {
 		return err
 	}
-	others, err := json.Marshal([]any{s.assignments, s.worked})
-	if err != nil {
-		return err
-	}
+	others := encode([]any{s.assignments, s.worked})
 	var old []clientv3.Op
 	for _, kv := range all.Kvs {
 		placeholder := "${secret:" + strings.TrimPrefix(string(kv.Key), discovery.SecretsPrefix) + "}"
 		if strings.HasPrefix(string(kv.Key), discovery.SecretKey(api.InstancePrefix+"_")) { // the controllers created it
 			continue
 		}
-		if !strings.Contains(deployment, placeholder) && !strings.Contains(string(others), placeholder) {
+		if !strings.Contains(deployment, placeholder) && !strings.Contains(others, placeholder) {
 			old = append(old, clientv3.OpDelete(string(kv.Key)))
 		}
 	}

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"encoding/json"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -27,4 +28,13 @@ func (l *leader) markFormat(ctx context.Context) error {
 		*stored = version.KeysFormat
 		return version.CheckFormat(etcdData, found, version.KeysFormat)
 	}, l.elected)
+}
+
+// encode returns the JSON of a value that the controllers have made, or have stored before.
+func encode(value any) string {
+	text, err := json.Marshal(value)
+	if err != nil {
+		panic("controller: stored values are plain data: " + err.Error())
+	}
+	return string(text)
 }

@@ -96,11 +96,7 @@ func (l *leader) publishPlacement(ctx context.Context, s state) error {
 	if reflect.DeepEqual(p, s.placement) {
 		return nil
 	}
-	text, err := json.Marshal(p)
-	if err != nil {
-		return fmt.Errorf("encode the placement: %w", err)
-	}
-	if err := l.write(ctx, clientv3.OpPut(discovery.PlacementKey, string(text))); err != nil {
+	if err := l.write(ctx, clientv3.OpPut(discovery.PlacementKey, encode(p))); err != nil {
 		return fmt.Errorf("store the placement: %w", err)
 	}
 	return nil

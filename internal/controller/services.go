@@ -3,7 +3,6 @@ package controller
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -180,11 +179,7 @@ func (c timers) continued(last timers, a api.Assignment) time.Duration {
 
 // remember stores which services worked.
 func (l *leader) remember(ctx context.Context, s *state, w worked) error {
-	text, err := json.Marshal(w)
-	if err != nil {
-		return fmt.Errorf("encode the services that worked: %w", err)
-	}
-	if err := l.write(ctx, clientv3.OpPut(discovery.ServicesKey, string(text))); err != nil {
+	if err := l.write(ctx, clientv3.OpPut(discovery.ServicesKey, encode(w))); err != nil {
 		return fmt.Errorf("store the services that worked: %w", err)
 	}
 	s.worked = &w
@@ -197,23 +192,15 @@ func (l *leader) rollBack(ctx context.Context, s *state, why api.Rollback) ([]ap
 	back := *s.deployment
 	back.Services = plan.OnEachWorker(s.worked.Services, back.Nodes) // the workers stay as they are
 	w := worked{Services: back.Services, Undone: &why}
-	deployment, err := json.Marshal(back)
-	if err != nil {
-		return nil, fmt.Errorf("encode the deployment: %w", err)
-	}
-	text, err := json.Marshal(w)
-	if err != nil {
-		return nil, fmt.Errorf("encode the services that worked: %w", err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	latest := clientv3.Compare(clientv3.ModRevision(discovery.DeploymentKey), "=", s.stored)
 	resp, err := l.etcd.Txn(ctx).If(l.elected, latest).Then(
-		clientv3.OpPut(discovery.DeploymentKey, string(deployment)), clientv3.OpPut(discovery.ServicesKey, string(text))).Commit()
+		clientv3.OpPut(discovery.DeploymentKey, encode(back)), clientv3.OpPut(discovery.ServicesKey, encode(w))).Commit()
 	if err != nil || !resp.Succeeded {
 		return nil, err
 	}
-	s.deployment, s.deployed, s.worked = &back, revisionOf(deployment), &w
+	s.deployment, s.deployed, s.worked = &back, revisionOf([]byte(encode(back))), &w
 	return []api.Event{{Level: levelError, Node: why.Node, Unit: why.Unit, Message: undone(why)}}, nil
 }
 
@@ -227,13 +214,9 @@ func (c *controller) forgive(ctx context.Context, s state) error {
 	if s.worked == nil || s.worked.Undone == nil {
 		return nil
 	}
-	text, err := json.Marshal(worked{Services: s.worked.Services})
-	if err != nil {
-		return fmt.Errorf("encode the services that worked: %w", err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	latest := clientv3.Compare(clientv3.ModRevision(discovery.DeploymentKey), "=", s.stored)
-	_, err = c.etcd.Txn(ctx).If(latest).Then(clientv3.OpPut(discovery.ServicesKey, string(text))).Commit()
+	_, err := c.etcd.Txn(ctx).If(latest).Then(clientv3.OpPut(discovery.ServicesKey, encode(worked{Services: s.worked.Services}))).Commit()
 	return err
 }

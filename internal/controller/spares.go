@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -104,8 +103,7 @@ func (s state) spareMachines(mayStop bool) map[string]bool {
 // keepSpares stores which spares should be on, updates s, and passes the decision to runSpares.
 func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, err error) {
 	if next := s.nextSpares(l.needed, time.Now()); !slices.Equal(next, s.spares) {
-		text, _ := json.Marshal(next) // encoding strings cannot fail
-		if err := l.write(ctx, clientv3.OpPut(discovery.SparesKey, string(text))); err != nil {
+		if err := l.write(ctx, clientv3.OpPut(discovery.SparesKey, encode(next))); err != nil {
 			return nil, fmt.Errorf("store which spare nodes run: %w", err)
 		}
 		for _, n := range s.deployment.Spares {

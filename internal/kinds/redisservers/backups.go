@@ -134,7 +134,7 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 func checkEmpty(name string, info redis.Fields) error {
 	switch {
 	case info.HasKeys():
-		return &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty, and a restore never replaces data",
+		return &api.Error{Status: kind.ErrNotEmpty.Status, Message: kind.ErrNotEmpty.Message,
 			Hint: fmt.Sprintf("`devctl redis send --to %s FLUSHALL` deletes its keys.", name)}
 	case !serves(info):
 		return &api.Error{Status: http.StatusConflict, Message: "it is loading its data or changing its primary", Hint: "Try again in a moment."}
