@@ -44,3 +44,10 @@ func TestSecretsAsInAShell(t *testing.T) {
 		}
 	}
 }
+
+func TestSpecFromMarkdown(t *testing.T) {
+	t.Parallel()
+	if _, err := Parse("f", []byte("```yaml\n"+local+"```\n"), "a"); err == nil || !strings.Contains(err.Error(), "remove the lines with ```") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -55,6 +55,9 @@ func SyntaxProblem(file string, text []byte, err error) Problem {
 		}
 	}
 	line := named + sort.Search(len(lines)-named, fails)
+	if line <= len(lines) && bytes.HasPrefix(lines[line-1], []byte("```")) {
+		reason = "it has the fence of a code block in Markdown: remove the lines with ```"
+	}
 	if remedy := remedies[reason]; remedy != "" {
 		reason += ": " + remedy
 	}

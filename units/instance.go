@@ -90,12 +90,13 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 	}
 	options = append(options, "--stop-timeout="+strconv.Itoa(s.StopGrace))
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(s.Health)...))...)
-	unit := run(options, s.Image, quotedAll(s.Command), s.StopGrace)
+	unit := run(append(options, streamOptions(s.Process)...), s.Image, quotedAll(s.Command), s.StopGrace)
 	unit.stopPost = removeInstance
 	unit.Description = fmt.Sprintf("Instance %d of the service %s", number, s.Name)
 	unit.Documentation = "https://docs.podman.io/en/latest/markdown/podman-run.1.html"
 	// podman prints the container's ID and name.
 	unit.hardening = append([]setting{{"StandardOutput", "null"}, {"StandardError", "journal"}}, limits(s)...)
+	unit.hardening = append(unit.hardening, textCommands(s, name)...)
 	unit.wants = append(unit.wants, prerequisites(s)...)
 	unit.StartTimeout = "infinity" // until it is healthy
 	before := loadFirewall(s, name)
@@ -228,6 +229,7 @@ func Run(s api.Service, number int64, hold bool) Unit {
 	name := RunName(s.Name, strconv.FormatInt(number, 10))
 	options := []string{"--pull=never", "--cgroups=" + cgroups, "--log-driver=none", quoted("--hostname=" + cmp.Or(s.Network.Hostname, s.Name)), "--stop-timeout=" + strconv.Itoa(s.StopGrace)}
 	options = append(options, quotedAll(append(containerOptions(s, name, 0), healthOptions(nil)...))...)
+	options = append(options, streamOptions(s.Process)...)
 	unit := run(nil, s.Image, nil, s.StopGrace)
 	unit.stopPost = removeInstance
 	unit.Description = fmt.Sprintf("Run %d of the service %s", number, s.Name)
@@ -243,7 +245,7 @@ func Run(s api.Service, number int64, hold bool) Unit {
 		unit.StartTimeout = "infinity"
 		unit.Start = Command{"/bin/sh", "-c", `'for i in $$(seq 300); do [ -s "$$0" ] || sleep 0.2; done; flock "$$0" true'`, Config(name, EndedFile)}
 	}
-	unit.hardening = limits(s)
+	unit.hardening = append(limits(s), textCommands(s, name)...)
 	if s.StopSignal != "" {
 		unit.hardening = append(unit.hardening, setting{"KillSignal", strings.ToUpper(s.StopSignal)})
 	}
@@ -308,6 +310,9 @@ func quotas(s api.Service) (out []setting) {
 	if s.Memory > 0 {
 		out = append(out, setting{"MemoryMax", strconv.FormatInt(s.Memory, 10)})
 	}
+	if s.Process.Pids > 0 {
+		out = append(out, setting{"TasksMax", fmt.Sprint(s.Process.Pids + podmanTasks)})
+	}
 	if s.CPUs > 0 {
 		out = append(out, setting{"CPUQuota", fmt.Sprintf("%.0f%%", s.CPUs*100)})
 	}
@@ -363,6 +368,7 @@ func containerOptions(s api.Service, unit string, number uint16) []string {
 	if s.Entrypoint != nil {
 		add("--entrypoint", list(s.Entrypoint))
 	}
+	out = append(out, processOptions(s.Process, unit)...)
 	slices.Sort(out)
 	return append(out, networkOptions(s.Network)...) // their order matters
 }
@@ -390,7 +396,7 @@ func Once(s api.Service, unit string, number uint16, terminal bool, argv []strin
 	if terminal {
 		out = append(out, "--tty")
 	}
-	if prepare := prepareVolumes(s); prepare != "" {
+	if prepare := createTexts(s.Process, unit) + prepareVolumes(s); prepare != "" {
 		out = append([]string{"/bin/sh", "-c", prepare + `exec "$@"`, "sh"}, out...)
 	}
 	return scoped(quotas(s), slices.Concat(out, containerOptions(s, unit, number), healthOptions(nil), []string{s.Image}, argv))

@@ -46,8 +46,12 @@ type store struct {
 	kept           []string
 }
 
-func (*store) Close() error                                              { return nil }
-func (*store) ImageID(context.Context, string) (string, error)           { return "sha256:0123456789abcdef", nil }
+func (*store) Close() error                                    { return nil }
+func (*store) ImageID(context.Context, string) (string, error) { return "sha256:0123456789abcdef", nil }
+
+// ImageCheck finds no check.
+func (*store) ImageCheck(context.Context, string) (*api.HealthCheck, error) { return nil, nil }
+
 func (*store) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
 
 func (*store) StoredImage(context.Context, string) (images.Stored, error) {

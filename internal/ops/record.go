@@ -95,7 +95,7 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	}
 	want, vault := spec.Deployment(refs, out), vaultOf(out)
 	vault.Offline, vault.Deployed = true, last.Secrets
-	services, _, unreadable := own.render(ctx, spec, own.chooser(spec, nil, last.Deployment), vault)
+	services, sources, unreadable := own.render(ctx, spec, own.chooser(spec, nil, last.Deployment), vault)
 	for i := range services {
 		s := &services[i]
 		s.Image = cmp.Or(last.Images[s.Image], s.Image)
@@ -103,7 +103,8 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 			keepPorts(s, last.Deployment)
 		}
 	}
-	_ = sign(services, spec, out, vault) // without an access key, up creates it
+	_ = inheritChecks(services, sources, last.Deployment, unknownChecks) // only its reader could fail
+	_ = sign(services, spec, out, vault)                                 // without an access key, up creates it
 	if unreadable != nil && last.Deployment != nil {
 		services = last.Deployment.Services
 	}

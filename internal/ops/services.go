@@ -45,6 +45,8 @@ type ImageStore interface {
 	ImageID(ctx context.Context, ref string) (string, error)
 	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
 	ImagePorts(ctx context.Context, ref string) ([]int, error)
+	// ImageCheck returns the HEALTHCHECK of an image on this machine, or nil.
+	ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error)
 	// ImageEntrypoint returns the entrypoint of an image on this machine.
 	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
@@ -74,6 +76,7 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 	if facts.Of(spec.Provider).Anonymous {
 		secrets += len(services) // see sign
 	}
+	loaded := err == nil && len(services) > 0
 	switch err = cmp.Or(err, containers.CheckLimits(plain)); {
 	case err != nil:
 	case secrets > maxServiceSecrets:
@@ -82,6 +85,10 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 	case size > containers.MaxServicesSize:
 		err = fmt.Errorf("the secrets of the services have %d KiB, must be at most %d KiB: make them smaller, or give them to fewer services",
 			size>>10, containers.MaxServicesSize>>10)
+	}
+	if loaded && err != nil {
+		problem := stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()}
+		err = &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "docs/reference/limits.md lists the limits"}
 	}
 	return services, err
 }
@@ -189,6 +196,10 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 			}
 			return true, err
 		})
+	}
+	if err == nil {
+		fetch := func(image images.Service) error { return store.MakeImage(ctx, image, log) }
+		err = inheritChecks(services, sources, before.Deployment, storedChecks(ctx, store, fetch))
 	}
 	if err == nil {
 		err = checkWatchers(ctx, store, services, sources, before.Deployment, log)
@@ -381,6 +392,9 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	chooser := own.chooser(spec, store, running)
 	services, sources, err := own.render(ctx, spec, chooser, vault)
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := inheritChecks(services, sources, running, storedChecks(ctx, store, nil)); err != nil {
 		return nil, nil, err
 	}
 	unknowns = chooser.Warnings

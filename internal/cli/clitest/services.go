@@ -92,6 +92,9 @@ func (*FakeImages) Resolve(ctx context.Context, image, login, architecture strin
 	return new(registry.Client).Resolve(ctx, image, login, architecture)
 }
 
+// ImageCheck finds no check.
+func (*FakeImages) ImageCheck(context.Context, string) (*api.HealthCheck, error) { return nil, nil }
+
 func (*FakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
 
 func (f *FakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.Exposed, nil }

@@ -1,0 +1,26 @@
+package localcloud
+
+import (
+	"context"
+	"slices"
+
+	"devctl/api"
+)
+
+// ImageCheck returns the HEALTHCHECK of an image on this machine, or nil. What the image does not set is zero.
+func (c *Cloud) ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error) {
+	found, err := c.inspect(ctx, ref)
+	if found.Config == nil || found.Config.Healthcheck == nil || len(found.Config.Healthcheck.Test) < 2 {
+		return nil, err
+	}
+	h := found.Config.Healthcheck
+	check := &api.HealthCheck{Command: h.Test[1:], Interval: h.Interval, Timeout: h.Timeout, Retries: h.Retries, StartPeriod: h.StartPeriod}
+	if h.Test[0] == "CMD-SHELL" {
+		shell := found.Config.Shell
+		if len(shell) == 0 {
+			shell = []string{"/bin/sh", "-c"}
+		}
+		check.Command = slices.Concat(shell, check.Command)
+	}
+	return check, err
+}
