@@ -72,6 +72,7 @@ type Display struct {
 	noticed time.Time // when the wait was last printed
 	frame   int
 	drawn   []int // widths of the lines of the last frame
+	brief   bool  // see HideDetails
 	closed  bool
 }
 
@@ -157,6 +158,24 @@ func (d *Display) Print(level Level, text string) bool {
 	return !d.closed
 }
 
+// HideDetails leaves out the lines of Detail and Rows, except for warnings and errors.
+func (d *Display) HideDetails() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.brief = true
+}
+
+func (d *Display) hides(level Level) bool { return d.brief && level < Warn }
+
+// Detail is Print for an event within a step.
+func (d *Display) Detail(level Level, text string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.hides(level) {
+		d.update(d.line(level, text))
+	}
+}
+
 // Wait shows what the step waits for. "" means nothing.
 func (d *Display) Wait(what string) {
 	d.mu.Lock()
@@ -175,7 +194,7 @@ func (d *Display) Rows(header []string, rows []Row) {
 	d.header, d.rows = header, rows
 	var changed strings.Builder
 	for _, row := range rows {
-		if d.opts.Live || row.Line == "" || d.lines[row.Key] == row.Line {
+		if d.opts.Live || d.hides(row.Level) || row.Line == "" || d.lines[row.Key] == row.Line {
 			continue
 		}
 		d.lines[row.Key] = row.Line

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/api/facts"
 	"devctl/internal/cli/progress"
@@ -189,7 +190,12 @@ func (v *RunView) Event(e engine.Event) {
 	case engine.KindFinished:
 		delete(v.Busy, e.URN)
 		if changes {
-			v.Show.Print(progress.Good, fmt.Sprintf("%s %s in %s", verb[1], what, progress.Elapsed(e.Elapsed)))
+			line := fmt.Sprintf("%s %s in %s", verb[1], what, progress.Elapsed(e.Elapsed))
+			if e.Op == engine.OpCreate && e.Elapsed < time.Second { // such as a password
+				v.Show.Detail(progress.Good, line)
+			} else {
+				v.Show.Print(progress.Good, line)
+			}
 		}
 	case engine.KindFailed:
 		delete(v.Busy, e.URN)
@@ -203,7 +209,7 @@ func (v *RunView) Event(e engine.Event) {
 			return // already reported in our words
 		}
 		level := map[string]progress.Level{engine.SeverityWarning: progress.Warn, engine.SeverityError: progress.Bad}[e.Severity]
-		v.Show.Print(level, e.Message)
+		v.Show.Detail(level, e.Message)
 		return
 	default:
 		return

@@ -150,7 +150,7 @@ func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, t
 	set, err := d.Images()
 	return ops.Deploy{
 		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Timeout: timeout,
-		Event:   func(e api.Event) { show.Print(eventLine(e)) },
+		Event:   func(e api.Event) { show.Detail(eventLine(e)) },
 		Status:  func(st api.Status) { view.ShowNodes(d, show, spec, st) },
 		Started: func() {},
 	}, err
