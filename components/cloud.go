@@ -1,5 +1,5 @@
-// Package components defines the interface Cloud, which creates an environment. The Pulumi program in package stacks
-// uses it, and each folder below implements it for one cloud. This package also contains what all clouds share: names,
+// Package components has the Pulumi component resources that make up a stacks.Cluster. They use the interface Cloud,
+// which each folder below implements for one cloud. This package also contains what all clouds share: names,
 // tags and access rules.
 package components
 

@@ -54,6 +54,11 @@ type Outputs struct {
 	Redis RedisOutput `json:"-"`
 }
 
+// Client returns a client for the controllers, which signs in with AdminCert.
+func (o *Outputs) Client() (*api.Client, error) {
+	return api.AccessFile{Controllers: o.Controllers, CACert: o.CACert, Cert: o.AdminCert, Key: o.AdminKey}.Client()
+}
+
 // ClientTLS returns how Redis clients check the endpoint, or nil if it has no TLS. mode is as in api.BalancerSpec.
 func (o *Outputs) ClientTLS(mode string) *tls.Config {
 	if mode == "" {
@@ -88,25 +93,22 @@ type exported struct {
 	secrets   pulumi.StringMap
 	services  pulumi.StringOutput // ServiceKey
 	artifacts components.Artifacts
-	endpoint  components.Endpoint
-	groups    map[api.Role]components.NodeGroup
 	configs   pulumi.StringMap // by role
 }
 
-// export exports all outputs. Their names are the JSON names of Outputs. If made is not nil, it is called as soon as
-// the outputs are known, long before the machines are ready.
-func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
+// outputs returns all outputs. Their names are the JSON names of Outputs.
+func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 	controllers := pulumi.StringArray{}
-	for _, address := range from.groups[api.RoleMain].Addresses {
+	for _, address := range c.Groups[api.RoleMain].Addresses {
 		controllers = append(controllers, pulumi.Sprintf("%s:%d", address, api.ControllerPort))
 	}
 	nodes := pulumi.StringMap{}
-	for role, group := range from.groups {
+	for role, group := range c.Groups {
 		for i, address := range group.Inside {
 			nodes[s.Slots(role)[i].Name] = address
 		}
 	}
-	authority, endpoint := from.authority, from.endpoint
+	authority, endpoint := from.authority, c.Endpoint
 	redis := pulumi.Map{
 		"address":  endpoint.Address,
 		"port":     pulumi.Int(s.EndpointPort()),
@@ -132,8 +134,8 @@ func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
 	if len(nodes) > 0 {
 		outputs["nodes"] = nodes
 	}
-	if disks := from.groups[api.RoleData].Disks; len(disks) > 0 {
-		outputs["disks"] = disks
+	if data := c.Groups[api.RoleData]; data != nil && len(data.Disks) > 0 {
+		outputs["disks"] = data.Disks
 	}
 	if s.plan().zoneBits > 0 {
 		zones := pulumi.StringMap{}
@@ -154,6 +156,11 @@ func export(ctx *pulumi.Context, s *Spec, from exported, made func(*Outputs)) {
 	if len(s.Packages) > 0 {
 		outputs["packages"] = pulumi.String(s.Packages.String())
 	}
+	return outputs
+}
+
+// export exports the outputs. If made is not nil, it is called as soon as they are known, long before the machines are ready.
+func export(ctx *pulumi.Context, outputs pulumi.Map, made func(*Outputs)) {
 	for name, value := range outputs {
 		ctx.Export(name, value)
 	}

@@ -18,69 +18,108 @@ import (
 // as an update knows them. A preview of a new stack never calls it.
 func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outputs)) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {
-		authority, err := components.NewAuthority(ctx, s.Stack, s.Authority.Advance)
+		c, err := NewCluster(ctx, "cluster", ClusterArgs{Spec: s, Cloud: cloud, EtcdImage: etcdImage})
 		if err != nil {
 			return err
 		}
-		secrets := pulumi.StringMap{}
-		var passwords []pulumi.Resource
-		for _, secret := range s.Secrets() {
-			if !secret.InDeployment() {
-				continue
-			}
-			password, err := components.NewPassword(ctx, secret.Key, imported(ctx, secret.Key))
-			if err != nil {
-				return err
-			}
-			secrets[secret.Key] = password.Result
-			passwords = append(passwords, password)
-		}
-		// The generated secrets of services depend on it, and databases keep them. So it never changes. Older versions of devctl
-		// gave it a value, which stays.
-		serviceKey, err := components.NewPassword(ctx, "service-secrets", nil, pulumi.IgnoreChanges([]string{"value"}))
-		if err != nil {
-			return err
-		}
-		id := authority.CACert.ApplyT(components.StackID).(pulumi.StringOutput)
-		network, err := cloud.Network(ctx, s.withAccess(components.NetworkArgs{
-			Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Rules: s.Firewall(), Disks: s.Nodes.Data.Disk > 0,
-		}))
-		if err != nil {
-			return fmt.Errorf("network of stack %q: %w", s.Stack, err)
-		}
-		artifacts, err := cloud.Artifacts(ctx, components.ArtifactsArgs{Stack: s.Stack})
-		if err != nil {
-			return fmt.Errorf("artifacts of stack %q: %w", s.Stack, err)
-		}
-		endpoint, err := cloud.Endpoint(ctx, components.EndpointArgs{Stack: s.Stack, Domain: s.Domain, Address: s.EndpointAddress()})
-		if err != nil {
-			return fmt.Errorf("endpoint of stack %q: %w", s.Stack, err)
-		}
-		// If destroy fails halfway, it must not have deleted passwords that machines still use.
-		group := components.NodeGroupArgs{Stack: s.Stack, Network: network, Artifacts: artifacts, Endpoint: endpoint, DependsOn: append(passwords, serviceKey)}
-		groups, configs := map[api.Role]components.NodeGroup{}, pulumi.StringMap{}
-		for _, role := range api.Roles() {
-			if role == api.RoleData && s.Nodes.Data.Count == 0 {
-				continue
-			}
-			config, err := ignition.Role(s.RoleConfig(role, etcdImage, cloud.Boot()))
-			if err == nil {
-				groups[role], err = nodeGroup(ctx, s, cloud, authority, role, config, group)
-			}
-			if err != nil {
-				return fmt.Errorf("%s nodes of stack %q: %w", role, s.Stack, err)
-			}
-			configs[string(role)] = pulumi.String(config.Hash)
-		}
-		export(ctx, s, exported{authority, secrets, serviceKey.Result, artifacts, endpoint, groups, configs}, made)
+		export(ctx, c.Outputs, made)
 		return nil
 	}
+}
+
+// ClusterArgs describe a cluster. All fields are required.
+type ClusterArgs struct {
+	Spec      *Spec
+	Cloud     components.Cloud
+	EtcdImage string // reference of etcd's image on main nodes
+}
+
+// Cluster is a component resource with everything that a spec describes: secrets, network, artifacts, endpoint and machines.
+type Cluster struct {
+	pulumi.ResourceState
+
+	Network  *components.NetworkComponent
+	Endpoint *components.EndpointComponent
+	Groups   map[api.Role]*components.NodeGroupComponent // without roles that have no nodes
+	Outputs  pulumi.Map                                  // DecodeOutputs reads their values
+}
+
+// NewCluster creates a cluster. A Pulumi stack can contain only one, because the names of its resources are fixed.
+func NewCluster(ctx *pulumi.Context, name string, args ClusterArgs, opts ...pulumi.ResourceOption) (*Cluster, error) {
+	if args.Spec == nil || args.Cloud == nil {
+		return nil, fmt.Errorf("cluster %q: ClusterArgs needs a Spec and a Cloud", name)
+	}
+	c := &Cluster{Groups: map[api.Role]*components.NodeGroupComponent{}}
+	return c, components.RegisterComponent(ctx, "Cluster", name, c, func(ctx *pulumi.Context) error {
+		return c.register(ctx, args.Spec, args.Cloud, args.EtcdImage)
+	}, opts...)
+}
+
+func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud, etcdImage string) error {
+	authority, err := components.NewAuthority(ctx, s.Stack, s.Authority.Advance)
+	if err != nil {
+		return err
+	}
+	secrets := pulumi.StringMap{}
+	var passwords []pulumi.Resource
+	for _, secret := range s.Secrets() {
+		if !secret.InDeployment() {
+			continue
+		}
+		password, err := components.NewPassword(ctx, secret.Key, imported(ctx, secret.Key))
+		if err != nil {
+			return err
+		}
+		secrets[secret.Key] = password.Result
+		passwords = append(passwords, password)
+	}
+	// The generated secrets of services depend on it, and databases keep them. So it never changes. Older versions of devctl
+	// gave it a value, which stays.
+	serviceKey, err := components.NewPassword(ctx, "service-secrets", nil, pulumi.IgnoreChanges([]string{"value"}))
+	if err != nil {
+		return err
+	}
+	id := authority.CACert.ApplyT(components.StackID).(pulumi.StringOutput)
+	c.Network, err = components.NewNetwork(ctx, "network", cloud, s.withAccess(components.NetworkArgs{
+		Stack: s.Stack, ID: id, CIDR: s.Network.CIDR, Zones: s.zones(), Rules: s.Firewall(), Disks: s.Nodes.Data.Disk > 0,
+	}))
+	if err != nil {
+		return fmt.Errorf("network of stack %q: %w", s.Stack, err)
+	}
+	artifacts, err := cloud.Artifacts(ctx, components.ArtifactsArgs{Stack: s.Stack})
+	if err != nil {
+		return fmt.Errorf("artifacts of stack %q: %w", s.Stack, err)
+	}
+	c.Endpoint, err = components.NewEndpoint(ctx, "endpoint", cloud, components.EndpointArgs{Stack: s.Stack, Domain: s.Domain, Address: s.EndpointAddress()})
+	if err != nil {
+		return fmt.Errorf("endpoint of stack %q: %w", s.Stack, err)
+	}
+	// If destroy fails halfway, it must not have deleted passwords that machines still use.
+	group := components.NodeGroupArgs{
+		Stack: s.Stack, Network: c.Network.Network, Artifacts: artifacts, Endpoint: c.Endpoint.Endpoint, DependsOn: append(passwords, serviceKey),
+	}
+	configs := pulumi.StringMap{}
+	for _, role := range api.Roles() {
+		if role == api.RoleData && s.Nodes.Data.Count == 0 {
+			continue
+		}
+		config, err := ignition.Role(s.RoleConfig(role, etcdImage, cloud.Boot()))
+		if err == nil {
+			c.Groups[role], err = nodeGroup(ctx, s, cloud, authority, role, config, group)
+		}
+		if err != nil {
+			return fmt.Errorf("%s nodes of stack %q: %w", role, s.Stack, err)
+		}
+		configs[string(role)] = pulumi.String(config.Hash)
+	}
+	c.Outputs = c.outputs(s, exported{authority, secrets, serviceKey.Result, artifacts, configs})
+	return nil
 }
 
 // nodeGroup registers the machines of one role, with the arguments that all groups share. The groups do not depend on
 // each other. Workers and data nodes boot while the main nodes form their quorum, and join when it responds.
 func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *components.Authority,
-	role api.Role, config ignition.Rendered, args components.NodeGroupArgs) (components.NodeGroup, error) {
+	role api.Role, config ignition.Rendered, args components.NodeGroupArgs) (*components.NodeGroupComponent, error) {
 	cert, key := authority.Bootstrap(role)
 	caKey := pulumi.String("").ToStringOutput()
 	if role == api.RoleMain {
@@ -106,7 +145,7 @@ func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *
 	}
 	args.Config = string(config.Ignition)
 	args.Secrets = pulumi.ToSecret(secrets).(pulumi.StringOutput)
-	return cloud.NodeGroup(ctx, args)
+	return components.NewNodeGroup(ctx, string(role), cloud, args)
 }
 
 func (s *Spec) machineType(role api.Role) string {

@@ -22,6 +22,9 @@ type recorder struct {
 }
 
 func (r *recorder) NewResource(args pulumi.MockResourceArgs) (string, resource.PropertyMap, error) {
+	if !args.Custom { // a component
+		return "", nil, nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	names := []string{}

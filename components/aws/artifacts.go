@@ -55,7 +55,7 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 		// by one.
 		ForceDestroy: pulumi.Bool(true),
 		Tags:         c.tags(name, components.NewTags(stack, name)),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 		BlockPublicPolicy:     pulumi.Bool(true),
 		IgnorePublicAcls:      pulumi.Bool(true),
 		RestrictPublicBuckets: pulumi.Bool(true),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 	ownership, err := s3.NewBucketOwnershipControls(ctx, name, &s3.BucketOwnershipControlsArgs{
 		Bucket: c.bucket,
 		Rule:   s3.BucketOwnershipControlsRuleArgs{ObjectOwnership: pulumi.String("BucketOwnerEnforced")},
-	}, c.provider, pulumi.DependsOn([]pulumi.Resource{access}))
+	}, c.child(ctx), pulumi.DependsOn([]pulumi.Resource{access}))
 	if err != nil {
 		return nil, err
 	}
@@ -85,14 +85,14 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 				SseAlgorithm: pulumi.String("AES256"),
 			},
 		}},
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return nil, err
 	}
 	versions, err := s3.NewBucketVersioningV2(ctx, name, &s3.BucketVersioningV2Args{
 		Bucket:                  c.bucket,
 		VersioningConfiguration: s3.BucketVersioningV2VersioningConfigurationArgs{Status: pulumi.String("Enabled")},
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -115,14 +115,14 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 			Filter:     s3.BucketLifecycleConfigurationV2RuleFilterArgs{Prefix: pulumi.String(api.BucketSnapshots + "/")},
 			Expiration: s3.BucketLifecycleConfigurationV2RuleExpirationArgs{Days: pulumi.Int(snapshotDays)},
 		}},
-	}, c.provider, pulumi.DependsOn([]pulumi.Resource{versions}))
+	}, c.child(ctx), pulumi.DependsOn([]pulumi.Resource{versions}))
 	if err != nil {
 		return nil, err
 	}
 	encrypted, err := s3.NewBucketPolicy(ctx, name, &s3.BucketPolicyArgs{
 		Bucket: c.bucket,
 		Policy: pulumi.String(bucketPolicy(c.options.Bucket)),
-	}, c.provider, pulumi.DependsOn([]pulumi.Resource{ownership}))
+	}, c.child(ctx), pulumi.DependsOn([]pulumi.Resource{ownership}))
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ const oldVersionDays = 30
 
 func (c *Cloud) object(ctx *pulumi.Context, name string, inputs *s3.BucketObjectv2Args, after []pulumi.Resource) (*s3.BucketObjectv2, error) {
 	inputs.Bucket = c.bucket
-	return s3.NewBucketObjectv2(ctx, name, inputs, c.provider, pulumi.DependsOn(after))
+	return s3.NewBucketObjectv2(ctx, name, inputs, c.child(ctx), pulumi.DependsOn(after))
 }
 
 // fedora is the account that publishes Fedora CoreOS. It also publishes other images, so the name must match too.

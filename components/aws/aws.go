@@ -72,6 +72,11 @@ func (c *Cloud) Boot() components.Boot {
 	return components.BucketBoot(facts.AWS, url, c.options.CIDR, c.options.Daemon)
 }
 
+// child returns the options that every resource needs.
+func (c *Cloud) child(ctx *pulumi.Context) pulumi.ResourceOption {
+	return pulumi.Composite(c.provider, components.Child(ctx))
+}
+
 // tags returns the tags of the resource with this name. One more tag finds it if an interrupted run has not saved it in the
 // state. Machines do not have that tag: their groups replace them.
 func (c *Cloud) tags(name string, owned components.Tags) pulumi.StringMap {
@@ -89,7 +94,7 @@ func (c *Cloud) mark(name string) pulumi.StringOutput {
 const ProviderVersion = "6.83.2"
 
 // openProvider registers the provider. It uses the same credentials as the AWS CLI.
-// All resources share it, because each additional provider would cost seconds and hundreds of megabytes.
+// All components share it, so it has no parent: each additional provider would cost seconds and hundreds of megabytes.
 func (c *Cloud) openProvider(ctx *pulumi.Context) error {
 	provider, err := aws.NewProvider(ctx, "aws", &aws.ProviderArgs{
 		Region:               pulumi.String(c.options.Region),

@@ -52,6 +52,9 @@ func shortURN(urn string) string {
 }
 
 func (r *recorder) NewResource(args pulumi.MockResourceArgs) (string, resource.PropertyMap, error) {
+	if !args.Custom { // a component
+		return "", nil, nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	key := short(args.TypeToken, args.Name)

@@ -14,7 +14,7 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 	ip, err := ec2.NewEip(ctx, "endpoint", &ec2.EipArgs{
 		Domain: pulumi.String("vpc"),
 		Tags:   c.tags("endpoint", components.NewTags(args.Stack, "endpoint")),
-	}, c.provider, pulumi.IgnoreChanges([]string{"instance", "networkInterface", "associateWithPrivateIp"}))
+	}, c.child(ctx), pulumi.IgnoreChanges([]string{"instance", "networkInterface", "associateWithPrivateIp"}))
 	if err != nil {
 		return components.Endpoint{}, err
 	}
@@ -25,7 +25,7 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 			Type:    pulumi.String("A"),
 			Ttl:     pulumi.Int(components.NameTTL),
 			Records: pulumi.StringArray{ip.PublicIp},
-		}, c.provider)
+		}, c.child(ctx))
 		if err != nil {
 			return components.Endpoint{}, err
 		}

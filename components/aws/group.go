@@ -80,7 +80,7 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		Tags:             c.tags(name, owned),
 		// AWS does not delete a role with a policy, and an interrupted run may not have saved the policy.
 		ForceDetachPolicies: pulumi.Bool(true),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return err
 	}
@@ -97,13 +97,13 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		}
 		allowed = pulumi.String(rolePolicy(c.options, g.Stack, g.Role, "", more...)).ToStringOutput()
 	}
-	rights, err := iam.NewRolePolicy(ctx, name, &iam.RolePolicyArgs{Name: physical, Role: role.Name, Policy: allowed}, c.provider)
+	rights, err := iam.NewRolePolicy(ctx, name, &iam.RolePolicyArgs{Name: physical, Role: role.Name, Policy: allowed}, c.child(ctx))
 	if err != nil {
 		return err
 	}
 	profile, err := iam.NewInstanceProfile(ctx, name, &iam.InstanceProfileArgs{
 		Name: physical, Role: role.Name, Tags: c.tags(name, owned),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		PrivateIps:     pulumi.ToStringArray([]string{node.Address}),
 		SecurityGroups: pulumi.StringArray{c.groups[g.Role]},
 		Tags:           c.tags(node.Name, owned),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return address, err
 	}
@@ -129,7 +129,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		ip, err := ec2.NewEip(ctx, node.Name, &ec2.EipArgs{
 			Domain: pulumi.String("vpc"),
 			Tags:   c.tags(node.Name, owned),
-		}, c.provider)
+		}, c.child(ctx))
 		if err != nil {
 			return address, err
 		}
@@ -139,7 +139,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 			AllocationId:       ip.ID(),
 			NetworkInterfaceId: nic.ID(),
 			AllowReassociation: pulumi.Bool(true),
-		}, c.provider, pulumi.DependsOn([]pulumi.Resource{c.out}), // AWS only assigns a public address if the network has an internet gateway
+		}, c.child(ctx), pulumi.DependsOn([]pulumi.Resource{c.out}), // AWS only assigns a public address if the network has an internet gateway
 			pulumi.DeleteBeforeReplace(true))
 		if err != nil {
 			return address, err
@@ -177,7 +177,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		inputs.MinSize, inputs.DesiredCapacity, inputs.WaitForCapacityTimeout = pulumi.Int(0), pulumi.Int(0), pulumi.String("0")
 	}
 	inputs.Tags = c.groupTags(node.Name, owned)
-	_, err = autoscaling.NewGroup(ctx, node.Name, inputs, c.provider, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges(ignored),
+	_, err = autoscaling.NewGroup(ctx, node.Name, inputs, c.child(ctx), pulumi.DependsOn(g.ready), pulumi.IgnoreChanges(ignored),
 		// A new network requires a new interface. AWS does not delete the old one while a machine uses it, and does not
 		// stop a group's machine because of a change. Therefore delete the group with its machine first.
 		pulumi.ReplaceWith([]pulumi.Resource{nic}), pulumi.DeleteBeforeReplace(true),
@@ -196,7 +196,7 @@ func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pul
 		Size:             pulumi.Int(g.DiskGiB),
 		Encrypted:        pulumi.Bool(true),
 		Tags:             c.tags(name, components.NewTags(g.Stack, name).OfNode(node)),
-	}, c.provider, pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
+	}, c.child(ctx), pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func (c *Cloud) elastic(ctx *pulumi.Context, g *group) error {
 			},
 		},
 		Tags: c.groupTags(name, owned),
-	}, c.provider, pulumi.DependsOn(g.ready), pulumi.IgnoreChanges([]string{"desiredCapacity"}))
+	}, c.child(ctx), pulumi.DependsOn(g.ready), pulumi.IgnoreChanges([]string{"desiredCapacity"}))
 	return err
 }
 
@@ -289,7 +289,7 @@ func (c *Cloud) template(ctx *pulumi.Context, g *group, id api.Identity, owned c
 		},
 		TagSpecifications: made,
 		Tags:              c.tags(name, owned),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return nil, err
 	}

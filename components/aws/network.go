@@ -26,7 +26,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		EnableDnsSupport:   pulumi.Bool(true),
 		EnableDnsHostnames: pulumi.Bool(true),
 		Tags:               c.tags("network", components.NewTags(args.Stack)),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return components.Network{}, err
 	}
@@ -54,7 +54,7 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 	gateway, err := ec2.NewInternetGateway(ctx, "network", &ec2.InternetGatewayArgs{
 		VpcId: c.vpc,
 		Tags:  c.tags("network", components.NewTags(stack)),
-	}, c.provider,
+	}, c.child(ctx),
 		// AWS does not detach a gateway from a network with public addresses in use. A new network therefore gets a new
 		// gateway.
 		pulumi.ReplaceOnChanges([]string{"vpcId"}),
@@ -65,7 +65,7 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 	routes, err := ec2.NewRouteTable(ctx, "public", &ec2.RouteTableArgs{
 		VpcId: c.vpc,
 		Tags:  c.tags("public", components.NewTags(stack, "public")),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return table, err
 	}
@@ -74,7 +74,7 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 		RouteTableId:         table,
 		DestinationCidrBlock: pulumi.String(anywhere),
 		GatewayId:            gateway.ID(),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return table, err
 	}
@@ -85,7 +85,7 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 		RouteTableIds:   pulumi.StringArray{table},
 		Policy:          pulumi.String(endpointPolicy(c.options)),
 		Tags:            c.tags("s3", components.NewTags(stack, "s3")),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return table, err
 	}
@@ -102,7 +102,7 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 		AvailabilityZone: pulumi.String(zone.Name),
 		CidrBlock:        pulumi.String(zone.CIDR),
 		Tags:             c.tags(zone.Name, components.NewTags(stack, zone.Name)),
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 	route, err := ec2.NewRouteTableAssociation(ctx, zone.Name, &ec2.RouteTableAssociationArgs{
 		SubnetId:     subnet.ID(),
 		RouteTableId: table,
-	}, c.provider)
+	}, c.child(ctx))
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 		CidrBlock:       pulumi.String(zone.Slots),
 		ReservationType: pulumi.String("explicit"),
 		Description:     pulumi.String(SlotRange),
-	}, c.provider)
+	}, c.child(ctx))
 	c.ready = append(c.ready, route, reservation)
 	return err
 }
@@ -131,16 +131,7 @@ func (c *Cloud) subnet(ctx *pulumi.Context, stack string, zone components.Zone, 
 func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error {
 	for _, role := range api.Roles() {
 		name := string(role)
-		group, err := ec2.NewSecurityGroup(ctx, name, &ec2.SecurityGroupArgs{
-			Name:        pulumi.String(api.ResourceName(args.Stack, name)),
-			Description: pulumi.String("The " + name + " nodes of stack " + args.Stack),
-			VpcId:       c.vpc,
-			Tags:        c.tags(name, components.NewTags(args.Stack, name).OfRole(role)),
-		}, c.provider,
-			// The name is free in the new network, and a group cannot be deleted while machines use it. By default, the
-			// provider first deletes resources with a fixed name.
-			pulumi.DeleteBeforeReplace(false),
-		)
+		group, err := c.securityGroup(ctx, name, "The "+name+" nodes of stack "+args.Stack, components.NewTags(args.Stack, name).OfRole(role))
 		if err != nil {
 			return err
 		}
@@ -173,16 +164,19 @@ func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error
 	return nil
 }
 
+// securityGroup registers a group without rules. Its replacement is created first: the name is free in the new network, and
+// AWS does not delete a group that machines use.
+func (c *Cloud) securityGroup(ctx *pulumi.Context, name, description string, owned components.Tags) (*ec2.SecurityGroup, error) {
+	return ec2.NewSecurityGroup(ctx, name, &ec2.SecurityGroupArgs{
+		Name: pulumi.String(owned[components.TagName]), Description: pulumi.String(description), VpcId: c.vpc, Tags: c.tags(name, owned),
+	}, c.child(ctx), pulumi.DeleteBeforeReplace(false))
+}
+
 // privateEC2 lets workers reach the API of EC2 without a public address. A worker that loses the endpoint's address has
 // none for some minutes, but it may have to take the endpoint back. With disks, data nodes use it to attach theirs.
 func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error {
 	const name = "ec2"
-	group, err := ec2.NewSecurityGroup(ctx, name, &ec2.SecurityGroupArgs{
-		Name:        pulumi.String(api.ResourceName(stack, name)),
-		Description: pulumi.String("The API of EC2 for workers of stack " + stack),
-		VpcId:       c.vpc,
-		Tags:        c.tags(name, components.NewTags(stack, name)),
-	}, c.provider, pulumi.DeleteBeforeReplace(false)) // as for the roles' groups
+	group, err := c.securityGroup(ctx, name, "The API of EC2 for workers of stack "+stack, components.NewTags(stack, name))
 	if err != nil {
 		return err
 	}
@@ -190,7 +184,7 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error 
 		rule, err := ec2.NewSecurityGroupRule(ctx, name, &ec2.SecurityGroupRuleArgs{
 			Type: pulumi.String("ingress"), Protocol: pulumi.String("tcp"), FromPort: pulumi.Int(443), ToPort: pulumi.Int(443),
 			SecurityGroupId: group.ID(), SourceSecurityGroupId: c.groups[from], Description: c.mark(name),
-		}, c.provider)
+		}, c.child(ctx))
 		c.ready = append(c.ready, rule)
 		return err
 	}
@@ -208,7 +202,7 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error 
 		SecurityGroupIds:  pulumi.StringArray{group.ID()},
 		PrivateDnsEnabled: pulumi.Bool(true), // workers use the API's usual name
 		Tags:              c.tags(name, components.NewTags(stack, name)),
-	}, c.provider, pulumi.DependsOn(c.ready)) // it gets addresses that are not reserved
+	}, c.child(ctx), pulumi.DependsOn(c.ready)) // it gets addresses that are not reserved
 	return err
 }
 
@@ -247,7 +241,7 @@ func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, name string, inputs *ec
 	inputs.SecurityGroupId = c.groups[role]
 	name = string(role) + "-" + name
 	inputs.Description = c.mark(name) // this type has no tags
-	rule, err := ec2.NewSecurityGroupRule(ctx, name, inputs, c.provider)
+	rule, err := ec2.NewSecurityGroupRule(ctx, name, inputs, c.child(ctx))
 	c.ready = append(c.ready, rule)
 	return err
 }

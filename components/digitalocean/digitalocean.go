@@ -81,6 +81,6 @@ func (c *Cloud) show(ctx *pulumi.Context, name string, urns ...pulumi.StringInpu
 	_, err := do.NewProjectResources(ctx, name, &do.ProjectResourcesArgs{
 		Project:   c.project.ID(),
 		Resources: pulumi.StringArray(urns),
-	})
+	}, components.Child(ctx))
 	return err
 }

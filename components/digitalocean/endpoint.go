@@ -17,7 +17,7 @@ import (
 func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (components.Endpoint, error) {
 	ip, err := do.NewReservedIp(ctx, "endpoint", &do.ReservedIpArgs{
 		Region: pulumi.String(c.options.Region),
-	}, pulumi.IgnoreChanges([]string{"dropletId"}), c.afterID())
+	}, components.Child(ctx), pulumi.IgnoreChanges([]string{"dropletId"}), c.afterID())
 	if err != nil {
 		return components.Endpoint{}, err
 	}
@@ -32,7 +32,7 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 			Type:   pulumi.String("A"),
 			Ttl:    pulumi.Int(components.NameTTL),
 			Value:  ip.IpAddress,
-		})
+		}, components.Child(ctx))
 		if err != nil {
 			return components.Endpoint{}, err
 		}

@@ -3,6 +3,7 @@ package digitalocean
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -27,7 +28,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		Name:        pulumi.String(c.options.Project),
 		Description: c.description,
 		Purpose:     pulumi.String("Service or API"),
-	})
+	}, components.Child(ctx))
 	if err != nil {
 		return components.Network{}, err
 	}
@@ -38,7 +39,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 		Description: c.description,
 		IpRange:     pulumi.String(args.CIDR),
 		Region:      pulumi.String(c.options.Region),
-	}, pulumi.DeleteBeforeReplace(false))
+	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false))
 	if err != nil {
 		return components.Network{}, err
 	}
@@ -53,7 +54,7 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 	for _, role := range api.Roles() {
 		// Deleting a tag would take the firewall from another stack's droplets with this tag. `devctl destroy` checks that first.
 		tag, err := do.NewTag(ctx, string(role), &do.TagArgs{Name: pulumi.String(roleTag(args.Stack, role))},
-			pulumi.RetainOnDelete(true))
+			components.Child(ctx), pulumi.RetainOnDelete(true))
 		if err != nil {
 			return err
 		}
@@ -69,7 +70,7 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 			Tags:          pulumi.ToStringArray([]string{roleTag(args.Stack, role)}),
 			InboundRules:  in,
 			OutboundRules: out,
-		}, pulumi.DependsOn(made))
+		}, components.Child(ctx), pulumi.DependsOn(made))
 		if err != nil {
 			return err
 		}
@@ -101,11 +102,7 @@ func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallIn
 		who.cidrs = append(who.cidrs, r.CIDRs...)
 		opened[key] = who
 	}
-	var order []ports
-	for key := range opened {
-		order = append(order, key)
-	}
-	slices.SortFunc(order, func(a, b ports) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last)) })
+	order := slices.SortedFunc(maps.Keys(opened), func(a, b ports) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last)) })
 	var out do.FirewallInboundRuleArray
 	for _, key := range order {
 		rule := do.FirewallInboundRuleArgs{Protocol: pulumi.String(components.TCP), PortRange: pulumi.String(portRange(key.first, key.last))}

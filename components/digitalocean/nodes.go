@@ -74,7 +74,7 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 	var urns pulumi.StringArray
 	for _, node := range m.Nodes {
 		opts := []pulumi.ResourceOption{
-			m.after,
+			components.Child(ctx), m.after,
 			pulumi.ReplaceOnChanges([]string{"size"}),
 			pulumi.DeleteBeforeReplace(true), // two machines must not both be main-1
 			pulumi.Timeouts(&pulumi.CustomTimeouts{Delete: shutdown}),
@@ -129,7 +129,7 @@ func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.
 		Description: pulumi.Sprintf("%s: %s", name, c.description),
 		Region:      pulumi.String(c.options.Region),
 		Size:        pulumi.Int(m.DiskGiB),
-	}, pulumi.DeleteBeforeReplace(false), // its droplet still uses it
+	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false), // its droplet still uses it
 		pulumi.IgnoreChanges([]string{"description", "initialFilesystemType", "initialFilesystemLabel"})) // each would replace it
 }
 
@@ -150,7 +150,7 @@ func (c *Cloud) pool(ctx *pulumi.Context, m machines) error {
 			UserData:         c.userData(m, api.Identity{Stack: m.Stack, Role: m.Role, Zone: c.options.Region}),
 			WithDropletAgent: pulumi.Bool(false),
 		},
-	}, m.after,
+	}, components.Child(ctx), m.after,
 		// A VPC cannot be deleted while it contains a machine, and an updated pool keeps its machines until it has new
 		// ones.
 		pulumi.ReplaceOnChanges([]string{"dropletTemplate.vpcUuid"}),

@@ -50,7 +50,7 @@ func (c *Cloud) object(ctx *pulumi.Context, name string, inputs *do.SpacesBucket
 	if inputs.Acl == nil {
 		inputs.Acl = pulumi.String(aclPublicRead)
 	}
-	return do.NewSpacesBucketObject(ctx, name, inputs, opts...)
+	return do.NewSpacesBucketObject(ctx, name, inputs, append(opts, components.Child(ctx))...)
 }
 
 // Artifacts creates the bucket with the files that machines download, and imports their machine image.
@@ -62,7 +62,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 		Acl:    pulumi.String(aclPrivate),
 		// The program does not know older images.
 		ForceDestroy: pulumi.Bool(true),
-	}, c.afterID())
+	}, components.Child(ctx), c.afterID())
 	if err != nil {
 		return components.Artifacts{}, err
 	}
@@ -72,7 +72,7 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 	c.reader, err = do.NewSpacesKey(ctx, "reader", &do.SpacesKeyArgs{
 		Name:   pulumi.Sprintf("%s-%s", api.ResourceName(args.Stack, "reader"), c.id),
 		Grants: do.SpacesKeyGrantArray{do.SpacesKeyGrantArgs{Bucket: c.bucket.Name, Permission: pulumi.String("read")}},
-	}, pulumi.IgnoreChanges([]string{"name"})) // the key of an older devctl has no ID in its name, and machines depend on it
+	}, components.Child(ctx), pulumi.IgnoreChanges([]string{"name"})) // the key of an older devctl has no ID in its name, and machines depend on it
 	if err != nil {
 		return components.Artifacts{}, err
 	}
@@ -114,7 +114,7 @@ func (c *Cloud) image(ctx *pulumi.Context, stack string) (pulumi.StringOutput, e
 		Distribution: pulumi.String("Fedora"),
 		Url:          pulumi.String(c.options.ImageURL),
 		Regions:      pulumi.ToStringArray([]string{c.options.Region}),
-	}, pulumi.DeleteBeforeReplace(false)) // create the new one first, because machines that this run keeps use the ID of the old one
+	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false)) // create the new one first, because machines that this run keeps use the ID of the old one
 	if err != nil {
 		return pulumi.StringOutput{}, err
 	}

@@ -68,54 +68,39 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 		json.Unmarshal(deployment["resources"], &resources)); err != nil {
 		return nil, nil, err
 	}
-	var root resource.URN
-	var all []resource.URN
-	providers := map[string]string{}  // references by package
-	deleted := map[resource.URN]int{} // positions of resources that were deleted for their replacement
-	for i, data := range resources {
-		var r struct {
-			URN                resource.URN `json:"urn"`
-			Type, ID           string
-			PendingReplacement bool
-		}
-		if err := json.Unmarshal(data, &r); err != nil {
-			return nil, nil, err
-		}
-		pkg, isProvider := strings.CutPrefix(r.Type, "pulumi:providers:")
-		switch {
-		case isProvider:
-			providers[pkg] = string(r.URN) + "::" + r.ID
-		case r.Type == string(resource.RootStackType):
-			root = r.URN
-		default:
+	known, err := decodeResources(file["deployment"])
+	if err != nil {
+		return nil, nil, err
+	}
+	stack := resource.URN(root(known).URN)
+	var all []string
+	providers := map[string]string{} // references by package
+	for _, r := range known {
+		if pkg, isProvider := strings.CutPrefix(r.Type, providerPrefix); isProvider {
+			providers[pkg] = r.URN + "::" + r.ID
+		} else if !structural(r.Type) {
 			all = append(all, r.URN)
-		}
-		if r.PendingReplacement {
-			deleted[r.URN] = i
 		}
 	}
 	for _, r := range found {
 		pkg, _, _ := strings.Cut(r.Type, ":")
-		urn := resource.NewURN(root.Stack(), root.Project(), "", tokens.Type(r.Type), r.Name)
+		// The next Up moves the resource into its component.
+		urn, parent := string(resource.NewURN(stack.Stack(), stack.Project(), "", tokens.Type(r.Type), r.Name)), string(stack)
 		// Nothing in the state depends on a new resource, so it can be deleted first. Only extras may depend on extras.
-		needs := slices.DeleteFunc(slices.Clone(all), func(other resource.URN) bool { return IsExtra(other.Name()) && !IsExtra(r.Name) })
-		i, replaces := deleted[urn]
-		if replaces { // it takes the old one's place, because others may depend on that
-			var old struct{ Dependencies []resource.URN }
-			if err := json.Unmarshal(resources[i], &old); err != nil {
-				return nil, nil, err
-			}
-			needs = old.Dependencies
+		needs := slices.DeleteFunc(slices.Clone(all), func(other string) bool { return IsExtra(urnName(other)) && !IsExtra(r.Name) })
+		i := slices.IndexFunc(known, func(old stateResource) bool { return old.PendingReplacement && flat(old.URN) == urn })
+		if i >= 0 { // it takes the place of the deleted one, because others may depend on that
+			urn, parent, needs = known[i].URN, known[i].Parent, known[i].Dependencies
 		} else {
 			i, resources, all = len(resources), append(resources, nil), append(all, urn)
 		}
 		resources[i], err = json.Marshal(map[string]any{
-			"urn": urn, "custom": true, "id": r.ID, "type": r.Type, "parent": root, "provider": providers[pkg], "dependencies": needs,
+			"urn": urn, "custom": true, "id": r.ID, "type": r.Type, "parent": parent, "provider": providers[pkg], "dependencies": needs,
 		})
 		if err != nil {
 			return nil, nil, err
 		}
-		urns = append(urns, string(urn))
+		urns = append(urns, urn)
 	}
 	if deployment["resources"], err = json.Marshal(resources); err != nil {
 		return nil, nil, err

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"strings"
@@ -55,21 +54,11 @@ func (s *Stack) Basis(ctx context.Context, keyOutput string) (Basis, error) {
 }
 
 func (b *Basis) read(deployment []byte, keyOutput string) error {
-	var state struct {
-		Resources []struct {
-			URN     string         `json:"urn"`
-			Type    string         `json:"type"`
-			ID      string         `json:"id"`
-			Delete  bool           `json:"delete"`
-			Pending bool           `json:"pendingReplacement"`
-			Inputs  map[string]any `json:"inputs"`
-			Outputs map[string]any `json:"outputs"`
-		} `json:"resources"`
-	}
-	if err := json.Unmarshal(deployment, &state); err != nil {
+	resources, err := decodeResources(deployment)
+	if err != nil {
 		return err
 	}
-	for _, r := range state.Resources {
+	for _, r := range resources {
 		inputs, err := revealAll(r.Inputs)
 		if err != nil {
 			return err
@@ -82,10 +71,10 @@ func (b *Basis) read(deployment []byte, keyOutput string) error {
 		case r.Type == string(resource.RootStackType):
 			b.Key, _ = outputs[keyOutput].Value.(string)
 			continue
-		case strings.HasPrefix(r.Type, "pulumi:providers:"):
+		case structural(r.Type):
 			continue
 		}
-		found := BasisResource{URN: r.URN, Type: r.Type, Name: urnName(r.URN), Replaced: r.Delete, Deleted: r.Pending, Properties: inputs}
+		found := BasisResource{URN: flat(r.URN), Type: r.Type, Name: urnName(r.URN), Replaced: r.Delete, Deleted: r.PendingReplacement, Properties: inputs}
 		for name, value := range outputs {
 			input, isInput := inputs[name]
 			switch {

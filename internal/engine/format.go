@@ -8,21 +8,14 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
-
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/version"
 )
 
 // checkStateFormat refuses the resources of a newer devctl. This one would delete those that it does not know.
 func checkStateFormat(what string, resources []stateResource) error {
-	for _, r := range resources {
-		if r.Type == string(resource.RootStackType) {
-			found, _ := r.Outputs[version.StateOutput].(float64)
-			return version.CheckFormat(what, int(found), version.StateFormat)
-		}
-	}
-	return nil
+	found, _ := root(resources).Outputs[version.StateOutput].(float64)
+	return version.CheckFormat(what, int(found), version.StateFormat)
 }
 
 // checkFormat is checkStateFormat for a stack's file. It accepts a missing or damaged one, because an import repairs that.

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -133,25 +132,6 @@ func (e exportedState) outdates(other exportedState) bool {
 	return len(mine.Resources) > 0 && (len(theirs.Resources) == 0 || mine.Manifest.Time.After(theirs.Manifest.Time))
 }
 
-// created returns when the stack was created.
-func (e exportedState) created() time.Time {
-	for _, r := range e.Deployment.Resources {
-		if r.Type == string(resource.RootStackType) {
-			return r.Created
-		}
-	}
-	return time.Time{}
-}
-
-type stateResource struct {
-	URN      string         `json:"urn"`
-	Type     string         `json:"type"`
-	Created  time.Time      `json:"created"`
-	Modified time.Time      `json:"modified"`
-	Inputs   map[string]any `json:"inputs"`
-	Outputs  map[string]any `json:"outputs"`
-}
-
 func decodeState(data []byte) (exportedState, error) {
 	var state exportedState
 	if err := json.Unmarshal(data, &state); err != nil {
@@ -214,7 +194,7 @@ func (s *Stack) checkMoved(ctx context.Context) error {
 		return s.forgetEncryption()
 	}
 	now, _, err := s.peek(ctx)
-	if err == nil && (old.outdates(now) || !old.created().Equal(now.created())) {
+	if err == nil && (old.outdates(now) || !root(old.Deployment.Resources).Created.Equal(root(now.Deployment.Resources).Created)) {
 		return &MovedError{Stack: o.Stack, Old: s.place(backend), New: s.place(s.options.Backend)}
 	}
 	return err

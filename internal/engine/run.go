@@ -14,6 +14,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/optpreview"
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/optrefresh"
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/optup"
+
+	"devctl/components"
 )
 
 // runFunc calls one of the Automation API's methods with the options that all of them share.
@@ -45,7 +47,8 @@ func (s *Stack) Up(ctx context.Context, each func(Event)) (Summary, error) {
 			opts = append(opts, optup.Refresh())
 		}
 		if s.options.Only != "" {
-			opts = append(opts, optup.Target([]string{s.options.Only}))
+			// A target needs its parents, which an older state lacks.
+			opts = append(opts, optup.Target([]string{s.options.Only, "**" + components.TypePrefix + "*::*"}))
 		}
 		_, err := stack.Up(ctx, opts...)
 		return err

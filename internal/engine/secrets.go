@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
-	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/atomicfile"
@@ -173,10 +172,10 @@ func (s *Stack) Resources(ctx context.Context) ([]Resource, error) {
 	}
 	var all []Resource
 	for _, r := range state.Deployment.Resources {
-		if r.Type == string(resource.RootStackType) || strings.HasPrefix(r.Type, "pulumi:providers:") {
+		if structural(r.Type) {
 			continue
 		}
-		all = append(all, Resource{URN: r.URN, Type: r.Type, Name: urnName(r.URN), Created: r.Created, Modified: r.Modified, Inputs: r.Inputs})
+		all = append(all, Resource{URN: flat(r.URN), Type: r.Type, Name: urnName(r.URN), Created: r.Created, Modified: r.Modified, Inputs: r.Inputs})
 	}
 	return all, nil
 }

@@ -37,27 +37,13 @@ func (s *Stack) Outputs(ctx context.Context) (map[string]Output, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, plain(err))
 	}
-	var deployment struct {
-		Resources []struct {
-			Type    string         `json:"type"`
-			Outputs map[string]any `json:"outputs"`
-		} `json:"resources"`
-	}
-	if err := json.Unmarshal(state.Deployment, &deployment); err != nil {
+	resources, err := decodeResources(state.Deployment)
+	if err != nil {
 		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, err)
 	}
-	outputs := map[string]Output{}
-	for _, r := range deployment.Resources {
-		if r.Type != string(resource.RootStackType) {
-			continue
-		}
-		for name, value := range r.Outputs {
-			plain, secret, err := reveal(value)
-			if err != nil {
-				return nil, fmt.Errorf("read output %q of stack %q: %w", name, s.options.Stack, err)
-			}
-			outputs[name] = Output{Value: plain, Secret: secret}
-		}
+	outputs, err := revealAll(root(resources).Outputs)
+	if err != nil {
+		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, err)
 	}
 	return outputs, nil
 }
@@ -143,7 +129,7 @@ func (s *Stack) existing(ctx context.Context) (auto.Workspace, error) {
 type StackInfo struct {
 	Name       string
 	LastUpdate time.Time // zero if there was none
-	Resources  int       // including Pulumi's own: the stack, and one per provider
+	Resources  int       // including Pulumi's own: the stack, providers and components
 	Updating   bool      // a run is in progress or was killed
 	Unknown    error     // why nothing is known: the backend does not respond; List never sets it
 }

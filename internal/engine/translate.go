@@ -62,11 +62,11 @@ func (t *translator) event(k Kind) Event { return Event{Time: t.now(), Kind: k} 
 // resource returns an event for a resource. It returns false for the engine's internal resources.
 func (t *translator) resource(k Kind, m apitype.StepEventMetadata) (Event, bool) {
 	op, ok := operation(m.Op)
-	if !ok || m.Type == string(resource.RootStackType) || strings.HasPrefix(m.Type, "pulumi:providers:") {
+	if !ok || structural(m.Type) {
 		return Event{}, false
 	}
 	e := t.event(k)
-	e.Op, e.URN, e.Type, e.Name = op, m.URN, m.Type, urnName(m.URN)
+	e.Op, e.URN, e.Type, e.Name = op, flat(m.URN), m.Type, urnName(m.URN)
 	return e, true
 }
 
@@ -173,7 +173,7 @@ func (t *translator) diagnostic(d apitype.DiagnosticEvent) (Event, bool) {
 		return Event{}, false
 	}
 	if d.URN != "" && resource.URN(d.URN).IsValid() {
-		e.URN, e.Type, e.Name = d.URN, string(resource.URN(d.URN).Type()), urnName(d.URN)
+		e.URN, e.Type, e.Name = flat(d.URN), string(resource.URN(d.URN).Type()), urnName(d.URN)
 	}
 	if e.Severity != SeverityError {
 		return e, true
@@ -207,13 +207,6 @@ func join(a, b string) string {
 		return b
 	}
 	return a + "; " + b
-}
-
-func urnName(urn string) string {
-	if !resource.URN(urn).IsValid() {
-		return ""
-	}
-	return resource.URN(urn).Name()
 }
 
 // wrapping matches the text that the engine, the SDK, gRPC and providers add to every error.

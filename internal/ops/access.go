@@ -14,17 +14,8 @@ import (
 	"devctl/stacks"
 )
 
-// AccessFile is all that a user needs to use a stack.
-type AccessFile struct {
-	Format int    `json:"format"` // 0 before version 0.2
-	Stack  string `json:"stack"`
-	api.Access
-	Controllers []string `json:"controllers"`
-	Endpoint    string   `json:"endpoint"`
-	CACert      string   `json:"caCert"`
-	Cert        string   `json:"cert"`
-	Key         string   `json:"key"`
-}
+// AccessFile is the file of --access.
+type AccessFile api.AccessFile
 
 // Outputs returns the stack's outputs, as far as the file has them.
 func (f AccessFile) Outputs() *stacks.Outputs {
@@ -37,12 +28,9 @@ func ReadAccess(file string, now time.Time) (f AccessFile, err error) {
 	if err != nil {
 		return f, fmt.Errorf("read the file of --access: %w", err)
 	}
-	err = json.Unmarshal(text, &f) // it continues after a field of another type
-	if newer := version.CheckFormat(file, f.Format, version.AccessFormat); newer != nil {
-		return f, newer
-	}
-	if err != nil || f.Stack == "" || len(f.Controllers) == 0 {
-		return f, fmt.Errorf("%s is not a file from `devctl access grant`, or is damaged", file)
+	parsed, err := api.ParseAccess(file, text)
+	if f = AccessFile(parsed); err != nil {
+		return f, err
 	}
 	if !now.Before(f.Expires) {
 		return f, WithNext(fmt.Errorf("the access of %s to stack %s ended at %s", f.Name, f.Stack, f.Expires.Local().Format(time.DateTime)),

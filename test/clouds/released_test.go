@@ -78,11 +78,12 @@ func TestReleasedState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			checkParents(t, after)
 			varying := cmpopts.IgnoreMapEntries(func(key string, _ any) bool {
 				return slices.Contains([]string{"ciphertext", "path"}, key) // of a secret, and of the daemon's file
 			})
 			unordered := cmpopts.SortSlices(func(a, b string) bool { return a < b })
-			if diff := cmp.Diff(savedResources(t, before), savedResources(t, after), varying, unordered, cmpopts.EquateEmpty()); diff != "" {
+			if diff := cmp.Diff(savedResources(t, before), savedResources(t, withoutComponents(t, after)), varying, unordered, cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("state (-released +now):\n%s", diff)
 			}
 		})

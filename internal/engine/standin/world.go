@@ -184,6 +184,7 @@ func (w *World) create(r *resourceType, urn resource.URN, inputs property.Map) (
 	if taken := slices.ContainsFunc(w.things, func(t *Thing) bool { return t.Type == token && r.clash(t.Inputs, inputs) }); taken {
 		return Thing{}, fmt.Errorf("there is another %s with the same %s", token, strings.Join(r.Unique, " and "))
 	}
+	urn = resource.NewURN(urn.Stack(), urn.Project(), "", urn.Type(), name) // IDs do not depend on parents
 	seed := fmt.Sprintf("%s %d", urn, w.made[string(urn)])
 	t := &Thing{Type: token, Name: name, Inputs: inputs, version: 1}
 	t.ID = expand(r.ID, seed, "", inputs)

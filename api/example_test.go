@@ -1,0 +1,33 @@
+package api_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+
+	"devctl/api"
+)
+
+// This program reads a stack's status with a file from `devctl access grant`.
+func ExampleAccessFile_Client() {
+	const file = "alice.json"
+	text, err := os.ReadFile(file)
+	if err != nil {
+		log.Fatal(err)
+	}
+	access, err := api.ParseAccess(file, text)
+	if err != nil {
+		log.Fatal(err)
+	}
+	client, err := access.Client()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	status, err := client.Status(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(status.Stack, "is healthy:", status.Healthy)
+}

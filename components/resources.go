@@ -1,0 +1,87 @@
+package components
+
+import (
+	"fmt"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+)
+
+// TypePrefix begins the types of devctl's component resources, and no others.
+const TypePrefix = "devctl:index:"
+
+// NetworkComponent is a network with its firewall, as a component resource.
+type NetworkComponent struct {
+	pulumi.ResourceState
+	Network
+}
+
+// NewNetwork creates a network. Call it first, because the cloud's other parts need it.
+func NewNetwork(ctx *pulumi.Context, name string, cloud Cloud, args NetworkArgs, opts ...pulumi.ResourceOption) (*NetworkComponent, error) {
+	c := &NetworkComponent{}
+	return c, RegisterComponent(ctx, "Network", name, c, func(ctx *pulumi.Context) (err error) {
+		c.Network, err = cloud.Network(ctx, args)
+		return err
+	}, opts...)
+}
+
+// EndpointComponent is a reserved address with its DNS name, as a component resource.
+type EndpointComponent struct {
+	pulumi.ResourceState
+	Endpoint
+}
+
+// NewEndpoint reserves the address that moves between the load balancers.
+func NewEndpoint(ctx *pulumi.Context, name string, cloud Cloud, args EndpointArgs, opts ...pulumi.ResourceOption) (*EndpointComponent, error) {
+	c := &EndpointComponent{}
+	return c, RegisterComponent(ctx, "Endpoint", name, c, func(ctx *pulumi.Context) (err error) {
+		c.Endpoint, err = cloud.Endpoint(ctx, args)
+		return err
+	}, opts...)
+}
+
+// NodeGroupComponent is the machines of one role, as a component resource.
+type NodeGroupComponent struct {
+	pulumi.ResourceState
+	NodeGroup
+}
+
+// NewNodeGroup creates the machines of one role.
+func NewNodeGroup(ctx *pulumi.Context, name string, cloud Cloud, args NodeGroupArgs, opts ...pulumi.ResourceOption) (*NodeGroupComponent, error) {
+	c := &NodeGroupComponent{}
+	return c, RegisterComponent(ctx, "NodeGroup", name, c, func(ctx *pulumi.Context) (err error) {
+		c.NodeGroup, err = cloud.NodeGroup(ctx, args)
+		return err
+	}, opts...)
+}
+
+type parentKey struct{}
+
+// RegisterComponent registers c with the type TypePrefix+kind. It then calls children with a context for Child.
+func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.ComponentResource, children pulumi.RunFunc, opts ...pulumi.ResourceOption) error {
+	if err := ctx.RegisterComponentResource(TypePrefix+kind, name, c, Child(ctx), pulumi.Composite(opts...)); err != nil {
+		return fmt.Errorf("register %s %s: %w", kind, name, err)
+	}
+	if err := children(ctx.WithValue(parentKey{}, c)); err != nil {
+		return err
+	}
+	return ctx.RegisterResourceOutputs(c, pulumi.Map{})
+}
+
+// Child puts a resource into the component that ctx belongs to, if any. A Cloud passes it to each of its resources.
+//
+// Its alias finds the resource in a state where it has no parent: that of an older devctl, or after devctl has adopted it.
+func Child(ctx *pulumi.Context) pulumi.ResourceOption {
+	parent, found := ctx.Value(parentKey{}).(pulumi.Resource)
+	if !found {
+		return pulumi.Composite()
+	}
+	return pulumi.Composite(pulumi.Parent(parent), pulumi.Aliases([]pulumi.Alias{{NoParent: pulumi.Bool(true)}}))
+}
+
+// Register registers a resource by its type token, such as devctl:pki:Password, as a Child. devctl's own provider has no SDK.
+func Register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, r pulumi.CustomResource, opts ...pulumi.ResourceOption) error {
+	if err := ctx.RegisterResource(token, name, inputs, r, Child(ctx), pulumi.Composite(opts...)); err != nil {
+		return fmt.Errorf("register %s %s: %w", token, name, err)
+	}
+	return nil
+}

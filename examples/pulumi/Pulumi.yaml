@@ -1,0 +1,7 @@
+name: shop
+description: A devctl cluster, and a security group of your own in its VPC
+runtime: go
+plugins:
+  providers:
+    - name: devctl           # `make build plugin` builds it
+      path: ../../bin

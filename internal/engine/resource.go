@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
+
+	"devctl/components"
+)
+
+// stateResource is a resource as Pulumi stores it.
+type stateResource struct {
+	URN, Type, ID, Parent      string
+	Delete, PendingReplacement bool
+	Created, Modified          time.Time
+	Inputs, Outputs            map[string]any
+	Dependencies               []string
+}
+
+func decodeResources(deployment []byte) ([]stateResource, error) {
+	var state struct{ Resources []stateResource }
+	err := json.Unmarshal(deployment, &state)
+	return state.Resources, err
+}
+
+// root returns the resource of the stack itself, which has its outputs. It is zero in an empty state.
+func root(resources []stateResource) stateResource {
+	for _, r := range resources {
+		if r.Type == string(resource.RootStackType) {
+			return r
+		}
+	}
+	return stateResource{}
+}
+
+const providerPrefix = "pulumi:providers:"
+
+// structural reports whether a type only organizes the state: the stack, providers and components. Users do not see these.
+func structural(token string) bool {
+	return token == string(resource.RootStackType) || strings.HasPrefix(token, providerPrefix) || strings.HasPrefix(token, components.TypePrefix)
+}
+
+// flat returns a URN without its parents. Events and plans use this form, which stays when a resource moves into a component.
+func flat(urn string) string {
+	u := resource.URN(urn)
+	if !u.IsValid() {
+		return urn
+	}
+	return string(resource.NewURN(u.Stack(), u.Project(), "", u.Type(), u.Name()))
+}
+
+func urnName(urn string) string {
+	if !resource.URN(urn).IsValid() {
+		return ""
+	}
+	return resource.URN(urn).Name()
+}

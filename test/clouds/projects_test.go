@@ -1,0 +1,119 @@
+package clouds
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+	rpc "github.com/pulumi/pulumi/sdk/v3/proto/go"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"devctl/test/program"
+	"devctl/test/size"
+)
+
+// TestPulumiProjects runs `pulumi preview` in this repository and in the example, which is another module.
+func TestPulumiProjects(t *testing.T) {
+	size.Long(t, "it links programs with the providers' SDKs")
+	t.Parallel()
+	for _, tc := range []struct{ name, dir, spec, inVPC string }{
+		{"repository", "../..", "stacks/Pulumi.aws.yaml", "$aws:ec2/securityGroup:SecurityGroup::main"},
+		{"example", "../../examples/pulumi", "Pulumi.aws.yaml", "::aws:ec2/securityGroup:SecurityGroup::database"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			s := newStack(t, "aws", map[string]string{awsImage: ami}, nil)
+			home, ports := s.options.Home, s.options.Providers
+			run := func(dir string, args ...string) []byte {
+				cmd := exec.CommandContext(t.Context(), program.Built(t, "pulumi"), append(args, "--non-interactive", "--stack=aws")...)
+				cmd.Dir, cmd.Stderr = dir, t.Output()
+				cmd.Env = append(cmd.Environ(), "PULUMI_HOME="+home, "PULUMI_BACKEND_URL=file://"+home, "PULUMI_CONFIG_PASSPHRASE=test",
+					"PULUMI_SKIP_UPDATE_CHECK=true", "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=true",
+					fmt.Sprintf("PULUMI_DEBUG_PROVIDERS=aws:%d,devctl:%d", ports["aws"], ports["devctl"]))
+				out, err := cmd.Output()
+				if err != nil {
+					t.Fatalf("pulumi %s: %v\n%s", args, err, out)
+				}
+				return out
+			}
+			// Pulumi writes to the stack's file, so it gets a copy.
+			copied := t.TempDir()
+			check(t, os.Mkdir(filepath.Join(copied, "stacks"), 0o755))
+			for _, file := range []string{"Pulumi.yaml", tc.spec} {
+				text, err := os.ReadFile(filepath.Join(tc.dir, file))
+				check(t, err)
+				withoutPlugins, _, _ := strings.Cut(string(text), "\nplugins:") // their paths are relative
+				check(t, os.WriteFile(filepath.Join(copied, file), []byte(withoutPlugins), 0o600))
+			}
+			run(copied, "stack", "init")
+			args := []string{"preview", "--json", "--config-file", filepath.Join(copied, tc.spec)}
+			if _, err := exec.LookPath("pulumi-language-go"); err != nil {
+				t.Log("pulumi-language-go is not installed, so the test starts the program")
+				args = append(args, "--client", serveGoRun(t))
+			}
+			var plan struct {
+				Steps []struct{ NewState savedResource }
+			}
+			check(t, json.Unmarshal(run(tc.dir, args...), &plan))
+			planned := func(suffix string) savedResource {
+				for _, step := range plan.Steps {
+					if strings.HasSuffix(step.NewState.URN, suffix) {
+						return step.NewState
+					}
+				}
+				t.Fatalf("none of the %d steps is for %s", len(plan.Steps), suffix)
+				return savedResource{}
+			}
+			planned("::devctl:index:Cluster$devctl:index:NodeGroup$aws:autoscaling/group:Group::data-3")
+			planned("::devctl:index:Cluster$devctl:index:Endpoint$aws:ec2/eip:Eip::endpoint")
+			vpc := planned("::devctl:index:Cluster$devctl:index:Network$aws:ec2/vpc:Vpc::network")
+			if from := planned(tc.inVPC).PropertyDependencies["vpcId"]; !slices.Equal(from, []string{vpc.URN}) {
+				t.Errorf("the VPC of %s comes from %q, want %s", tc.inVPC, from, vpc.URN)
+			}
+		})
+	}
+}
+
+// goRun starts a project's program for Pulumi, where its Go language host is not installed.
+type goRun struct {
+	rpc.UnimplementedLanguageRuntimeServer
+}
+
+func serveGoRun(t *testing.T) (address string) {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	server := grpc.NewServer()
+	rpc.RegisterLanguageRuntimeServer(server, goRun{})
+	go func() { _ = server.Serve(listener) }() // pulumi fails if this does
+	t.Cleanup(server.Stop)
+	return listener.Addr().String()
+}
+
+func (goRun) GetPluginInfo(context.Context, *emptypb.Empty) (*rpc.PluginInfo, error) {
+	return &rpc.PluginInfo{}, nil
+}
+
+func (goRun) GetRequiredPackages(context.Context, *rpc.GetRequiredPackagesRequest) (*rpc.GetRequiredPackagesResponse, error) {
+	return &rpc.GetRequiredPackagesResponse{}, nil
+}
+
+func (goRun) Run(ctx context.Context, req *rpc.RunRequest) (*rpc.RunResponse, error) {
+	cmd := exec.CommandContext(ctx, "go", "run", ".")
+	cmd.Dir = req.Info.ProgramDirectory
+	cmd.Env = append(cmd.Environ(), pulumi.EnvProject+"="+req.Project, pulumi.EnvStack+"="+req.Stack, pulumi.EnvDryRun+"=true",
+		pulumi.EnvMonitor+"="+req.MonitorAddress, pulumi.EnvEngine+"="+req.Args[0])
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return &rpc.RunResponse{Error: fmt.Sprintf("%v: %s", err, out)}, nil
+	}
+	return &rpc.RunResponse{}, nil
+}
