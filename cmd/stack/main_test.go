@@ -51,8 +51,7 @@ func runProgram(stack string) (map[string]int, error) {
 	return m.types, err
 }
 
-// TestCloudStacks runs the whole program, but not `pulumi preview`, because Pulumi's Go language host cannot be built
-// here.
+// TestCloudStacks runs the whole program with mocks. TestPulumiProjects in test/clouds runs it with `pulumi preview`.
 func TestCloudStacks(t *testing.T) {
 	t.Parallel()
 	for stack, want := range map[string]map[string]int{

@@ -20,17 +20,11 @@ func checkStateFormat(what string, resources []stateResource) error {
 
 // checkFormat is checkStateFormat for a stack's file. It accepts a missing or damaged one, because an import repairs that.
 func (b files) checkFormat(stack string) error {
-	var file struct {
-		Checkpoint struct {
-			Latest struct {
-				Resources []stateResource `json:"resources"`
-			} `json:"latest"`
-		} `json:"checkpoint"`
-	}
-	if data, err := os.ReadFile(b.checkpoint(stack)); err != nil || json.Unmarshal(data, &file) != nil {
+	resources, err := b.resources(stack)
+	if err != nil {
 		return nil
 	}
-	return checkStateFormat(fmt.Sprintf("the state of stack %q", stack), file.Checkpoint.Latest.Resources)
+	return checkStateFormat(fmt.Sprintf("the state of stack %q", stack), resources)
 }
 
 func (s *Stack) secretsFormatFile() string {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
@@ -76,35 +75,17 @@ func (s *Stack) LastOutputs() (map[string]any, error) {
 	if !isFiles {
 		return nil, nil
 	}
-	data, err := os.ReadFile(own.checkpoint(s.options.Stack))
+	resources, err := own.resources(s.options.Stack)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
-	}
-	var file struct {
-		Checkpoint struct {
-			Latest struct {
-				Resources []struct {
-					Type    string         `json:"type"`
-					Outputs map[string]any `json:"outputs"`
-				} `json:"resources"`
-			} `json:"latest"`
-		} `json:"checkpoint"`
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &file)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the last outputs of stack %q: %w", s.options.Stack, err)
 	}
 	outputs := map[string]any{}
-	for _, r := range file.Checkpoint.Latest.Resources {
-		if r.Type != string(resource.RootStackType) {
-			continue
-		}
-		for name, value := range r.Outputs {
-			if !sealed(value) {
-				outputs[name] = value
-			}
+	for name, value := range root(resources).Outputs {
+		if !sealed(value) {
+			outputs[name] = value
 		}
 	}
 	return outputs, nil

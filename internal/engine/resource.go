@@ -2,6 +2,7 @@ package engine
 
 import (
 	"encoding/json"
+	"os"
 	"strings"
 	"time"
 
@@ -23,6 +24,20 @@ func decodeResources(deployment []byte) ([]stateResource, error) {
 	var state struct{ Resources []stateResource }
 	err := json.Unmarshal(deployment, &state)
 	return state.Resources, err
+}
+
+// resources reads a stack's file. Secrets stay encrypted.
+func (b files) resources(stack string) ([]stateResource, error) {
+	var file struct {
+		Checkpoint struct {
+			Latest struct{ Resources []stateResource }
+		}
+	}
+	data, err := os.ReadFile(b.checkpoint(stack))
+	if err == nil {
+		err = json.Unmarshal(data, &file)
+	}
+	return file.Checkpoint.Latest.Resources, err
 }
 
 // root returns the resource of the stack itself, which has its outputs. It is zero in an empty state.
