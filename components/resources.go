@@ -54,7 +54,11 @@ func NewNodeGroup(ctx *pulumi.Context, name string, cloud Cloud, args NodeGroupA
 	}, opts...)
 }
 
-type parentKey struct{}
+// Keys of values in a context.
+type (
+	parentKey struct{}
+	insideKey struct{}
+)
 
 // RegisterComponent registers c with the type TypePrefix+kind. It then calls children with a context for Child.
 func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.ComponentResource, children pulumi.RunFunc, opts ...pulumi.ResourceOption) error {
@@ -78,8 +82,16 @@ func Child(ctx *pulumi.Context) pulumi.ResourceOption {
 	return pulumi.Composite(pulumi.Parent(parent), pulumi.Aliases([]pulumi.Alias{{NoParent: pulumi.Bool(true)}}))
 }
 
+// Unmoved returns a context in which Register moves no resource. inside reports whether the state has it in a component.
+func Unmoved(ctx *pulumi.Context, inside func(token, name string) bool) *pulumi.Context {
+	return ctx.WithValue(insideKey{}, inside)
+}
+
 // Register registers a resource by its type token, such as devctl:pki:Password, as a Child. devctl's own provider has no SDK.
 func Register(ctx *pulumi.Context, token, name string, inputs pulumi.Map, r pulumi.CustomResource, opts ...pulumi.ResourceOption) error {
+	if inside, set := ctx.Value(insideKey{}).(func(string, string) bool); set && !inside(token, name) {
+		ctx = ctx.WithValue(parentKey{}, nil)
+	}
 	if err := ctx.RegisterResource(token, name, inputs, r, Child(ctx), pulumi.Composite(opts...)); err != nil {
 		return fmt.Errorf("register %s %s: %w", token, name, err)
 	}

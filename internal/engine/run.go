@@ -14,6 +14,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/optpreview"
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/optrefresh"
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/optup"
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/components"
 )
@@ -47,12 +48,31 @@ func (s *Stack) Up(ctx context.Context, each func(Event)) (Summary, error) {
 			opts = append(opts, optup.Refresh())
 		}
 		if s.options.Only != "" {
-			// A target needs its parents, which an older state lacks.
-			opts = append(opts, optup.Target([]string{s.options.Only, "**" + components.TypePrefix + "*::*"}))
+			program, err := s.unmoved(ctx, stack)
+			if err != nil {
+				return err
+			}
+			stack.Workspace().SetProgram(program)
+			defer stack.Workspace().SetProgram(s.options.Program)
+			opts = append(opts, optup.Target([]string{s.options.Only}))
 		}
 		_, err := stack.Up(ctx, opts...)
 		return err
 	})
+}
+
+// unmoved returns the program for a run with targets. If a target moves into a component while resources that depend on it are
+// not targets, Pulumi writes it twice and can no longer read the state.
+func (s *Stack) unmoved(ctx context.Context, stack *auto.Stack) (pulumi.RunFunc, error) {
+	state, err := s.plainState(ctx, stack)
+	if err != nil {
+		return nil, err
+	}
+	resources, err := decodeResources(state.Deployment)
+	inside := func(token, name string) bool {
+		return slices.ContainsFunc(resources, func(r stateResource) bool { return r.Type == token && urnName(r.URN) == name && r.URN != flat(r.URN) })
+	}
+	return func(ctx *pulumi.Context) error { return s.options.Program(components.Unmoved(ctx, inside)) }, err
 }
 
 // Refresh updates the state from the real resources. Finished events contain the result: same, update, or delete if the

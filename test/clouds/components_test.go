@@ -81,7 +81,7 @@ func TestChangesWhileMoving(t *testing.T) {
 
 			check(t, s.open(v).SetSecret(t.Context(), stacks.SecretNamespace+":"+api.SecretRedisApp, "a-password-of-my-own", time.Now()))
 			s.options.Only = "**devctl:pki:Password::*"
-			s.does("up of the passwords alone", up, moved, "update Password "+api.SecretRedisApp+": value")
+			s.does("up of the passwords alone", up, v, "update Password "+api.SecretRedisApp+": value")
 			s.options.Only = ""
 
 			s.plans("another network", moved, want...)
