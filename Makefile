@@ -143,6 +143,7 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	$(BIN)/staticcheck ./...
 	go mod tidy -diff
 	cd tools && go mod tidy -diff
+	cd examples/pulumi && go vet . && $(abspath $(BIN))/staticcheck . && go mod tidy -diff
 
 bench: ## Measure speed and memory, and write docs/reference/benchmarks.md
 	@scripts/prerequisites test
