@@ -145,7 +145,8 @@ func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *
 	}
 	args.Config = string(config.Ignition)
 	args.Secrets = pulumi.ToSecret(secrets).(pulumi.StringOutput)
-	return components.NewNodeGroup(ctx, string(role), cloud, args)
+	// A run that targets the local resource NodeGroup::main must not match its component.
+	return components.NewNodeGroup(ctx, string(role)+"-nodes", cloud, args)
 }
 
 func (s *Spec) machineType(role api.Role) string {

@@ -38,6 +38,8 @@ type Options struct {
 
 	Daemon components.Daemon
 	Images []string // references of the services' images
+	// RoleImages are the names of the images that each role may download. Nil means images.OfRole.
+	RoleImages map[api.Role][]string
 }
 
 // Cloud registers the resources of one stack during one run.

@@ -82,7 +82,10 @@ func rolePolicy(o Options, stack string, role api.Role, allocation string, more 
 			objectsARN(o.Bucket, folderConfig+"/"+string(role)+"/"),
 		},
 	}}
-	for _, service := range images.OfRole[role] { // all versions of it
+	if o.RoleImages == nil {
+		o.RoleImages = images.OfRole
+	}
+	for _, service := range o.RoleImages[role] { // all versions of it
 		statements[0].Resource = append(statements[0].Resource, objectsARN(o.Bucket, components.FolderImages+"/"+service+"-"))
 	}
 	if role == api.RoleWorker { // they run the stack's own services

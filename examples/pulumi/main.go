@@ -40,7 +40,7 @@ func run(ctx *pulumi.Context) error {
 		HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
 		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
 		Daemon: components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: fmt.Sprintf("%x", sha256.Sum256(set.Daemon.Data))},
-		Images: set.Refs(),
+		Images: set.Refs(), RoleImages: spec.RoleImages(),
 	})
 	cluster, err := stacks.NewCluster(ctx, "shop", stacks.ClusterArgs{Spec: spec, Cloud: cloud, EtcdImage: set.Etcd()})
 	if err != nil {

@@ -35,7 +35,7 @@ func checkParents(t *testing.T, exported []byte) {
 	}
 	slices.Sort(parents)
 	want := []string{"Cluster cluster", "Cluster$Endpoint endpoint", "Cluster$Network network",
-		"Cluster$NodeGroup data", "Cluster$NodeGroup main", "Cluster$NodeGroup worker"}
+		"Cluster$NodeGroup data-nodes", "Cluster$NodeGroup main-nodes", "Cluster$NodeGroup worker-nodes"}
 	if diff := cmp.Diff(want, slices.Compact(parents)); diff != "" {
 		t.Errorf("parents (-want +got):\n%s", diff)
 	}

@@ -60,7 +60,7 @@ func TestLocalProgram(t *testing.T) {
 		}
 		run(false, "")
 		run(true, "**devctl:pki:Password::*") // as `secrets rotate` does
-		run(true, "**:local:NodeGroup::main") // as a restore of etcd does
+		run(true, "**NodeGroup::main")        // as a restore of etcd does
 		edit(t, file, "198.18.164.0", "198.18.165.0")
 		for _, up := range []bool{false, true} {
 			run(up, "", "replace data", "replace main", "replace network", "replace worker")
