@@ -22,7 +22,10 @@ func TestPublicClients(t *testing.T) {
 	check(t, err)
 	user, err := ca.Issue(pki.Profile{CommonName: "alice", Client: true}, time.Now())
 	check(t, err)
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"stack": "shop"}`) }))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		api.SetVersion(w.Header())
+		fmt.Fprint(w, `{"stack": "shop"}`)
+	}))
 	server.TLS, err = pki.ServerTLS(ca.Cert, controller)
 	check(t, err)
 	server.StartTLS()
