@@ -141,7 +141,8 @@ func commands(d *session.Session) []*cobra.Command {
 			backupcmd.NewBackupCommand(d), backupcmd.NewEtcdCommand(d),
 		}},
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d), secretcmd.NewAccessCommand(d)}},
-		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d), servicecmd.NewServiceCommand(d), servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d)}},
+		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
+			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), servicecmd.NewServiceCommand(d), servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d)}},
 		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), configcmd.NewRenderCommand(d)}},
 		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d)}},
 	}

@@ -168,6 +168,7 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 			switch touched := p.Op != diff.Added; {
 			case !touched, units.IsImage(p.Name): // downloaded while services run
 			case p.Kind == diff.File && strings.Contains(p.Name, units.ServicesProxyName): // it reloads them
+			case strings.Contains(p.Name, units.RelayName): // it follows the services
 			case p.Kind == kindService, strings.Contains(p.Name, api.InstancePrefix): // a service may have any name
 			default:
 				notice, because = restartNotice(p, replicas)

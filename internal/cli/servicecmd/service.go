@@ -193,6 +193,9 @@ func runServiceShow(ctx context.Context, d *session.Session, name string, format
 		for _, port := range s.Ports {
 			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d", s.Name, port.Target))
 		}
+		for _, port := range s.UDP {
+			v.Inside = append(v.Inside, fmt.Sprintf("%s:%d/udp", s.Name, port.Target))
+		}
 		for _, a := range now.Assignments {
 			if a.Service == s.Name && a.Instance != nil {
 				v.Where = append(v.Where, instanceOn(st, a))

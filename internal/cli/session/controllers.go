@@ -20,6 +20,7 @@ type Cluster interface {
 	ops.Controllers
 	Mark(ctx context.Context, req api.MarkRequest) error
 	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
+	Forward(ctx context.Context, to api.ForwardRequest) (io.ReadWriteCloser, error)
 	Access(ctx context.Context) ([]api.Access, error)
 	Revoke(ctx context.Context, name string, renew bool) error
 	Health(ctx context.Context) (api.Health, error)

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
@@ -69,7 +70,7 @@ func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) er
 	if err != nil {
 		return err
 	}
-	v := publicOutputs(spec, out, opts.showSecrets)
+	v := publicOutputs(compose.WithPorts(*spec, d.Environ()), out, opts.showSecrets)
 	return output.Write(d.Streams.Out, opts.format, v, func(w io.Writer) error {
 		g := output.NewGrid()
 		if !v.ClusterView.AddRows(d, g) {

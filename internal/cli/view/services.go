@@ -45,6 +45,11 @@ func Published(endpoint string, s api.ServiceStatus) []string {
 			out = append(out, fmt.Sprintf("%s:%d", endpoint, port.Published))
 		}
 	}
+	for _, port := range s.UDP {
+		if port.Published > 0 {
+			out = append(out, fmt.Sprintf("%s:%d/udp", endpoint, port.Published))
+		}
+	}
 	return out
 }
 

@@ -1,0 +1,83 @@
+package nodecmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/ops/transfer"
+)
+
+// NewCopyCommand returns `devctl cp`.
+func NewCopyCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "cp SOURCE TARGET",
+		Short: "Copy files to or from a container of a service",
+		Long: `Copies a file or a folder between this machine and the first instance of one of your own services. Write the path in
+the container as SERVICE:PATH, or as web-2:PATH for the second instance of "web". If TARGET is a folder, the copy goes
+into it. If SOURCE ends with "/.", only its content is copied.
+
+In the container, copies belong to its user. Those outside a volume are lost when it restarts.
+On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
+		Example: `  devctl cp db:/tmp/dump.sql .
+  devctl cp ./images/. wiki:/var/www/images`,
+		Args: session.Exactly("SOURCE", "TARGET"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			source, from := splitPlace(args[0])
+			target, to := splitPlace(args[1])
+			if (source == "") == (target == "") || from == "" || to == "" || from == "-" || to == "-" {
+				return session.Usagef(cmd, "one argument must be SERVICE:PATH, and the other a path on this machine")
+			}
+			container, err := containerOf(cmd.Context(), d, source+target)
+			if err != nil {
+				return err
+			}
+			run := container.Download
+			if source == "" {
+				run = container.Upload
+			}
+			if err := run(from, to); err != nil {
+				return fmt.Errorf("copy %s to %s: %w", args[0], args[1], err)
+			}
+			return nil
+		},
+	}
+}
+
+// splitPlace splits SERVICE:PATH. A path on this machine has no service, even if it is ./a:b.
+func splitPlace(arg string) (service, path string) {
+	service, path, found := strings.Cut(arg, ":")
+	if !found || service == "" || service[0] == '.' || service[0] == '/' {
+		return "", arg
+	}
+	return service, path
+}
+
+// containerOf returns the container of an instance, or the first one of a service.
+func containerOf(ctx context.Context, d *session.Session, name string) (none transfer.Container, err error) {
+	spec, err := d.Spec()
+	if err != nil {
+		return none, err
+	}
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return none, err
+	}
+	defer c.Close()
+	found, _, err := d.Stack(c).Instance(ctx, name, nil)
+	return transfer.Container{Name: strings.TrimSuffix(found.Unit, ".service"), Run: func(argv []string, in io.Reader, out io.Writer) error {
+		var complaint strings.Builder
+		code, err := ExecOn(d, spec)(ctx, found.Node, argv, in, out, &complaint)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil && code != 0:
+			return fmt.Errorf("%s (exit code %d)", strings.TrimPrefix(strings.TrimSpace(complaint.String()), "Error: "), code)
+		}
+		return err
+	}}, err
+}
