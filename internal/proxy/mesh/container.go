@@ -29,7 +29,7 @@ type request struct {
 	Name       string
 	Hostname   string
 	Namespace  string // the file of its network; podman removes it with the container
-	ResolvConf string // podman's
+	ResolvConf string // the file with podman's choice of name servers; podman 5 fills it after the hook
 }
 
 // container is a container on this node.
@@ -39,6 +39,7 @@ type container struct {
 	Address netip.Addr // of the instance; zero for tasks and single commands
 	// Service is nil until the map knows the container. It stays when the container leaves the map.
 	Service *Service
+	Written string // its resolv.conf, before its own programs changed that
 }
 
 func (r request) folder(dir string) string { return filepath.Join(dir, filepath.Base(r.Namespace)) }
@@ -93,20 +94,19 @@ func (c *container) setAddress(ctx context.Context, address netip.Addr) error {
 }
 
 // save writes the container's files, and what the next process needs to know about it.
-func (c container) save(dir, hosts string) error {
+func (c *container) save(dir, hosts string) error {
 	folder := c.folder(dir)
-	state, _ := json.Marshal(c) // it is plain data
-	_, resolv := splitResolvConf(c.ResolvConf)
-	return errors.Join(os.MkdirAll(folder, 0o700), overwrite(filepath.Join(folder, hostsFile), hosts), create(filepath.Join(folder, resolvFile), resolv),
-		atomicfile.Write(filepath.Join(folder, stateFile), state, 0o600))
-}
-
-// create writes a file unless it exists. The container may have changed it.
-func create(path, text string) error {
-	if _, err := os.Stat(path); err == nil {
-		return nil
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return err
 	}
-	return os.WriteFile(path, []byte(text), 0o644)
+	if text := c.resolvConf(readResolvConf("/etc/resolv.conf").Search); text != c.Written {
+		if err := overwrite(filepath.Join(folder, resolvFile), text); err != nil {
+			return err
+		}
+		c.Written = text
+	}
+	state, _ := json.Marshal(c) // it is plain data
+	return errors.Join(overwrite(filepath.Join(folder, hostsFile), hosts), atomicfile.Write(filepath.Join(folder, stateFile), state, 0o600))
 }
 
 // overwrite changes a file that a container has mounted. Readers never find it empty.

@@ -69,6 +69,14 @@ func resolve(query *dns.Msg, records []record) *dns.Msg {
 	return reply
 }
 
+// readResolvConf returns the settings in a file, or none if it is missing.
+func readResolvConf(file string) dns.ClientConfig {
+	if config, err := dns.ClientConfigFromFile(file); err == nil {
+		return *config
+	}
+	return dns.ClientConfig{}
+}
+
 // forwarder passes queries on to other name servers.
 type forwarder struct {
 	mu      sync.Mutex
@@ -92,8 +100,11 @@ func (f *forwarder) forward(c container, protocol string, query *dns.Msg) *dns.M
 		return failure
 	}
 	client := dns.Client{Net: protocol, Timeout: upstreamTimeout}
-	servers, _ := splitResolvConf(c.ResolvConf)
-	for _, server := range servers {
+	for _, text := range readResolvConf(c.ResolvConf).Servers {
+		server, err := netip.ParseAddr(text)
+		if err != nil || server.IsLoopback() {
+			continue
+		}
 		var conn *dns.Conn
 		if inNamespace(c.Namespace, func() (err error) {
 			conn, err = client.Dial(netip.AddrPortFrom(server, 53).String())

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,11 +53,7 @@ func Attach(ctx context.Context, socket string, config []byte, podman []string) 
 		case source == units.Config(units.ServicesProxyName, units.HostsFile):
 			replaced[hostsFile] = mount
 		case strings.HasSuffix(source, "/userdata/"+resolvFile):
-			text, err := os.ReadFile(source)
-			if err != nil {
-				return nil, err
-			}
-			replaced[resolvFile], r.ResolvConf = mount, string(text)
+			replaced[resolvFile], r.ResolvConf = mount, source
 		}
 	}
 	folder, err := r.send(ctx, socket)

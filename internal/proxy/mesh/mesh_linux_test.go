@@ -200,11 +200,12 @@ func (m *machine) run(t *testing.T, name string) box {
 	m.sh(t, "ip link add c%d up master %s type veth peer name eth0 netns %s", m.containers, bridge, b.namespace)
 	b.sh(t, "ip address add %s/18 dev eth0; ip link set eth0 up; ip route add default via %s", b.bridge, units.Gateway)
 	resolv := filepath.Join(t.TempDir(), "userdata", resolvFile)
-	must(t, errors.Join(os.Mkdir(filepath.Dir(resolv), 0o700), os.WriteFile(resolv, []byte("search lan\nnameserver 198.18.0.1\n"), 0o600)))
+	must(t, errors.Join(os.Mkdir(filepath.Dir(resolv), 0o700), os.WriteFile(resolv, nil, 0o600)))
 	config, err := Attach(t.Context(), m.dir+"/socket", fmt.Appendf(nil,
 		`{"hostname": %q, "mounts": [{"source": %q}, {"source": %q}], "linux": {"namespaces": [{"type": "network", "path": %q}]}}`,
 		name, units.Config(units.ServicesProxyName, units.HostsFile), resolv, b.namespace), []string{"podman", "run", "--name=app-" + name})
 	must(t, errors.Join(err, json.Unmarshal(config, &struct{ Mounts any }{&b.mounts})))
+	must(t, os.WriteFile(resolv, []byte("nameserver 198.18.0.1\n"), 0o600)) // as late as podman 5
 	b.serve(t, ":7000", name)
 	return b
 }
@@ -254,6 +255,7 @@ func TestTwoNodes(t *testing.T) {
 		return m.Service(name)
 	}
 	web, db, shop, shopDB := add("web", "one", a), add("db", "one", a, b), add("shop", "two", a), add("shop-db", "two", b)
+	web.Search, web.Options = []string{"lan"}, []string{"use-vc"}
 	web.Links, web.Hosts = map[string]string{"archive": "db"}, map[string][]netip.Addr{"nas": {netip.MustParseAddr("192.0.2.1")}}
 	db.TCP, db.UDP, db.Hostname, db.Instances[1].Ports, shopDB.Aliases = []int{5432}, []int{5432}, "pg.example.com", []int{20000}, []string{"db"}
 	m.Allocate([]netip.Addr{a.address, b.address})
@@ -281,7 +283,7 @@ func TestTwoNodes(t *testing.T) {
 		once.resolves(t, "web", dns.TypeA, web.Address)
 		web1.has(t, 0, "192.0.2.1 nas\n")
 		shop1.has(t, 0, shopDB.Address.String()+" db\n")
-		web1.has(t, 1, "nameserver 127.0.0.11\noptions ndots:0\nsearch lan\n")
+		web1.has(t, 1, "nameserver 127.0.0.11\noptions ndots:0 use-vc\nsearch lan\n")
 		a.sh(t, "nft 'table ip egress { chain out { type filter hook forward priority 0; ip saddr %s ip daddr 198.18.0.1 reject; }; }'", shop1.bridge)
 		shop1.resolves(t, "www.example.com", dns.TypeA, "SERVFAIL")
 	})

@@ -108,16 +108,17 @@ func (m Map) hosts(c container) string {
 // resolver is where containers find the name server, as with Docker.
 const resolver = "127.0.0.11"
 
-// splitResolvConf returns the name servers in podman's resolv.conf, and the file with resolver in their place.
-func splitResolvConf(text string) (servers []netip.Addr, own string) {
-	// With ndots:0, the name of a service comes before the search domains. A later line can change this.
-	own = "nameserver " + resolver + "\noptions ndots:0\n"
-	for line := range strings.Lines(text) {
-		if words := strings.Fields(line); len(words) < 2 || words[0] != "nameserver" {
-			own += line
-		} else if server, err := netip.ParseAddr(words[1]); err == nil && !server.IsLoopback() {
-			servers = append(servers, server)
+// resolvConf returns the /etc/resolv.conf of a container. search are the node's domains.
+func (c container) resolvConf(search []string) string {
+	options := []string{"ndots:0"} // the name of a service comes before the search domains
+	if s := c.Service; s != nil {
+		if options = append(options, s.Options...); len(s.Search) > 0 {
+			search = s.Search
 		}
 	}
-	return servers, own
+	text := "nameserver " + resolver + "\noptions " + strings.Join(options, " ") + "\n"
+	if len(search) > 0 {
+		text += "search " + strings.Join(search, " ") + "\n"
+	}
+	return text
 }
