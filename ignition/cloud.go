@@ -13,7 +13,6 @@ import (
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 
 	"devctl/api"
-	"devctl/units"
 )
 
 // Source is a resource that a machine downloads at its first boot.
@@ -53,12 +52,12 @@ const (
 	zincatiOff  = "[updates]\nenabled = false\n"
 )
 
-// podmanFile gives the containers of the stack's own services the same network as on local nodes, see
-// images/node/containers.conf. podman's default may overlap the stack's network.
+// podmanFile gives the containers of the stack's own services the same settings as on local nodes, see
+// images/node/containers.conf.
 const (
-	podmanFile    = "/etc/containers/containers.conf.d/50-devctl.conf"
-	podmanNetwork = "[containers]\ndefault_sysctls = [\"net.ipv4.ping_group_range=0 0\", \"net.ipv4.ip_unprivileged_port_start=0\"]\n" +
-		"pids_limit = 0\n[network]\ndefault_subnet = \"" + units.ContainerNetwork + "\"\n"
+	podmanFile     = "/etc/containers/containers.conf.d/50-devctl.conf"
+	podmanDefaults = "[containers]\ndefault_sysctls = [\"net.ipv4.ping_group_range=0 0\", \"net.ipv4.ip_unprivileged_port_start=0\"]\n" +
+		"pids_limit = 0\n"
 	// All data nodes have it, so that adding disks replaces no machine.
 	podmanVolumes = "[engine]\nvolume_path = \"" + api.VolumesDir + "\"\n"
 )
@@ -68,9 +67,9 @@ func addCloud(out *config, c RoleConfig) error {
 	out.Storage.Files = append(out.Storage.Files, newFile(zincatiFile, 0o644, zincatiOff))
 	switch c.Role {
 	case api.RoleWorker:
-		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanNetwork))
+		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults))
 	case api.RoleData:
-		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanNetwork+podmanVolumes))
+		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes))
 	}
 	downloads := slices.SortedFunc(slices.Values(c.Downloads), func(a, b Download) int { return cmp.Compare(a.Path, b.Path) })
 	for _, d := range downloads {

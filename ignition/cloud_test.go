@@ -116,6 +116,11 @@ func TestCloudRoleIsTheLocalOne(t *testing.T) {
 			if role != api.RoleMain {
 				want = slices.Insert(want, 0, "/etc/containers/containers.conf.d/50-devctl.conf")
 			}
+			if role == api.RoleData { // it can run services
+				want = append(want, "/etc/containers/containers.conf.d/60-devctl-network.conf", "/etc/containers/oci/hooks.d/devctl-network.json",
+					"devctl-network.service", "devctl-network.socket")
+				slices.Sort(want)
+			}
 			local := paths(roleConfig(role))
 			more := slices.DeleteFunc(paths(cloudConfig(p, role)), func(path string) bool { return slices.Contains(local, path) })
 			if diff := cmp.Diff(want, more); diff != "" {

@@ -115,6 +115,9 @@ func Role(c RoleConfig) (Rendered, error) {
 	for _, u := range units.Node(c.Role, units.NodeArgs{Platform: c.Platform, EtcdImage: c.EtcdImage, Images: c.Images}) {
 		out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: u.Name, Enabled: true, Contents: u.Text})
 	}
+	if c.Role == api.RoleWorker || c.Role == api.RoleData && c.Platform.Cloud() {
+		addNetwork(&out)
+	}
 	if c.Platform.Cloud() {
 		if err := addCloud(&out, c); err != nil {
 			return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)

@@ -209,10 +209,11 @@ func TestMachineMerges(t *testing.T) {
 			"unit devctl-agent.service", "unit devctl-controller.service", "unit devctl-etcd-gate.service", "unit devctl-setup.service", "unit etcd.service",
 		},
 		api.RoleWorker: {
+			"0644 /etc/containers/containers.conf.d/60-devctl-network.conf", "0644 /etc/containers/oci/hooks.d/devctl-network.json",
 			"0644 /etc/devctl/cluster.env", "0644 /etc/devctl/node.env",
 			"0600 /etc/devctl/pki/bootstrap.crt", "0600 /etc/devctl/pki/bootstrap.key", "0644 /etc/devctl/pki/ca.crt",
 			"0644 /etc/systemd/journald.conf.d/50-devctl.conf",
-			"unit devctl-agent.service", "unit devctl-setup.service",
+			"unit devctl-agent.service", "unit devctl-network.service", "unit devctl-network.socket", "unit devctl-setup.service",
 		},
 		api.RoleData: {
 			"0644 /etc/devctl/cluster.env", "0644 /etc/devctl/node.env",
@@ -230,7 +231,7 @@ func TestMachineMerges(t *testing.T) {
 		slices.SortFunc(got, func(a, b string) int { return strings.Compare(a[5:], b[5:]) })
 		var names []string
 		for _, u := range merged.Systemd.Units {
-			if u.Enabled == nil || !*u.Enabled {
+			if (u.Enabled == nil || !*u.Enabled) && u.Name != "devctl-network.service" { // its socket starts it
 				t.Errorf("%s: unit %s is not enabled", role, u.Name)
 			}
 			names = append(names, "unit "+u.Name)

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/duplex"
+	"devctl/internal/proxy/mesh"
 	"devctl/units"
 )
 
@@ -80,6 +81,9 @@ func (f *forwards) target(req api.ForwardRequest) (string, error) {
 		}
 		if port := a.Instance.Ports[req.Port]; port > 0 {
 			return net.JoinHostPort(f.address, strconv.Itoa(port)), nil
+		}
+		if address := mesh.AddressOf(f.address, a.Unit); address.IsValid() {
+			return net.JoinHostPort(address.String(), strconv.Itoa(req.Port)), nil
 		}
 		return "", fmt.Errorf("the service has no TCP port %d: add it to expose", req.Port)
 	}

@@ -22,6 +22,7 @@ var All = []kind.Kind{
 	balancer.Kind,
 	containers.Kind,
 	routes.Kind,
+	routes.Network,
 	redishost.Kind,
 	redisservers.Kind,
 	redisbackups.Kind,

@@ -54,6 +54,8 @@ func TestRefusals(t *testing.T) {
 		{now, `{"environment": {"X": "${secret:app-_redis}"}}`, "invalid variable"},
 		{now, `{"environment": {"X": "1\nY=2"}}`, "invalid variable"},
 		{now, `{"egress": ["10.0.0.0/8 }\nflush ruleset"]}`, "invalid range"},
+		{now, `{"network": {"joins": {"x": ["a\n198.19.0.1 b"]}}}`, "invalid host name"},
+		{now, `{"network": {"hostname": "a b"}}`, "invalid host name"},
 		{now, `{"aliases": ["a\n198.19.0.1 b"]}`, "invalid alias"},
 		{now, `{"instances": -1}`, "invalid instances"},
 		{now, `{"instances": 9223372036854775807}`, "invalid instances"},

@@ -3,7 +3,6 @@ package containers
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -46,7 +45,7 @@ func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 	}
 	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
 	out := []api.File{
-		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.Service, unit, network(d), bus) + units.Unready(i.Reach)},
+		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.Service, unit, routes.StackNetwork(d).String(), bus) + units.Unready(i.Reach)},
 		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},
 	}
 	for n, f := range i.Service.Files {
@@ -54,14 +53,4 @@ func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 		out = append(out, f)
 	}
 	return out
-}
-
-// network returns the range with the addresses of all nodes.
-func network(d api.Deployment) string {
-	if d.Workers != nil { // on a cloud, the endpoint is outside
-		return d.Workers.Network
-	}
-	address, _ := netip.ParseAddr(d.Endpoint.Address)
-	prefix, _ := address.Prefix(d.Endpoint.Prefix)
-	return prefix.String()
 }

@@ -96,9 +96,9 @@ func TestServices(t *testing.T) {
 		want     []string
 	}{
 		"instances are spread": {running(3, service("api", 0)), running(3, web(4), service("jobs", 1)), []string{
-			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-3: /etc/devctl/services/services-proxy.service/hosts changed",
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-3: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
 			"put app-web-1.service on worker-1: instance 1 of 4",
 			"put app-web-2.service on worker-2: instance 2 of 4",
 			"put app-web-3.service on worker-3: instance 3 of 4",
@@ -106,10 +106,10 @@ func TestServices(t *testing.T) {
 			"put app-jobs-1.service on worker-2: instance 1 of 1",
 		}},
 		"one on each worker": {with(running(4, web(0)), oneZone("worker-2")), with(running(4, everywhere(web(4))), oneZone("worker-2")), []string{
-			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-3: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-4: /etc/devctl/services/services-proxy.service/hosts changed",
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-3: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-4: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
 			"put app-web-1.service on worker-1: instance 1 of 4",
 			"put app-web-2.service on worker-2: instance 2 of 4",
 			"put app-web-3.service on worker-3: instance 3 of 4",
@@ -157,9 +157,9 @@ func TestServices(t *testing.T) {
 		"a service follows its volume": {running(3, web(0)), with(running(3, web(0), withVolume(service("db", 1), "data")), func(d *api.Deployment) {
 			d.Volumes = map[string]string{"data": "worker-3"}
 		}), []string{
-			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/hosts changed",
-			"put services-proxy.service on worker-3: /etc/devctl/services/services-proxy.service/hosts changed",
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-3: /etc/devctl/services/services-proxy.service/hosts, /etc/devctl/services/services-proxy.service/network.json changed",
 			"put app-db-1.service on worker-3: instance 1 of 1",
 		}},
 		"a Redis server": {running(2), requested(api.RedisServer{Name: "cache", Port: 30000}), []string{
@@ -176,14 +176,20 @@ func TestServices(t *testing.T) {
 			"put app-cache_redis_run-discard.service on worker-2: somebody has deleted cache",
 		}},
 		"a worker more takes one instance that shares its worker": {running(2, web(4)), running(3, web(4)), []string{
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/network.json changed",
 			"put services-proxy.service on worker-3: leads to the stack's own services",
 			"put app-web-3.service on worker-3: instance 3 of 4",
 			"delete app-web-3.service on worker-1: the deployment no longer places it there",
 		}},
 		"a worker more moves no other instance": {running(2, web(2)), running(3, web(2)), []string{
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/network.json changed",
 			"put services-proxy.service on worker-3: leads to the stack's own services",
 		}},
 		"a worker less": {running(3, web(3)), with(running(3, web(3)), without("worker-3")), []string{
+			"put services-proxy.service on worker-1: /etc/devctl/services/services-proxy.service/network.json changed",
+			"put services-proxy.service on worker-2: /etc/devctl/services/services-proxy.service/network.json changed",
 			"put app-web-3.service on worker-1: instance 3 of 3",
 			"delete app-web-3.service on worker-3: the node is no longer part of the stack",
 			"delete services-proxy.service on worker-3: the node is no longer part of the stack",
@@ -308,7 +314,7 @@ func TestNextServices(t *testing.T) {
 			"put devctl-image-web-1-new worker-1",
 		}},
 		"a successor waits for its image": {with(running(2, successorFirst("web:1")), fromBucket), with(running(2, successorFirst("web:2")), fromBucket), nil, []string{
-			"put devctl-image-web-2 worker-1",
+			"put services-proxy worker-1", "put services-proxy worker-2", "put devctl-image-web-2 worker-1",
 		}},
 		"a service waits for another one": {running(2, web(0)), running(2, service("db", 1), after(web(1), "db")), nil, []string{
 			"put services-proxy worker-1", "put services-proxy worker-2", "put app-db-1 worker-1",
@@ -332,7 +338,7 @@ func TestNextServices(t *testing.T) {
 			delete(o.Live, "worker-2")
 		}, nil},
 		"an instance leaves when its successor is ready": {running(3, web(3)), with(running(3, web(3)), without("worker-3")), nil, []string{
-			"put app-web-3 worker-1",
+			"put services-proxy worker-1", "put services-proxy worker-2", "put app-web-3 worker-1",
 		}},
 		"a service that is no longer wanted ends": {both, running(2, web(2)), func(o *Observed) {
 			set(*o, "worker-2", "app-api-2.service", "failed", "")
@@ -354,12 +360,12 @@ func TestNextServices(t *testing.T) {
 			running(2, twice), running(2, successorFirst("web:2")), func(o *Observed) {
 				o.Changed = []string{"web"}
 				set(*o, "worker-2", units.InstanceName(successorFirst("web:1"), 2), "failed", "")
-			}, []string{"put " + strings.TrimSuffix(units.InstanceName(successorFirst("web:2"), 1), ".service") + " worker-1"},
+			}, []string{"put services-proxy worker-1", "put services-proxy worker-2", "put " + strings.TrimSuffix(units.InstanceName(successorFirst("web:2"), 1), ".service") + " worker-1"},
 		},
-		"a run waits for the update of what it needs": {running(2, service("db", 2)), migration, func(o *Observed) {
+		"a run waits for the update of what it needs": {running(2, service("db", 2), *migration.Service("migrate")), migration, func(o *Observed) {
 			o.Changed = []string{"db", "migrate"}
 		}, []string{"put app-db-1 worker-1"}},
-		"not for an update that waits for a worker": {running(2, service("db", 2)), migration, func(o *Observed) {
+		"not for an update that waits for a worker": {running(2, service("db", 2), *migration.Service("migrate")), migration, func(o *Observed) {
 			o.Changed = []string{"db", "migrate"}
 			delete(o.Live, "worker-2")
 		}, []string{"put app-migrate_run-1 worker-1"}},

@@ -29,7 +29,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	})
 	routes := slices.Concat(withoutSSH(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current)), ofKinds(d), toEndpoint(d, current))
 	out = relays(d, reachable)
-	shared := hosts(reachable)
+	shared := append(hosts(reachable), networkMap(d, current, own, routes)...)
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(sentinels))
 	}

@@ -116,6 +116,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		l.refuseMisplaced(d, d.root, nil)
 	}
 	l.egress = l.stackEgress()
+	l.connect()
 	var out []Service
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
 		out = append(out, l.service(l.project.Services[name]))
@@ -131,6 +132,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 
 // reader collects the problems of all files.
 type reader struct {
+	naming
 	documents []document
 	env       types.Mapping
 	project   *types.Project

@@ -293,17 +293,14 @@ services:
   db:
     image: postgres
     hostname: db
-    networks: {back: {ipv4_address: 10.0.0.2}}
+    networks: {back: {link_local_ips: [169.254.8.8]}}
     deploy:
       resources: {reservations: {memory: 1G}}
-networks: {back: {internal: true}}
-`, `team.yaml:5:5: services.db.hostname: is not supported: remove it: other services find an instance by the service's name
-team.yaml:6:23: services.db.networks.back.ipv4_address: is not supported: remove it: all services of a stack share one network, which devctl makes
+networks: {back: {driver: macvlan}}
+`, `team.yaml:6:23: services.db.networks.back.link_local_ips: is not supported: remove it: a container has one interface for all its networks
 team.yaml:8:19: services.db.deploy.resources.reservations: is not supported: remove it: devctl decides this itself
-team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egress: []} for services that must not reach the internet
+team.yaml:9:19: networks.back.driver: is not supported: write bridge: other drivers need the network of one particular machine
 `},
-		"networks that separate": {"services:\n  a: {image: a, networks: [x]}\n  b: {image: b}\n  c: {image: c, networks: [x, default]}\nnetworks: {x: , default: }\n",
-			"team.yaml:2:17: services.a.networks: keeps a and b apart, but all services of a stack share one network: give both a common one\n"},
 		"ports that do not exist": {"services:\n  a: {image: a, ports: [{target: 80, published: \"70000\"}]}\n  b: {image: b, expose: [0]}\n",
 			"team.yaml:2:3: services.a: has the port 70000, must be from 1 to 65535\nteam.yaml:3:3: services.b: has the port 0, must be from 1 to 65535\n"},
 		"a name twice": {"services: {a: {image: a, container_name: web}, web: {image: b}}",
@@ -336,8 +333,8 @@ team.yaml:9:19: networks.back.internal: is not supported: write x-devctl: {egres
 			"team.yaml:1:26: services.a.ports: publishes port 9445, as the agent does: choose another one\n"},
 		"a variable's name": {"services: {a: {image: a, environment: {\"$${secret:x}\": y}}}",
 			"team.yaml:1:26: services.a.environment: has the name \"$${secret:x}\", must be letters, digits and underscores\n"},
-		"an invalid host name": {"services: {My_App: {image: a}}",
-			"team.yaml:1:12: services.My_App: must be at most 40 lower-case letters, digits and hyphens, and start with a letter: other services use it as a host name\n"},
+		"an invalid host name": {"services: {localhost: {image: a}}",
+			"team.yaml:1:12: services.localhost: is not a host name that other services can use: choose another one\n"},
 		"a singleton with two instances": {"services:\n  a:\n    image: a\n    scale: 2\n    x-devctl: {singleton: true}\n",
 			"team.yaml:5:16: services.a.x-devctl.singleton: only works for a service that runs all the time, in one instance, and without start-first\n"},
 		"two versions with one volume": {"services:\n  a:\n    image: a\n    volumes: [\"data:/x\"]\n    deploy: {update_config: {order: start-first}}\nvolumes: {data: }\n",

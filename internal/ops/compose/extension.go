@@ -103,7 +103,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	if e.Login != "" {
 		out.Login = l.login(path+".login", s, e.Login)
 	}
-	if out.Egress = l.egress; e.Egress != nil {
+	if out.Egress = l.defaultEgress(s); e.Egress != nil {
 		out.Egress = l.ranges(path+".egress", e.Egress)
 	}
 	if out.Egress != nil && slices.ContainsFunc(s.CapAdd, forges) {
@@ -254,8 +254,9 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 	if e.Schedule != nil && len(e.Watch) > 0 {
 		l.report(path, "has a schedule and watch, must have only one of them")
 	}
-	for _, name := range e.Watch {
-		if _, exists := l.project.Services[name]; !exists || l.ends(name) {
+	for n, name := range e.Watch {
+		e.Watch[n] = l.stackName(name)
+		if _, exists := l.project.Services[e.Watch[n]]; !exists || l.ends(e.Watch[n]) {
 			l.report(path+".watch", "has %q, must be services that run all the time", name)
 		}
 	}

@@ -1,32 +1,170 @@
 package compose
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/compose-spec/compose-go/v2/graph"
 	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v3"
 
+	"devctl/api"
 	"devctl/internal/kinds/containers"
+	"devctl/units"
 )
 
 var networkKeys = []rule{
-	obey("container_name dns networks.*.aliases /networks.*.name", ""),
-	refuse("hostname", "remove it: other services find an instance by the service's name"),
-	refuse("links", "remove it: every service finds all others by their names"),
-	refuse("networks /networks", "remove it: all services of a stack share one network, which devctl makes", "bridge", "false"),
-	refuse("/networks.*.internal", "write x-devctl: {egress: []} for services that must not reach the internet", "false"),
+	obey("container_name hostname domainname links external_links networks.*.aliases", "see [names](../guides/network.md#names)"),
+	obey("dns dns_opt dns_search extra_hosts.*", "`host-gateway` is the service's node"),
+	obey("/networks.*.name /networks.*.internal /networks.*.external /networks.*.external.name", "see [networks](../guides/network.md#keep-services-apart)"),
+	obey("network_mode", "only `bridge` and `none`"),
+	obey("networks.*.ipv4_address", "devctl chooses the address, with a note; refused if the file uses the address elsewhere"),
+	obey("/networks.*.driver_opts.*", "only the MTU and the name of the bridge, which have no effect"),
+	adapt("/networks.*.ipam mac_address networks.*.mac_address", "has no effect: devctl chooses the addresses, and services find each other by name"),
+	adapt("/networks.*.enable_ipv6 networks.*.ipv6_address", "has no effect: services reach each other with IPv4", "false"),
+	adapt("/networks.*.attachable /networks.*.labels networks.*.priority networks.*.gw_priority", "has no effect: a container has one interface for all its networks"),
+	refuse("/networks.*.driver", "write bridge: other drivers need the network of one particular machine", "bridge", "overlay"),
+	refuse("/networks.*.enable_ipv4", "remove it: services reach each other with IPv4", "true"),
+	refuse("networks /networks", "remove it: a container has one interface for all its networks"),
 }
 
-// names finds the other names of a service. All services of a stack share one network, so it refuses networks that keep two
-// of them apart.
-func (l *reader) names(out *Service, s types.ServiceConfig) {
-	path := "services." + s.Name
-	if !containers.ServiceName.MatchString(s.Name) || s.Name == "localhost" {
-		l.report(path, "must be at most 40 lower-case letters, digits and hyphens, and start with a letter: other services use it as a host name")
+// connect prepares the project for the keys that concern several services.
+func (l *reader) connect() {
+	l.rename()
+	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
+		s := l.project.Services[name]
+		l.dependOnLinks(s)
+		if l.internal(s) && len(s.Ports) > 0 {
+			l.note("services."+name+".ports", "are not published, as with Docker: the service is only on internal networks")
+			for _, p := range s.Ports {
+				s.Expose = append(s.Expose, fmt.Sprint(p.Target, "/", cmp.Or(p.Protocol, "tcp")))
+			}
+			s.Ports = nil
+			l.project.Services[name] = s
+		}
+		l.divided = l.divided || l.scope != "" || s.NetworkMode == "none"
+		for _, other := range l.project.Services {
+			l.divided = l.divided || !l.together(s, other)
+		}
 	}
+	for name, network := range l.project.Networks {
+		l.divided = l.divided || bool(network.External)
+		for _, option := range slices.Sorted(maps.Keys(network.DriverOpts)) {
+			if path := "networks." + name + ".driver_opts"; strings.HasSuffix(option, ".mtu") || strings.HasSuffix(option, ".bridge.name") {
+				l.note(path, "has no effect: devctl creates the interfaces")
+			} else {
+				l.report(path, "has %s, which only Docker's own networks know: remove it", option)
+			}
+		}
+	}
+}
+
+// dependOnLinks lets a service start after those that it links to.
+func (l *reader) dependOnLinks(s types.ServiceConfig) {
+	for _, link := range s.Links {
+		written, _, _ := strings.Cut(link, ":")
+		other, found := l.project.Services[l.stackName(written)]
+		if !found {
+			l.report("services."+s.Name+".links", "has %s, must be a service", written)
+		} else if _, needed := s.DependsOn[other.Name]; !needed {
+			s.DependsOn[other.Name] = types.ServiceDependency{Condition: types.ServiceConditionStarted, Required: true}
+			if graph.CheckCycle(l.project) != nil {
+				delete(s.DependsOn, other.Name)
+				l.report("services."+s.Name+".links", "has %s, which needs this service first: remove the link, because the name works without it", written)
+			}
+		}
+	}
+}
+
+// networks returns the keys of a service's networks, sorted.
+func networks(s types.ServiceConfig) []string {
+	if len(s.Networks) == 0 && s.NetworkMode != "none" {
+		return []string{api.DefaultNetwork}
+	}
+	return slices.Sorted(maps.Keys(s.Networks))
+}
+
+// networkName returns the name of a network in the stack. All projects share those with a name, and the external ones.
+func (l *reader) networkName(key string) string {
+	if network := l.project.Networks[key]; network.Name != "" || network.External || l.scope == "" {
+		return cmp.Or(network.Name, key)
+	}
+	return l.scope + "_" + key
+}
+
+// together reports whether two services have a network in common.
+func (l *reader) together(a, b types.ServiceConfig) bool {
+	return slices.ContainsFunc(networks(a), func(own string) bool {
+		return slices.ContainsFunc(networks(b), func(other string) bool { return l.networkName(own) == l.networkName(other) })
+	})
+}
+
+// internal reports whether none of a service's networks leads out of the stack.
+func (l *reader) internal(s types.ServiceConfig) bool {
+	return !slices.ContainsFunc(networks(s), func(key string) bool { return !l.project.Networks[key].Internal })
+}
+
+// defaultEgress returns what a service without its own key can connect to outside the stack.
+func (l *reader) defaultEgress(s types.ServiceConfig) []string {
+	if l.internal(s) {
+		return []string{}
+	}
+	return l.egress
+}
+
+// join finds the networks of a service, and its aliases there. If all services reach each other, they are on the default network,
+// which older nodes have too.
+func (l *reader) join(out *Service, s types.ServiceConfig) {
+	path, joins := "services."+s.Name, map[string][]string{}
+	switch mode, other, _ := strings.Cut(s.NetworkMode, ":"); mode {
+	case "", "default":
+	case "bridge":
+		l.note(path+".network_mode", "puts the service on the default network")
+	case "none":
+		joins["none."+s.Name] = nil
+	case "service", "container":
+		l.report(path+".network_mode", "shares the network of %s, which may run on another node: remove it, and connect to %[1]s instead of localhost", other)
+	default:
+		l.report(path+".network_mode", "is %s, which needs the network of one particular machine: remove it, and list the service's ports under ports", mode)
+	}
+	for _, key := range networks(s) {
+		settings, name := cmp.Or(s.Networks[key], &types.ServiceNetworkConfig{}), l.networkName(key)
+		if joins[name] = append(joins[name], settings.Aliases...); !l.divided {
+			out.Aliases = append(out.Aliases, settings.Aliases...)
+		}
+		if settings.Ipv4Address != "" {
+			l.fixedAddress(path+".networks."+key+".ipv4_address", settings.Ipv4Address, l.inFiles[s.Name])
+		}
+	}
+	if l.divided {
+		out.Network.Joins = joins
+	}
+	if l.divided && slices.ContainsFunc(s.CapAdd, forges) {
+		l.note(path+".cap_add", "lets a program forge its address, and so reach services on other networks")
+	}
+}
+
+// fixedAddress refuses the address of a service if other settings rely on it.
+func (l *reader) fixedAddress(path, address, service string) {
+	uses, pattern := 0, regexp.MustCompile(`\b`+regexp.QuoteMeta(strings.ToValidUTF8(address, ""))+`\b`)
+	for _, d := range l.documents {
+		eachScalar(d.root, func(n *yaml.Node) { uses += len(pattern.FindAllString(n.Value, 1)) })
+	}
+	if uses > 1 {
+		l.report(path, "is used elsewhere in the file, but devctl chooses the addresses: write %s there instead of %s", service, address)
+	} else {
+		l.note(path, "has no effect: other services reach it as %s", service)
+	}
+}
+
+// resolver finds the names that only this service knows, and its name servers.
+func (l *reader) resolver(out *Service, s types.ServiceConfig) {
+	path, n := "services."+s.Name, &out.Network
 	for _, server := range s.DNS {
 		address, err := netip.ParseAddr(server)
 		if err != nil || !address.Is4() || address.IsLoopback() {
@@ -34,52 +172,31 @@ func (l *reader) names(out *Service, s types.ServiceConfig) {
 		}
 		out.DNS = append(out.DNS, address)
 	}
-	if s.ContainerName != "" {
-		out.Aliases = append(out.Aliases, s.ContainerName)
-	}
-	for _, network := range slices.Sorted(maps.Keys(s.Networks)) {
-		if s.Networks[network] != nil {
-			out.Aliases = append(out.Aliases, s.Networks[network].Aliases...)
+	n.Search, n.Options = s.DNSSearch, s.DNSOpts
+	links, hosts := map[string]string{}, map[string][]netip.Addr{}
+	for at, link := range slices.Concat(s.Links, s.ExternalLinks) {
+		target, name, _ := strings.Cut(link, ":")
+		if name == "" || name == target {
+			continue
+		}
+		if links[name], n.Links = target, links; at < len(s.Links) {
+			links[name] = l.stackName(target)
+		}
+		if !containers.HostName.MatchString(name) {
+			l.report(path+".links", "has the name %q, must be a host name", name)
 		}
 	}
-	slices.Sort(out.Aliases)
-	out.Aliases = slices.DeleteFunc(slices.Compact(out.Aliases), func(name string) bool { return name == s.Name })
-	for _, name := range out.Aliases {
-		if _, taken := l.project.Services[name]; taken || !containers.HostName.MatchString(name) {
-			l.report(path, "has the other name %q, must be a host name that no other service has", name)
-		}
-	}
-	for _, other := range slices.Sorted(maps.Keys(l.project.Services)) {
-		theirs := networks(l.project.Services[other])
-		if other > s.Name && !slices.ContainsFunc(networks(s), func(name string) bool { return slices.Contains(theirs, name) }) {
-			l.report(path+".networks", "keeps %s and %s apart, but all services of a stack share one network: give both a common one", s.Name, other)
-		}
-	}
-}
-
-// networks returns the names of a service's networks.
-func networks(s types.ServiceConfig) []string {
-	if len(s.Networks) == 0 {
-		return []string{"default"}
-	}
-	return slices.Collect(maps.Keys(s.Networks))
-}
-
-// nameConflicts reports names that two services want.
-func (l *reader) nameConflicts(all []Service) {
-	aliases := map[string]string{} // the services that have them
-	for _, s := range all {
-		for _, name := range s.Aliases {
-			if other := aliases[name]; other != "" {
-				l.report("services."+s.Name, "has the other name %q, as %s does: choose another one", name, other)
+	for _, name := range slices.Sorted(maps.Keys(s.ExtraHosts)) {
+		for _, text := range slices.Sorted(slices.Values(s.ExtraHosts[name])) {
+			if text == "host-gateway" {
+				text = units.Gateway
+				l.note(path+".extra_hosts", "leads %s to the service's node, not to your machine", name)
 			}
-			aliases[name] = s.Name
-		}
-		for _, other := range all {
-			number, found := strings.CutPrefix(s.Name, other.Name+"-")
-			if n, err := strconv.Atoi(number); found && err == nil && n <= other.Instances {
-				l.report("services."+s.Name, "is also the name of an instance of %s: choose another one", other.Name)
+			address, err := netip.ParseAddr(text)
+			if err != nil || address.Zone() != "" || !containers.HostName.MatchString(name) {
+				l.report(path+".extra_hosts", "has %s=%s, must be a host name and an IP address", name, text)
 			}
+			hosts[name], n.Hosts = append(hosts[name], address), hosts
 		}
 	}
 }

@@ -63,6 +63,15 @@ func (m Map) find(node netip.Addr, name string) (_ *Service, address netip.Addr)
 	return m.Service(task), address
 }
 
+// AddressOf returns the address of an instance on this node. It is zero if the node's map does not have the instance.
+func AddressOf(node, unit string) netip.Addr {
+	text, _ := os.ReadFile(MapFile)
+	m, _ := Parse(string(text))
+	own, _ := netip.ParseAddr(node)
+	_, address := m.find(own, strings.TrimSuffix(unit, ".service"))
+	return address
+}
+
 // prepare finds the address that podman has chosen, and leads the container's queries to its node.
 func (c *container) prepare(ctx context.Context) error {
 	return inNamespace(c.Namespace, func() error {

@@ -44,6 +44,22 @@ storage:
       contents:
         inline: |
           vm.overcommit_memory = 1
+    - path: /etc/containers/containers.conf.d/60-devctl-network.conf
+      mode: 0644
+      overwrite: true
+      contents:
+        inline: |
+          [engine]
+          hooks_dir = ["/etc/containers/oci/hooks.d"]
+          [network]
+          default_subnet = "198.19.192.0/18"
+    - path: /etc/containers/oci/hooks.d/devctl-network.json
+      mode: 0644
+      overwrite: true
+      contents:
+        inline: |
+          {"version": "1.0.0", "stages": ["precreate"], "when": {"always": true},
+           "hook": {"path": "/usr/local/bin/devctld", "args": ["devctld", "attach"]}}
     - path: /etc/zincati/config.d/90-devctl.toml
       mode: 0644
       overwrite: true
@@ -59,8 +75,6 @@ storage:
           [containers]
           default_sysctls = ["net.ipv4.ping_group_range=0 0", "net.ipv4.ip_unprivileged_port_start=0"]
           pids_limit = 0
-          [network]
-          default_subnet = "198.19.128.0/17"
           [engine]
           volume_path = "/var/lib/devctl-volumes"
     - path: /usr/local/bin/devctld
@@ -161,6 +175,52 @@ systemd:
 
         [Install]
         WantedBy=multi-user.target
+    - name: devctl-network.socket
+      enabled: true
+      contents: |
+        [Unit]
+        Description=New containers of services, and their DNS queries
+
+        [Socket]
+        ListenStream=/run/devctl-network.sock
+        ListenStream=198.19.192.1:9447
+        ListenDatagram=198.19.192.1:9447
+        SocketMode=0600
+        FreeBind=yes
+        TriggerLimitIntervalSec=0
+
+        [Install]
+        WantedBy=sockets.target
+    - name: devctl-network.service
+      contents: |
+        [Unit]
+        Description=Connect the containers of services
+        Documentation=https://docs.kernel.org/networking/vxlan.html
+        Wants=network-online.target devctl-setup.service
+        After=network-online.target devctl-setup.service
+        Before=nss-lookup.target
+        StartLimitIntervalSec=0
+
+        [Service]
+        Type=exec
+        Environment=GOGC=25
+        Environment=GOMAXPROCS=1
+        EnvironmentFile=/etc/devctl/node.env
+        EnvironmentFile=/etc/devctl/cluster.env
+        EnvironmentFile=/run/devctl/platform.env
+        ExecStart=/usr/local/bin/devctld network
+        ExecStopPost=-+/usr/local/bin/devctld ended %n
+        Restart=always
+        RestartSec=100ms
+        TimeoutStopSec=15
+        SyslogIdentifier=%N
+        RuntimeDirectory=devctl-network
+        RuntimeDirectoryPreserve=yes
+        CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_ADMIN
+        RestrictNamespaces=net
+        NoNewPrivileges=yes
+        MemoryDenyWriteExecute=yes
+        OOMScoreAdjust=-500
     - name: docker.service
       mask: true
     - name: docker.socket

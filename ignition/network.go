@@ -1,0 +1,24 @@
+package ignition
+
+import (
+	"devctl/api"
+	"devctl/units"
+)
+
+const (
+	// networkFile leaves half of the containers' addresses to `devctld network`, and turns on the hook.
+	networkFile   = "/etc/containers/containers.conf.d/60-devctl-network.conf"
+	networkConfig = "[engine]\nhooks_dir = [\"" + units.HooksDir + "\"]\n[network]\ndefault_subnet = \"" + units.BridgeNetwork + "\"\n"
+
+	// At this stage, a container has its network, and the hook can still change its mounts.
+	networkHook = `{"version": "1.0.0", "stages": ["precreate"], "when": {"always": true},
+ "hook": {"path": "` + api.Daemon + `", "args": ["devctld", "attach"]}}
+`
+)
+
+// addNetwork adds what connects the containers of services to a role's config.
+func addNetwork(out *config) {
+	socket, service := units.Network()
+	out.Storage.Files = append(out.Storage.Files, newFile(networkFile, 0o644, networkConfig), newFile(units.NetworkHook, 0o644, networkHook))
+	out.Systemd.Units = append(out.Systemd.Units, unitFile{Name: socket.Name, Enabled: true, Contents: socket.Text}, unitFile{Name: service.Name, Contents: service.Text})
+}

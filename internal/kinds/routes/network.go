@@ -1,0 +1,99 @@
+package routes
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/mesh"
+)
+
+// StackNetwork returns the range with the addresses of all nodes.
+func StackNetwork(d api.Deployment) netip.Prefix {
+	if d.Workers != nil { // on a cloud, the endpoint is outside
+		prefix, _ := netip.ParsePrefix(d.Workers.Network)
+		return prefix
+	}
+	prefix, _ := address(d.Endpoint.Address).Prefix(d.Endpoint.Prefix)
+	return prefix
+}
+
+func address(text string) netip.Addr {
+	out, _ := netip.ParseAddr(text) // the deployment was checked
+	return out
+}
+
+// networkMap returns the file with the map of the wanted instances, and of those that still run. Without services, there is none.
+func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.Instance, proxied []haproxy.Listener) []api.File {
+	older, services, nodes := currentMaps(current), map[string]*mesh.Service{}, map[string]netip.Addr{}
+	for _, n := range slices.Concat(kind.Group(d.Regular(d.Nodes), api.RoleWorker), kind.Group(d.Regular(d.VolumeNodes()), api.RoleData)) {
+		nodes[n.Name] = address(n.Address)
+	}
+	for _, s := range d.Services {
+		services[s.Name] = &mesh.Service{Name: s.Name, Aliases: s.Aliases, Network: s.Network}
+	}
+	for _, i := range wanted {
+		addInstance(services[i.Service.Name], i.Unit(), address(i.Node.Address), i.Reach)
+	}
+	for _, a := range current {
+		if a.Instance == nil || a.Once() || api.IsRedisServer(a.Service) || !nodes[a.Node].IsValid() {
+			continue
+		}
+		if services[a.Service] == nil { // it keeps its networks until it ends
+			services[a.Service] = &mesh.Service{Name: a.Service}
+			if at := slices.IndexFunc(older, func(m mesh.Map) bool { return m.Service(a.Service) != nil }); at >= 0 {
+				services[a.Service].Network = older[at].Service(a.Service).Network
+			}
+		}
+		addInstance(services[a.Service], a.Unit, nodes[a.Node], *a.Instance)
+	}
+	for _, l := range proxied {
+		if s := services[l.Service]; s != nil && l.Address != "" {
+			s.TCP = append(s.TCP, l.Port)
+		}
+	}
+	if len(services) == 0 {
+		return nil
+	}
+	m := mesh.Map{Stack: StackNetwork(d)}
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		m.Services = append(m.Services, *services[name])
+	}
+	m.Allocate(slices.SortedFunc(maps.Values(nodes), netip.Addr.Compare), older...)
+	return []api.File{m.File()}
+}
+
+// addInstance adds an instance to a service, or only its ports if the service has it already.
+func addInstance(s *mesh.Service, unit string, node netip.Addr, reach api.Instance) {
+	at := slices.IndexFunc(s.Instances, func(i mesh.Instance) bool { return i.Unit == unit && i.Node == node })
+	if at < 0 {
+		at, s.Instances = len(s.Instances), append(s.Instances, mesh.Instance{Number: reach.Number, Unit: unit, Node: node})
+	}
+	ports := s.Instances[at].Ports
+	for _, more := range []map[int]int{reach.Ports, reach.ReadyPorts, reach.UDP} {
+		ports = slices.AppendSeq(ports, maps.Values(more))
+	}
+	s.Address, s.UDP, s.Instances[at].Ports = address(reach.Address), distinct(slices.AppendSeq(s.UDP, maps.Keys(reach.UDP))), distinct(ports)
+}
+
+func distinct(ports []int) []int { return slices.Compact(slices.Sorted(slices.Values(ports))) }
+
+// currentMaps returns the different maps that nodes have.
+func currentMaps(current []api.Assignment) (out []mesh.Map) {
+	seen := map[string]bool{}
+	for _, a := range current {
+		for _, f := range a.Files {
+			if f.Path != mesh.MapFile || seen[f.Content] {
+				continue
+			}
+			if m, err := mesh.Parse(f.Content); err == nil {
+				out, seen[f.Content] = append(out, m), true
+			}
+		}
+	}
+	return out
+}

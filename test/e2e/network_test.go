@@ -1,0 +1,145 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/test/poll"
+)
+
+// networksFile only declares the port of front. No service can leave the stack.
+const networksFile = `x-devctl: {egress: []}
+services:
+  front:
+    build: ./web
+    ports: [{target: 8080, published: "80", app_protocol: http}]
+    environment: {COLOUR: green}
+    networks: [outer, inner]
+    links: ["My_Store:store"]
+    deploy: {replicas: 2, update_config: {order: start-first}}
+  gate:
+    build: ./web
+    hostname: door
+    extra_hosts: ["self.test:127.0.0.1"]
+    dns_opt: [use-vc]
+    read_only: true
+    user: "1000"
+    networks: [outer]
+  My_Store:
+    build: ./web
+    networks: {inner: {aliases: [archive]}}
+    deploy: {replicas: 2}
+  visit:
+    build: ./web
+    command: get http://archive-2:8080/
+    networks: [inner]
+    x-devctl: {schedule: "0 3 1 1 *"}
+networks: {outer: , inner: {internal: true}}
+`
+
+// prints waits until a command of devctl prints a text. The command may fail.
+func (s *stack) prints(t *testing.T, want string, args ...string) {
+	t.Helper()
+	poll.Until(t, fmt.Sprint(args, " prints ", want), func() error {
+		if r := s.run(t, args...); !strings.Contains(r.stdout+r.stderr, want) {
+			return fmt.Errorf("exit %d: %s%s", r.code, r.stdout, r.stderr)
+		}
+		return nil
+	})
+}
+
+// TestNetwork checks names, undeclared ports and separate networks on two workers.
+func TestNetwork(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2enetwork", "198.18.153.0/24")
+	s.withoutRedis(t)
+	s.editSpec(t, "count: 3", "count: 1")
+	s.serve(t, networksFile)
+	s.must(t, "up", "--yes")
+	gets := func(t *testing.T, from, host, want string) {
+		t.Helper()
+		s.prints(t, want, "exec", from, "--", "/app", "get", "http://"+host+":8080/")
+	}
+	names := func(t *testing.T, _ *stack) {
+		for host, want := range map[string]string{"My_Store": "my-store-", "archive-1": "my-store-1 \n", "my-store-2": "my-store-2 \n", "door": "door \n"} {
+			gets(t, "front-1", host, want)
+		}
+		gets(t, "gate", "self.test", "door \n")
+		gets(t, "gate", "front-2", "front-2 green")
+		gets(t, "front-2", "store", "my-store-")
+	}
+	apart := func(t *testing.T, s *stack) {
+		gets(t, "gate", "my-store", "no such host")
+		for _, name := range []string{"my-store", "my-store-1", "my-store-2"} {
+			_, failure, _ := strings.Cut(s.run(t, "exec", "front-1", "--", "/app", "get", "http://"+name+":81/").stderr, "dial tcp ")
+			address, _, _ := strings.Cut(failure, ":")
+			gets(t, "front-1", address, "my-store-")
+			gets(t, "gate", address, "connection refused")
+		}
+	}
+	s.step(t, "names and undeclared ports work", names)
+	s.step(t, "networks are apart", apart)
+	s.step(t, "tasks and single commands have the networks of their services", func(t *testing.T, s *stack) {
+		s.must(t, "run", "visit")
+		s.prints(t, "front-1 green", "run", "gate", "--", "get", "http://front-1:8080/")
+		s.prints(t, "no such host", "run", "gate", "--", "get", "http://archive:8080/")
+	})
+	s.step(t, "the processes that connect containers are killed", func(t *testing.T, s *stack) {
+		for _, worker := range []string{"worker-1", "worker-2"} {
+			docker(t, "exec", node(t, s.status(t), worker).ID, "systemctl", "kill", "--kill-who=main", "--signal=KILL", "devctl-network.service")
+		}
+		s.must(t, "exec", "front-1", "--", "/app", "get", "http://my-store-2:8080/")
+	})
+	s.step(t, "a worker restarts", func(t *testing.T, s *stack) {
+		docker(t, "restart", home(t, s.complete(t), "app-gate-1.service").ID)
+		s.healthy(t, 3, time.Now())
+		names(t, s)
+		apart(t, s)
+	})
+	s.step(t, "no request fails during an update", func(t *testing.T, s *stack) {
+		stop := load(t, "http://"+s.endpoint()+"/store/")
+		s.write(t, "stacks/team.yaml", strings.Replace(networksFile, "green", "blue", 1))
+		s.must(t, "deploy")
+		stop()
+		gets(t, "gate", "front-2", "front-2 blue")
+	})
+}
+
+// TestZooKeeper runs the example, whose instances find each other by their names.
+func TestZooKeeper(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2ezookeeper", "198.18.154.0/24")
+	s.withoutRedis(t)
+	s.editSpec(t, "count: 3", "count: 1")
+	s.must(t, "up", "--yes") // it builds the image with Debian
+	if err := os.CopyFS(filepath.Join(s.dir, "stacks"), os.DirFS("../../examples/zookeeper")); err != nil {
+		t.Fatal(err)
+	}
+	s.editSpec(t, "config:\n", "config:\n  devctl:services: [compose.yaml]\n")
+	s.write(t, "stacks/.env", "DEBIAN_IMAGE="+newestImage(t, "localhost/devctl/base"))
+	s.must(t, "deploy")
+
+	formed := func() error {
+		r := s.run(t, "exec", "zk-1", "--", "bash", "-c", "for n in 1 2 3; do exec 3<>/dev/tcp/zk-$n/2181; echo srvr >&3; sed -n s/Mode://p <&3; done | sort")
+		if !slices.Equal(strings.Fields(r.stdout), []string{"follower", "follower", "leader"}) {
+			return fmt.Errorf("the servers say: %s%s", r.stdout, r.stderr)
+		}
+		return nil
+	}
+	client := func(server string, command ...string) []string {
+		return append([]string{"exec", "zk-1", "--", "java", "org.apache.zookeeper.ZooKeeperMain", "-server", server}, command...)
+	}
+	poll.Until(t, "three servers have one leader", formed)
+	s.must(t, client("zk:2181", "create", "/note", "still-here")...)
+
+	st := s.complete(t)
+	remove(t, node(t, st, "worker-1").ID, node(t, st, "worker-2").ID)
+	s.healthy(t, 3, time.Now())
+	poll.Until(t, "the cluster forms again on new machines", formed)
+	s.prints(t, "still-here", client("zk-2:2181", "get", "/note")...)
+}
