@@ -18,6 +18,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/clouds/program"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
@@ -33,11 +34,11 @@ import (
 
 // realDeps returns the dependencies of the real devctl.
 func realDeps(s session.Streams) *session.Session {
+	local := localdriver.New()
 	d := &session.Session{
 		Streams: s, Program: programName(os.Args), Getenv: os.Getenv, Environ: os.Environ, Now: time.Now, After: time.After,
-		Slots: clouds.OpenSlots, Exec: localcloud.Exec, Ssh: remote.Exec, Preflight: localcloud.Preflight, Credentials: clouds.CheckCredentials,
-		Leftovers: localcloud.Leftovers, Sweep: localcloud.RemoveStack, Purge: localcloud.PurgeCache, Supervised: localcloud.Supervised,
-		WithData: localcloud.WorkersWithData, Cloud: program.Cloud,
+		Slots: clouds.OpenSlots, SSH: remote.Exec, Credentials: clouds.CheckCredentials,
+		Driver: localdriver.Among(local), Host: local.Host, Cloud: program.Cloud,
 	}
 	d.Dial = d.DialControllers
 	d.Images = sync.OnceValues(func() (*images.Set, error) {
@@ -50,20 +51,12 @@ func realDeps(s session.Streams) *session.Session {
 		}
 		bin := host.BinDir(d.Getenv)
 		dir := host.NodeDir(bin, spec.Provider)
-		set, err := images.Load(os.DirFS(dir), spec.Packages)
+		set, err := spec.LoadImages(os.DirFS(dir))
 		if err != nil {
 			return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, engine.Reinstall(bin))
 		}
 		return set, nil
 	})
-	d.Artifacts = func(ctx context.Context, set *images.Set, log func(string)) error {
-		docker, err := localcloud.Connect()
-		if err != nil {
-			return err
-		}
-		defer docker.Close()
-		return docker.EnsureArtifacts(ctx, set, log)
-	}
 	d.Open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (session.Environment, error) {
 		return openStack(ctx, d, stack, spec, allowed, "", nil)
 	}
@@ -84,7 +77,6 @@ func realDeps(s session.Streams) *session.Session {
 		return clouds.Driver(spec.Provider).Account(ctx, spec, token, d.AccessKey)
 	}
 	d.Sweeper = func(cloud, token string) driver.Sweeper { return clouds.Driver(cloud).Sweeper(token) }
-	d.Snapshots, d.Backups = session.LocalSnapshots{}, session.LocalBackups{}
 	d.Read = func(ctx context.Context, stack string) (map[string]engine.Output, error) {
 		s, err := d.Engine(ctx, engine.Options{Stack: stack})
 		if err != nil {
@@ -191,7 +183,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 		if work.Images, err = d.Images(); err != nil {
 			return nil, err
 		}
-		if spec.Provider == stacks.ProviderLocal {
+		if d.Driver(spec.Provider).Host != nil {
 			bin := host.BinDir(d.Getenv)
 			if cloud.Supervisor, err = os.ReadFile(filepath.Join(bin, localcloud.SupervisorBinary)); err != nil {
 				return nil, ops.WithNext(fmt.Errorf("read the supervisor of local machines: %w", err), engine.Reinstall(bin))

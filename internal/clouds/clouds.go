@@ -15,7 +15,7 @@ import (
 
 // Buckets returns the client for the buckets in a region of a cloud.
 func Buckets(ctx context.Context, cloud api.Platform, region string, keys driver.Keys) (bundle.Client, error) {
-	if d, found := drivers[string(cloud)]; found {
+	if d := drivers[string(cloud)]; d.Buckets != nil {
 		return d.Buckets(ctx, region, keys)
 	}
 	return nil, fmt.Errorf("cloud %q has no buckets", cloud)

@@ -13,7 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisbackups"
@@ -22,11 +22,9 @@ import (
 
 // Catalog knows where the backups of a stack are.
 type Catalog struct {
-	Spec *stacks.Spec
-	Home string // devctl's data folder
-	// Local has the backups of a local stack, in the Docker volume with the name Volume.
-	Local  Backups
-	Volume string
+	Spec  *stacks.Spec
+	Home  string // devctl's data folder
+	Cloud driver.Driver
 }
 
 // Stored is a backup and its place.
@@ -44,10 +42,10 @@ func (c Catalog) Dir() backup.Dir { return backup.Dir(filepath.Join(c.Home, "bac
 
 // KeptIn returns where the controllers store backups.
 func (c Catalog) KeptIn() string {
-	if c.Spec.Provider != stacks.ProviderLocal {
+	if c.Cloud.BackupPlace == nil {
 		return c.Spec.BackupFolder()
 	}
-	return "volume " + c.Volume
+	return c.Cloud.BackupPlace(c.Spec.Stack)
 }
 
 // List returns the backups from all places, the latest first.
@@ -64,10 +62,7 @@ func (c Catalog) List(ctx context.Context) ([]Stored, error) {
 	}
 	add(saved, string(c.Dir()), c.Dir())
 	var kept []backup.Info
-	switch list := clouds.Driver(c.Spec.Provider).Backups; {
-	case c.Spec.Provider == stacks.ProviderLocal:
-		kept, err = c.Local.List(ctx, c.Spec.Stack)
-	case list != nil:
+	if list := c.Cloud.Backups; list != nil {
 		kept, err = list(ctx, c.Spec)
 	}
 	add(kept, c.KeptIn(), "")
@@ -190,7 +185,7 @@ func (s Stack) restoreArchives(ctx context.Context, dir backup.Dir, info backup.
 		s.Show.Start("Restoring " + a.Name)
 		open, err := checked(ctx, dir, info, info.Archive(a.Name), a.Name)
 		if err == nil {
-			err = s.API.(archives).RestoreArchive(ctx, info.Name, a.Name, open)
+			err = s.API.RestoreArchive(ctx, info.Name, a.Name, open)
 		}
 		switch refusal, refused := errors.AsType[*api.Error](err); {
 		case err == nil:
@@ -366,11 +361,5 @@ func (r shards) Archives(ctx context.Context) ([]kind.Archive, error) {
 
 // OpenArchive returns one of them.
 func (r shards) OpenArchive(ctx context.Context, name string) (io.ReadCloser, error) {
-	return r.API.(archives).Archive(ctx, name)
-}
-
-// archives is the part of the controllers' client that only stacks with archives need.
-type archives interface {
-	Archive(ctx context.Context, name string) (io.ReadCloser, error)
-	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
+	return r.API.Archive(ctx, name)
 }

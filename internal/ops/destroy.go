@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"devctl/internal/backup"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 )
 
@@ -17,12 +18,8 @@ import (
 type Destroy struct {
 	Stack    string
 	Services Services
-	// Local is set if the stack is or may be on this machine. Only then is the rest used.
-	Local     bool
-	Leftovers func(ctx context.Context, stack string) ([]string, error)
-	Sweep     func(ctx context.Context, stack string) error // removes the leftovers
-	Backups   Backups
-	Say       func(format string, args ...any)
+	Host     *driver.Host // nil unless the stack is or may be on this machine
+	Say      func(format string, args ...any)
 }
 
 // Destroyable is a stack whose resources can be destroyed, see engine.Stack.
@@ -45,22 +42,12 @@ type Destroyed struct {
 	Unsearched bool
 }
 
-// Backups are a stack's backups on this machine. The stack may be deleted.
-type Backups interface {
-	// List returns them, the latest first.
-	List(ctx context.Context, stack string) ([]backup.Info, error)
-	// Remove deletes the place where they are stored.
-	Remove(ctx context.Context, stack string) error
-	// Where describes this place.
-	Where(stack string) string
-}
-
 // Check returns an error if this machine's resources are out of reach. Destroy would then only remove the state.
 func (x Destroy) Check(ctx context.Context) error {
-	if !x.Local {
+	if x.Host == nil {
 		return nil
 	}
-	if _, err := x.Leftovers(ctx, x.Stack); err != nil {
+	if _, err := x.Host.Leftovers(ctx, x.Stack); err != nil {
 		return WithNext(fmt.Errorf("nothing was changed: %w", err), "%s", "doctor")
 	}
 	return nil
@@ -74,7 +61,7 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, ope
 			return done, err
 		}
 	}
-	if x.Local {
+	if x.Host != nil {
 		swept, err := x.sweep(ctx)
 		if err != nil {
 			return done, WithNext(fmt.Errorf("remove what is left of stack %q: %w", x.Stack, err), "%s tries again", "destroy")
@@ -86,15 +73,15 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, ope
 			return done, WithNext(err, "%s tries again", "destroy")
 		}
 	}
-	if err := x.Services.forget(x.Stack); err != nil || !x.Local {
+	if err := x.Services.forget(x.Stack); err != nil || x.Host == nil {
 		return done, err
 	}
-	done.Backups, err = x.Backups.List(ctx, x.Stack)
+	done.Backups, err = x.Host.Backups.List(ctx, x.Stack)
 	switch {
 	case err != nil:
-		err = WithNext(fmt.Errorf("the stack is destroyed, but backups may be in %s: %w", x.Backups.Where(x.Stack), err), "%s shows them", "backup list")
+		err = WithNext(fmt.Errorf("the stack is destroyed, but backups may be in %s: %w", x.Host.Backups.Where(x.Stack), err), "%s shows them", "backup list")
 	case len(done.Backups) == 0:
-		err = x.Backups.Remove(ctx, x.Stack)
+		err = x.Host.Backups.Remove(ctx, x.Stack)
 	}
 	return done, err
 }
@@ -114,7 +101,7 @@ func (x Destroy) resources(ctx context.Context, state Destroyable, left Leftover
 		_, err := operate(ctx, op, "Destroying stack "+x.Stack, "Destroyed stack "+x.Stack)
 		return err
 	}
-	if err = destroy(); x.Local && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
+	if err = destroy(); x.Host != nil && errors.Is(err, syscall.ENOSPC) { // the engine needs some space, and the stack may have all of it
 		if _, err = x.sweep(ctx); err == nil {
 			err = destroy()
 		}
@@ -130,15 +117,15 @@ func (x Destroy) resources(ctx context.Context, state Destroyable, left Leftover
 // sweep removes what is left of a stack after its state is empty. A killed run may have created resources that it could
 // not save in the state. It reports whether there were any.
 func (x Destroy) sweep(ctx context.Context) (found bool, err error) {
-	left, err := x.Leftovers(ctx, x.Stack)
+	left, err := x.Host.Leftovers(ctx, x.Stack)
 	if err != nil || len(left) == 0 {
 		return false, err
 	}
 	x.Say("Removing resources of stack %s that are not in its state: %s.", x.Stack, strings.Join(named(left), ", "))
-	if err := x.Sweep(ctx, x.Stack); err != nil {
+	if err := x.Host.Sweep(ctx, x.Stack); err != nil {
 		return true, err
 	}
-	if left, err = x.Leftovers(ctx, x.Stack); err == nil && len(left) > 0 {
+	if left, err = x.Host.Leftovers(ctx, x.Stack); err == nil && len(left) > 0 {
 		err = fmt.Errorf("these resources remain:\n  %s", strings.Join(left, "\n  "))
 	}
 	return true, err

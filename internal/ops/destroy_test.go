@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"devctl/internal/backup"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 )
@@ -71,11 +72,14 @@ func TestDestroy(t *testing.T) {
 			t.Parallel()
 			var did log
 			test.backups.log = &did
-			x := ops.Destroy{Stack: "local", Local: !test.cloud, Backups: test.backups, Say: func(string, ...any) {}}
-			x.Sweep = func(context.Context, string) error { did.say("sweep"); return nil }
-			x.Leftovers = func(context.Context, string) ([]string, error) {
+			x := ops.Destroy{Stack: "local", Host: &driver.Host{Backups: test.backups}, Say: func(string, ...any) {}}
+			x.Host.Sweep = func(context.Context, string) error { did.say("sweep"); return nil }
+			x.Host.Leftovers = func(context.Context, string) ([]string, error) {
 				test.left--
 				return []string{"network a"}[:min(1, max(0, test.left+1))], nil
+			}
+			if test.cloud {
+				x.Host = nil
 			}
 			done, err := destroy(t, x, state{exists: test.state, log: &did, destroy: func() error { did.say("destroy"); return nil }})
 			found, kept := done.Found, done.Backups
@@ -89,9 +93,9 @@ func TestDestroy(t *testing.T) {
 func TestDestroyOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	left := []string{"volume a"}
-	x := ops.Destroy{Stack: "local", Local: true, Backups: backups{log: &log{}}, Say: func(string, ...any) {}}
-	x.Sweep = func(context.Context, string) error { left = nil; return nil }
-	x.Leftovers = func(context.Context, string) ([]string, error) { return left, nil }
+	x := ops.Destroy{Stack: "local", Host: &driver.Host{Backups: backups{log: &log{}}}, Say: func(string, ...any) {}}
+	x.Host.Sweep = func(context.Context, string) error { left = nil; return nil }
+	x.Host.Leftovers = func(context.Context, string) ([]string, error) { return left, nil }
 	full := func() error {
 		if len(left) > 0 {
 			return syscall.ENOSPC

@@ -85,7 +85,7 @@ func (l Leftovers) read(ctx context.Context) (saved, error) {
 //
 // Set all before the stack is destroyed. It then also names a second address, see driver.Account.
 func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err error) {
-	if l.Spec == nil || l.Spec.Provider == stacks.ProviderLocal || !l.State.Exists() {
+	if l.Spec == nil || clouds.Driver(l.Spec.Provider).Account == nil || !l.State.Exists() {
 		return nil, nil
 	}
 	state, err := l.read(ctx)
@@ -135,7 +135,7 @@ func (l Leftovers) unsearchable(ctx context.Context) bool {
 
 // extrasFirst returns an operation that deletes the extras in the state, and then runs op. See engine.Extra.
 func (l Leftovers) extrasFirst(ctx context.Context, op Operation) (Operation, error) {
-	if l.Spec == nil || l.Spec.Provider == stacks.ProviderLocal || !l.State.Exists() {
+	if l.Spec == nil || clouds.Driver(l.Spec.Provider).Account == nil || !l.State.Exists() {
 		return op, nil
 	}
 	state, err := l.read(ctx)

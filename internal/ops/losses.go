@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/base/suggest"
+	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -249,7 +250,7 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 // until after the deployment. A local stack waits before each node.
 func (s Stack) checkQuorumStays(ctx context.Context, spec *stacks.Spec, losses []Loss) error {
 	surplus := deleted(losses, api.RoleMain)
-	if len(surplus) == 0 || spec.Provider == stacks.ProviderLocal {
+	if len(surplus) == 0 || clouds.Driver(spec.Provider).Rolls {
 		return nil
 	}
 	st, err := s.Status(ctx)
@@ -274,7 +275,7 @@ var errVolumesUnknown = errors.New("find out which volumes this would delete")
 
 // checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers.
 func (s Stack) checkNoVolumes(ctx context.Context, spec *stacks.Spec) error {
-	if spec.Provider != stacks.ProviderLocal { // each disk is a loss with its own name
+	if !clouds.Driver(spec.Provider).WorkerVolumes { // each disk is a loss with its own name
 		return nil
 	}
 	now, err := ask(ctx, s.API.Assignments)

@@ -52,7 +52,7 @@ func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 // CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, and where its zones and nodes are.
 // These stay there, except the allowed nodes. See stacks.Spec.Keep.
 func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
-	if spec.Provider == stacks.ProviderLocal {
+	if clouds.Driver(spec.Provider).SpecSuffices {
 		return nil
 	}
 	stack, err := open()

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api/facts"
 	"devctl/images"
+	"devctl/internal/clouds"
 	"devctl/internal/image/pins"
 	"devctl/internal/ops/updates"
 	"devctl/stacks"
@@ -82,7 +83,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 		}
 	}
 	found.Outdated = images.Join(outdated)
-	if len(found.Outdated) > 0 || len(u.Spec.Packages) == 0 && u.Spec.Provider != stacks.ProviderLocal {
+	if len(found.Outdated) > 0 || len(u.Spec.Packages) == 0 && !clouds.Driver(u.Spec.Provider).HostImages {
 		found.Packages = images.Join(all)
 	}
 	if found.CoreOS != "" {
@@ -95,7 +96,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 // bucket of a cloud can be older, so there only the written versions count.
 func (u Updates) installed(ctx context.Context, update bool) (map[string]map[string]string, error) {
 	tracked := slices.DeleteFunc(u.Images.On(facts.Of(u.Spec.Provider)).Services, func(i images.Image) bool { return i.Name == images.Etcd })
-	local := u.Spec.Provider == stacks.ProviderLocal
+	local := clouds.Driver(u.Spec.Provider).HostImages
 	if local {
 		tracked = append(tracked, u.Images.Node)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -70,7 +71,7 @@ func (r Redeployment) Check() error {
 
 // checkConfirmed is Check for an update that was confirmed without a preview. Obstacles only stop it if it can lose data.
 func (r Redeployment) checkConfirmed(spec *stacks.Spec, losses []Loss) error {
-	if len(losses) == 0 && spec.Provider != stacks.ProviderLocal { // a local worker is not a loss, but may have volumes
+	if len(losses) == 0 && !clouds.Driver(spec.Provider).WorkerVolumes { // a local worker is not a loss, but may have volumes
 		return r.Incompatible
 	}
 	return r.Check()
@@ -117,7 +118,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 	}
 	r = compare(want, now)
 	r.Running = &now
-	if spec.Provider != stacks.ProviderLocal { // there, up replaces outdated nodes
+	if !clouds.Driver(spec.Provider).Rolls { // there, up replaces outdated nodes
 		if st, err := ask(ctx, stack.API.Status); err == nil {
 			MarkOutdated(&st, out.Configs)
 			r.Outdated = Outdated(st.Nodes)
@@ -135,7 +136,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 // tooOld refuses a deployment with a field that a controller does not know.
 func tooOld(spec *stacks.Spec, field string) error {
 	err := fmt.Errorf("a main node of stack %q runs an older devctl, which does not know the setting %q", spec.Stack, field)
-	if spec.Provider == stacks.ProviderLocal {
+	if clouds.Driver(spec.Provider).Rolls {
 		return WithNext(err, "%s replaces the main nodes first", "up")
 	}
 	return WithNext(err, "remove the setting and run %s, which says how to replace the main nodes. Then add the setting again", "up")

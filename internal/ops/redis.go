@@ -23,6 +23,8 @@ type Servers interface {
 	ServersNeeding(ctx context.Context, node string) ([]api.RedisServerStatus, error)
 	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
 	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
+	Archive(ctx context.Context, name string) (io.ReadCloser, error)
+	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
 	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	DeleteRedis(ctx context.Context, name string) error

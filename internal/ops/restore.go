@@ -18,7 +18,6 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/etcd/snapshot/amend"
-	"devctl/stacks"
 )
 
 const (
@@ -31,7 +30,7 @@ const (
 // CheckRestore refuses to restore a stack on a cloud. force is the stack whose running main nodes may be deleted, or empty.
 func (s Snapshots) CheckRestore(force string) error {
 	switch {
-	case s.Spec.Provider != stacks.ProviderLocal:
+	case s.Cloud.Restorer == nil:
 		return fmt.Errorf("stack %q is on %s: only main nodes on local can be restored from a snapshot", s.Spec.Stack, s.Spec.Provider)
 	case force != "" && force != s.Spec.Stack:
 		return inputf("--force names stack %q, and this is stack %q: nothing was changed", force, s.Spec.Stack)
@@ -42,7 +41,7 @@ func (s Snapshots) CheckRestore(force string) error {
 // CheckLost refuses to restore etcd while a quorum of main nodes runs or answers.
 func (s Snapshots) CheckLost(ctx context.Context, connect func() (Stack, error)) error {
 	spec := s.Spec
-	names, running, err := s.Local.MainNodes(ctx, spec.Stack)
+	names, running, err := s.Cloud.Restorer.MainNodes(ctx, spec.Stack)
 	if err != nil || len(names) == 0 {
 		return err
 	}
@@ -98,7 +97,7 @@ func (r Recovery) Run(ctx context.Context, chosen Snapshot) (st api.Status, err 
 	}
 	defer mains.Close()
 	replace := func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		if err := r.Snapshots.Local.RemoveMainNodes(ctx, spec.Stack); err != nil { // the new cluster must not meet old members
+		if err := r.Snapshots.Cloud.Restorer.RemoveMainNodes(ctx, spec.Stack); err != nil { // the new cluster must not meet old members
 			return engine.Summary{}, err
 		}
 		return mains.Up(ctx, each)
@@ -151,7 +150,7 @@ func checkOwner(file, stack string) error {
 // dir, and returns the files by node.
 func (r Recovery) pack(ctx context.Context, chosen Snapshot, dir string) (map[string]string, error) {
 	spec := r.Snapshots.Spec
-	latest, err := r.Snapshots.Local.Latest(ctx, spec.Stack)
+	latest, err := r.Snapshots.Cloud.Restorer.Latest(ctx, spec.Stack)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
 )
@@ -34,7 +35,7 @@ type Roll struct {
 // CheckRoll refuses to roll nodes where up replaces them. names are the nodes to replace, if any were named.
 func CheckRoll(spec *stacks.Spec, names []string) error {
 	switch cloud := facts.Of(spec.Provider); {
-	case spec.Provider == stacks.ProviderLocal:
+	case clouds.Driver(spec.Provider).Rolls:
 		return WithNext(fmt.Errorf("the nodes of stack %q are on this machine: up replaces outdated ones, one by one", spec.Stack), "%s", "up")
 	case !cloud.Slots:
 		return WithNext(fmt.Errorf("the nodes of stack %q are %s: use up to replace one", spec.Stack, cloud.Machines), "%s", "up --allow-replace "+slices.Concat(names, []string{"NODE"})[0])

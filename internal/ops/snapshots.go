@@ -11,29 +11,16 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/etcd/snapshot"
 	"devctl/stacks"
 )
 
 // Snapshots are the snapshots of a stack's etcd.
 type Snapshots struct {
-	Spec *stacks.Spec
-	Home string // devctl's data folder
-	// Local has the snapshots of a local stack, in the Docker volume with the name Volume.
-	Local  LocalSnapshots
-	Volume string
-}
-
-// LocalSnapshots gives access to the snapshots that the controllers of a local stack took, and to the main nodes that can use them.
-type LocalSnapshots interface {
-	List(ctx context.Context, stack string) ([]snapshot.Info, error)
-	Read(ctx context.Context, stack, name string, use func(io.Reader) error) error
-	// Latest returns the latest keys of the Redis servers, or nil.
-	Latest(ctx context.Context, stack string) (*snapshot.Latest, error)
-	// MainNodes lists the existing main nodes and counts the running ones.
-	MainNodes(ctx context.Context, stack string) (names []string, running int, err error)
-	RemoveMainNodes(ctx context.Context, stack string) error
+	Spec  *stacks.Spec
+	Home  string // devctl's data folder
+	Cloud driver.Driver
 }
 
 // Snapshot is a snapshot and its place.
@@ -61,19 +48,22 @@ func (s Snapshots) List(ctx context.Context) ([]Snapshot, error) {
 		all = append(all, Snapshot{Info: info, Where: file, file: file})
 	}
 	var kept []snapshot.Info
-	where := func(info snapshot.Info) string { return s.Spec.SnapshotFolder() + "/" + info.Object() }
-	switch list := clouds.Driver(s.Spec.Provider).Snapshots; {
-	case s.Spec.Provider == stacks.ProviderLocal:
-		where = func(snapshot.Info) string { return "volume " + s.Volume }
-		kept, err = s.Local.List(ctx, s.Spec.Stack)
-	case list != nil:
+	if list := s.Cloud.Snapshots; list != nil {
 		kept, err = list(ctx, s.Spec)
 	}
 	for _, info := range kept {
-		all = append(all, Snapshot{Info: info, Where: where(info)})
+		all = append(all, Snapshot{Info: info, Where: s.place(info)})
 	}
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return strings.Compare(b.Name, a.Name) })
 	return all, err
+}
+
+// place returns where the controllers have stored a snapshot.
+func (s Snapshots) place(info snapshot.Info) string {
+	if s.Cloud.SnapshotPlace != nil {
+		return s.Cloud.SnapshotPlace(s.Spec.Stack)
+	}
+	return s.Spec.SnapshotFolder() + "/" + info.Object()
 }
 
 // Choose finds the snapshot with the given name or file. Without either, it returns the latest one.
@@ -120,7 +110,7 @@ func checkDate(what string, taken time.Time, group string) error {
 // read calls use with the content of a snapshot.
 func (s Snapshots) read(ctx context.Context, chosen Snapshot, use func(io.Reader) error) error {
 	if chosen.file == "" {
-		return s.Local.Read(ctx, s.Spec.Stack, chosen.Name, use)
+		return s.Cloud.Restorer.Read(ctx, s.Spec.Stack, chosen.Name, use)
 	}
 	f, err := os.Open(chosen.file)
 	if err != nil {

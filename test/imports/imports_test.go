@@ -82,6 +82,7 @@ var only = []struct {
 	{"devctl/components/aws", []string{"internal/clouds/program"}, "it links the provider's SDK"},
 	{"devctl/components/digitalocean", []string{"internal/clouds/program"}, "it links the provider's SDK"},
 	{"devctl/internal/clouds/program", []string{"internal/cli", "cmd/stack"}, "it links the providers' SDKs"},
+	{"devctl/internal/clouds/localcloud/...", []string{"internal/clouds/...", "internal/cli", "internal/ops/host", "internal/release", "cmd/..."}, "commands reach local machines through their driver"},
 	{"github.com/docker/...", []string{"internal/clouds/localcloud/..."}, "one place knows Docker"},
 	{"go.etcd.io/...", []string{"internal/etcd/discovery/...", "internal/agent", "internal/controller", "internal/etcd/etcdmember", "internal/etcd/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
 	{"github.com/coreos/butane/...", []string{"ignition"}, "one place knows Butane"},

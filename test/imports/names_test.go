@@ -30,7 +30,6 @@ var names = []struct {
 		exceptions: []string{
 			"api/types.go", "api/status.go", // older versions read the kinds' fields in these messages
 			"internal/cli/commands/commands.go", "internal/cli/session/access.go", // list the command "redis"
-			"internal/cli/upcmd/destroy.go", "internal/cli/statuscmd/status.go", // describe backups
 		},
 	},
 	{

@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/rdb"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/etcd/snapshot/amend"
@@ -51,16 +52,15 @@ func TestBackups(t *testing.T) {
 }
 
 // noVolume is a stack whose controllers have left no snapshots.
-type noVolume struct{ ops.LocalSnapshots }
+type noVolume struct{ driver.Restorer }
 
-func (noVolume) List(context.Context, string) ([]snapshot.Info, error)    { return nil, nil }
 func (noVolume) Latest(context.Context, string) (*snapshot.Latest, error) { return nil, nil }
 
 func TestSnapshots(t *testing.T) {
 	eachRelease(t, "", func(t *testing.T, dir string) {
 		spec, err := stacks.Parse("spec", read(t, dir+"/Pulumi.released.yaml"), stack)
 		check(t, err)
-		snapshots := ops.Snapshots{Spec: spec, Home: dir + "/home", Local: noVolume{}}
+		snapshots := ops.Snapshots{Spec: spec, Home: dir + "/home", Cloud: driver.Driver{Restorer: noVolume{}}}
 		all, err := snapshots.List(t.Context())
 		if err != nil || len(all) != 1 {
 			t.Fatalf("snapshots: %v, %v", all, err)

@@ -13,7 +13,6 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 )
@@ -130,7 +129,7 @@ func backupsOf(d *session.Session) (ops.Catalog, error) {
 		return ops.Catalog{}, err
 	}
 	home, err := host.DataDir(d.Getenv)
-	return ops.Catalog{Spec: spec, Home: home, Local: d.Backups, Volume: localcloud.BackupVolume(spec.Stack)}, err
+	return ops.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
 }
 
 func runBackupList(ctx context.Context, d *session.Session, format output.Format) error {
@@ -149,7 +148,7 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 		}
 		g := output.NewGrid("NAME", "AGE", "SHARDS", "SERVERS", "KEYS", "SIZE", "WHERE")
 		for _, b := range all {
-			g.Row(b.Name, view.Age(d.Now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(len(b.Servers)), fmt.Sprint(b.Keys), view.Kib(b.Size), b.Where)
+			g.Row(b.Name, view.Age(d.Now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(len(b.Servers)), fmt.Sprint(b.Keys), view.KiB(b.Size), b.Where)
 		}
 		return g.Write(w)
 	})

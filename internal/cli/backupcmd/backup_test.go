@@ -36,7 +36,7 @@ func TestBackupList(t *testing.T) {
 	if got := w.Run("backup", "list").Want(t, 0).Out; got != "There is no backup of stack local.\n" {
 		t.Errorf("without any it says %q", got)
 	}
-	w.Session.Backups = &clitest.FakeBackups{All: testBackups()}
+	w.Session.Host.Backups = &clitest.FakeBackups{All: testBackups()}
 	clitest.Golden(t, "backup/list.txt", w.Run("backup", "list").Want(t, 0).Out)
 	clitest.Golden(t, "backup/list.json", w.Run("backup", "list", "-o", "json").Want(t, 0).Out)
 }
@@ -93,7 +93,7 @@ func TestBackupRestore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := clitest.NewWorld(t)
-			w.Session.Backups = &clitest.FakeBackups{All: testBackups()}
+			w.Session.Host.Backups = &clitest.FakeBackups{All: testBackups()}
 			tc.ended.Backup, tc.ended.Begun, tc.ended.Ended, tc.ended.Of = task.Backup, clitest.Time, clitest.Time.Add(time.Second), 3
 			w.Cluster.Task, w.Cluster.Statuses = task, during(restored, task, tc.ended)
 			w.Run("backup", "restore", "--latest").Want(t, tc.code, tc.want...)
@@ -104,7 +104,7 @@ func TestBackupRestore(t *testing.T) {
 	}
 	w, all := clitest.NewWorld(t), testBackups()
 	all[0].Servers = []backup.Server{{SavedServer: api.SavedServer{Name: "cache"}}}
-	w.Session.Backups, w.Cluster.Task = &clitest.FakeBackups{All: all}, task
+	w.Session.Host.Backups, w.Cluster.Task = &clitest.FakeBackups{All: all}, task
 	ctx, cancel := context.WithCancel(t.Context())
 	w.Cluster.Statuses, w.Cluster.OnStatus = during(restored, task, task), func(int) { cancel() }
 	w.RunContext(ctx, "backup", "restore", "--latest").Want(t, 130, "devctl backup restore 20261121T115900.000Z --server cache restores the Redis servers")
@@ -117,7 +117,7 @@ func TestBackupRestore(t *testing.T) {
 func TestDestroyLeavesBackups(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Session.Backups = &clitest.FakeBackups{All: testBackups()}
+	w.Session.Host.Backups = &clitest.FakeBackups{All: testBackups()}
 	clitest.Golden(t, "backup/destroy.txt", w.Run("destroy", "--yes").Want(t, 0).Err)
 }
 
@@ -205,7 +205,7 @@ func TestLatestBackupOfEmptyCluster(t *testing.T) {
 	w, all := clitest.NewWorld(t), testBackups()
 	all[0].Shards = make([]backup.File, 3)
 	all[0].Servers = []backup.Server{{SavedServer: api.SavedServer{Name: "cache"}, File: backup.File{Keys: 1}}}
-	w.Session.Backups = &clitest.FakeBackups{All: all}
+	w.Session.Host.Backups = &clitest.FakeBackups{All: all}
 	w.Run("backup", "restore", "--latest").Want(t, 1, "has no keys of the Redis Cluster", "next: devctl backup restore "+all[1].Name)
 	if len(w.Cluster.Restored) > 0 {
 		t.Errorf("restored %q", w.Cluster.Restored)

@@ -11,7 +11,6 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -80,7 +79,7 @@ It works without a running main node.`,
 // snapshotsOf returns the snapshots of a stack.
 func snapshotsOf(d *session.Session, spec *stacks.Spec) (ops.Snapshots, error) {
 	home, err := host.DataDir(d.Getenv)
-	return ops.Snapshots{Spec: spec, Home: home, Local: d.Snapshots, Volume: localcloud.SnapshotVolume(spec.Stack)}, err
+	return ops.Snapshots{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
 }
 
 func runSnapshotList(ctx context.Context, d *session.Session, format output.Format) error {
@@ -103,7 +102,7 @@ func runSnapshotList(ctx context.Context, d *session.Session, format output.Form
 		}
 		g := output.NewGrid("NAME", "AGE", "SIZE", "REVISION", "SHA256", "WHERE")
 		for _, s := range all {
-			g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), view.Kib(s.Size), fmt.Sprint(s.Revision), s.SHA256[:12], s.Where)
+			g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), view.KiB(s.Size), fmt.Sprint(s.Revision), s.SHA256[:12], s.Where)
 		}
 		return g.Write(w)
 	})

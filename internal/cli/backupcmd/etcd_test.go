@@ -34,7 +34,9 @@ type fakeSnapshots struct {
 	calls   *[]string
 }
 
-func (f *fakeSnapshots) List(context.Context, string) ([]snapshot.Info, error) { return f.infos, nil }
+func (f *fakeSnapshots) List(context.Context, *stacks.Spec) ([]snapshot.Info, error) {
+	return f.infos, nil
+}
 
 func (f *fakeSnapshots) Read(_ context.Context, _, _ string, use func(io.Reader) error) error {
 	return use(bytes.NewReader(f.content))
@@ -70,7 +72,7 @@ func etcdWorld(t *testing.T) (*clitest.World, *fakeSnapshots, map[string]string)
 			Name: at.Format("20060102T150405.000Z"), Time: at, Revision: int64(100 - i), Size: int64(len(content)), SHA256: fmt.Sprintf("%x", sha256.Sum256(content)),
 		})
 	}
-	w.Session.Snapshots = f
+	w.Local.Snapshots, w.Local.Restorer = f.List, f
 	w.Environ["DEVCTL_BIN_DIR"] = t.TempDir()
 	script := `#!/bin/sh
 for a; do case $a in --data-dir=*) dir=${a#*=};; esac; done

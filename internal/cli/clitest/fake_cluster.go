@@ -296,3 +296,12 @@ func (c *fakeCluster) DeployServices(_ context.Context, req api.ServicesRequest)
 func (c *fakeCluster) Hash(_ context.Context, text string) (string, error) {
 	return api.ServiceHash([]byte("key"), text), nil
 }
+
+func (c *fakeCluster) Archive(_ context.Context, name string) (io.ReadCloser, error) {
+	return io.NopCloser(strings.NewReader(name)), c.Refuse
+}
+
+func (c *fakeCluster) RestoreArchive(_ context.Context, backup, name string, _ func() (io.ReadCloser, error)) error {
+	c.Restored = append(c.Restored, backup+" "+name)
+	return c.Refuse
+}

@@ -177,13 +177,13 @@ func (w *World) wire() {
 	w.Session.List = func(context.Context) ([]engine.StackInfo, error) {
 		return []engine.StackInfo{{Name: "local", LastUpdate: Time, Resources: 12}}, nil
 	}
-	w.Session.Leftovers = func(context.Context, string) ([]string, error) { return w.Env.Leftover, nil }
-	w.Session.Sweep = func(context.Context, string) error {
+	w.Session.Host.Leftovers = func(context.Context, string) ([]string, error) { return w.Env.Leftover, nil }
+	w.Session.Host.Sweep = func(context.Context, string) error {
 		w.Env.Calls = append(w.Env.Calls, "sweep")
 		w.Env.Leftover = nil
 		return nil
 	}
-	w.Session.Purge = func(context.Context) error {
+	w.Session.Host.Purge = func(context.Context) error {
 		w.Env.Calls = append(w.Env.Calls, "purge")
 		return nil
 	}

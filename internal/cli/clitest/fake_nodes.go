@@ -2,21 +2,41 @@ package clitest
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
 	"sync"
 
 	"devctl/internal/backup"
-	"devctl/internal/cli/session"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/driver/process"
+	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/ops/host"
+	"devctl/stacks"
 )
 
+// fakeLocal returns the driver for local stacks, without its calls of Docker.
+func fakeLocal() *driver.Driver {
+	d := localdriver.New()
+	d.Snapshots, d.Restorer = nil, struct{ driver.Restorer }{} // tests that restore set their own
+	d.Exec = func(context.Context, string, string, process.Options) (int, error) {
+		return 0, errors.New("no node answers in this test")
+	}
+	d.Host = &driver.Host{
+		Backups: &FakeBackups{}, BackupVolume: d.Host.BackupVolume, ErrNoSupervisor: d.Host.ErrNoSupervisor,
+		Preflight: func(context.Context, *stacks.Spec) []error { return nil },
+		WithData:  func(context.Context, string) ([]string, error) { return nil, nil },
+	}
+	return d
+}
+
+// FakeBackups are the backups of a local stack.
 type FakeBackups struct {
-	session.LocalBackups
 	All []backup.Info
 }
+
+func (f *FakeBackups) Where(stack string) string { return localdriver.New().Host.Backups.Where(stack) }
 
 func (f *FakeBackups) List(context.Context, string) ([]backup.Info, error) { return f.All, nil }
 func (f *FakeBackups) Remove(context.Context, string) error                { return nil }
@@ -30,7 +50,7 @@ type FakeNodes struct {
 	Err   map[string]error
 }
 
-func (n *FakeNodes) Exec(_ context.Context, stack, node string, o localcloud.ExecOptions) (int, error) {
+func (n *FakeNodes) Exec(_ context.Context, stack, node string, o process.Options) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.Calls = append(n.Calls, stack+"/"+node+": "+strings.Join(o.Argv, " "))

@@ -4,7 +4,6 @@ package clitest
 import (
 	"bytes"
 	"context"
-	"errors"
 	"flag"
 	"os"
 	"path/filepath"
@@ -21,7 +20,8 @@ import (
 	"devctl/internal/cli/commands"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -62,6 +62,7 @@ const LocalSpec = `config:
 type World struct {
 	T        *testing.T
 	Session  *session.Session
+	Local    *driver.Driver // of local stacks
 	Dir      string
 	Environ  map[string]string
 	Cluster  *fakeCluster
@@ -94,6 +95,7 @@ func NewWorld(t *testing.T) *World {
 	w.Write("Pulumi.yaml", "name: devctl\ndescription: A test\nruntime: go\nmain: .\nstackConfigDir: stacks\n")
 	w.Write("stacks/Pulumi.local.yaml", LocalSpec)
 	w.Environ["DEVCTL_HOME"] = filepath.Join(t.TempDir(), "home")
+	w.Local = fakeLocal()
 	w.Session = &session.Session{
 		Streams: session.Streams{In: strings.NewReader(""), Out: &w.out, Err: &w.Err},
 		Program: "devctl",
@@ -117,14 +119,9 @@ func NewWorld(t *testing.T) *World {
 			w.Cluster.dialled = append(w.Cluster.dialled, o.Controllers...)
 			return w.Cluster, nil
 		},
-		Exec: func(context.Context, string, string, localcloud.ExecOptions) (int, error) {
-			return 0, errors.New("no node answers in this test")
-		},
-		Backups:     &FakeBackups{},
-		Preflight:   func(context.Context, localcloud.PreflightArgs) []error { return nil },
+		Driver:      localdriver.Among(w.Local),
+		Host:        w.Local.Host,
 		Credentials: func(context.Context, *stacks.Spec) error { return nil },
-		Leftovers:   func(context.Context, string) ([]string, error) { return nil, nil },
-		WithData:    func(context.Context, string) ([]string, error) { return nil, nil },
 		Checks:      func() []host.Check { return nil },
 	}
 	w.wire()

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/session"
+	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -240,7 +241,7 @@ func (r renderer) units() ([]rendered, error) {
 
 // anyWorker returns a node that stands for the workers of a cloud, which choose their own names.
 func anyWorker(spec *stacks.Spec) []api.Identity {
-	if spec.Provider == stacks.ProviderLocal {
+	if clouds.Driver(spec.Provider).FixedWorkers {
 		return nil
 	}
 	return []api.Identity{{Stack: spec.Stack, Name: string(api.RoleWorker), Role: api.RoleWorker, Address: "<address>"}}

@@ -18,7 +18,7 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -113,15 +113,15 @@ func openJournals(ctx context.Context, d *session.Session) (from journals, mista
 		if err != nil {
 			return from, nil, err
 		}
-		if spec.Provider == stacks.ProviderLocal {
+		if exec := d.Driver(spec.Provider).Exec; exec != nil {
 			from = journals{stack: spec.Stack, nodes: ops.NodeNames(spec), units: shortUnits(spec)}
 			for _, spare := range spec.Spares() { // only those that run; logs must work without controllers
-				if _, err := d.Exec(ctx, spec.Stack, spare.Name, localcloud.ExecOptions{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
+				if _, err := exec(ctx, spec.Stack, spare.Name, process.Options{Argv: []string{"true"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
 					from.nodes = slices.DeleteFunc(from.nodes, func(name string) bool { return name == spare.Name })
 				}
 			}
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
-				return d.Exec(ctx, spec.Stack, req.Node, localcloud.ExecOptions{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
+				return exec(ctx, spec.Stack, req.Node, process.Options{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
 			}
 			from.services, mistakes = d.Services().Load(spec, &compose.Vault{})
 			return from, mistakes, nil

@@ -11,14 +11,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/cli/clitest"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 )
 
 func TestLogsOfANode(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	nodes := &clitest.FakeNodes{Out: map[string]string{"data-1": "line\n"}}
-	w.Session.Exec = nodes.Exec
+	w.Local.Exec = nodes.Exec
 	r := w.Run("logs", "data-1", "redis-1", "crond.timer", "-n", "5", "-f").Want(t, 0)
 	if r.Out != "line\n" {
 		t.Errorf("stdout %q", r.Out)
@@ -36,7 +36,7 @@ func TestLogsOfAUnitOnAllNodes(t *testing.T) {
 		Out: map[string]string{"data-1": "one\ntwo\n", "data-3": "no line end"},
 		Err: map[string]error{"main-2": errors.New("node is not running")},
 	}
-	w.Session.Exec = nodes.Exec
+	w.Local.Exec = nodes.Exec
 	r := w.Run("logs", "redis-1").Want(t, 0, "warning: read the journal of main-2: node is not running")
 	lines := strings.Split(strings.TrimRight(r.Out, "\n"), "\n")
 	slices.Sort(lines)
@@ -55,7 +55,7 @@ func TestLogsComeInTheOrderOfNodes(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	later := make(chan struct{})
-	w.Session.Exec = func(_ context.Context, _, node string, o localcloud.ExecOptions) (int, error) {
+	w.Local.Exec = func(_ context.Context, _, node string, o process.Options) (int, error) {
 		switch node {
 		case "data-1":
 			<-later
@@ -75,7 +75,7 @@ func TestLogsComeInTheOrderOfNodes(t *testing.T) {
 func TestLogsOfNothing(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Session.Exec = (&clitest.FakeNodes{}).Exec
+	w.Local.Exec = (&clitest.FakeNodes{}).Exec
 	w.Run("logs", "data-1", "redsi-1").Want(t, 1, `error: data-1 has no log of redsi-1; did you mean "redis-1"?`, "next: devctl exec data-1 -- systemctl list-units shows its units")
 	w.Run("logs", "data-1", "haproxy").Want(t, 1, "error: data-1 has no log of haproxy\n")
 	w.Run("logs", "data-1", "crond", "-n", "0").Want(t, 0)

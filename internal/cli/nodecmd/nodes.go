@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/host"
@@ -145,15 +145,15 @@ func runOnce(ctx context.Context, d *session.Session, spec *stacks.Spec, service
 // ExecOn returns how commands without a terminal run on the nodes of a stack.
 func ExecOn(d *session.Session, spec *stacks.Spec) ops.Exec {
 	return func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
-		if spec.Provider == stacks.ProviderLocal {
-			return d.Exec(ctx, spec.Stack, node, localcloud.ExecOptions{Argv: argv, Stdin: in, Stdout: out, Stderr: errs})
+		if exec := d.Driver(spec.Provider).Exec; exec != nil {
+			return exec(ctx, spec.Stack, node, process.Options{Argv: argv, Stdin: in, Stdout: out, Stderr: errs})
 		}
 		s, err := sessionOn(ctx, d, spec, node)
 		if err != nil {
 			return 0, err
 		}
 		s.Stdin, s.Stdout, s.Stderr = in, out, errs
-		return d.Ssh(ctx, s, argv)
+		return d.SSH(ctx, s, argv)
 	}
 }
 
@@ -188,14 +188,15 @@ func RunOnNode(ctx context.Context, d *session.Session, node string, argv []stri
 	if err != nil {
 		return err
 	}
-	if spec.Provider != stacks.ProviderLocal {
+	exec := d.Driver(spec.Provider).Exec
+	if exec == nil {
 		return runOnMachine(ctx, d, spec, node, argv, env)
 	}
 	if err := ops.CheckNode(spec.Stack, node, ops.NodeNames(spec)); err != nil {
 		return ops.WithNext(err, "%s shows the nodes", "status")
 	}
 	s := d.Streams
-	o := localcloud.ExecOptions{Argv: argv, Stdin: s.In, Stdout: s.Out, Stderr: s.Err, Env: env}
+	o := process.Options{Argv: argv, Stdin: s.In, Stdout: s.Out, Stderr: s.Err, Env: env}
 	if s.Terminal() {
 		sizes, restore, err := s.Raw()
 		if err != nil {
@@ -204,7 +205,7 @@ func RunOnNode(ctx context.Context, d *session.Session, node string, argv []stri
 		defer restore()
 		o.TTY, o.Sizes = true, sizes
 	}
-	code, err := d.Exec(ctx, spec.Stack, node, o)
+	code, err := exec(ctx, spec.Stack, node, o)
 	return ended(ctx, node, argv, code, err, d.Command("status")+" shows the nodes, "+d.Command("up")+" replaces missing ones")
 }
 
@@ -232,14 +233,14 @@ func runOnMachine(ctx context.Context, d *session.Session, spec *stacks.Spec, no
 	if len(env) > 0 { // process lists and sudo's log show arguments, so the variables go through a file that only root can read
 		var file strings.Builder
 		s.Stdin, s.Stdout, s.Stderr = strings.NewReader(strings.Join(env, "\n")+"\n"), &file, d.Streams.Err
-		code, err := d.Ssh(ctx, s, []string{"/bin/sh", "-ec", `file=$(mktemp); cat >"$file"; printf %s "$file"`})
+		code, err := d.SSH(ctx, s, []string{"/bin/sh", "-ec", `file=$(mktemp); cat >"$file"; printf %s "$file"`})
 		if err := ended(ctx, node, argv, code, err, next); err != nil {
 			return err
 		}
 		prefix = []string{"/bin/sh", "-ec", `while IFS= read -r line; do export "$line"; done <"$0"; rm "$0"; exec "$@"`, file.String()}
 	}
 	s.Terminal, s.Stdin, s.Stdout, s.Stderr = d.Streams.Terminal(), d.Streams.In, d.Streams.Out, d.Streams.Err
-	code, err := d.Ssh(ctx, s, append(prefix, argv...))
+	code, err := d.SSH(ctx, s, append(prefix, argv...))
 	return ended(ctx, node, argv, code, err, next)
 }
 
@@ -261,7 +262,7 @@ func sessionOn(ctx context.Context, d *session.Session, spec *stacks.Spec, node 
 
 // nodeNames returns the names of all nodes. On clouds, only the controllers know the workers.
 func nodeNames(ctx context.Context, d *session.Session, spec *stacks.Spec) ([]string, error) {
-	if spec.Provider == stacks.ProviderLocal {
+	if d.Driver(spec.Provider).FixedWorkers {
 		return ops.NodeNames(spec), nil
 	}
 	c, _, err := d.Reach(ctx, spec.Stack)

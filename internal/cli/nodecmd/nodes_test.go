@@ -12,7 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops/remote"
 )
 
@@ -20,7 +20,7 @@ func TestExecPassesStreamsAndExitCodeThrough(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	nodes := &clitest.FakeNodes{Code: 3, Out: map[string]string{"data-1": "hello\n"}}
-	w.Session.Exec = nodes.Exec
+	w.Local.Exec = nodes.Exec
 	w.Session.Streams.In = strings.NewReader("input\n")
 	for _, args := range []string{"exec data-1 -- ls -l --all", "exec data-1 ls -l --all"} {
 		nodes.Calls = nil
@@ -40,12 +40,12 @@ func TestSSHTakesTheTerminalAndGivesItBack(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t).Terminal()
 	taken, given := 0, 0
-	w.Session.Streams.Raw = func() (<-chan localcloud.Size, func(), error) {
+	w.Session.Streams.Raw = func() (<-chan process.Size, func(), error) {
 		taken++
 		return nil, func() { given++ }, nil
 	}
 	nodes := &clitest.FakeNodes{}
-	w.Session.Exec = func(ctx context.Context, stack, node string, o localcloud.ExecOptions) (int, error) {
+	w.Local.Exec = func(ctx context.Context, stack, node string, o process.Options) (int, error) {
 		if !o.TTY {
 			t.Error("no terminal on the node")
 		}
@@ -76,7 +76,7 @@ func TestCommandsOnCloudMachines(t *testing.T) {
 	st.Nodes, st.Missing = st.Nodes[1:], st.Nodes[:1]
 	w.Cluster.Statuses = []api.Status{st}
 	var calls []string
-	w.Session.Ssh = func(_ context.Context, s remote.Session, argv []string) (int, error) {
+	w.Session.SSH = func(_ context.Context, s remote.Session, argv []string) (int, error) {
 		calls = append(calls, fmt.Sprintf("%s via %q: %q", s.Address, s.Via.Address, argv))
 		return len(calls), nil
 	}
@@ -92,7 +92,7 @@ func TestCommandsOnCloudMachines(t *testing.T) {
 		t.Error(d)
 	}
 	w.Run("ssh", "main-9").Want(t, 2, `stack "local" has no node "main-9"`, "next: devctl status")
-	w.Session.Ssh = func(context.Context, remote.Session, []string) (int, error) { return 0, remote.ErrSSH }
+	w.Session.SSH = func(context.Context, remote.Session, []string) (int, error) { return 0, remote.ErrSSH }
 	w.Run("ssh", "main-2").Want(t, 1, `error: run "/bin/bash" on main-2: ssh failed`, "devctl:sshKeys")
 	if r := w.Run("logs", "main-2").Want(t, 0); r.Out != "line\n" { // the controllers send them
 		t.Errorf("the logs are %q", r.Out)

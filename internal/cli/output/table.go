@@ -57,8 +57,11 @@ func (g *Grid) Lines() []string {
 }
 
 // Write writes the table.
-func (g *Grid) Write(w io.Writer) error {
-	for _, line := range g.Lines() {
+func (g *Grid) Write(w io.Writer) error { return WriteLines(w, g.Lines()) }
+
+// WriteLines writes each line with a line break.
+func WriteLines(w io.Writer, lines []string) error {
+	for _, line := range lines {
 		if _, err := fmt.Fprintln(w, line); err != nil {
 			return err
 		}

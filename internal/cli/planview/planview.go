@@ -16,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/resources"
@@ -147,7 +148,7 @@ func New(in Input) Plan {
 	}
 	if d := in.Deployment; d != nil && d.Unknown != "" {
 		what := "What the deployment changes on the nodes"
-		if in.Provider != "local" { // up replaces outdated local nodes
+		if !clouds.Driver(in.Provider).Rolls { // up replaces outdated local nodes
 			what += ", and which nodes are outdated"
 		}
 		p.Unknowns = append(p.Unknowns, what+": "+d.Unknown+".")

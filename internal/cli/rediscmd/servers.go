@@ -199,12 +199,9 @@ func newRedisDeleteCommand(d *session.Session) *cobra.Command {
   devctl redis delete cache --yes`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runRedisDelete(cmd.Context(), d, args[0], timeout, format)
-		},
+		}),
 	}
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the data is deleted")
 	session.AddFormat(cmd, &format)

@@ -15,7 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/engine"
 	"devctl/internal/ops/remote"
 	"devctl/stacks"
@@ -72,7 +72,7 @@ func TestRedisServers(t *testing.T) {
 	w.Run("redis", "update", "cache").Want(t, session.ExitUsage, "--memory or --replicas is missing")
 	has(w.Run("redis", "update", "cache", "--replicas", "1").Want(t, 0), "2GiB")
 	w.Run("redis", "update", "other", "--memory", "2GiB").Want(t, 1, "there is no Redis server other")
-	w.Session.Exec = func(_ context.Context, _, node string, o localcloud.ExecOptions) (int, error) {
+	w.Local.Exec = func(_ context.Context, _, node string, o process.Options) (int, error) {
 		if want := "podman exec --interactive --env=REDISCLI_AUTH app-cache_redis-2 redis-cli -s /tmp/redis.sock --bigkeys"; node != "worker-1" || strings.Join(o.Argv, " ") != want || !slices.Equal(o.Env, []string{"REDISCLI_AUTH=geheim"}) {
 			t.Errorf("%s runs %q with %q", node, o.Argv, o.Env)
 		}
@@ -129,7 +129,7 @@ func TestRedisConnectOnACloud(t *testing.T) {
 	if _, err := w.Cluster.CreateRedis(t.Context(), api.RedisServerRequest{Name: "cache", Replicas: new(0)}); err != nil {
 		t.Fatal(err)
 	}
-	w.Session.Ssh = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
+	w.Session.SSH = func(ctx context.Context, s remote.Session, argv []string) (int, error) {
 		if strings.Contains(strings.Join(argv, " "), "geheim") {
 			t.Errorf("the password is in %q", argv)
 		}

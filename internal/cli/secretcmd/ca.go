@@ -50,12 +50,9 @@ If the command fails or is interrupted, the stack keeps working, and the error s
   devctl outputs -o json | jq -r .ca > ca.pem   # both CAs, for clients with TLS
   devctl ca rotate --finish`,
 		Args: session.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runCARotate(cmd.Context(), d, opts)
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&opts.finish, "finish", false, "complete a rotation that has begun")
 	session.AddTimeout(cmd, &opts.timeout, upcmd.RollTimeout, "time limit for each wait for nodes")

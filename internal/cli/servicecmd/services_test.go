@@ -247,7 +247,7 @@ func TestExecInAService(t *testing.T) {
 	t.Parallel()
 	w, _ := clitest.WithServices(t)
 	nodes := &clitest.FakeNodes{}
-	w.Session.Exec = nodes.Exec
+	w.Local.Exec = nodes.Exec
 	w.Run("run", "web", "ls").Want(t, 1, `stack "local" runs no services of its own`, "devctl:services")
 	w.Cluster.Desired = &api.Deployment{Services: []api.Service{{Name: "web", Image: "web:1", Entrypoint: []string{"/app"}}}}
 	for i, node := range []string{"worker-2", "worker-1"} {
@@ -284,7 +284,7 @@ func TestExecWithAmbiguousName(t *testing.T) {
 	w, _ := clitest.WithServices(t)
 	w.Write("stacks/team.yaml", "services: {worker: {image: jobs}}")
 	nodes := &clitest.FakeNodes{}
-	w.Session.Exec = nodes.Exec
+	w.Local.Exec = nodes.Exec
 	w.Cluster.Desired = &api.Deployment{Services: []api.Service{{Name: "worker"}}}
 	w.Cluster.Assigned = []api.Assignment{{Node: "worker-2", Unit: "app-worker-1.service", Service: "worker", Instance: &api.Instance{Number: 1}}}
 	w.Run("exec", "worker-1", "ls").Want(t, 2, "write node/worker-1 or service/worker-1")
@@ -370,7 +370,7 @@ func TestImages(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	var built []string
-	w.Session.Artifacts = func(_ context.Context, set *images.Set, log func(string)) error {
+	w.Session.Host.Artifacts = func(_ context.Context, set *images.Set, log func(string)) error {
 		built = set.Refs()
 		log("image store: filled")
 		return nil

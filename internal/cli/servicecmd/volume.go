@@ -86,12 +86,9 @@ file first and deploy.`,
 		Example:           `  devctl volume rm data`,
 		Args:              session.Exactly("VOLUME"),
 		ValidArgsFunction: session.CompleteVolumes(d),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runVolumeRemove(cmd.Context(), d, args[0])
-		},
+		}),
 	}
 }
 

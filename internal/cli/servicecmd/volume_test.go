@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops/remote"
 	"devctl/stacks"
 	"devctl/units"
@@ -32,7 +32,7 @@ func TestVolumes(t *testing.T) {
 	})
 	lists("NAME  NODE      SERVICES\ndata  worker-2  db\nold   worker-1  -\n")
 
-	w.Session.Exec = func(_ context.Context, _, _ string, o localcloud.ExecOptions) (int, error) {
+	w.Local.Exec = func(_ context.Context, _, _ string, o process.Options) (int, error) {
 		_, err := io.WriteString(o.Stdout, strings.Repeat("\x00", 1024))
 		return 0, err
 	}
@@ -52,7 +52,7 @@ func TestVolumesOnClouds(t *testing.T) {
 	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 	w.Cluster.Statuses, w.Cluster.Volumes = []api.Status{clitest.Status()}, map[string]string{"data": "data-1/vol-1"}
 	var calls []string
-	w.Session.Ssh = func(_ context.Context, s remote.Session, argv []string) (int, error) {
+	w.Session.SSH = func(_ context.Context, s remote.Session, argv []string) (int, error) {
 		for _, disk := range []string{"vol-1", "vol-2"} {
 			if strings.HasPrefix(argv[2], units.RequireDisk(disk)) {
 				calls = append(calls, s.Address+" "+disk)

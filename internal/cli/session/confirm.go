@@ -17,6 +17,16 @@ func MayAsk(cmd *cobra.Command, d *Session) error {
 	return Usagef(cmd, "%s needs confirmation, and there is no terminal: use --yes or set DEVCTL_YES=true", cmd.CommandPath())
 }
 
+// Asking calls MayAsk before a command that always asks.
+func (d *Session) Asking(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if err := MayAsk(cmd, d); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+}
+
 // Confirm asks a yes-or-no question, unless --yes was given.
 func Confirm(ctx context.Context, d *Session, question string) error {
 	if d.Global.Yes {

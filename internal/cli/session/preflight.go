@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/host"
@@ -14,9 +15,13 @@ import (
 // Doctor returns what checks the selected stack.
 func (d *Session) Doctor() host.Doctor {
 	spec, mistakes := d.CheckedSpec()
+	var nodes *driver.Host
+	if spec != nil {
+		nodes = d.Driver(spec.Provider).Host
+	}
 	return host.Doctor{
 		Stack: d.Global.Stack, Project: d.Global.Dir, Spec: spec, Mistakes: mistakes, Getenv: d.Getenv, Environ: d.Environ, Command: d.Command,
-		Credentials: d.Credentials, Docker: d.Preflight, Supervised: d.Supervised, Leftovers: d.Leftovers, List: d.List, Exists: d.Exists,
+		Credentials: d.Credentials, Host: nodes, Leftovers: d.Host.Leftovers, List: d.List, Exists: d.Exists,
 		Secrets: func(ctx context.Context, spec *stacks.Spec) error { return MissingSecrets(ctx, d, spec) },
 		Programs: func() error {
 			_, err := d.Images()

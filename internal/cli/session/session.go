@@ -16,7 +16,6 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
@@ -45,8 +44,10 @@ type Session struct {
 	// Cloud is program.Cloud. Only package cli names it, because it links the providers' SDKs.
 	Cloud  func(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud
 	Images func() (*images.Set, error)
-	// Artifacts builds what local nodes need from a set of images, unless it exists.
-	Artifacts func(ctx context.Context, set *images.Set, log func(string)) error
+	// Driver returns the driver for the provider of a spec.
+	Driver func(provider string) driver.Driver
+	// Host is this machine, for commands that work without a spec.
+	Host *driver.Host
 	// Hold locks a stack until release is called. Commands lock the stack before they read it, so it cannot change
 	// before they act.
 	Hold func(stack, command string) (release func(), err error)
@@ -57,9 +58,7 @@ type Session struct {
 	// archive of a node's etcd folder.
 	Revive func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (Environment, error)
 	// Rotate prepares a stack for changes to the resources of one type, and nothing else.
-	Rotate    func(ctx context.Context, spec *stacks.Spec, resourceType string) (Environment, error)
-	Snapshots ops.LocalSnapshots
-	Backups   ops.Backups
+	Rotate func(ctx context.Context, spec *stacks.Spec, resourceType string) (Environment, error)
 	// Read returns the outputs of a stack: engine.ErrNoStack when there is none, empty when it has no resources.
 	Read   func(ctx context.Context, stack string) (map[string]engine.Output, error)
 	Exists func(stack string) bool // in the state
@@ -68,11 +67,9 @@ type Session struct {
 	List       func(ctx context.Context) ([]engine.StackInfo, error)
 	Dial       func(*stacks.Outputs) (Cluster, error)
 	Slots      func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
-	Exec       func(ctx context.Context, stack, node string, o localcloud.ExecOptions) (exit int, err error)
-	Ssh        func(ctx context.Context, s remote.Session, argv []string) (exit int, err error) // on cloud machines
-	Preflight  func(ctx context.Context, args localcloud.PreflightArgs) []error
-	ImageStore func(provider string) (ops.ImageStore, error) // of this machine, with images for the provider's nodes
-	Newest     ops.Releases                                  // of what machines run
+	SSH        func(ctx context.Context, s remote.Session, argv []string) (exit int, err error) // on cloud machines
+	ImageStore func(provider string) (ops.ImageStore, error)                                    // of this machine, with images for the provider's nodes
+	Newest     ops.Releases                                                                     // of what machines run
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
 	// Sweeper returns the driver.Sweeper of a cloud that has one.
@@ -81,13 +78,7 @@ type Session struct {
 	Account func(ctx context.Context, spec *stacks.Spec, token string) (driver.Account, error)
 	// Credentials checks this machine's credentials for the stack's cloud.
 	Credentials func(ctx context.Context, spec *stacks.Spec) error
-	Leftovers   func(ctx context.Context, stack string) ([]string, error) // on this machine
-	Sweep       func(ctx context.Context, stack string) error             // removes the leftovers
-	WithData    func(ctx context.Context, stack string) ([]string, error) // see ops.Up.WorkersWithData
-	Purge       func(ctx context.Context) error
-	// Supervised returns nil if the stack's groups keep their size automatically.
-	Supervised func(ctx context.Context, stack string) error
-	Checks     func() []host.Check
+	Checks      func() []host.Check
 }
 
 // Environment is one stack as the engine sees it.

@@ -10,7 +10,7 @@ import (
 
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/progress"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver/process"
 )
 
 // Streams are a command's input and outputs, and their properties.
@@ -27,7 +27,7 @@ type Streams struct {
 	Hidden func() (read func() (string, error), restore func(), err error)
 	// Raw prepares the terminal for a program on a node until restore is called. Keys go to the program unchanged, and
 	// sizes reports the terminal's size.
-	Raw func() (sizes <-chan localcloud.Size, restore func(), err error)
+	Raw func() (sizes <-chan process.Size, restore func(), err error)
 }
 
 // Terminal reports whether a program on a node can use the terminal.
@@ -58,7 +58,7 @@ func StandardStreams(in, out, err *os.File) Streams {
 			}
 			return read, func() { _ = term.Restore(int(in.Fd()), state) }, nil
 		},
-		Raw: func() (<-chan localcloud.Size, func(), error) {
+		Raw: func() (<-chan process.Size, func(), error) {
 			state, e := term.MakeRaw(int(in.Fd()))
 			if e != nil {
 				return nil, nil, e
@@ -73,11 +73,11 @@ func StandardStreams(in, out, err *os.File) Streams {
 }
 
 // followSize sends the size of a terminal, now and after each change, until stop is called.
-func followSize(terminal *os.File) (sizes <-chan localcloud.Size, stop func()) {
+func followSize(terminal *os.File) (sizes <-chan process.Size, stop func()) {
 	changes := make(chan os.Signal, 1)
 	signal.Notify(changes, syscall.SIGWINCH)
 	changes <- syscall.SIGWINCH // for the initial size
-	all, done := make(chan localcloud.Size), make(chan struct{})
+	all, done := make(chan process.Size), make(chan struct{})
 	go func() {
 		for {
 			select {
@@ -92,7 +92,7 @@ func followSize(terminal *os.File) (sizes <-chan localcloud.Size, stop func()) {
 			select {
 			case <-done:
 				return
-			case all <- localcloud.Size{Width: uint(width), Height: uint(height)}:
+			case all <- process.Size{Width: uint(width), Height: uint(height)}:
 			}
 		}
 	}()

@@ -88,15 +88,10 @@ func writeCreated(w io.Writer, d *session.Session, c *stacks.Created) error {
 	on := *d
 	on.Global.Stack = c.Stack
 	then.Row("  "+on.Command("config check"), s.Faint("# check the spec"))
-	if c.From != stacks.ProviderLocal {
+	if d.Driver(c.From).Account != nil {
 		then.Row("  "+on.Command("secrets ls"), s.Faint("# show missing credentials"))
 	}
 	then.Row("  "+on.Command("preview"), s.Faint("# show what up creates"))
 	then.Row("  "+on.Command("up"), s.Faint("# create the stack"))
-	for _, line := range append(lines, then.Lines()...) {
-		if _, err := fmt.Fprintln(w, line); err != nil {
-			return err
-		}
-	}
-	return nil
+	return output.WriteLines(w, append(lines, then.Lines()...))
 }

@@ -28,12 +28,9 @@ func newStackRemoveCommand(d *session.Session) *cobra.Command {
   devctl stack rm alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runStackRemove(cmd.Context(), d, args[0], opts)
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&opts.keepSpec, "keep-spec", false, "keep the spec file")
 	return cmd
@@ -61,8 +58,8 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, opts 
 		return err
 	}
 	defer release()
-	leftovers := d.Leftovers
-	if spec, err := project.Load(stack); err == nil && spec.Provider != stacks.ProviderLocal {
+	leftovers := d.Host.Leftovers
+	if spec, err := project.Load(stack); err == nil && d.Driver(spec.Provider).Host == nil {
 		leftovers = nil
 	}
 	if err := ops.CheckEmpty(ctx, stack, state, leftovers); err != nil {

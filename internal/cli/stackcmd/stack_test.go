@@ -97,10 +97,10 @@ func TestStackRemove(t *testing.T) {
 	w.Env.Leftover = []string{"container devctl-alpha-data-1"}
 	w.Run("stack", "rm", "alpha", "--yes").Want(t, 1, "stack alpha still has 1 container, nothing was removed")
 	w.Env.Leftover = nil
-	leftovers := w.Session.Leftovers
-	w.Session.Leftovers = func(context.Context, string) ([]string, error) { return nil, errors.New("no Docker answers") }
+	leftovers := w.Session.Host.Leftovers
+	w.Session.Host.Leftovers = func(context.Context, string) ([]string, error) { return nil, errors.New("no Docker answers") }
 	w.Run("stack", "rm", "alpha", "--yes").Want(t, 1, "nothing was removed: no Docker answers", "next: devctl doctor")
-	w.Session.Leftovers = leftovers
+	w.Session.Host.Leftovers = leftovers
 	w.Terminal("alhpa").Run("stack", "rm", "alpha").Want(t, 130, `"alhpa" is not "alpha": nothing was changed`)
 	if len(w.State.Calls) > 0 {
 		t.Errorf("something was removed: %q", w.State.Calls)

@@ -73,15 +73,12 @@ replace a state with an older or an empty one. Use --force to import such a stat
 		Example: `  devctl stack import backup.json
   gunzip -c prod.json.gz | devctl stack import -s prod --yes -`,
 		Args: session.Exactly("FILE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && !d.Global.Yes {
 				return session.Usagef(cmd, "stdin cannot contain both the state and an answer: use --yes")
 			}
 			return runStackImport(cmd, d, args[0], opts)
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&opts.force, "force", false, "import the state of another stack, or an older or empty one")
 	session.AddFormat(cmd, &opts.format)
@@ -137,12 +134,9 @@ check that no command is still running. Two commands at once damage the state.`,
 		Example:           "  devctl stack unlock prod",
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runStackUnlock(cmd.Context(), d, args[0])
-		},
+		}),
 	}
 }
 

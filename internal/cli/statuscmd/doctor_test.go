@@ -77,7 +77,7 @@ func TestSupervision(t *testing.T) {
 		{unknown, false, host.OK("stack local is not up"), 1, ""},
 	} {
 		w.Env.Present, w.Env.Unsupervised = tc.exists, tc.err
-		w.Session.Supervised = func(context.Context, string) error { return tc.err }
+		w.Session.Host.Supervised = func(context.Context, string) error { return tc.err }
 		if got := w.Check("self-healing"); got != tc.want {
 			t.Errorf("%v: doctor finds %+v, want %+v", tc.err, got, tc.want)
 		}

@@ -155,10 +155,13 @@ func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	lines := []string{
 		fmt.Sprintf("etcd      %s of %d members healthy, leader %s", view.Strengthen(st.Etcd.Healthy, st.Etcd.Members, s), st.Etcd.Members, view.OrNone(st.Etcd.Leader)),
 		"endpoint  " + endpoint,
-		"backups   " + backupText(st.Backups, now),
+		"backups   " + view.BackupText(st.Backups, now),
 	}
 	if c := st.Certificate; c.Owner != "" { // older controllers do not say
 		lines = append(lines, fmt.Sprintf("tls       next certificate expires on %s (%s)", c.Expires.Format(time.DateOnly), c.Owner))
+	}
+	for _, k := range st.Kinds {
+		lines = append(lines, fmt.Sprintf("%-9s %s", k.Name, k.Text))
 	}
 	lines = append(lines, view.ShardLines(st, s)...)
 	if len(st.Services) > 0 {
@@ -174,21 +177,3 @@ func ago(d time.Duration) string {
 
 // shortID shortens an ID like Docker does.
 func shortID(id string) string { return id[:min(12, len(id))] }
-
-// backupText says how old the latest backups are.
-func backupText(b api.BackupStatus, now time.Time) string {
-	text := "none of Redis"
-	if b.Last != nil {
-		text = fmt.Sprintf("Redis %s ago (%s, %s)", view.Age(now.Sub(b.Last.Time)), view.KeyCount(b.Last.Keys), view.Kib(b.Last.Size))
-	}
-	switch {
-	case b.Restore.Running():
-		text += ", restoring one: " + b.Restore.Progress()
-	case b.Backup.Running():
-		text += ", taking one: " + b.Backup.Progress()
-	}
-	if b.Snapshot.IsZero() {
-		return text + ", none of etcd"
-	}
-	return text + fmt.Sprintf(", etcd %s ago", view.Age(now.Sub(b.Snapshot)))
-}

@@ -7,10 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"devctl/internal/backup"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -34,12 +32,9 @@ stacks. Cached images are kept for the next "up", unless you use --purge-cache.`
   devctl destroy -s alpha --yes
   devctl destroy --purge-cache`,
 		Args: session.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runDestroy(cmd.Context(), d, opts)
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&opts.purgeCache, "purge-cache", false, "also remove images and volumes that no stack owns")
 	return cmd
@@ -50,9 +45,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
-	work := ops.Destroy{
-		Stack: stack, Services: d.Services(), Local: spec == nil || spec.Provider == stacks.ProviderLocal,
-		Leftovers: d.Leftovers, Sweep: d.Sweep, Backups: d.Backups, Say: d.Say,
+	work := ops.Destroy{Stack: stack, Services: d.Services(), Host: d.Host, Say: d.Say}
+	if spec != nil {
+		work.Host = d.Driver(spec.Provider).Host
 	}
 	if err := work.Check(ctx); err != nil {
 		return err
@@ -89,7 +84,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	}
 	switch {
 	case len(left.Backups) > 0:
-		d.Say("Removed stack %s. %s", stack, backupsLeft(d, stack, left.Backups))
+		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups))
 	case len(left.UsedTags) > 0:
 		d.Say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(left.UsedTags, ", "))
 	case len(left.UncheckedTags) > 0:
@@ -105,7 +100,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		d.Say("Nothing to destroy: stack %s is not up.", stack)
 	}
 	if opts.purgeCache {
-		if err := d.Purge(ctx); err != nil {
+		if err := d.Host.Purge(ctx); err != nil {
 			return fmt.Errorf("remove cached images: %w", err)
 		}
 		d.Say("Removed cached images and volumes. The next up builds them again.")
@@ -122,7 +117,7 @@ func destroyable(ctx context.Context, d *session.Session) (stack string, spec *s
 	}
 	source := "the state"
 	if !d.Exists(d.Global.Stack) {
-		left, _ := d.Leftovers(ctx, d.Global.Stack) // without an answer, only the spec's error is left to report
+		left, _ := d.Host.Leftovers(ctx, d.Global.Stack) // without an answer, only the spec's error is left to report
 		if len(left) == 0 {
 			return "", nil, err
 		}
@@ -130,12 +125,4 @@ func destroyable(ctx context.Context, d *session.Session) (stack string, spec *s
 	}
 	d.Say("%s%s; using %s of stack %s instead.", d.ErrStyle().Warn("warning: "), err, source, d.Global.Stack)
 	return d.Global.Stack, nil, nil
-}
-
-// backupsLeft says where the backups of a destroyed stack are, and what to do with them.
-func backupsLeft(d *session.Session, stack string, all []backup.Info) string {
-	return fmt.Sprintf("Its Redis data is in %s in %s, the latest %s old with %s.\n"+
-		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
-		ops.Count(len(all), "backup", "backups"), d.Backups.Where(stack), view.Age(d.Now().Sub(all[0].Time)), view.KeyCount(all[0].Keys()),
-		d.Command("up"), d.Command("backup restore --latest"), localcloud.BackupVolume(stack))
 }

@@ -20,7 +20,7 @@ func NewImagesCommand(d *session.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return d.Artifacts(cmd.Context(), set, func(line string) { d.Say("%s", line) })
+			return d.Host.Artifacts(cmd.Context(), set, func(line string) { d.Say("%s", line) })
 		},
 	}
 }

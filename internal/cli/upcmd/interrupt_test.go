@@ -11,8 +11,8 @@ import (
 
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/session"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
+	"devctl/stacks"
 )
 
 func TestInterruptedRuns(t *testing.T) {
@@ -88,7 +88,7 @@ func TestInterruptedWhileItChecks(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.Session.Preflight = func(context.Context, localcloud.PreflightArgs) []error { cancel(); return nil }
+	w.Session.Host.Preflight = func(context.Context, *stacks.Spec) []error { cancel(); return nil }
 	w.RunContext(ctx, "up", "--yes", "--allow-replace", "data-1").Want(t, 130, "cancelled: interrupted\n", "next: devctl up --allow-replace=data-1 starts again\n")
 	if w.Touched() {
 		t.Errorf("touched: %v", w.Env.Calls)

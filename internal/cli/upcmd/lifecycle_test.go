@@ -17,7 +17,6 @@ import (
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
 	"devctl/stacks"
 	"devctl/test/poll"
@@ -121,7 +120,7 @@ func TestUpChecksEverythingFirst(t *testing.T) {
 		"neighbour": {func(w *clitest.World) { w.Write("stacks/Pulumi.alpha.yaml", clitest.LocalSpec) }, 2, []string{"must not overlap", "alpha", "nothing was changed"}},
 		"stack":     {func(w *clitest.World) { w.Environ["DEVCTL_STACK"] = "locla" }, 2, []string{`stack "locla" does not exist`, "local"}},
 		"machine": {func(w *clitest.World) {
-			w.Session.Preflight = func(context.Context, localcloud.PreflightArgs) []error {
+			w.Session.Host.Preflight = func(context.Context, *stacks.Spec) []error {
 				return []error{errors.New("no Docker engine answers: start it"), errors.New("the network overlaps: choose another")}
 			}
 		}, 1, []string{"not ready for stack \"local\", nothing was changed:\n  no Docker engine answers: start it\n  the network overlaps: choose another\n", "next: devctl doctor"}},
@@ -310,7 +309,7 @@ func TestDeploymentTimeLimits(t *testing.T) {
 func TestDestroyWithoutDocker(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Session.Leftovers = func(context.Context, string) ([]string, error) { return nil, errors.New("no Docker engine answers") }
+	w.Session.Host.Leftovers = func(context.Context, string) ([]string, error) { return nil, errors.New("no Docker engine answers") }
 	w.Run("destroy", "--yes").Want(t, 1, "error: nothing was changed: no Docker engine answers", "next: devctl doctor")
 	if w.Touched() {
 		t.Error("something was touched")

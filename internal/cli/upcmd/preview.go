@@ -290,10 +290,5 @@ func previewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spe
 }
 
 func writePlan(w io.Writer, plan planview.Plan, s output.Style) error {
-	for _, line := range plan.Lines(s) {
-		if _, err := fmt.Fprintln(w, line); err != nil {
-			return err
-		}
-	}
-	return nil
+	return output.WriteLines(w, plan.Lines(s))
 }

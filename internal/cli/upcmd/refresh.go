@@ -21,12 +21,9 @@ changes no machines. "up" also checks the resources, and repairs them.`,
 		Example: `  devctl refresh
   devctl refresh --yes && devctl preview`,
 		Args: session.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error {
 			return runRefresh(cmd.Context(), d)
-		},
+		}),
 	}
 }
 

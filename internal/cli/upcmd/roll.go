@@ -53,13 +53,10 @@ NODE".`,
   devctl roll main-2            # even if it is not outdated
   devctl -s prod roll --yes --timeout 30m`,
 		ValidArgsFunction: completeSlots(d),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			opts.nodes = args
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
 			return runRoll(cmd.Context(), d, opts)
-		},
+		}),
 	}
 	session.AddTimeout(cmd, &opts.timeout, RollTimeout, "time limit for each node, until the stack is healthy")
 	return cmd

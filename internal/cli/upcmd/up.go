@@ -17,7 +17,6 @@ import (
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/ops"
 	"devctl/internal/ops/planfile"
 	"devctl/stacks"
@@ -175,7 +174,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if err != nil {
 		return now, err
 	}
-	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.WithData}
+	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.Host.WithData}
 	update, err := up.Approve(ctx, approval)
 	if err != nil {
 		return now, view.WithCopies(d, err)
@@ -189,7 +188,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if now, err = update.Run(ctx, d.Operate(show), work); err != nil {
 		return now, err
 	}
-	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, localcloud.ErrNoSocket) {
+	if now.Unsupervised != nil && !errors.Is(now.Unsupervised, d.Host.ErrNoSupervisor) {
 		return now, ops.WithNext(fmt.Errorf("start the supervisor and the backup store of stack %q: %w", spec.Stack, now.Unsupervised), d.Command("up")+" tries again")
 	}
 	show.Close()
@@ -228,10 +227,5 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
 	}
 	lines = append(lines, "", "Try:")
-	for _, line := range append(lines, try.Lines()...) {
-		if _, err := fmt.Fprintln(w, line); err != nil {
-			return err
-		}
-	}
-	return nil
+	return output.WriteLines(w, append(lines, try.Lines()...))
 }

@@ -85,7 +85,7 @@ func TestNewNetworkWithoutControllers(t *testing.T) {
 			w := clitest.NewWorld(t)
 			w.Env.PreviewEvents = []engine.Event{planned(engine.OpReplace, "local:Network", "network")}
 			w.Cluster.Deaf, w.Cluster.Statuses = errors.New("no controller answered"), []api.Status{clitest.Status()}
-			w.Session.WithData = func(context.Context, string) ([]string, error) { return tc.workers, tc.err }
+			w.Session.Host.WithData = func(context.Context, string) ([]string, error) { return tc.workers, tc.err }
 			w.Run("up", "--yes", "--allow-replace", "network").Want(t, tc.code, tc.want)
 			if ran := slices.Contains(w.Env.Calls, "up"); ran != (tc.code == 0) {
 				t.Errorf("the update ran: %v", ran)

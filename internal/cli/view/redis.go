@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
 	"devctl/api"
+	"devctl/internal/backup"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds/rediscluster"
@@ -182,4 +184,30 @@ func openURL(out *stacks.Outputs, port int) string {
 		return ""
 	}
 	return "http://" + JoinPort(out.Endpoint.Address, port)
+}
+
+// BackupsLeft says where the backups of a destroyed stack are, and what to do with them.
+func BackupsLeft(d *session.Session, stack string, all []backup.Info) string {
+	return fmt.Sprintf("Its Redis data is in %s in %s, the latest %s old with %s.\n"+
+		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
+		ops.Count(len(all), "backup", "backups"), d.Host.Backups.Where(stack), Age(d.Now().Sub(all[0].Time)), KeyCount(all[0].Keys()),
+		d.Command("up"), d.Command("backup restore --latest"), d.Host.BackupVolume(stack))
+}
+
+// BackupText says how old the latest backups are.
+func BackupText(b api.BackupStatus, now time.Time) string {
+	text := "none of Redis"
+	if b.Last != nil {
+		text = fmt.Sprintf("Redis %s ago (%s, %s)", Age(now.Sub(b.Last.Time)), KeyCount(b.Last.Keys), KiB(b.Last.Size))
+	}
+	switch {
+	case b.Restore.Running():
+		text += ", restoring one: " + b.Restore.Progress()
+	case b.Backup.Running():
+		text += ", taking one: " + b.Backup.Progress()
+	}
+	if b.Snapshot.IsZero() {
+		return text + ", none of etcd"
+	}
+	return text + fmt.Sprintf(", etcd %s ago", Age(now.Sub(b.Snapshot)))
 }

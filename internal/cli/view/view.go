@@ -11,7 +11,7 @@ import (
 	"devctl/internal/ops"
 )
 
-func Kib(size int64) string { return fmt.Sprintf("%d KiB", (size+1023)/1024) }
+func KiB(size int64) string { return fmt.Sprintf("%d KiB", (size+1023)/1024) }
 
 // Age formats a duration to the second, or to the minute if it is an hour or more: 42s, 5m, 2h5m.
 func Age(d time.Duration) string {

@@ -6,13 +6,16 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/bundle"
 	"devctl/stacks"
 )
 
-// Driver is what commands do on one cloud.
+// Driver is what commands do on one cloud. A function is nil if the cloud cannot do that.
 type Driver struct {
+	Traits
+
 	// Buckets returns the client for the buckets in a region.
 	Buckets func(ctx context.Context, region string, keys Keys) (bundle.Client, error)
 	// Account opens the account of a stack. token is the value of Token.
@@ -21,8 +24,6 @@ type Driver struct {
 	Types map[string]Type
 	// Remedies say what to do about errors that a second run alone may not solve, by a part of their message.
 	Remedies map[string]string
-
-	// The other fields are optional.
 
 	// Token gives access to the cloud's API.
 	Token Credential
@@ -38,11 +39,35 @@ type Driver struct {
 	Slots func(ctx context.Context, spec *stacks.Spec) (Slots, error)
 	// SignedURL returns a URL for a private object. Clouds with facts.Cloud.Anonymous need it.
 	SignedURL func(bucketURL, object, accessKey, secretKey string) string
-	// Snapshots and Backups list what controllers have stored in buckets, the latest first.
+	// Snapshots and Backups list what controllers have stored, the latest first.
 	Snapshots func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error)
 	Backups   func(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error)
 	// Sweeper is for clouds whose Account does not find machines.
 	Sweeper func(token string) Sweeper
+	// SnapshotPlace and BackupPlace say where controllers store these, unless it is a bucket of the spec.
+	SnapshotPlace, BackupPlace func(stack string) string
+	// Restorer lets commands restore etcd from a snapshot.
+	Restorer Restorer
+	// Exec runs a command on a node. Without it, commands use SSH, and read logs through the controllers.
+	Exec func(ctx context.Context, stack, node string, o process.Options) (exit int, err error)
+	// Host is set if nodes run on this machine.
+	Host *Host
+}
+
+// Traits are the differences between clouds that only commands must know. Package facts has those that nodes know too.
+type Traits struct {
+	// Rolls is set if an update replaces and deletes machines one by one, and waits for the stack before each.
+	Rolls bool
+	// FixedWorkers is set if the spec decides the names and the number of the workers.
+	FixedWorkers bool
+	// WorkerVolumes is set if volumes are on the workers' own disks, and are lost with them.
+	WorkerVolumes bool
+	// HostImages is set if nodes run the images and programs of this machine, instead of copies in a bucket.
+	HostImages bool
+	// OpenPorts is set if no firewall of the cloud is in front of published ports.
+	OpenPorts bool
+	// SpecSuffices is set if the program takes no authorities or addresses from the state.
+	SpecSuffices bool
 }
 
 // Remedies for errors that several clouds have.

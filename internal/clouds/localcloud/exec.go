@@ -11,24 +11,12 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
 	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/clouds/driver/process"
 )
 
-// Size is the size of a terminal in characters.
-type Size struct{ Width, Height uint }
-
 // ExecOptions describe a command to run on a node.
-type ExecOptions struct {
-	Argv   []string
-	Stdin  io.Reader // may be nil
-	Stdout io.Writer
-	Stderr io.Writer // not used with TTY
-	TTY    bool
-	Env    []string // NAME=VALUE; unlike Argv, only root can see it on the node
-	// Tied ends the command when the connection ends. The command cannot read Stdin then.
-	Tied bool
-	// Sizes sends the terminal's size, at the start and after each change. It may be nil.
-	Sizes <-chan Size
-}
+type ExecOptions = process.Options
 
 // Exec runs a command on a node of the stack and returns its exit code.
 func Exec(ctx context.Context, stack, node string, o ExecOptions) (exit int, err error) {
@@ -52,7 +40,7 @@ func (c *Cloud) exec(ctx context.Context, stack, node string, o ExecOptions) (ex
 		if !n.Running {
 			return 0, fmt.Errorf("node %q of stack %q is not running; run `devctl up -s %s` to bring it back", node, stack, stack)
 		}
-		exit, err := c.execIn(ctx, n.ID, o.throughShell(node))
+		exit, err := c.execIn(ctx, n.ID, throughShell(o, node))
 		return exit, c.explain(ctx, fmt.Sprintf("run %q on node %s", strings.Join(o.Argv, " "), node), err)
 	}
 	return 0, fmt.Errorf("stack %q has no node %q; run `devctl status -s %s` to see its nodes", stack, node, stack)
@@ -61,7 +49,7 @@ func (c *Cloud) exec(ctx context.Context, stack, node string, o ExecOptions) (ex
 // throughShell runs the command through a shell. If the command does not exist, the result is the usual exit code 127
 // and a line on stderr. Without a shell, it would be an error of the container runtime. The line starts with the node's
 // name.
-func (o ExecOptions) throughShell(node string) ExecOptions {
+func throughShell(o ExecOptions, node string) ExecOptions {
 	script := `exec "$@"`
 	if o.Tied { // Docker closes stdin, and sends no signal
 		script = `exec 3<&0 </dev/null; { read -r _ <&3; kill $$; } >/dev/null 2>&1 & exec "$@" 3<&-`
@@ -134,7 +122,7 @@ func (c *Cloud) execIn(ctx context.Context, id string, o ExecOptions) (exit int,
 }
 
 // resize sends the size of the terminal to Docker until done is closed.
-func (c *Cloud) resize(ctx context.Context, exec string, sizes <-chan Size, done <-chan struct{}) error {
+func (c *Cloud) resize(ctx context.Context, exec string, sizes <-chan process.Size, done <-chan struct{}) error {
 	for sizes != nil {
 		select {
 		case size, more := <-sizes:

@@ -21,6 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/clouds/driver/process"
 	"devctl/internal/etcd/snapshot"
 	"devctl/test/size"
 )
@@ -517,8 +518,8 @@ func TestExec(t *testing.T) {
 	if code, err = run("data-1", ExecOptions{Argv: []string{"true"}, Stdin: endless}); code != 0 || err != nil {
 		t.Errorf("with an endless stdin: got %d, %v", code, err)
 	}
-	sizes := make(chan Size, 1)
-	sizes <- Size{Width: 123, Height: 45}
+	sizes := make(chan process.Size, 1)
+	sizes <- process.Size{Width: 123, Height: 45}
 	code, err = run("data-1", ExecOptions{
 		Argv: []string{"sh", "-c", "until [ \"$(stty size)\" = '45 123' ]; do :; done; tty"}, Stdin: endless, TTY: true, Sizes: sizes,
 	})

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/images"
+	"devctl/internal/clouds"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
-	"devctl/stacks"
 )
 
 // Verdicts of a check.
@@ -88,7 +88,7 @@ func checkBinaries(bin, provider string) Finding {
 	}
 	nodes := NodeDir(bin, provider)
 	needed := []string{filepath.Join(bin, "pulumi"), filepath.Join(nodes, images.DaemonBinary), filepath.Join(nodes, "etcd"), filepath.Join(nodes, "etcdctl")}
-	if provider == stacks.ProviderLocal {
+	if clouds.Driver(provider).HostImages {
 		needed = append(needed, filepath.Join(bin, localcloud.SupervisorBinary), filepath.Join(bin, "etcdutl"))
 	}
 	missing := slices.DeleteFunc(slices.Clone(needed), func(path string) bool {

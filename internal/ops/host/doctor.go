@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"devctl/api/facts"
-	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -31,8 +31,7 @@ type Doctor struct {
 	Services    func(*stacks.Spec) error                  // loads the Compose files with their secrets
 	Secrets     func(context.Context, *stacks.Spec) error // names the missing ones
 	Credentials func(context.Context, *stacks.Spec) error
-	Docker      func(context.Context, localcloud.PreflightArgs) []error
-	Supervised  func(ctx context.Context, stack string) error
+	Host        *driver.Host // nil unless the stack's nodes run on this machine
 	Leftovers   func(ctx context.Context, stack string) ([]string, error)
 	List        func(context.Context) ([]engine.StackInfo, error)
 	Exists      func(stack string) bool
@@ -75,7 +74,7 @@ func (d Doctor) Preflight(ctx context.Context) error {
 func (d Doctor) Checks() []Check {
 	checks, provider := []Check{{"spec", d.checkSpec}}, stacks.ProviderLocal
 	switch {
-	case d.local():
+	case d.Host != nil:
 		checks = append(checks, Check{"docker", d.checkDocker})
 	case d.Spec != nil:
 		checks, provider = append(checks, Check{"credentials", d.checkCredentials}), d.Spec.Provider
@@ -85,7 +84,7 @@ func (d Doctor) Checks() []Check {
 		return append(checks, Check{"data folder", func(context.Context) Finding { return Fail(err.Error(), "set DEVCTL_HOME to a folder") }})
 	}
 	checks = append(checks, machineChecks(home, BinDir(d.Getenv), provider)...)
-	if d.local() {
+	if d.Host != nil {
 		checks = append(checks, nodeChecks(d.Spec.Size())...)
 	}
 	checks = append(checks, Check{"state", d.checkState})
@@ -95,14 +94,11 @@ func (d Doctor) Checks() []Check {
 	return append(checks, Check{"leftovers", d.checkLeftovers})
 }
 
-// local reports whether the stack's nodes run on this machine.
-func (d Doctor) local() bool { return d.Spec != nil && d.Spec.Provider == stacks.ProviderLocal }
-
 func (d Doctor) dockerProblems(ctx context.Context) []error {
-	if !d.local() {
+	if d.Host == nil {
 		return nil
 	}
-	return d.Docker(ctx, localcloud.PreflightArgs{Stack: d.Spec.Stack, CIDR: d.Spec.Network.CIDR, Nodes: d.Spec.Size()})
+	return d.Host.Preflight(ctx, d.Spec)
 }
 
 func (d Doctor) checkSpec(context.Context) Finding {
@@ -162,12 +158,12 @@ func (d Doctor) checkState(ctx context.Context) Finding {
 
 // checkSupervised checks whether lost machines are replaced automatically.
 func (d Doctor) checkSupervised(ctx context.Context) Finding {
-	if !d.local() {
+	if d.Host == nil {
 		return OK("the cloud replaces lost machines")
 	}
-	err := d.Supervised(ctx, d.Spec.Stack)
+	err := d.Host.Supervised(ctx, d.Spec.Stack)
 	switch {
-	case errors.Is(err, localcloud.ErrNoSocket):
+	case errors.Is(err, d.Host.ErrNoSupervisor):
 		return Warn(err.Error(), "to replace lost machines automatically, set DOCKER_HOST to the unix socket of a Docker engine on this machine")
 	case !d.Exists(d.Spec.Stack):
 		return OK("stack " + d.Spec.Stack + " is not up")

@@ -10,7 +10,7 @@ import (
 	"runtime"
 
 	"devctl/api/facts"
-	"devctl/stacks"
+	"devctl/internal/clouds"
 )
 
 // BinDir returns the folder of the programs that devctl starts or installs on nodes. By default it is devctl's own
@@ -31,7 +31,7 @@ func BinDir(getenv func(string) string) string {
 
 // CheckPlatform returns an error if this system cannot run the nodes of a local stack.
 func CheckPlatform(provider string) error {
-	if provider == stacks.ProviderLocal && runtime.GOOS != "linux" {
+	if clouds.Driver(provider).HostImages && runtime.GOOS != "linux" {
 		return fmt.Errorf("local stacks need Linux; create a stack on a cloud with `devctl stack init NAME --from %s`", facts.Names()[0])
 	}
 	return nil
@@ -41,7 +41,7 @@ func CheckPlatform(provider string) error {
 // cloud machines, because it may run on another platform.
 func NodeDir(bin, provider string) string {
 	dir := filepath.Join(bin, "cloud")
-	if info, err := os.Stat(dir); err == nil && info.IsDir() && provider != stacks.ProviderLocal {
+	if info, err := os.Stat(dir); err == nil && info.IsDir() && !clouds.Driver(provider).HostImages {
 		return dir
 	}
 	return bin

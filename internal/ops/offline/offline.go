@@ -16,6 +16,7 @@ import (
 	"devctl/api/facts"
 	"devctl/components"
 	"devctl/images"
+	"devctl/internal/clouds"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
@@ -261,7 +262,7 @@ func (s *Stack) Unknowns() []string {
 	for _, question := range s.served.Unknown() {
 		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.provider), standin.Placeholder(question)))
 	}
-	if s.provider != stacks.ProviderLocal {
+	if clouds.Driver(s.provider).Account != nil {
 		all = append(all, fmt.Sprintf("Errors that only %s can find: quotas, permissions, names that are taken.", providerTitle(s.provider)))
 	}
 	return all
