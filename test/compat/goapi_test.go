@@ -90,6 +90,9 @@ func (f *flattener) declaration(name string, o types.Object) string {
 	case *types.Var:
 		return "var " + name + " " + f.spell(o.Type())
 	case *types.Func:
+		if o.Signature().TypeParams().Len() > 0 {
+			return "func " + f.function(name, o) + " {}" // a generic function needs a body
+		}
 		return "func " + f.function(name, o)
 	}
 	name = f.spell(o.Type()) // with its type parameters
