@@ -14,13 +14,13 @@ import (
 	"devctl/internal/image/layers"
 )
 
-// largeImage is the size from which an export of all layers takes longer than a push of a few.
-const largeImage = 64 << 20
+// largeImage is the size from which pushes are worth their first time, when Docker compresses the layers that it has built.
+const largeImage = 256 << 20
 
 // sendLayers loads images into the helper's store, without the layers that are stored there.
 func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, stored map[string]bool, log func(string)) error {
 	started := time.Now()
-	archive, err := c.readLayers(ctx, refs, stored, layers.NewMeter("service images: reading them from Docker", 0, log))
+	archive, err := c.readLayers(ctx, refs, stored, largeImage, layers.NewMeter("service images: reading them from Docker", 0, log))
 	if err != nil {
 		return err
 	}
@@ -40,15 +40,15 @@ func (c *Cloud) sendLayers(ctx context.Context, helper string, refs []string, st
 	return err
 }
 
-// readLayers returns images with at least those layers that are not stored. meter gets all that Docker sends.
-func (c *Cloud) readLayers(ctx context.Context, refs []string, stored map[string]bool, meter io.Writer) (*layers.Archive, error) {
+// readLayers returns images with at least those layers that are not stored. It tries a push from the size large. meter gets all that Docker sends.
+func (c *Cloud) readLayers(ctx context.Context, refs []string, stored map[string]bool, large int64, meter io.Writer) (*layers.Archive, error) {
 	archive, err := layers.NewArchive()
 	if err != nil {
 		return nil, err
 	}
 	var whole []string
 	for _, ref := range refs {
-		if !c.receive(ctx, archive, ref, stored, meter) {
+		if found, err := c.inspect(ctx, ref); err != nil || found.Size < large || !c.receive(ctx, archive, ref, found, stored, meter) {
 			whole = append(whole, ref)
 		}
 	}
@@ -60,11 +60,10 @@ func (c *Cloud) readLayers(ctx context.Context, refs []string, stored map[string
 	return archive, nil
 }
 
-// receive adds the new layers of a large image to the archive, if the image has old ones too. It reports whether that has worked. It
+// receive adds the new layers of an image to the archive, if its lower half is stored. It reports whether that has worked. It
 // needs an engine that shares this machine's loopback address, and whose IDs are the digests of configs.
-func (c *Cloud) receive(ctx context.Context, archive *layers.Archive, ref string, stored map[string]bool, meter io.Writer) bool {
-	found, err := c.inspect(ctx, ref)
-	if err != nil || found.Size < largeImage || len(found.RootFS.Layers) == 0 || !stored[found.RootFS.Layers[0]] {
+func (c *Cloud) receive(ctx context.Context, archive *layers.Archive, ref string, found image.InspectResponse, stored map[string]bool, meter io.Writer) bool {
+	if all := found.RootFS.Layers; len(all) == 0 || !stored[all[(len(all)-1)/2]] {
 		return false
 	}
 	if containerd, err := c.usesContainerd(ctx); err != nil || containerd || runtime.GOOS != "linux" || !strings.HasPrefix(c.docker.DaemonHost(), "unix:") {

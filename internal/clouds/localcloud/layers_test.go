@@ -18,7 +18,7 @@ func (n *byteCount) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestOnlyNewLayersLeaveDocker reads a large image whose first layer the workers have.
+// TestOnlyNewLayersLeaveDocker reads a large image whose first layers the workers have.
 func TestOnlyNewLayersLeaveDocker(t *testing.T) {
 	size.Long(t, "Docker compresses a large layer")
 	const name, second = "lclarge", 11 << 20 // Docker asks about layers over 10 MiB before it sends them
@@ -30,24 +30,24 @@ func TestOnlyNewLayersLeaveDocker(t *testing.T) {
 		}
 	}
 	t.Cleanup(func() { must(c.removeImages(context.Background(), images.ServicesRepository+name+"*")) })
-	for file, length := range map[string]int{"a": largeImage, "b": second, "c": 1} {
+	for file, length := range map[string]int{"a": second + 2<<20, "b": second, "c": 1} {
 		must(os.WriteFile(filepath.Join(dir, file), make([]byte, length), 0o644))
 	}
 	ref := images.ServicesRepository + name + ":1"
-	must(c.buildImage(ctx, ref, images.Build{Context: dir, Inline: "FROM scratch\nCOPY a /\nCOPY b /\nCOPY c /\n"}))
+	must(c.buildImage(ctx, ref, images.Build{Context: dir, Inline: "FROM scratch\nCOPY c /first\nCOPY a /\nCOPY b /\nCOPY c /\n"}))
 	found, err := c.inspect(ctx, ref)
 	must(err)
 	containerd, err := c.usesContainerd(ctx)
 	must(err)
-	for _, step := range []struct{ stored, most int }{{1, 2 * largeImage}, {2, 1 << 20}, {1, second + 1<<20}} {
+	for _, step := range []struct{ stored, most int }{{2, 3 * second}, {3, 1 << 20}, {2, second + 1<<20}} {
 		stored := map[string]bool{}
 		for _, digest := range found.RootFS.Layers[:step.stored] {
 			stored[digest] = true
 		}
 		var read byteCount
-		archive, err := c.readLayers(ctx, []string{ref}, stored, &read)
+		archive, err := c.readLayers(ctx, []string{ref}, stored, second, &read)
 		must(err)
-		if count, _ := archive.Missing(stored); count != 3-step.stored {
+		if count, _ := archive.Missing(stored); count != 4-step.stored {
 			t.Errorf("%+v: %d new layers", step, count)
 		}
 		if id := "sha256:" + api.HashOf(string(archive.Images[0].Config)); !containerd && (int(read) > step.most || id != found.ID) {
