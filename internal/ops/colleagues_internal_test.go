@@ -33,7 +33,7 @@ func previewerOf(t *testing.T, compose string) (_ Previewer, folder string) {
 func TestLoginFromACommandWithoutOutputs(t *testing.T) {
 	t.Parallel()
 	p, _ := previewerOf(t, "services: {web: {image: web, x-devctl: {login: hub}}}\nsecrets: {hub: {external: true, x-devctl: {command: [echo, 'bob:word']}}}")
-	if all, err := p.Services.Load(p.Spec, vaultOf(nil)); err != nil || all[0].Login != "bob:word" {
+	if all, err := p.Services.load(p.Spec, vaultOf(nil)); err != nil || all[0].Login != "bob:word" {
 		t.Errorf("the services are %+v: %v", all, err)
 	}
 }

@@ -59,6 +59,8 @@ func (*store) StoredImage(context.Context, string) (images.Stored, error) {
 }
 
 func (*store) ImagePorts(context.Context, string) ([]int, error) { return nil, nil }
+
+func (*store) ImageVolumes(context.Context, string) ([]string, error) { return nil, nil }
 func (s *store) ProvideServices(_ context.Context, _ string, _ *images.Set, _ []images.Service, used func() ([]string, error), _ func(string)) (err error) {
 	s.provided++
 	s.building()

@@ -104,7 +104,10 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 		}
 	}
 	_ = inheritChecks(services, sources, last.Deployment, unknownChecks) // only its reader could fail
-	_ = sign(services, spec, out, vault)                                 // without an access key, up creates it
+	if unreadable == nil {
+		_, unreadable = imageVolumes{spec: spec, running: last.Deployment}.add(ctx, services, sources)
+	}
+	_ = sign(services, spec, out, vault) // without an access key, up creates it
 	if unreadable != nil && last.Deployment != nil {
 		services = last.Deployment.Services
 	}

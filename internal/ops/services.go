@@ -47,6 +47,8 @@ type ImageStore interface {
 	ImagePorts(ctx context.Context, ref string) ([]int, error)
 	// ImageCheck returns the HEALTHCHECK of an image on this machine, or nil.
 	ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error)
+	// ImageVolumes returns the folders that an image on this machine names with VOLUME, sorted.
+	ImageVolumes(ctx context.Context, ref string) ([]string, error)
 	// ImageEntrypoint returns the entrypoint of an image on this machine.
 	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
@@ -58,8 +60,16 @@ type ImageStore interface {
 	Close() error
 }
 
-// Load loads the services from the spec's Compose files. The vault gets their secrets.
+// Load loads the services from the spec's Compose files. The vault gets their secrets. The last deployment from this machine says
+// which mounted folders are volumes already.
 func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
+	if last, _ := own.readRecord(spec.Stack); last.Deployment != nil && vault.Running == nil { // there may be none
+		vault.Running = last.Deployment.Services
+	}
+	return own.load(spec, vault)
+}
+
+func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
 	services, err := compose.Load(spec, own.Environ(), vault)
 	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker })
 	var plain []api.Service
@@ -74,7 +84,9 @@ func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 		size += len(value)
 	}
 	if facts.Of(spec.Provider).Anonymous {
-		secrets += len(services) // see sign
+		for _, s := range services {
+			secrets += 1 + min(1, len(s.Parts)) // see sign
+		}
 	}
 	loaded := err == nil && len(services) > 0
 	switch err = cmp.Or(err, containers.CheckLimits(plain)); {
@@ -99,13 +111,14 @@ const maxServiceSecrets = api.EtcdMaxChanges - 100
 // Render returns the services as the nodes run them, without asking for images: those that are not built keep their
 // names.
 func (own Services) Render(ctx context.Context, spec *stacks.Spec, vault *compose.Vault) ([]api.Service, error) {
+	vault.StackUnknown = true
 	services, _, err := own.render(ctx, spec, own.chooser(spec, nil, nil), vault)
 	return services, err
 }
 
 // Architecture returns the processor type of a provider's nodes.
 func Architecture(provider string) string {
-	if provider == stacks.ProviderLocal {
+	if clouds.Driver(provider).HostImages {
 		return runtime.GOARCH
 	}
 	return "amd64" // stacks accept no other machine types
@@ -126,7 +139,7 @@ func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.De
 // name, and the chooser gets a warning.
 func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser, vault *compose.Vault) (services []api.Service, sources []images.Service, _ error) {
 	vault.Running = chooser.Running
-	found, err := own.Load(spec, vault)
+	found, err := own.load(spec, vault)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -143,6 +156,12 @@ func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins
 			}
 			return nil, nil, WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then run the command again")
 		case err != nil:
+			return nil, nil, err
+		}
+		for _, folder := range s.Uncopied {
+			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Service %s does not get the files in %s, because the stack has its own data there. Add :ro for a copy instead.", s.Name, folder))
+		}
+		if err := nameCopies(ctx, &s); err != nil {
 			return nil, nil, err
 		}
 		s.Image, s.Origin = s.Source.Ref, s.Source.Origin
@@ -202,6 +221,14 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 		err = inheritChecks(services, sources, before.Deployment, storedChecks(ctx, store, fetch))
 	}
 	if err == nil {
+		var notes []string
+		build := func(image images.Service) error { return store.MakeImage(ctx, image, log) }
+		notes, err = imageVolumes{spec, before.Deployment, store, build}.add(ctx, services, sources)
+		for _, note := range notes {
+			log(note)
+		}
+	}
+	if err == nil {
 		err = checkWatchers(ctx, store, services, sources, before.Deployment, log)
 	}
 	if err != nil {
@@ -213,12 +240,15 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
 			wanted = append(wanted, s)
 		}
+		if s.Mounted != nil {
+			wanted = append(wanted, *s.Mounted)
+		}
 	}
 	used := func() ([]string, error) { // another user may deploy while images are built
 		now, err := d.running(ctx, running)
 		return imagesOf(now), err
 	}
-	if spec.Provider == stacks.ProviderLocal {
+	if clouds.Driver(spec.Provider).HostImages {
 		return services, sources, store.ProvideServices(ctx, spec.Stack, d.Images, wanted, used, log)
 	}
 	// An operator may have no rights in the bucket. An admin checks all images: one may be deleted, or have an old signature.
@@ -242,7 +272,9 @@ func imagesOf(now api.Assigned) (refs []string) {
 		}
 	}
 	for _, s := range slices.Concat(now.Worked, cmp.Or(now.Deployment, &api.Deployment{}).Services) {
-		refs = append(refs, s.Image)
+		if refs = append(refs, s.Image); s.Copies.Image != "" {
+			refs = append(refs, s.Copies.Image)
+		}
 	}
 	return refs
 }
@@ -275,7 +307,7 @@ func checkWatchers(ctx context.Context, store ImageStore, services []api.Service
 func checkPorts(spec *stacks.Spec, services []api.Service, out *stacks.Outputs) error {
 	for _, s := range services {
 		for _, p := range s.Ports {
-			if spec.Provider != stacks.ProviderLocal && p.Published > 0 && !slices.Contains(out.Published, p.Published) {
+			if !clouds.Driver(spec.Provider).OpenPorts && p.Published > 0 && !slices.Contains(out.Published, p.Published) {
 				return WithNext(fmt.Errorf("deploy service %s: the firewall does not let clients use its port %d yet", s.Name, p.Published), "%s opens it", "up")
 			}
 		}
@@ -301,6 +333,9 @@ func keepArchives(now api.Assigned, services []api.Service) {
 		for _, other := range now.Deployment.Services {
 			if other.Image == s.Image {
 				s.Archive = other.Archive
+			}
+			if other.Copies.Image == s.Copies.Image {
+				s.Copies.Archive = other.Copies.Archive
 			}
 		}
 	}
@@ -328,8 +363,13 @@ func sign(services []api.Service, spec *stacks.Spec, out *stacks.Outputs, vault 
 	}
 	for i := range services {
 		s := &services[i]
-		archive := api.BucketServices + "/" + api.ImageArchive(s.Image)
-		s.Archive = vault.Hide(s.Name, "image", clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), archive, out.Reader.ID, out.Reader.Secret))
+		signed := func(key, image string) string {
+			archive := api.BucketServices + "/" + api.ImageArchive(image)
+			return vault.Hide(s.Name, key, clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), archive, out.Reader.ID, out.Reader.Secret))
+		}
+		if s.Archive = signed("image", s.Image); s.Copies.Image != "" {
+			s.Copies.Archive = signed("files", s.Copies.Image)
+		}
 	}
 	return nil
 }
@@ -397,7 +437,11 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	if err := inheritChecks(services, sources, running, storedChecks(ctx, store, nil)); err != nil {
 		return nil, nil, err
 	}
-	unknowns = chooser.Warnings
+	notes, err := imageVolumes{spec: spec, running: running, store: store}.add(ctx, services, sources)
+	if err != nil {
+		return nil, nil, err
+	}
+	unknowns = append(chooser.Warnings, notes...)
 	var guessed []string
 	err = expose(ctx, store, services, sources, func(s *api.Service, _ images.Service) (bool, error) {
 		if !keepPorts(s, running) {

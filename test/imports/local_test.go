@@ -22,7 +22,7 @@ func TestCommandsAskTheDriver(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if found := asksForLocal.Find(text); found != nil && name+"/"+file != "internal/ops/services.go" {
+			if found := asksForLocal.Find(text); found != nil {
 				t.Errorf("%s/%s has %q: use a field of driver.Driver", name, file, found)
 			}
 		}

@@ -99,6 +99,9 @@ func (*FakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { 
 
 func (f *FakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.Exposed, nil }
 
+// ImageVolumes returns none.
+func (f *FakeImages) ImageVolumes(context.Context, string) ([]string, error) { return nil, nil }
+
 func (f *FakeImages) MakeImage(_ context.Context, image images.Service, _ func(string)) error {
 	f.Built, f.Ids[image.Ref] = append(f.Built, image.Ref), "sha256:fedcba9876543210"
 	return nil

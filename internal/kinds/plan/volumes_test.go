@@ -144,6 +144,9 @@ func randomDatabase(r *rand.Rand) api.Deployment {
 	s.Image, s.Instances = fmt.Sprint("db:", r.IntN(2)), []int{0, 1, 1, 1, 2}[r.IntN(5)]
 	s.Singleton = s.Instances == 1 && r.IntN(4) == 0
 	s.Ports[0].Published *= r.IntN(2)
+	if !s.Singleton && r.IntN(4) == 0 {
+		s.Instances, s.Volumes[0].PerInstance = 2+r.IntN(2), true
+	}
 	switch r.IntN(10) {
 	case 0:
 		return stored()
@@ -156,7 +159,7 @@ func randomDatabase(r *rand.Rand) api.Deployment {
 }
 
 // TestOneCopyTakesWrites changes a database at random moments, also back again, while nodes lag and are cut off. Its containers never
-// differ in their service or their volume. When the faults end, the last deployment runs.
+// differ in their service or their volume, except that instances may have their own. When the faults end, the last deployment runs.
 func TestOneCopyTakesWrites(t *testing.T) {
 	t.Parallel()
 	const wild, calm = 120, 40 // steps
@@ -180,6 +183,7 @@ func TestOneCopyTakesWrites(t *testing.T) {
 			}
 			now, writers := Observed{Live: map[string]bool{}, Units: map[string]map[string]api.UnitStatus{}}, map[string]bool{}
 			d.Silent = nil
+			own := map[int]string{} // the volume of each instance
 			for i := range nodes {
 				n, name := &nodes[i], fmt.Sprint("worker-", i+1)
 				n.silent = step < wild && (r.IntN(40) == 0 || n.silent && r.IntN(8) > 0)
@@ -201,7 +205,12 @@ func TestOneCopyTakesWrites(t *testing.T) {
 				}
 				for _, a := range n.containers {
 					if a.Instance != nil && len(a.Instance.Volumes) > 0 {
-						writers[fmt.Sprint(a.Service, a.Instance.Volumes)] = true
+						number, volume := a.Instance.Number, a.Instance.Volumes[0]
+						writers[a.Service+" "+strings.TrimSuffix(volume, fmt.Sprint(".instance-", number))] = true
+						if own[number] != "" && own[number] != volume {
+							t.Fatalf("seed %d: instance %d writes to %s and %s after\n%s", seed, number, own[number], volume, strings.Join(history, "\n"))
+						}
+						own[number] = volume
 					}
 				}
 			}

@@ -36,6 +36,10 @@ type Service struct {
 	api.Service
 	// Source is where the image comes from. Its Ref is still empty.
 	Source images.Service
+	// Parts are what goes into the image of its Copies, whose name is still missing too.
+	Parts []images.Copy
+	// Uncopied are mounted folders that look like code here, while the stack has them as plain volumes.
+	Uncopied []string
 	// Login is USER:PASSWORD for the image's registry, or empty. The nodes never get it.
 	Login string
 }
@@ -50,7 +54,7 @@ func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
 // Check returns the mistakes that the files have on any machine. If this one lacks a variable or a secret's file, as in the checks of a
 // pull request, it cannot know them and returns nil.
 func Check(spec *stacks.Spec, env []string) error {
-	l := newReader(env, &Vault{Offline: true})
+	l := newReader(env, &Vault{Offline: true, StackUnknown: true})
 	if _, err := l.load(spec); !l.lacks {
 		return err
 	}
@@ -59,7 +63,7 @@ func Check(spec *stacks.Spec, env []string) error {
 
 // Notes returns where devctl runs the files in another way than Compose does.
 func Notes(spec *stacks.Spec, env []string) []stacks.Problem {
-	l := newReader(env, &Vault{Offline: true})
+	l := newReader(env, &Vault{Offline: true, StackUnknown: true})
 	_, _ = l.load(spec) // Load reports mistakes
 	return inOrder(l.notes)
 }
@@ -117,6 +121,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	}
 	l.egress = l.stackEgress()
 	l.connect()
+	l.findSources(details)
 	var out []Service
 	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
 		out = append(out, l.service(l.project.Services[name]))
@@ -140,7 +145,9 @@ type reader struct {
 	computed  map[string]bool // texts that contain values of variables
 	literal   map[string]bool // texts that are in the files
 	vault     *Vault
-	egress    []string // of services without their own
+	egress    []string           // of services without their own
+	sources   map[string]*source // by their paths on this machine
+	named     map[string]string  // what devctl has named volumes after
 	problems  []stacks.Problem
 	notes     []stacks.Problem        // about adapted keys
 	reported  map[stacks.Problem]bool // the problems and notes

@@ -325,9 +325,8 @@ team.yaml:9:19: networks.back.driver: is not supported: write bridge: other driv
 		"ports": {"services:\n  a: {image: a, ports: [\"80:80\"]}\n  b: {image: b, ports: [\"80:81\", \"53:53/udp\", \"9000\"]}\n",
 			"team.yaml:3:17: services.b.ports: publishes port 80, as a does: choose another one\n"},
 		"a port of the stack": {"services:\n  a: {image: a, ports: [\"7010:80\"]}\n", "team.yaml:2:17: services.a.ports: publishes port 7010, as Redis does: choose another one\n"},
-		"folders of this machine": {"services: {a: {image: a, volumes: [\"./x:/x\", /y]}}",
-			"team.yaml:1:26: services.a.volumes: has a bind of DIR/x, must be a named volume, or a read-only file (FILE:/x:ro): copy other files into the image\n" +
-				"team.yaml:1:26: services.a.volumes: has a volume without a name at /y: write NAME:/y, and the name under volumes at the top level\n"},
+		"a path that is not absolute": {"services: {a: {image: a, volumes: [\"./x:in\"]}}",
+			"team.yaml:1:26: services.a.volumes: has the target in, must be an absolute path\n"},
 		"a name like an instance's": {"services: {a: {image: a, scale: 2}, a-2: {image: a}}", "team.yaml:1:37: services.a-2: is also the name of an instance of a: choose another one\n"},
 		"a port of the nodes": {"services: {a: {image: a, ports: [\"9445:80\"]}}",
 			"team.yaml:1:26: services.a.ports: publishes port 9445, as the agent does: choose another one\n"},
@@ -390,14 +389,14 @@ team.yaml:9:28: services.h.x-devctl.schedule: is "0 3 31 4 *", must be minute, h
   a: {image: a, x-devctl: {schedule: "${CRON:-}"}}
   b: {image: b, healthcheck: {test: [CMD-SHELL, pg_isready, -U, me]}}
   c: {image: c, x-devctl: {singleton: maybe}}
-  d: {build: "https://example.com/d.git", volumes: [{type: tmpfs, target: /t}]}
+  d: {build: "https://example.com/d.git", volumes: [{type: npipe, target: /t}]}
   e: {image: e, x-devctl: {watch: []}}
 x-devctl: {egress: }
 `, `team.yaml:2:28: services.a.x-devctl.schedule: is "", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
 team.yaml:3:31: services.b.healthcheck.test: has several words after CMD-SHELL: write the command as one text, or use CMD
 team.yaml:4:28: services.c.x-devctl.singleton: has the wrong type, must be like true
 team.yaml:5:7: services.d.build: is a URL, must be a folder: clone the repository first
-team.yaml:5:43: services.d.volumes: has a tmpfs: write tmpfs: [/t] instead
+team.yaml:5:43: services.d.volumes: has the type npipe, must be volume, bind or tmpfs
 team.yaml:6:28: services.e.x-devctl.watch: is empty: name a service, or turn this one off with profiles
 team.yaml:7:1: x-devctl: must be {egress: [10.0.0.0/8]}
 `},

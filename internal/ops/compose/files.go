@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +12,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
+	"devctl/images"
+	"devctl/internal/kinds/containers"
 )
 
 // files translates configs and secrets.
@@ -18,8 +21,14 @@ func (l *reader) files(out *Service, s types.ServiceConfig) {
 	path := "services." + s.Name
 	for _, c := range s.Configs {
 		object, keep := types.FileObjectConfig(l.project.Configs[c.Source]), l.vault.show
+		target := "/" + strings.TrimPrefix(cmp.Or(c.Target, c.Source), "/")
 		if info, err := os.Stat(object.File); object.Environment != "" || l.computed[object.Content] {
 			keep = l.vault.Hide
+		} else if err == nil && c.UID+c.GID == "" && c.Mode == nil && !l.inDeployment(s.Name, object.File, target) {
+			if c := (images.Copy{Source: object.File}); l.checkCopy(path+".configs", c) {
+				out.mountCopy(c, target)
+			}
+			continue
 		} else if err == nil {
 			keep = l.vault.byMode(info.Mode())
 		}
@@ -68,10 +77,14 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 	content := object.Content
 	switch {
 	case object.File != "":
-		text, err := os.ReadFile(object.File)
+		text, err := readStart(object.File, containers.MaxServicesSize+1)
 		if err != nil {
 			l.lacks = true
 			l.report(path, "names %s, which cannot be read: %s", source, err)
+			return "", false
+		}
+		if len(text) > containers.MaxServicesSize {
+			l.report(path, "names %s, which must be at most %d KiB: mount a larger file under volumes, with :ro", source, containers.MaxServicesSize>>10)
 			return "", false
 		}
 		content = string(text)
@@ -97,4 +110,14 @@ func (l *reader) content(path, source string, object types.FileObjectConfig) (te
 		l.report(path, "names %s, which is not text: copy the file into the image, or encode it as base64", source)
 	}
 	return content, true
+}
+
+// readStart reads at most limit bytes of a file, which may be a pipe or a device.
+func readStart(name string, limit int64) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, limit))
 }

@@ -240,7 +240,7 @@ func Publish(spec *stacks.Spec, env []string) error {
 	if spec.Provider == stacks.ProviderLocal {
 		return nil
 	}
-	all, err := Load(spec, env, &Vault{})
+	all, err := Load(spec, env, &Vault{StackUnknown: true})
 	publish(spec, all)
 	return err
 }

@@ -138,7 +138,7 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 			l.refuseMisplaced(d, n.Content[i+1], path)
 		case !strings.HasPrefix(child.Value, "x-"): // other extensions may hold anchors for any place
 			l.refuseMisplaced(d, n.Content[i+1], append(slices.Clip(path), child.Value))
-		case child.Value != extensionKey, len(path) == 0 && l.inSpec(d.file), len(path) == 2 && (path[0] == "services" || path[0] == "secrets"):
+		case child.Value != extensionKey, len(path) == 0 && l.inSpec(d.file), len(path) == 2 && (path[0] == "services" || path[0] == "secrets" || path[0] == "volumes"):
 		default:
 			l.add(stacks.Problem{File: d.file, Line: child.Line, Column: child.Column, Path: strings.Join(append(slices.Clip(path), extensionKey), "."),
 				Message: "has no effect here: write it directly in a service or a secret, or at the top of a file that the spec names"})

@@ -28,6 +28,8 @@ type Vault struct {
 	Deployed []string
 	// Running are the stack's services. Their files stay hidden or shown while their content is the same.
 	Running []api.Service
+	// StackUnknown means that Running was not asked for. A mounted folder that may be data is then not refused.
+	StackUnknown bool
 	// Values are the secrets by name. Another value has another name, so a changed secret changes its services.
 	Values map[string]string
 

@@ -1,81 +1,212 @@
 package compose
 
 import (
-	"os"
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
+	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 )
 
 var volumeKeys = []rule{
-	obey("volumes.[].read_only volumes.[].source volumes.[].target volumes.[].type volumes.[].volume volumes.[].bind.create_host_path /volumes.*", ""),
-	obey("tmpfs", ""),
+	obey("volumes.[].read_only volumes.[].source volumes.[].target volumes.[].type volumes.[].volume.nocopy volumes.[].bind.create_host_path",
+		"paths of your machine become [volumes or copies](volumes.md)"),
+	obey("volumes.[].bind.selinux volumes.[].consistency", "nodes need neither"),
+	obey("volumes_from", "for what the other service lists under `volumes`"),
+	obey("/volumes.*.name /volumes.*.external /volumes.*.external.name", "the stack's volume of that name"),
+	obey("/volumes.*.driver_opts.*", "a folder (`o: bind`) becomes a volume; other file systems are refused"),
+	obey("tmpfs volumes.[].tmpfs.mode volumes.[].tmpfs.size", ""),
 	obey("configs.[].gid configs.[].mode configs.[].source configs.[].target configs.[].uid", ""),
 	obey("/configs.*.content /configs.*.environment /configs.*.file /configs.*.name", ""),
 	obey("secrets.[].gid secrets.[].mode secrets.[].source secrets.[].target secrets.[].uid", ""),
 	obey("/secrets.*.environment /secrets.*.external /secrets.*.file /secrets.*.name", ""),
-	refuse("volumes.[].bind.selinux", "remove it", "z", "Z"),
-	refuse("/volumes.*.driver", "remove it", "local"),
-	refuse("/volumes.*.external", "remove it", "false"),
+	adapt("/volumes.*.labels volumes.[].volume.labels", "has no effect: the stack's volumes have no labels"),
+	adapt("volumes.[].bind.propagation volumes.[].bind.recursive", "has no effect: a volume or a copy contains no other mounts of the node", "rprivate"),
+	refuse("volumes.[].volume.subpath", "give that folder its own volume"),
+	refuse("/volumes.*.driver", "remove it, and the volume is on a node's disk", "local"),
 }
 
 var tmpfsOptions = regexp.MustCompile(`^(?:size=.+|mode=.+|r[ow]|(?:no)?(?:exec|suid|dev)|)$`)
 
+// mount is an item of a service's volumes.
+type mount struct {
+	types.ServiceVolumeConfig
+	service string // that lists it
+}
+
+// key returns its place in the files.
+func (m mount) key() string { return "services." + m.service + ".volumes" }
+
+// mountsOf returns a service's own mounts, and those from volumes_from. seen are the services that led here.
+func (l *reader) mountsOf(s types.ServiceConfig, seen ...string) (out []mount) {
+	for _, v := range s.Volumes {
+		out = append(out, mount{v, s.Name})
+	}
+	key := "services." + s.Name + ".volumes_from"
+	for _, from := range slices.Backward(s.VolumesFrom) { // the last one wins
+		name, mode, _ := strings.Cut(strings.TrimPrefix(from, "service:"), ":")
+		other := l.project.Services[l.stackName(name)]
+		if slices.Contains(seen, other.Name) || len(other.Volumes)+len(other.VolumesFrom) == 0 {
+			l.report(key, "has %s, must be another service that lists volumes: write volumes: [NAME:/FOLDER] in both services", from)
+			continue
+		}
+		l.note(key, "shares what %s lists under volumes, but no other VOLUME of its image", name)
+		for _, m := range l.mountsOf(other, append(seen, s.Name)...) {
+			if m.Type != types.VolumeTypeTmpfs && !slices.ContainsFunc(out, func(own mount) bool { return path.Clean(own.Target) == path.Clean(m.Target) }) {
+				m.ReadOnly = m.ReadOnly || mode == "ro"
+				out = append(out, m)
+			}
+		}
+	}
+	return out
+}
+
 // volumes translates what a service mounts.
 func (l *reader) volumes(out *Service, s types.ServiceConfig) {
-	path := "services." + s.Name
-	for _, v := range s.Volumes {
-		switch info, err := os.Stat(v.Source); {
-		case v.Type == types.VolumeTypeBind && v.ReadOnly && err != nil:
-			l.report(path+".volumes", "has a file that cannot be read: %s", err)
-		case v.Type == types.VolumeTypeBind && v.ReadOnly && info.Mode().IsRegular():
-			l.mountedFile(out, path+".volumes", v, info.Mode())
-			continue
-		case v.Type == types.VolumeTypeTmpfs:
-			l.report(path+".volumes", "has a tmpfs: write tmpfs: [%s] instead", v.Target)
-		case v.Type != types.VolumeTypeVolume:
-			l.report(path+".volumes", "has a %s of %s, must be a named volume, or a read-only file (FILE:%s:ro): copy other files into the image", v.Type, v.Source, v.Target)
-		case v.Source == "":
-			l.report(path+".volumes", "has a volume without a name at %s: write NAME:%s, and the name under volumes at the top level", v.Target, v.Target)
-		case !strings.HasPrefix(v.Target, "/") || strings.Contains(v.Target, ":"):
-			l.report(path+".volumes", "has the target %s, must be an absolute path", v.Target)
+	for _, m := range l.mountsOf(s) {
+		v := api.Volume{Target: m.Target, ReadOnly: m.ReadOnly, NoCopy: m.Volume != nil && m.Volume.NoCopy}
+		switch {
+		case !strings.HasPrefix(m.Target, "/") || strings.Contains(m.Target, ":"):
+			l.report(m.key(), "has the target %s, must be an absolute path", m.Target)
+		case m.Type == types.VolumeTypeBind:
+			l.bind(out, m)
+		case m.Type == types.VolumeTypeTmpfs:
+			out.Tmpfs = append(slices.Clip(out.Tmpfs), tmpfs(m))
+		case m.Type != types.VolumeTypeVolume:
+			l.report(m.key(), "has the type %s, must be volume, bind or tmpfs", m.Type)
+		case m.Source == "":
+			v.Name, v.PerInstance = VolumeFor(m.service, m.Target), m.service == s.Name
+			l.note(m.key(), "%s is the volume %s", m.Target, v.Name)
+			l.addVolume(out, m, v, m.service+":"+path.Clean(m.Target))
+		default:
+			v.Name, v.PerInstance = l.declaredVolume(m.Source)
+			l.addVolume(out, m, v, "")
 		}
-		out.Volumes = append(out.Volumes, api.Volume{Name: v.Source, Target: v.Target, ReadOnly: v.ReadOnly})
 	}
 	for _, mount := range s.Tmpfs {
 		_, options, _ := strings.Cut(mount, ":")
 		for option := range strings.SplitSeq(options, ",") {
 			if !tmpfsOptions.MatchString(option) {
-				l.report(path+".tmpfs", "has the option %s, which podman does not support: remove it; with mode=1777, every user can write there", option)
+				l.report("services."+s.Name+".tmpfs", "has the option %s, which podman does not support: remove it; with mode=1777, every user can write there", option)
 			}
 		}
 	}
 }
 
+// addVolume gives a service a volume. origin is what devctl has named it after, or "".
+func (l *reader) addVolume(out *Service, m mount, v api.Volume, origin string) {
+	if other := l.named[v.Name]; other == "" {
+		l.named[v.Name] = origin
+	} else if origin != "" && other != origin {
+		l.report(m.key(), "has %s, which would share the volume %s with %s: write NAME:%s, and the name under volumes at the top level", origin, v.Name, other, m.Target)
+	}
+	v.PerInstance = v.PerInstance && out.Instances > 1 // older controllers can run a single instance
+	out.Volumes = append(out.Volumes, v)
+}
+
+// declaredVolume reads a volume at the top level.
+func (l *reader) declaredVolume(key string) (name string, perInstance bool) {
+	v, at := l.project.Volumes[key], "volumes."+key
+	if !v.External {
+		key = l.ownVolume(key)
+	}
+	if name = cmp.Or(v.Name, key); strings.Contains(name, "{{") {
+		l.report(at+".name", "is a template: write %s: {per_instance: true} instead, and each instance gets its own volume", extensionKey)
+	} else if !containers.VolumeName.MatchString(name) {
+		l.report(at, "has the name %q, must be letters, digits, dots, hyphens and underscores", name)
+	}
+	if v.External {
+		l.note(at+".external", "is the stack's volume %s, which starts empty unless `devctl volume restore` has filled it", name)
+	}
+	if options := strings.Split(v.DriverOpts["o"], ","); slices.Contains(options, "bind") || slices.Contains(options, "rbind") {
+		l.note(at+".driver_opts", "the volume is on a node's disk, and does not get the files of %s", v.DriverOpts["device"])
+	} else if len(v.DriverOpts) > 0 {
+		l.report(at+".driver_opts", "is not supported, because nodes mount no other file systems: remove it for a volume on a node's disk, "+
+			"or write tmpfs: [/FOLDER] in the service for one in memory")
+	}
+	var e struct {
+		PerInstance loose[bool] `json:"per_instance"`
+	}
+	if decode(v.Extensions[extensionKey], &e) != nil {
+		l.report(at+"."+extensionKey, "must be {per_instance: true}")
+	}
+	return name, e.PerInstance.value
+}
+
+// ownVolume returns the stack's name for a volume that other projects do not share.
+func (l *reader) ownVolume(name string) string {
+	if l.scope == "" {
+		return name
+	}
+	return l.scope + "." + name
+}
+
+var notInName = regexp.MustCompile(`[^A-Za-z0-9_/-]+`)
+
+// VolumeFor returns the name of a volume that only has a path: db.var.lib.mysql for /var/lib/mysql of the service db. If the name
+// cannot show the whole path, it ends with a hash. Stacks have data under these names, so they must never change.
+func VolumeFor(owner, folder string) string {
+	const longest = 80
+	folder = strings.TrimPrefix(path.Clean(folder), "/")
+	shown := strings.Trim(notInName.ReplaceAllString(folder, "-"), "-/")
+	if shown = shown[max(0, len(shown)-longest):]; shown != folder {
+		shown = strings.TrimPrefix(shown+"-"+api.HashOf(folder)[:8], "-")
+	}
+	return owner + "." + strings.ReplaceAll(shown, "/", ".")
+}
+
+// tmpfs returns a mount as the key tmpfs has it.
+func tmpfs(m mount) string {
+	t := cmp.Or(m.Tmpfs, &types.ServiceVolumeTmpfs{})
+	options := map[string]bool{"ro": m.ReadOnly, fmt.Sprintf("size=%d", t.Size): t.Size > 0, fmt.Sprintf("mode=%o", cmp.Or(t.Mode, 0o1777)): true}
+	maps.DeleteFunc(options, func(_ string, set bool) bool { return !set })
+	return m.Target + ":" + strings.Join(slices.Sorted(maps.Keys(options)), ",")
+}
+
 // checkVolumes reports ways to run a service that its volumes do not allow.
 func (l *reader) checkVolumes(path string, out Service) {
 	if out.StartFirst && len(out.Volumes) > 0 {
-		l.report(path+".deploy.update_config.order", "is start-first, must be stop-first for a service with volumes: two versions would write to them")
+		l.report(path+".deploy.update_config.order", "is start-first, must be stop-first for a service with volumes: two versions would write to them%s", orReadOnly(out.Volumes...))
 	}
 	if out.Global && len(out.Volumes) > 0 {
-		l.report(path+".deploy.mode", "is global, must be replicated for a service with volumes: a volume belongs to one worker")
+		l.report(path+".deploy.mode", "is global, must be replicated for a service with volumes: a volume belongs to one worker%s", orReadOnly(out.Volumes...))
 	}
+}
+
+// orReadOnly ends a refusal of volumes that are all writable copies.
+func orReadOnly(volumes ...api.Volume) string {
+	var targets []string
+	for _, v := range volumes {
+		if targets = append(targets, v.Target); v.Part == 0 {
+			return ""
+		}
+	}
+	return ". Or add :ro wherever " + strings.Join(targets, " or ") + " is mounted, which then needs no volume"
+}
+
+// HasDisks reports whether the services of a stack can have volumes.
+func HasDisks(spec *stacks.Spec) bool {
+	return spec.Provider == stacks.ProviderLocal || spec.Nodes.Data.Disk > 0
 }
 
 // refuseVolumes reports the volumes of services, for a cloud stack without disks.
 func (l *reader) refuseVolumes(all []Service, spec *stacks.Spec) {
-	if spec.Provider == stacks.ProviderLocal || spec.Nodes.Data.Disk > 0 {
+	if HasDisks(spec) {
 		return
 	}
 	for _, s := range all {
 		path := "services." + s.Name
 		for _, v := range s.Volumes {
 			l.report(path+".volumes", "has the volume %s, but the stack has no disks for volumes: set devctl:nodes.data.disk in the spec, "+
-				"for example to 20GiB, and run `devctl up`", v.Name)
+				"for example to 20GiB, and run `devctl up`%s", v.Name, orReadOnly(v))
 		}
 	}
 }

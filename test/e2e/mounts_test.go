@@ -1,0 +1,79 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+const mounting = `services:
+  app:
+    build: ./shell
+    user: "1234:1234"
+    volumes: ["./state:/state", "./code:/code", /code/modules, "./settings:/settings:ro", "./logo:/state/logo:ro", "./app.conf:/app.conf", "./app.db:/app.db"]
+  member:
+    build: ./shell
+    deploy: {replicas: 2}
+`
+
+// TestMounts runs a Compose file that was written for one machine. No deployment loses what its services write.
+func TestMounts(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2emounts", "198.18.143.0/24")
+	s.small(t)
+	s.must(t, "up", "--yes")
+	write := func(t *testing.T, files map[string]string) {
+		for name, text := range files {
+			s.write(t, "stacks/"+name, text)
+		}
+	}
+	expect := func(t *testing.T, instance, script, want string) {
+		t.Helper()
+		out := docker(t, "exec", "devctl-"+s.name+"-worker-1", "podman", "--log-level=error", "exec", "app-"+instance, "sh", "-ec", script)
+		if got := strings.Join(strings.Fields(out), " "); got != want {
+			t.Errorf("%s: %s prints %q, want %q", instance, script, got, want)
+		}
+	}
+	write(t, map[string]string{
+		"shell/Dockerfile": "FROM " + newestImage(t, "localhost/devctl/base") + "\n" +
+			"RUN mkdir -p /code/modules /settings && touch /code/hidden /code/modules/built /settings/hidden\n" +
+			"VOLUME /own\nSTOPSIGNAL SIGKILL\nCMD [\"sleep\", \"infinity\"]\nCOPY version /\n",
+		"shell/version": "1", "team.yaml": mounting, "logo": strings.Repeat("\xff", 2<<20), "app.conf": "conf\n", "app.db": "",
+		"code/main": "one\n", "code/old": "old\n", "code/both": "one\n", "code/modules/laptop": "x", "settings/more/a": "one\n",
+	})
+	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
+	note(t, "deploy printed:\n%s", s.must(t, "deploy").stderr)
+	expect(t, "app-1", "ls /code; ls /code/modules; ls /settings; wc -c </state/logo", "both main modules old built more 2097152")
+	expect(t, "app-1", "for f in /state/rows /code/upload /code/both /app.conf /app.db; do echo written >$f; done; grep -c ' /settings .* ro,' /proc/mounts", "1")
+	for _, member := range []string{"member-1", "member-2"} {
+		expect(t, member, "ls /own; echo "+member+" >/own/name", "")
+	}
+	kept := func(t *testing.T) {
+		expect(t, "app-1", "cat /code/main /code/both /settings/more/a /version; test ! -e /code/old", "two two two 2")
+		expect(t, "app-1", "cat /state/rows /code/upload /code/both.~1~ /app.conf /app.db; ls /state", strings.Repeat("written ", 5)+"logo rows")
+		expect(t, "member-1", "cat /own/name", "member-1")
+		expect(t, "member-2", "cat /own/name", "member-2")
+	}
+
+	s.step(t, "the code changes, and the laptop has its own data", func(t *testing.T, s *stack) {
+		write(t, map[string]string{
+			"code/main": "two\n", "code/both": "two\n", "settings/more/a": "two\n", "shell/version": "2",
+			"state/PG_VERSION": "17", "state/rows": "laptop", "app.db": "laptop",
+		})
+		if err := os.Remove(filepath.Join(s.dir, "stacks/code/old")); err != nil {
+			t.Fatal(err)
+		}
+		s.must(t, "config", "check")
+		note(t, "deploy printed:\n%s", s.must(t, "deploy").stderr)
+		kept(t)
+		s.unchanged(t)
+	})
+
+	s.step(t, "the worker is replaced", func(t *testing.T, s *stack) {
+		remove(t, "devctl-"+s.name+"-worker-1")
+		s.healthy(t, 2, time.Now())
+		kept(t)
+	})
+}
