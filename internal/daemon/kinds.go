@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"devctl/api"
@@ -10,28 +11,33 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
+// unitCommands returns the commands that the units of all kinds of services run.
+func unitCommands() []kind.Command {
+	all := slices.Clone(copyCommands)
+	for _, k := range kinds.All {
+		all = append(all, k.Commands...)
+	}
+	return all
+}
+
 // usageOfKinds returns a line for each command of the kinds of services.
 func usageOfKinds() (text string) {
-	for _, k := range kinds.All {
-		for _, c := range k.Commands {
-			const width = 13
-			use := c.Use
-			if len(use) > width {
-				use += "\n  " + strings.Repeat(" ", width)
-			}
-			text += fmt.Sprintf("  %-*s %s\n", width, use, c.Help)
+	for _, c := range unitCommands() {
+		const width = 13
+		use := c.Use
+		if len(use) > width {
+			use += "\n  " + strings.Repeat(" ", width)
 		}
+		text += fmt.Sprintf("  %-*s %s\n", width, use, c.Help)
 	}
 	return text
 }
 
 // commandOfKinds returns the one that the first argument names.
 func commandOfKinds(args []string) (kind.Command, bool) {
-	for _, k := range kinds.All {
-		for _, c := range k.Commands {
-			if len(args) > 0 && args[0] == strings.Fields(c.Use)[0] {
-				return c, true
-			}
+	for _, c := range unitCommands() {
+		if len(args) > 0 && args[0] == strings.Fields(c.Use)[0] {
+			return c, true
 		}
 	}
 	return kind.Command{}, false

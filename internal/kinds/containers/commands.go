@@ -27,8 +27,6 @@ var commands = []kind.Command{
 	{Use: "loaded", Help: "wait until the proxy of the services has loaded its configuration (workers)", Run: loaded},
 	{Use: "await-url URL TEXT", Help: "wait until a new container passes its check (workers)", Run: awaitURL},
 	{Use: "await-port ADDRESSES", Help: "wait until a new container without a check listens (workers)", Run: awaitPort},
-	{Use: "unpack-copies IMAGE", Help: "unpack the files that a service mounts (workers)", Run: unpackCopies},
-	{Use: "merge-copy PATH VOLUME OWNER", Help: "bring unpacked files into a volume, and keep what services wrote there (workers)", Run: mergeCopy},
 	{Use: "drain NAME", Help: "let the clients of a container finish before it stops (workers)", Run: drain},
 	{Use: "leave", Help: "let clients finish before the endpoint moves away (workers)", Run: leave},
 }

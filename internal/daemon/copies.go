@@ -1,0 +1,25 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+
+	"devctl/internal/image/copies"
+	"devctl/internal/kinds/kind"
+)
+
+// copyCommands run before a container that mounts copies of files.
+var copyCommands = []kind.Command{
+	{Use: "unpack-copies IMAGE", Help: "unpack the files that a service mounts (workers)", Run: unpackCopies},
+	{Use: "merge-copy PATH VOLUME OWNER", Help: "bring unpacked files into a volume, and keep what services wrote there (workers)", Run: mergeCopy},
+}
+
+func unpackCopies(ctx context.Context, c kind.Call) error { return copies.Unpack(ctx, c.Args[0]) }
+
+func mergeCopy(ctx context.Context, c kind.Call) error {
+	var uid, gid int
+	if _, err := fmt.Sscanf(c.Args[2], "%d:%d", &uid, &gid); err != nil {
+		return fmt.Errorf("read the owner %q: %w", c.Args[2], err)
+	}
+	return copies.Merge(ctx, c.Args[0], c.Args[1], uid, gid, c.Log)
+}
