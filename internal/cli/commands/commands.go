@@ -137,6 +137,7 @@ func commands(d *session.Session) []*cobra.Command {
 		commands []*cobra.Command
 	}{
 		{groupLife, []*cobra.Command{
+			stackcmd.NewInitCommand(d),
 			upcmd.NewUpCommand(d), upcmd.NewPreviewCommand(d), upcmd.NewDeployCommand(d), upcmd.NewRollCommand(d), upcmd.NewScaleCommand(d), upcmd.NewDrainCommand(d), upcmd.NewOutdatedCommand(d), upcmd.NewRefreshCommand(d), upcmd.NewDestroyCommand(d),
 			backupcmd.NewBackupCommand(d), backupcmd.NewEtcdCommand(d),
 		}},

@@ -70,6 +70,7 @@ func checkStack(d *session.Session) error {
 	if _, err := d.Services().Load(spec, &compose.Vault{}); err != nil {
 		return err
 	}
+	d.SayNotes(spec)
 	return checked(d, "the spec of stack "+spec.Stack, spec)
 }
 
@@ -90,7 +91,7 @@ func checkFile(d *session.Session, file string) error {
 }
 
 func readFile(d *session.Session, file string) (name string, data []byte, err error) {
-	data, err = session.ReadInput(d, file)
+	data, err = session.ReadText(d, file)
 	if err != nil {
 		return "", nil, &session.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
 	}

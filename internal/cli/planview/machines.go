@@ -400,6 +400,8 @@ func (b *builder) noticeOf(role api.Role, m Machines, down int) (Notice, string)
 	switch {
 	case m.Action == ActionCreate, m.grows:
 		return NoticeNothing, ""
+	case role == api.RoleMain && len(b.mains) == 1 && m.Action == ActionReplace && !atOnce:
+		return NoticeReconnect, "etcd keeps its data; the controller and singletons stop until the main node is back"
 	case role == api.RoleMain && down > 0 && down >= len(b.mains):
 		return NoticeOutage, "the control plane loses its data and is created again"
 	case role == api.RoleMain && down > (len(b.mains)-1)/2:

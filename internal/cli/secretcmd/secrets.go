@@ -107,7 +107,7 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 	if file == "-" && d.Streams.InTerminal {
 		return session.Usagef(cmd, "FILE is missing, and stdin is a terminal: usage: %s", cmd.UseLine())
 	}
-	data, err := session.ReadInput(d, file)
+	data, err := session.ReadText(d, file)
 	if err != nil {
 		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("read secrets: %w", err)}
 	}

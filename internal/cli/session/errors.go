@@ -87,7 +87,7 @@ func (d *Session) Explain(err error) {
 		return
 	case errors.As(err, &spec):
 		fmt.Fprintf(w, "%s%s, nothing was changed:\n", style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
-		for _, problem := range spec.Problems {
+		for _, problem := range stacks.Summarize(spec.Problems) {
 			fmt.Fprintf(w, "  %s\n", problem)
 		}
 		if spec.Next != "" {

@@ -52,19 +52,26 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 		return err
 	}
 	created, err := project.Create(d.Global.Dir, name, opts.from)
+	if err != nil {
+		return notCreated(cmd, name, err)
+	}
+	if err := output.Write(d.Streams.Out, opts.format, created, func(w io.Writer) error { return writeCreated(w, d, created) }); err != nil {
+		return err
+	}
+	return nil
+}
+
+// notCreated explains why the spec of a new stack was not written.
+func notCreated(cmd *cobra.Command, name string, err error) error {
 	var file *fs.PathError
 	switch {
 	case errors.As(err, &file) && errors.Is(err, fs.ErrExist):
 		return ops.WithNext(fmt.Errorf("%s already exists, nothing was written", file.Path), "choose another name, or edit that file")
 	case errors.As(err, &file):
 		return fmt.Errorf("write the spec of stack %q: %w", name, err)
-	case err != nil:
+	default:
 		return &session.UsageError{Command: cmd.CommandPath(), Err: err}
 	}
-	if err := output.Write(d.Streams.Out, opts.format, created, func(w io.Writer) error { return writeCreated(w, d, created) }); err != nil {
-		return err
-	}
-	return nil
 }
 
 // writeCreated reports a new spec and the next steps.

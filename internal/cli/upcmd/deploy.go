@@ -75,6 +75,7 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 		return err
 	}
 	defer release()
+	d.SayNotes(spec)
 	show := d.Display()
 	defer show.Close()
 	work, err := Redeployment(d, show, spec, out, opts.timeout)

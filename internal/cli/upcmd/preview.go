@@ -120,6 +120,7 @@ func runPreview(ctx context.Context, d *session.Session, opts previewOptions) er
 	if err != nil {
 		return err
 	}
+	d.SayNotes(spec)
 	env, err := d.Open(ctx, spec.Stack, spec, opts.allowReplace)
 	if err != nil {
 		return err
@@ -145,6 +146,7 @@ func runOfflinePreview(ctx context.Context, d *session.Session, opts previewOpti
 	if err := compose.Check(spec, d.Environ()); err != nil {
 		return err
 	}
+	d.SayNotes(spec)
 	base, err := offline.Base(opts.against, spec.Stack)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
 	"devctl/internal/ops/planfile"
 	"devctl/stacks"
 )
@@ -136,6 +137,7 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 	if err != nil {
 		return err
 	}
+	d.SayNotes(spec)
 	d.WarnOfOtherProject(spec.Stack)
 	release, err := d.Hold(spec.Stack, "up")
 	if err != nil {
@@ -210,8 +212,9 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
 	head += view.IntroduceKinds(d, spec, out, st, reach, try)
 	reach.Row("  Stats page", out.StatsURL)
+	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
 	for _, service := range st.Services {
-		for _, address := range view.Published(out.Endpoint.Address, service) {
+		for _, address := range urls(out.Endpoint.Address, service, own) {
 			reach.Row("  "+service.Name, address)
 		}
 	}

@@ -52,5 +52,5 @@ func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 		f.Path = path.Join(api.ServicesDir, unit, units.InstanceFile(n))
 		out = append(out, f)
 	}
-	return out
+	return append(out, units.TextFiles(i.Service.Process, unit)...)
 }

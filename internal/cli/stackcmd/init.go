@@ -1,0 +1,89 @@
+package stackcmd
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// NewInitCommand returns `devctl init`.
+func NewInitCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "init [NAME]",
+		Short: "Create a small stack for the Compose file in this folder",
+		Long: `Writes the spec of a local stack that runs the folder's compose.yaml or docker-compose.yml, and selects the stack.
+It has one main node, one worker and no Redis Cluster. You can add nodes later.
+
+The stack has the folder's name, unless you give another one. Outside a project, init also writes Pulumi.yaml. It
+never overwrites a file. For a larger stack or a cloud, use "devctl stack init".`,
+		Example: `  devctl init && devctl up
+  devctl init shop`,
+		Args:              session.AtMostOne("NAME"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dir, err := filepath.Abs(d.Global.Dir)
+			if err != nil {
+				return err
+			}
+			name := stacks.NameFor(dir)
+			if len(args) > 0 {
+				name = args[0]
+			} else if cmd.Flags().Changed("stack") || d.Getenv("DEVCTL_STACK") != "" {
+				name = d.Global.Stack
+			}
+			return runInit(cmd, d, name, format)
+		},
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runInit(cmd *cobra.Command, d *session.Session, name string, format output.Format) error {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return err
+	}
+	if other := d.Services().OtherProject(name); other != "" { // up would replace its services
+		return ops.WithNext(fmt.Errorf("the project in %s has a stack %q, nothing was written", other, name), "%s uses another name", "init NAME")
+	}
+	created, err := project.CreateSmall(d.Global.Dir, name, ownNetworks())
+	if err != nil {
+		return notCreated(cmd, name, err)
+	}
+	if project, err = stacks.FindProject(d.Global.Dir); err != nil {
+		return err
+	}
+	if err := d.Remember(project, name); err != nil {
+		return err
+	}
+	d.Global.Stack, d.Global.Selected = name, name
+	return output.Write(d.Streams.Out, format, created, func(w io.Writer) error {
+		files := created.File
+		if created.Project != "" {
+			files += " and " + created.Project
+		}
+		_, err := fmt.Fprintf(w, "Wrote %s.\nStack %s has one main node and one worker. To start it:\n  %s\n", files, d.OutStyle().Bold(name), d.Command("up"))
+		return err
+	})
+}
+
+// ownNetworks returns the networks of this machine, among them those of running stacks.
+func ownNetworks() (networks []netip.Prefix) {
+	addresses, _ := net.InterfaceAddrs() // up checks the network again
+	for _, address := range addresses {
+		if network, err := netip.ParsePrefix(address.String()); err == nil {
+			networks = append(networks, network)
+		}
+	}
+	return networks
+}
