@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -76,8 +77,8 @@ func TestNetwork(t *testing.T) {
 	apart := func(t *testing.T, s *stack) {
 		gets(t, "gate", "my-store", "no such host")
 		for _, name := range []string{"my-store", "my-store-1", "my-store-2"} {
-			_, failure, _ := strings.Cut(s.run(t, "exec", "front-1", "--", "/app", "get", "http://"+name+":81/").stderr, "dial tcp ")
-			address, _, _ := strings.Cut(failure, ":")
+			failure := s.run(t, "exec", "front-1", "--", "/app", "get", "http://"+name+":81/").stderr // it names the address
+			address := regexp.MustCompile(`198\.19\.\d+\.\d+`).FindString(failure)
 			gets(t, "front-1", address, "my-store-")
 			gets(t, "gate", address, "connection refused")
 		}

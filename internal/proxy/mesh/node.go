@@ -173,7 +173,11 @@ func (n *Node) attach(ctx context.Context, r request) error {
 	err := n.update(ctx, &c)
 	n.containers = append(n.containers, c)
 	delete(n.applied, "ip") // podman may have created the bridge again
-	return errors.Join(err, n.apply(ctx))
+	rules := n.apply(ctx)
+	if n.warn(rules); !n.known.divided() { // the declared ports work without them
+		return err
+	}
+	return errors.Join(err, rules)
 }
 
 // update gives a container what the map says about it.
