@@ -90,6 +90,11 @@ func TestNetwork(t *testing.T) {
 		s.prints(t, "front-1 green", "run", "gate", "--", "get", "http://front-1:8080/")
 		s.prints(t, "no such host", "run", "gate", "--", "get", "http://archive:8080/")
 	})
+	s.step(t, "forward reaches an undeclared port", func(t *testing.T, s *stack) {
+		forward := s.start(t, "forward", "gate", "0:8080")
+		forward.saysOrEnds("Ctrl-C")
+		waitForPage(t, "http://"+regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(forward.said.String()), "door \n")
+	})
 	s.step(t, "the processes that connect containers are killed", func(t *testing.T, s *stack) {
 		for _, worker := range []string{"worker-1", "worker-2"} {
 			docker(t, "exec", node(t, s.status(t), worker).ID, "systemctl", "kill", "--kill-who=main", "--signal=KILL", "devctl-network.service")

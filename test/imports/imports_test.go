@@ -108,6 +108,8 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/containers/services.go", "the same state is the same plan"},
 	{"internal/kinds/containers/sizes.go", "the same state is the same plan"},
 	{"internal/kinds/routes/routes.go", "the same state is the same plan"},
+	{"internal/kinds/routes/network.go", "the same state is the same plan"},
+	{"internal/proxy/mesh/map.go", "the same state is the same plan"},
 	{"internal/kinds/routes/hosts.go", "the same state is the same plan"},
 	{"internal/kinds/rediscluster/place.go", "the same state is the same plan"},
 	{"internal/kinds/rediscluster/status.go", "the same state is the same status"},

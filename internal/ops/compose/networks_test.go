@@ -56,7 +56,9 @@ func TestNetworks(t *testing.T) {
 func TestNetworkMistakes(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
+		"services: {a.b: {image: a, network_mode: host}}":                                                                   "1:28: services.a.b.network_mode: is host, which needs the network of one particular machine",
 		"services: {a: {image: a, network_mode: 'service:b'}, b: {image: a}}":                                               "connect to b instead of localhost",
+		"services: {a_b: {image: a}, a-b: {image: a}}":                                                                      "and a_b are both called a-b",
 		"services: {a: {image: a, links: [b]}, b: {image: a, links: [a]}}":                                                  "services.b.links: has a, which needs this service first",
 		"services: {a: {image: a, links: [b]}}":                                                                             "has b, must be a service",
 		"services: {a: {image: a, hostname: 'a b'}}":                                                                        "must be at most 64",
@@ -68,5 +70,20 @@ func TestNetworkMistakes(t *testing.T) {
 		if _, err := connections(t, "", file); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", file, err, want)
 		}
+	}
+}
+
+func TestNetworkNotes(t *testing.T) {
+	t.Parallel()
+	got := notesOf(t, map[string]string{"team.yaml": `services:
+  my_db: {image: a, networks: {default: {ipv4_address: 10.0.0.2}}}
+networks: {default: {ipam: {config: [{subnet: 10.0.0.0/24}]}}}
+`})
+	const want = `team.yaml:2:3: services.my_db: is called my-db in devctl's commands; other services can use both names
+team.yaml:2:42: services.my_db.networks.default.ipv4_address: has no effect: other services reach it as my_db
+team.yaml:3:22: networks.default.ipam: has no effect: devctl chooses the addresses, and services find each other by name
+`
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

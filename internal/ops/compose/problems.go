@@ -190,11 +190,11 @@ func (l *reader) note(path, format string, args ...any) {
 func (l *reader) at(path, message string) stacks.Problem {
 	place, depth := document{file: l.documents[0].file, root: &yaml.Node{}}, 0
 	for _, d := range l.documents {
-		if at, found := l.locate(d, strings.Split(path, "."), nil); found > depth && !d.base {
+		if at, found := l.locate(d, l.keysInFiles(path), nil); found > depth && !d.base {
 			place, depth = at, found
 		}
 	}
-	path = strings.TrimSuffix(strings.ReplaceAll(path, ".[]", ""), ".")
+	path = strings.TrimSuffix(strings.ReplaceAll(strings.Join(l.keysInFiles(path), "."), ".[]", ""), ".")
 	return stacks.Problem{File: place.file, Line: place.root.Line, Column: place.root.Column, Path: path, Message: message}
 }
 
