@@ -8,6 +8,7 @@ type Protocol string
 // The protocols that nodes speak.
 const (
 	TCP  Protocol = "tcp"
+	UDP  Protocol = "udp"
 	VRRP Protocol = "vrrp" // IP protocol 112: it has no ports
 )
 

@@ -40,6 +40,10 @@ type Outputs struct {
 	Configs map[api.Role]string `json:"configs,omitempty"`
 	// Published are the ports of the stack's own services that the cloud's firewall lets clients use.
 	Published []int `json:"published,omitempty"`
+	// PublishedUDP is the same for UDP.
+	PublishedUDP []int `json:"publishedUdp,omitempty"`
+	// UsesUDP is set if the firewall lets nodes send UDP to the instances of services.
+	UsesUDP bool `json:"usesUdp,omitempty"`
 	// Reader is the access key that signs the URLs of private files in the stack's bucket, where machines have no permissions
 	// of their own. It can only read this bucket.
 	Reader *AccessKey `json:"reader,omitempty"` // secret
@@ -143,6 +147,9 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 			zones[zone.Name] = pulumi.String(zone.CIDR)
 		}
 		outputs["zones"] = zones
+	}
+	if s.UsesUDP {
+		outputs["usesUdp"], outputs["publishedUdp"] = pulumi.Bool(true), pulumi.ToIntArray(s.PublishedUDP)
 	}
 	if len(s.Published) > 0 {
 		outputs["published"] = pulumi.ToIntArray(s.Published)

@@ -235,7 +235,7 @@ func (c *Cloud) outbound(ctx *pulumi.Context, role api.Role, cidr string) error 
 }
 
 // protocols are the names of protocols in security groups.
-var protocols = map[components.Protocol]string{components.TCP: "tcp", components.VRRP: "112"}
+var protocols = map[components.Protocol]string{components.TCP: "tcp", components.UDP: "udp", components.VRRP: "112"}
 
 func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, name string, inputs *ec2.SecurityGroupRuleArgs) error {
 	inputs.SecurityGroupId = c.groups[role]

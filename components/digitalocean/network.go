@@ -61,7 +61,7 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 		made = append(made, tag) // a rule can only name existing tags
 	}
 	for _, role := range api.Roles() {
-		in, out := inbound(args.Stack, role, args.Rules), outbound(args.CIDR)
+		in, out := inbound(args.Stack, role, args.Rules), outbound(args.CIDR, args.Rules)
 		if over := len(in) + len(out) - maxRules; over > 0 {
 			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports", role, maxRules+over, maxRules, over)
 		}
@@ -87,14 +87,17 @@ const maxRules = 50
 // VRRP is not included, because the firewall only supports TCP, UDP and ICMP. On DigitalOcean, VRRP does not decide
 // which node has the endpoint's address.
 func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallInboundRuleArray {
-	type ports struct{ first, last int }
+	type ports struct {
+		first, last int
+		protocol    components.Protocol
+	}
 	type from struct{ tags, cidrs []string }
 	opened := map[ports]from{}
 	for _, r := range rules {
-		if r.Role != role || r.Protocol != components.TCP {
+		if r.Role != role || r.Protocol == components.VRRP {
 			continue
 		}
-		key := ports{r.First, r.Last}
+		key := ports{r.First, r.Last, r.Protocol}
 		who := opened[key]
 		if r.From != "" {
 			who.tags = append(who.tags, roleTag(stack, r.From))
@@ -102,10 +105,12 @@ func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallIn
 		who.cidrs = append(who.cidrs, r.CIDRs...)
 		opened[key] = who
 	}
-	order := slices.SortedFunc(maps.Keys(opened), func(a, b ports) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last)) })
+	order := slices.SortedFunc(maps.Keys(opened), func(a, b ports) int {
+		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last), cmp.Compare(a.protocol, b.protocol))
+	})
 	var out do.FirewallInboundRuleArray
 	for _, key := range order {
-		rule := do.FirewallInboundRuleArgs{Protocol: pulumi.String(components.TCP), PortRange: pulumi.String(portRange(key.first, key.last))}
+		rule := do.FirewallInboundRuleArgs{Protocol: pulumi.String(key.protocol), PortRange: pulumi.String(portRange(key.first, key.last))}
 		if who := opened[key]; len(who.tags) > 0 {
 			rule.SourceTags = sorted(who.tags)
 		}
@@ -117,10 +122,10 @@ func inbound(stack string, role api.Role, rules []components.Rule) do.FirewallIn
 	return out
 }
 
-// outbound returns the outgoing rules of all machines. They can reach the others in the VPC, which only accept TCP, and
+// outbound returns the outgoing rules of all machines. They can reach the others in the VPC, and
 // the necessary services outside. A firewall blocks everything without a rule, including DHCP. Without DHCP, a droplet
 // with a custom image loses its address.
-func outbound(cidr string) do.FirewallOutboundRuleArray {
+func outbound(cidr string, incoming []components.Rule) do.FirewallOutboundRuleArray {
 	const metadata = "169.254.169.254/32"
 	anywhere := []string{"0.0.0.0/0"}
 	rule := func(protocol, ports string, to []string) do.FirewallOutboundRuleArgs {
@@ -128,7 +133,7 @@ func outbound(cidr string) do.FirewallOutboundRuleArray {
 			Protocol: pulumi.String(protocol), PortRange: pulumi.String(ports), DestinationAddresses: pulumi.ToStringArray(to),
 		}
 	}
-	return do.FirewallOutboundRuleArray{
+	out := do.FirewallOutboundRuleArray{
 		rule("tcp", "1-65535", []string{cidr}),
 		rule("tcp", "80", []string{metadata}), // user data and the machine's identity
 		rule("tcp", "443", anywhere),          // Spaces and DigitalOcean's API
@@ -137,6 +142,10 @@ func outbound(cidr string) do.FirewallOutboundRuleArray {
 		rule("udp", "53", anywhere),
 		rule("udp", "123", anywhere), // NTP: certificates and leases need the correct time
 	}
+	if slices.ContainsFunc(incoming, func(r components.Rule) bool { return r.Protocol == components.UDP }) {
+		out = append(out, rule("udp", "1-65535", []string{cidr}))
+	}
+	return out
 }
 
 func portRange(first, last int) string {

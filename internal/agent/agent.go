@@ -130,7 +130,7 @@ func Run(outer context.Context, c Config) error {
 		return r.run(ctx, desired)
 	})
 	g.Go(func() error { return beat(ctx, cli, c, board) })
-	g.Go(func() error { return serve(ctx, c, ca, board.assigned) })
+	g.Go(func() error { return serve(ctx, c, ca, board.desiredOrApplied) })
 	for _, k := range own {
 		if k.Attend != nil {
 			n := node

@@ -90,7 +90,7 @@ func TakenPorts(d api.Deployment) map[int]string {
 
 // Refusals is containers.Refusals with the ports of all kinds.
 func Refusals(d api.Deployment, services []api.Service) []string {
-	return containers.Refusals(d, services, TakenPorts(d))
+	return containers.Refusals(d, services, TakenPorts(d), TakenUDP(d))
 }
 
 // Settings returns the kinds' keys in the spec.

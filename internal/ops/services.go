@@ -306,6 +306,11 @@ func checkWatchers(ctx context.Context, store ImageStore, services []api.Service
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
 func checkPorts(spec *stacks.Spec, services []api.Service, out *stacks.Outputs) error {
 	for _, s := range services {
+		for _, p := range s.UDP {
+			if spec.Provider != stacks.ProviderLocal && (!out.UsesUDP || p.Published > 0 && !slices.Contains(out.PublishedUDP, p.Published)) {
+				return WithNext(fmt.Errorf("deploy service %s: the firewall still blocks its port %d/udp", s.Name, cmp.Or(p.Published, p.Target)), "%s opens it", "up")
+			}
+		}
 		for _, p := range s.Ports {
 			if !clouds.Driver(spec.Provider).OpenPorts && p.Published > 0 && !slices.Contains(out.Published, p.Published) {
 				return WithNext(fmt.Errorf("deploy service %s: the firewall does not let clients use its port %d yet", s.Name, p.Published), "%s opens it", "up")

@@ -250,7 +250,8 @@ func anyWorker(spec *stacks.Spec) []api.Identity {
 // Assignments returns what the controller assigns to the nodes of a new stack when all of them are up.
 func Assignments(spec *stacks.Spec, refs api.ServiceImages, services ...api.Service) []api.Assignment {
 	deployment := spec.Deployment(refs, nil)
-	deployment.Services, deployment.Nodes = services, append(deployment.Nodes, anyWorker(spec)...)
+	spec.AddServices(&deployment, services)
+	deployment.Nodes = append(deployment.Nodes, anyWorker(spec)...)
 	deployment.Endpoint.Address = cmp.Or(deployment.Endpoint.Address, "<endpoint>")
 	var all []api.Assignment
 	for _, op := range plan.Assignments(deployment, nil) {

@@ -21,6 +21,7 @@ import (
 )
 
 func NewExecCommand(d *session.Session) *cobra.Command {
+	var user string
 	cmd := &cobra.Command{
 		Use:   "exec NODE|SERVICE [--] COMMAND [ARG...]",
 		Short: "Run a command on a node, or in a container of a service",
@@ -32,6 +33,7 @@ stderr are terminals.
 On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 		Example: `  devctl exec main-1 -- systemctl --failed
   devctl exec web -- sh
+  devctl exec -u postgres db -- psql
   devctl exec data-1 -- podman ps
   devctl exec worker-1 -- cat /etc/devctl/node.env > worker-1.env`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -50,9 +52,13 @@ On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 			if err != nil {
 				return err
 			}
+			onNode, options := argv, []string(nil)
+			if user != "" {
+				onNode, options = append([]string{"runuser", "--user=" + user, "--"}, argv...), []string{"--user=" + user}
+			}
 			name, isNode := strings.CutPrefix(args[0], "node/")
 			if isNode || len(spec.Services) == 0 {
-				return RunOnNode(cmd.Context(), d, name, argv)
+				return RunOnNode(cmd.Context(), d, name, onNode)
 			}
 			nodes, err := nodeNames(cmd.Context(), d, spec)
 			if err != nil {
@@ -63,7 +69,7 @@ On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 				if role, _, _ := strings.Cut(name, "-"); slices.Contains(session.ServiceNames(services), role) {
 					return session.Usagef(cmd, "%s may be a node or an instance of service %s: write node/%[1]s or service/%[1]s", name, role)
 				}
-				return RunOnNode(cmd.Context(), d, name, argv)
+				return RunOnNode(cmd.Context(), d, name, onNode)
 			}
 			c, _, err := d.Reach(cmd.Context(), spec.Stack)
 			if err != nil {
@@ -74,10 +80,11 @@ On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
 			if err != nil {
 				return err
 			}
-			enter := EnterContainer(d, strings.TrimSuffix(found.Unit, ".service"))
+			enter := EnterContainer(d, strings.TrimSuffix(found.Unit, ".service"), options...)
 			return RunOnNode(cmd.Context(), d, found.Node, append(enter, argv...))
 		},
 	}
+	cmd.Flags().StringVarP(&user, "user", "u", "", "run as this user; in a container also UID or USER:GROUP")
 	cmd.Flags().SetInterspersed(false) // flags after NODE belong to the command
 	return cmd
 }

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
@@ -39,7 +40,7 @@ func IntroduceKinds(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, 
 		try.Row("  "+d.Command("redis send SET greeting hello"), s.Faint("# send a command to Redis"))
 		try.Row("  "+d.Command("outputs --show-secrets"), s.Faint("# show the URL for a Redis Cluster client, such as redis-cli -c"))
 	}
-	NewInstances(spec, out).AddRows(reach, "  ", "Get A Redis")
+	NewInstances(compose.WithPorts(*spec, d.Environ()), out).AddRows(reach, "  ", "Get A Redis")
 	return head
 }
 

@@ -54,9 +54,10 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 // Refusals returns why an operator may not run these services instead of those in d, one sentence each. A client can send
 // anything. So Refusals checks all that could give a service rights on its node, show it the secrets of others, or stop a
 // controller. Only internal/ops/compose checks what harms nothing but the services themselves. taken are the kinds' ports.
-func Refusals(d api.Deployment, services []api.Service, taken map[int]string) []string {
+func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]string) []string {
 	var out []string
-	open, ports := published(d.Services), 0
+	open, openUDP := api.PublishedPorts(d.Services)
+	ports := 0
 	has := map[string][]string{} // capabilities, by service
 	for _, s := range d.Services {
 		has[s.Name] = s.CapAdd
@@ -91,18 +92,25 @@ func Refusals(d api.Deployment, services []api.Service, taken map[int]string) []
 				no("needs the capability %s, with which a program may control its worker: an admin must deploy this", name)
 			}
 		}
-		for _, p := range s.Ports {
-			switch {
-			case p.Published == 0:
-			case taken[p.Published] != "":
-				no("publishes port %d, as %s does", p.Published, taken[p.Published])
-			case p.Published >= api.FirstInstancePort && p.Published <= api.LastServerPort:
-				no("publishes port %d, which devctl uses itself", p.Published)
-			case d.Endpoint.Platform.Cloud() && !slices.Contains(open, p.Published):
-				no("publishes the new port %d: an admin must run `devctl up`, which opens it in the firewall", p.Published)
+		check := func(wanted []api.ServicePort, suffix string, taken map[int]string, open []int) {
+			for _, p := range wanted {
+				switch {
+				case p.Published == 0:
+				case taken[p.Published] != "":
+					no("publishes port %d%s, as %s does", p.Published, suffix, taken[p.Published])
+				case d.Endpoint.Platform.Cloud() && !slices.Contains(open, p.Published):
+					no("publishes the new port %d%s: an admin must run `devctl up`, which opens it in the firewall", p.Published, suffix)
+				case p.Published >= api.FirstInstancePort && p.Published <= api.LastInstancePort:
+					ports++ // no instance can have it
+				}
 			}
 		}
-		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports)) * (1 + kind.Bit(schedule.ChecksFirst(s)))
+		check(s.Ports, "", taken, open)
+		check(s.UDP, "/udp", takenUDP, openUDP)
+		if d.Endpoint.Platform.Cloud() && len(s.UDP) > 0 && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return len(now.UDP) > 0 }) {
+			no("has the stack's first UDP port: an admin must run `devctl up`, which allows UDP in the firewall")
+		}
+		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(schedule.ChecksFirst(s)))
 	}
 	if ports > maxInstances {
 		out = append(out, fmt.Sprintf("the instances need %d ports of the nodes, must be at most %d", ports, maxInstances))
@@ -116,17 +124,6 @@ func Capability(name string) string { return strings.TrimPrefix(strings.ToUpper(
 // maxInstances is how many instances a stack has ports for.
 const maxInstances = api.LastInstancePort - api.FirstInstancePort + 1
 
-// published returns the ports at which clients reach the services.
-func published(services []api.Service) []int {
-	var out []int
-	for _, s := range services {
-		for _, p := range s.Ports {
-			out = append(out, p.Published)
-		}
-	}
-	return out
-}
-
 // unsafe returns the keys of a service whose values the nodes and the controllers must not get.
 func unsafe(s api.Service) []string {
 	const port = 1<<16 - 1
@@ -135,7 +132,7 @@ func unsafe(s api.Service) []string {
 		"instances": s.Instances < 0 || s.Instances > maxInstances || s.Trigger != nil && s.Instances > 0,
 		"host name": unsafeNetwork(s.Network),
 		"alias":     slices.ContainsFunc(s.Aliases, func(name string) bool { return !HostName.MatchString(name) }),
-		"port": s.Trigger != nil && len(s.Ports) > 0 || slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool {
+		"port": s.Trigger != nil && len(s.Ports)+len(s.UDP) > 0 || slices.ContainsFunc(slices.Concat(s.Ports, s.UDP), func(p api.ServicePort) bool {
 			return p.Target < 1 || p.Target > port || p.Published < 0 || p.Published > port
 		}),
 		"volume": slices.ContainsFunc(s.Volumes, func(v api.Volume) bool {
