@@ -80,6 +80,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
+	l.cloud = spec.Provider != stacks.ProviderLocal
 	var details types.ConfigDetails
 	for i, name := range files {
 		content, err := textfile.HeadOf(name)
@@ -151,8 +152,9 @@ type reader struct {
 	problems  []stacks.Problem
 	notes     []stacks.Problem        // about adapted keys
 	reported  map[stacks.Problem]bool // the problems and notes
-	oddSpaces []stacks.Problem        // only reported with other problems
-	lacks     bool                    // a variable or a file is missing on this machine
+	suspects  []stacks.Problem        // may have caused problems, and are only reported with them
+	cloud     bool
+	lacks     bool // a variable or a file is missing on this machine
 }
 
 // asWritten returns the options with which Compose's library adds nothing to the files.

@@ -275,7 +275,7 @@ volumes: {data: }
     sysctls: []
     deploy: {update_config: {parallelism: 1, failure_action: rollback}}
   job: {image: job, restart: "no", healthcheck: {test: [NONE]}}
-  debug: {image: debug, profiles: [debug], tty: true}
+  debug: {image: debug, profiles: [debug], pid: host}
 volumes: {data: {driver: local}}
 networks: {default: {driver: bridge, internal: false}}
 x-devctl: {}
@@ -295,10 +295,10 @@ services:
     hostname: db
     networks: {back: {link_local_ips: [169.254.8.8]}}
     deploy:
-      resources: {reservations: {memory: 1G}}
+      resources: {reservations: {devices: [{capabilities: [gpu]}]}}
 networks: {back: {driver: macvlan}}
 `, `team.yaml:6:23: services.db.networks.back.link_local_ips: is not supported: remove it: a container has one interface for all its networks
-team.yaml:8:19: services.db.deploy.resources.reservations: is not supported: remove it: devctl decides this itself
+team.yaml:8:34: services.db.deploy.resources.reservations.devices: is not supported: it needs the hardware of one machine` + oneMachine + `
 team.yaml:9:19: networks.back.driver: is not supported: write bridge: other drivers need the network of one particular machine
 `},
 		"ports that do not exist": {"services:\n  a: {image: a, ports: [{target: 80, published: \"70000\"}]}\n  b: {image: b, expose: [0]}\n",
@@ -314,7 +314,8 @@ team.yaml:9:19: networks.back.driver: is not supported: write bridge: other driv
 		"no YAML":        {"services: [", "team.yaml:1: is not valid YAML: did not find expected node content\n"},
 		"an empty file":  {"# nothing\n", "team.yaml: is empty, must be a mapping with the key services\n"},
 		"variables": {"services:\n  web:\n    image: ${IMAGE}:${TAG:-1}\n    command: echo $$HOME $NAME\n",
-			"team.yaml:3:12: the variable IMAGE is not set: set it, or write ${IMAGE:-} for an empty text\n" +
+			"team.yaml:3:5: services.web.image: is \":1\", must be the name of an image, for example nginx:1.29\n" +
+				"team.yaml:3:12: the variable IMAGE is not set: set it, or write ${IMAGE:-} for an empty text\n" +
 				"team.yaml:4:14: the variable NAME is not set: set it, or write ${NAME:-} for an empty text\n"},
 		"a variable after one with a default": {"services:\n  web:\n    image: web\n    command: ${USER:-{app}}:${PASSWORD}@${HOST:-db}\n",
 			"team.yaml:4:14: the variable PASSWORD is not set: set it, or write ${PASSWORD:-} for an empty text\n"},
@@ -418,7 +419,11 @@ team.yaml:5:132: services.d.x-devctl.timeout: only works with schedule or watch
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			paths := files(t, map[string]string{"team.yaml": tc.text})
-			_, err := Load(team(paths), nil, &Vault{})
+			spec := team(paths)
+			if strings.Contains(tc.want, "is not set") { // a local stack only gets a note
+				spec.Provider = stacks.ProviderAWS
+			}
+			_, err := Load(spec, nil, &Vault{})
 			if err == nil {
 				t.Fatal("it was accepted")
 			}
@@ -678,13 +683,13 @@ func TestMistakesInOtherFiles(t *testing.T) {
 	t.Parallel()
 	const extends = "services: {web: {extends: {file: sub/b.yml, service: b}}}"
 	for _, tc := range []struct{ main, key, want string }{
-		{"include: [sub/b.yml]", "tty: true", "sub/b.yml:4:5: services.b.tty: "},
+		{"include: [sub/b.yml]", "pid: host", "sub/b.yml:4:5: services.b.pid: "},
 		{"include: [{path: [sub/a.yml]}]", "prots: [80]", "sub/b.yml:4:5: services.b.prots: "},
-		{"include: [{path: sub/b.yml}]", "user: $WHO", "sub/b.yml:4:11: the variable WHO"},
+		{"include: [{path: sub/b.yml}]", "cpus: $WHO", "sub/b.yml:4:11: the variable WHO"},
 		{"include: [sub/b.yml]", "user: [", "sub/b.yml:4: "},
-		{extends, "tty: true", "sub/b.yml:4:5: services.web.tty: "},
+		{extends, "pid: host", "sub/b.yml:4:5: services.web.pid: "},
 		{extends, "prots: [80]", "sub/b.yml:4:5: services.web.prots: "},
-		{"services:\n  a: {image: a, tty: true}\n  b: {extends: a}", "", "team.yaml:2:17: services.b.tty: "},
+		{"services:\n  a: {image: a, pid: host}\n  b: {extends: a}", "", "team.yaml:2:17: services.b.pid: "},
 		{"services: {a: {extends: b}, b: {extends: a}}", "", "Circular reference"},
 		{"include: [team.yaml]", "", "include cycle"},
 	} {

@@ -219,15 +219,18 @@ func (l *reader) triggered(name string) bool {
 func (l *reader) ends(name string) bool {
 	s := l.project.Services[name]
 	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck)
-	if l.triggered(name) || mayEnd(s.Restart) && !serves {
-		return true
-	}
 	for _, other := range l.project.Services {
-		if other.DependsOn[name].Condition == types.ServiceConditionCompletedSuccessfully {
+		switch other.DependsOn[name].Condition {
+		case types.ServiceConditionCompletedSuccessfully:
 			return true
+		case types.ServiceConditionHealthy:
+			serves = true
+		case types.ServiceConditionStarted:
+			serves = serves || s.Restart == types.RestartPolicyOnFailure && s.Command == nil && s.Entrypoint == nil // as for a database
 		}
 	}
-	return false
+	policy, _ := restartOf(s) // under deploy, on-failure is usual for servers
+	return l.triggered(name) || !serves && (mayEnd(s.Restart) || policy == types.RestartPolicyNo)
 }
 
 // mayEnd reports whether a restart policy lets a container end.
@@ -260,8 +263,9 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 			l.report(path+".watch", "has %q, must be services that run all the time", name)
 		}
 	}
+	policy, _ := restartOf(s)
 	return &api.Trigger{
-		Schedule: schedule, Watches: e.Watch, Attempts: l.attempts(service, s.Restart),
+		Schedule: schedule, Watches: e.Watch, Attempts: l.attempts(service, policy),
 		Timeout: int(l.period(path+".timeout", e.Timeout, defaultTimeout).Seconds()),
 	}
 }

@@ -48,6 +48,7 @@ func TestWrongFiles(t *testing.T) {
 		{"team.yaml", "services:\n  a:\n    image:\u00a0a\n    user: b\n", "team.yaml:3:11: has a no-break space (U+00A0)"},
 		{".env", "A='b\n", ".env: line 2: unterminated quoted value"},
 		{".env", "A=b\nC=caf\xe9\n", ".env: line 2 is not UTF-8"},
+		{"team.yaml", "apiVersion: v1\nkind: Pod\n", "team.yaml:2:1: kind: is not a key of Compose"},
 		{"vars", "\x00", "vars: is not text"},
 	} {
 		content := map[string]string{"team.yaml": "services: {a: {image: a, env_file: vars}}", "vars": ""}

@@ -41,6 +41,12 @@ func (l *reader) invalid(err error, details types.ConfigDetails) {
 	message := messageOf(err)
 	parts, circle := complaint.FindStringSubmatch(message), cycle.FindStringSubmatch(message)
 	switch {
+	case strings.HasPrefix(message, " additional properties '"): // at the top level, all in one line
+		for i, key := range strings.Split(message, "'") {
+			if i%2 == 1 {
+				l.report(key, "is not a key of Compose: services belong under the key services")
+			}
+		}
 	case parts != nil && parts[1] != "":
 		l.report(parts[1], "%s", parts[3])
 	case parts != nil:

@@ -31,7 +31,7 @@ func (d document) resolve(name string) string {
 
 // err returns the problems, in the order of the files.
 func (l *reader) err() error {
-	return &stacks.SpecError{Problems: inOrder(slices.Concat(l.oddSpaces, l.problems)), Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+	return &stacks.SpecError{Problems: slices.Compact(inOrder(slices.Concat(l.suspects, l.problems))), Next: "docs/reference/compose.md lists the keys that devctl obeys"}
 }
 
 func inOrder(all []stacks.Problem) []stacks.Problem {
@@ -51,7 +51,7 @@ func (l *reader) read(d document, content []byte) {
 		l.add(stacks.Problem{File: d.file, Message: err.Error()})
 		return
 	}
-	l.oddSpaces = append(l.oddSpaces, stacks.OddSpaces(d.file, content)...)
+	l.suspects = append(l.suspects, stacks.OddSpaces(d.file, content)...)
 	var root yaml.Node
 	if err := yaml.Unmarshal(content, &root); err != nil {
 		l.problems = append(l.problems, stacks.SyntaxProblem(d.file, content, err))
@@ -94,7 +94,7 @@ func (l *reader) follow(d document) {
 	}
 }
 
-// unset reports a variable in a text.
+// unset notes a variable in a text. On a cloud it is a mistake: a colleague without the .env file would deploy empty passwords.
 func (l *reader) unset(text, name string) {
 	place := stacks.Problem{File: l.documents[0].file}
 	for _, d := range l.documents {
@@ -103,6 +103,12 @@ func (l *reader) unset(text, name string) {
 				place = stacks.Problem{File: d.file, Line: n.Line, Column: n.Column}
 			}
 		})
+	}
+	if !l.cloud {
+		place.Message = fmt.Sprintf("the variable %s is not set, and counts as empty: write ${%[1]s:?} if it is needed", name)
+		l.addNote(place)
+		l.suspects = append(l.suspects, place)
+		return
 	}
 	place.Message = fmt.Sprintf("the variable %s is not set: set it, or write ${%s:-} for an empty text", name, name)
 	l.add(place)
@@ -116,10 +122,9 @@ func (l *reader) add(p stacks.Problem) {
 	}
 }
 
-// absent reports a key that takes its value from a variable that is not set.
+// absent notes a key that takes its value from a variable that is not set.
 func (l *reader) absent(path string) {
-	l.lacks = true
-	l.report(path, "has no value, and the variable is not set on this machine")
+	l.note(path, "is left out, because the variable is not set on this machine")
 }
 
 // inSpec reports whether the spec itself names a file.
@@ -180,7 +185,11 @@ func (l *reader) report(path, format string, args ...any) {
 
 // note says in a few words how devctl adapts the key at path.
 func (l *reader) note(path, format string, args ...any) {
-	if n := l.at(path, fmt.Sprintf(format, args...)); !l.reported[n] {
+	l.addNote(l.at(path, fmt.Sprintf(format, args...)))
+}
+
+func (l *reader) addNote(n stacks.Problem) {
+	if !l.reported[n] {
 		l.reported[n] = true
 		l.notes = append(l.notes, n)
 	}

@@ -2,7 +2,10 @@ package compose
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -46,4 +49,78 @@ func (l *reader) checkProcess(path string, s types.ServiceConfig) {
 			}
 		}
 	}
+}
+
+// process translates how the program of a service runs.
+func (l *reader) process(out *Service, s types.ServiceConfig) {
+	path, p := "services."+s.Name, &out.Process
+	p.Terminal, p.OpenStdin, p.Groups, p.Pids = s.Tty, s.StdinOpen, append(p.Groups, s.GroupAdd...), max(s.PidsLimit, 0)
+	if s.Deploy != nil && s.Deploy.Resources.Limits != nil {
+		p.Pids = max(p.Pids, s.Deploy.Resources.Limits.Pids)
+	}
+	if out.CPUs == 0 && s.CPUQuota > 0 {
+		out.CPUs = float64(s.CPUQuota) / float64(cmp.Or(s.CPUPeriod, defaultCPUPeriod))
+	}
+	if s.Entrypoint != nil && len(s.Entrypoint) == 0 {
+		out.Entrypoint = []string{""} // for podman, this is none
+	}
+	if s.Command != nil && len(s.Command) == 0 && len(s.Entrypoint) == 0 {
+		l.report(path+".command", "is empty: leave it out to use the image's own, or write entrypoint: [PROGRAM]")
+	}
+	for _, group := range p.Groups {
+		if !containers.Group.MatchString(group) {
+			l.report(path+".group_add", "has %q, must be the name or the number of a group", group)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Sysctls)) {
+		if p.Sysctls = s.Sysctls; !containers.Sysctl.MatchString(name + "=" + s.Sysctls[name]) {
+			l.report(path+".sysctls", "has %s=%s, must be one value for a setting that each container has for itself, for example net.core.somaxconn=1024", name, s.Sysctls[name])
+		}
+	}
+	for _, option := range s.SecurityOpt {
+		switch name, value, _ := strings.Cut(strings.Replace(option, "=", ":", 1), ":"); {
+		case name == "no-new-privileges" && slices.Contains([]string{"", "true", "false"}, value):
+			p.NoNewPrivileges = value != "false"
+		case (name == "seccomp" || name == "apparmor") && value == "unconfined":
+			p.Unconfined = append(p.Unconfined, name)
+		case name == "label" && value == "disable": // as for all containers
+		default:
+			l.report(path+".security_opt", "has %s, which needs a profile of one machine%s", option, oneMachine)
+		}
+	}
+	l.platform(path+".platform", s.Platform)
+}
+
+// defaultCPUPeriod is that of Linux, in microseconds.
+const defaultCPUPeriod = 100_000
+
+// platform checks that the nodes can run a service.
+func (l *reader) platform(path, platform string) {
+	nodes := "amd64"
+	if !l.cloud {
+		nodes = runtime.GOARCH
+	}
+	switch parts := strings.Split(strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(platform), "/"); {
+	case platform == "", platform == "linux":
+	case parts[0] != "linux" && (len(parts) > 1 || platform == "windows"):
+		l.report(path, "is %s, must be linux/%s: the nodes run nothing else", platform, nodes)
+	case !slices.Contains(parts, nodes):
+		l.note(path, "the nodes get the image for their own processor, linux/%s", nodes)
+	}
+}
+
+// restartOf returns the restart policy of a service as a value of restart, and the key that sets it.
+func restartOf(s types.ServiceConfig) (policy, key string) {
+	if s.Deploy == nil || s.Deploy.RestartPolicy == nil {
+		return s.Restart, "restart"
+	}
+	switch p := s.Deploy.RestartPolicy; {
+	case p.Condition == "none", p.Condition == types.RestartPolicyNo:
+		policy = types.RestartPolicyNo
+	case p.MaxAttempts != nil:
+		policy = fmt.Sprint(types.RestartPolicyOnFailure, ":", *p.MaxAttempts)
+	case p.Condition == types.RestartPolicyOnFailure:
+		policy = p.Condition
+	}
+	return policy, "deploy.restart_policy"
 }

@@ -11,19 +11,15 @@ import (
 	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/distribution/reference"
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/kinds/containers"
 )
 
-// Defaults of the Compose specification.
 const (
-	defaultGrace    = 10 * time.Second
-	defaultInterval = 30 * time.Second
-	defaultRetries  = 3
-
-	defaultPatience = 2 * time.Minute // a database may need it before its clients can start
+	defaultGrace    = 10 * time.Second // as in Compose
+	defaultPatience = 2 * time.Minute  // a database may need it before its clients can start
 )
 
 // service translates a service. It reports values that devctl cannot obey.
@@ -41,27 +37,9 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	}
 	l.names(&out, s)
 	l.checkProcess(path, s)
-	for key, words := range map[string][]string{"entrypoint": s.Entrypoint, "command": s.Command} {
-		if words != nil && len(words) == 0 {
-			l.report(path+"."+key, "is empty: leave it out to use the image's own, or write a program")
-		}
-	}
+	l.process(&out, s)
 	l.image(&out, s)
-	for _, name := range slices.Sorted(maps.Keys(s.Environment)) {
-		value := s.Environment[name]
-		switch {
-		case !containers.VariableName.MatchString(name):
-			l.report(path+".environment", "has the name %q, must be letters, digits and underscores", name)
-		case value == nil:
-			l.absent(path + ".environment." + name)
-		case strings.ContainsAny(*value, "\n\r"):
-			l.report(path+".environment."+name, "contains a line break: write the value in one line, or use a secret")
-		case l.public(s.Name, name, *value):
-			out.Environment[name] = l.vault.show(s.Name, name, *value)
-		default:
-			out.Environment[name] = l.vault.Hide(s.Name, name, *value)
-		}
-	}
+	l.variables(&out, s)
 	l.volumes(&out, s)
 	l.files(&out, s)
 	for _, name := range slices.Sorted(maps.Keys(s.Ulimits)) {
@@ -93,17 +71,18 @@ func (l *reader) service(s types.ServiceConfig) Service {
 	return out
 }
 
-// public reports whether a variable's value is written in a Compose file, where everybody can read it. A value from an
-// env_file, or from a variable of this machine, may be a password.
-func (l *reader) public(service, name, value string) bool {
-	// For a name without a value, Compose's library may put in that of this machine.
-	literal := l.literal[value] || l.literal[name+"="+value]
-	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
-}
-
 // policies finds out how a service wants to be run. It reports where devctl does it in another way.
 func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	out.Patience = int(defaultPatience.Seconds())
+	if h := s.HealthCheck; h != nil && !checks(h) {
+		out.Source.Check = images.CheckUse{
+			Off: h.Disable || len(h.Test) > 0, Interval: duration(h.Interval, 0), Timeout: duration(h.Timeout, 0),
+			StartPeriod: duration(h.StartPeriod, 0), Retries: int(*cmp.Or(h.Retries, new(uint64))),
+		}
+	}
+	if policy, key := restartOf(s); mayEnd(policy) {
+		l.note(path+"."+key, "the service always restarts, because it counts as a server")
+	}
 	if s.Deploy != nil && s.Deploy.UpdateConfig != nil {
 		update := s.Deploy.UpdateConfig
 		out.StartFirst = update.Order == "start-first"
@@ -129,6 +108,9 @@ func (l *reader) image(out *Service, s types.ServiceConfig) {
 		}
 	}
 	if s.Build == nil {
+		if _, err := reference.ParseAnyReference(s.Image); err != nil {
+			l.report("services."+s.Name+".image", "is %q, must be the name of an image, for example nginx:1.29", s.Image)
+		}
 		out.Source.From = s.Image
 		return
 	}
@@ -157,12 +139,12 @@ func (l *reader) image(out *Service, s types.ServiceConfig) {
 	out.Source.Build = b
 }
 
-// checks reports whether a health check is on.
+// checks reports whether the file has a command that checks a service.
 func checks(h *types.HealthCheckConfig) bool {
-	return h != nil && !h.Disable && (len(h.Test) == 0 || h.Test[0] != "NONE")
+	return h != nil && !h.Disable && len(h.Test) > 0 && h.Test[0] != "NONE"
 }
 
-// health translates a health check. Without one, an instance is healthy while it runs.
+// health translates a health check. Without one, that of the image counts.
 func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthCheck {
 	if !checks(h) {
 		return nil
@@ -172,8 +154,8 @@ func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthChec
 		return nil
 	}
 	out := &api.HealthCheck{
-		Command: h.Test[1:], Interval: duration(h.Interval, defaultInterval), Timeout: duration(h.Timeout, defaultInterval),
-		Retries: defaultRetries, StartPeriod: duration(h.StartPeriod, 0),
+		Command: h.Test[1:], Interval: duration(h.Interval, images.CheckInterval), Timeout: duration(h.Timeout, images.CheckInterval),
+		Retries: images.CheckRetries, StartPeriod: duration(h.StartPeriod, 0),
 	}
 	if h.Test[0] == "CMD-SHELL" {
 		if len(h.Test) > 2 {

@@ -6,13 +6,16 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/internal/base/textfile"
+	"devctl/internal/kinds/containers"
 	"devctl/stacks"
 )
 
@@ -99,8 +102,7 @@ var plain = regexp.MustCompile(`^\$(?:([A-Za-z_][A-Za-z0-9_]*)|\{([A-Za-z_][A-Za
 // alternative matches a variable with a text for the case that it is missing (-) or present (+). With the colon, an empty one is missing.
 var alternative = regexp.MustCompile(`^\$\{(\w+)(:?)([-+])(.*)\}$`)
 
-// substitute replaces the variables in a text. It reports those that have neither a value nor a default. Compose would use
-// an empty text.
+// substitute replaces the variables in a text. It reports those that have neither a value nor a default.
 func (l *reader) substitute(text string, lookup template.Mapping) (string, error) {
 	var replace template.ReplacementFunc
 	all := func(text string) (string, error) {
@@ -148,4 +150,34 @@ func cutVariable(text string) (first, rest string) {
 		}
 	}
 	return text, ""
+}
+
+// variables translates the environment of a service.
+func (l *reader) variables(out *Service, s types.ServiceConfig) {
+	path := "services." + s.Name + ".environment"
+	texts := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(s.Environment)) {
+		value, into := s.Environment[name], out.Environment
+		if value != nil && strings.ContainsAny(*value, "\n\r") {
+			into, out.Process.Texts = texts, texts
+		}
+		switch {
+		case !containers.VariableName.MatchString(name):
+			l.report(path, "has the name %q, must be letters, digits and underscores", name)
+		case value == nil:
+			l.absent(path + "." + name)
+		case l.public(s.Name, name, *value):
+			into[name] = l.vault.show(s.Name, name, *value)
+		default:
+			into[name] = l.vault.Hide(s.Name, name, *value)
+		}
+	}
+}
+
+// public reports whether a variable's value is written in a Compose file, where everybody can read it. A value from an
+// env_file, or from a variable of this machine, may be a password.
+func (l *reader) public(service, name, value string) bool {
+	// For a name without a value, Compose's library may put in that of this machine.
+	literal := l.literal[value] || l.literal[name+"="+value]
+	return l.written[service].Environment[name] != nil && literal && !l.computed[value] && !l.computed[name+"="+value]
 }
