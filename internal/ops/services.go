@@ -307,7 +307,7 @@ func checkWatchers(ctx context.Context, store ImageStore, services []api.Service
 func checkPorts(spec *stacks.Spec, services []api.Service, out *stacks.Outputs) error {
 	for _, s := range services {
 		for _, p := range s.UDP {
-			if spec.Provider != stacks.ProviderLocal && (!out.UsesUDP || p.Published > 0 && !slices.Contains(out.PublishedUDP, p.Published)) {
+			if !clouds.Driver(spec.Provider).OpenPorts && (!out.UsesUDP || p.Published > 0 && !slices.Contains(out.PublishedUDP, p.Published)) {
 				return WithNext(fmt.Errorf("deploy service %s: the firewall still blocks its port %d/udp", s.Name, cmp.Or(p.Published, p.Target)), "%s opens it", "up")
 			}
 		}

@@ -162,9 +162,11 @@ func (l *reader) portsExist(service string, ports ...int) bool {
 // portConflicts reports ports that are taken, and then chooses those that the files leave open.
 func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 	d := spec.Deployment(api.ServiceImages{}, nil)
-	d.Page, d.MrRedis = nil, 0 // they give way
 	for _, protocol := range []string{"tcp", "udp"} {
 		owners, suffix := kinds.TakenPorts(d), ""
+		for port := range spec.OptionalPorts() { // they give way
+			delete(owners, port)
+		}
 		if protocol == "udp" {
 			owners, suffix = kinds.TakenUDP(d), "/udp"
 		}
