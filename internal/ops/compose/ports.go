@@ -161,12 +161,11 @@ func (l *reader) portsExist(service string, ports ...int) bool {
 
 // portConflicts reports ports that are taken, and then chooses those that the files leave open.
 func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
-	d := spec.Deployment(api.ServiceImages{}, nil)
+	moved := *spec // some of its ports give way
+	publish(&moved, all)
+	d := moved.Deployment(api.ServiceImages{}, nil)
 	for _, protocol := range []string{"tcp", "udp"} {
 		owners, suffix := kinds.TakenPorts(d), ""
-		for port := range spec.OptionalPorts() { // they give way
-			delete(owners, port)
-		}
 		if protocol == "udp" {
 			owners, suffix = kinds.TakenUDP(d), "/udp"
 		}
