@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -72,9 +73,8 @@ func (l *reader) findSources(details types.ConfigDetails) {
 
 // writtenSources returns the sources of mounts by service and target, without the paths of the checkout and of the user's home.
 func (l *reader) writtenSources(details types.ConfigDetails) map[[2]string]string {
-	portable := types.Mapping{"PWD": ".", "HOME": "~"}.Merge(l.env)
 	out := map[[2]string]string{}
-	for _, details.Environment = range []types.Mapping{portable, l.env} { // an include may need the real paths
+	for _, details.Environment = range []types.Mapping{l.portable, l.env} { // an include may need the real paths
 		model, err := loader.LoadModelWithContext(context.Background(), details, func(o *loader.Options) {
 			o.SetProjectName(l.project.Name, true)
 			o.ResolvePaths, o.SkipValidation, o.SkipNormalization = false, true, true
@@ -83,9 +83,12 @@ func (l *reader) writtenSources(details types.ConfigDetails) map[[2]string]strin
 		for name, service := range services {
 			keys, _ := service.(map[string]any)
 			list, _ := keys["volumes"].([]any)
-			for _, item := range list {
+			for i, item := range list {
 				v, _ := item.(map[string]any)
 				target, _ := v["target"].(string)
+				if mounts := l.project.Services[l.stackName(name)].Volumes; len(mounts) == len(list) {
+					target = mounts[i].Target // it may contain these paths too
+				}
 				file, _ := v["source"].(string)
 				out[[2]string{l.stackName(name), target}] = l.withTilde(file)
 			}
@@ -163,8 +166,11 @@ func (l *reader) decide(s *source) {
 	for _, service := range l.vault.Running {
 		running = append(running, service.Volumes...)
 	}
-	s.isFile = err == nil && !s.info.IsDir() ||
-		err != nil && slices.ContainsFunc(running, func(v api.Volume) bool { return v.Name == s.volume()+api.FileVolumeMark })
+	wasFile := slices.ContainsFunc(running, func(v api.Volume) bool { return v.Name == s.volume()+api.FileVolumeMark })
+	if wasFile && err == nil && s.info.IsDir() && !hasFiles(s.Copy) { // Docker creates one in place of a missing file
+		err = fmt.Errorf("%s is an empty folder", s.Source)
+	}
+	s.isFile = err == nil && !s.info.IsDir() || err != nil && wasFile
 	running = slices.DeleteFunc(running, func(v api.Volume) bool { return v.Name != s.volume() })
 	wasCopy := slices.ContainsFunc(running, func(v api.Volume) bool { return v.Part > 0 })
 	wasRead := slices.ContainsFunc(running, func(v api.Volume) bool { return v.ReadOnly })

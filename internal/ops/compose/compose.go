@@ -141,6 +141,7 @@ type reader struct {
 	naming
 	documents []document
 	env       types.Mapping
+	portable  types.Mapping // env without the paths of the checkout and of the user's home
 	project   *types.Project
 	written   types.Services  // as in the files, without the content of env_file
 	computed  map[string]bool // texts that contain values of variables

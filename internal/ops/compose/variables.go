@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"maps"
@@ -81,19 +82,20 @@ func parseRaw(text string, _ map[string]string, lookup dotenv.LookupFn) (map[str
 
 // environment adds the variables of a .env file, if there is one. A folder with this name often belongs to Python.
 func (l *reader) environment(file string) {
+	l.portable = types.Mapping{"PWD": ".", "HOME": "~"}.Merge(l.env)
 	if info, err := os.Stat(file); os.IsNotExist(err) || err == nil && info.IsDir() {
 		return
 	}
-	more := map[string]string{}
-	f, err := os.Open(file)
-	if err == nil {
-		defer f.Close()
-		err = dotenv.ParseWithFormat(f, file, more, l.env.Resolve, dotenv.DotEnv)
+	text, err := textfile.HeadOf(file)
+	for _, env := range []types.Mapping{l.env, l.portable} {
+		if more := map[string]string{}; err == nil {
+			err = dotenv.ParseWithFormat(bytes.NewReader(text), file, more, env.Resolve, dotenv.DotEnv)
+			env.Merge(more)
+		}
 	}
 	if err != nil {
 		l.add(stacks.Problem{File: file, Message: strings.TrimPrefix(withoutValues(err), "failed to read "+file+": ")})
 	}
-	l.env.Merge(more)
 }
 
 // plain matches a variable without a default.

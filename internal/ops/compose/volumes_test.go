@@ -50,6 +50,7 @@ func checkout(t *testing.T, volumes, more string) []string {
 		"team.yaml": "services:\n  a:\n    image: a\n    volumes: [" + volumes + "]\n" + more,
 		"app/main":  "code", "app/node_modules/x.db": "x", "empty/.gitkeep": "", "pg/PG_VERSION": "17", "uploads/cat": "x",
 		"a.conf": "text", "zone": "\xff", "long": strings.Repeat("x", maxInlineFile+1), "new.db": "", "old.db": "rows",
+		".env":         "HERE=${PWD}/state\nMINE=$HOME/mine\nBELOW=${MINE}/below\n",
 		"sub/base.yml": "services: {b: {image: b, volumes: ['./state:/x', '~/devctl-absent:/y']}}",
 	})
 }
@@ -59,6 +60,8 @@ func TestMounts(t *testing.T) {
 	for _, tc := range []struct{ volumes, more, want string }{
 		{"./state:/x, ./empty/:/y, /srv/devctl-absent:/z", "", "<project.state, project.empty, host.srv.devctl-absent>"},
 		{"'${PWD}/state:/x', '~/devctl-absent:/y', '${HOME}/other:/z'", "", "<project.state, home.devctl-absent, home.other>"},
+		{"'${HERE}:/x', '${BELOW}:/y'", "", "<project.state, home.mine.below>"},
+		{"'./state:${HOME}/x', '${PWD}/empty:${PWD}/empty'", "", "<project.state, project.empty>"},
 		{"../state:/x, ./a.b:/y, ./a/b:/z", "", "<project.state-" + api.HashOf("../state")[:8] + ", project.a-b-" + api.HashOf("a.b")[:8] + ", project.a.b>"},
 		{"", "include: [sub/base.yml]", "<project.sub.state, home.devctl-absent>"},
 		{"", "    extends: {file: sub/base.yml, service: b}", "<project.sub.state, home.devctl-absent>"},
@@ -98,13 +101,14 @@ func TestMountsStay(t *testing.T) {
 	t.Parallel()
 	running := []api.Service{{Name: "a", Files: []api.File{{Path: "/long"}}, Volumes: []api.Volume{
 		{Name: "project.pg"}, {Name: "project.app"}, {Name: "project.uploads", ReadOnly: true}, {Name: "project.gone", Part: 1},
-		{Name: "project.rows.devctl-file"},
+		{Name: "project.rows.devctl-file"}, {Name: "project.empty.devctl-file"},
 	}}}
 	for volumes, want := range map[string]string{
 		"./pg:/x, ./app:/y, ./uploads:/z:ro, ./long:/long:ro": "<project.pg, project.app, project.uploads, text at /long, ./app>",
 
 		"./app:/y:ro": "<copy of app>",
 		"./rows:/x":   "<project.rows.devctl-file>",
+		"./empty:/x":  "<project.empty.devctl-file>",
 		"./gone:/x":   "cannot be read",
 	} {
 		if got := mounted(checkout(t, volumes, ""), &Vault{Running: running}); !strings.Contains(got, want) {
