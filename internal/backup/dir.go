@@ -182,7 +182,7 @@ func (d Dir) Prune(rule Rule, added string) error {
 	return d.clean()
 }
 
-// lastCopies returns the names of the backups that last had keys of the cluster, and of each server that one of the newest
+// lastCopies returns the names of the backups that last had data of the cluster, and of each server or archive that one of the newest
 // backups names. An empty or missing part must not replace its data. all are sorted.
 func lastCopies(all []Info, newest int) map[string]bool {
 	out := map[string]bool{}
@@ -197,8 +197,12 @@ func lastCopies(all []Info, newest int) map[string]bool {
 		for _, s := range latest.Servers {
 			names = append(names, s.Name)
 		}
+		for _, a := range latest.Archives {
+			names = append(names, a.Name)
+		}
 		for _, name := range names {
 			keep(func(i Info) bool { s, _ := i.Server(name); return s.Keys > 0 })
+			keep(func(i Info) bool { at := i.Archive(name); return at >= 0 && !i.Files()[at].Empty })
 		}
 	}
 	return out
