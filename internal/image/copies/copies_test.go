@@ -122,6 +122,7 @@ func TestCheckoutsHaveOneHash(t *testing.T) {
 	hash := func(files tree, mode fs.FileMode) string {
 		dir := files.write(t, t.TempDir())
 		must(t, os.Chmod(filepath.Join(dir, "a"), mode))
+		must(t, os.Chmod(dir, mode|mode&0o444>>2)) // the same umask
 		sum, err := Pack(t.Context(), io.Discard, []images.Copy{{Source: dir, Hollow: []string{"data"}}})
 		must(t, err)
 		return sum
@@ -132,5 +133,25 @@ func TestCheckoutsHaveOneHash(t *testing.T) {
 	}
 	if hash(tree{"a": "2", "data/x": "1"}, 0o644) == first || hash(tree{"a": "1", "data/x": "1"}, 0o755) == first {
 		t.Error("another file has the same hash")
+	}
+}
+
+// TestPrivateFiles checks that a web server cannot show a file that it could not read under Docker either.
+func TestPrivateFiles(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ folder, file, want fs.FileMode }{
+		{0o755, 0o600, 0o600}, {0o775, 0o750, 0o700}, {0o775, 0o664, 0o644}, {0o700, 0o600, 0o644}, {0o750, 0o750, 0o755},
+	} {
+		source, unpacked := tree{".env": "secret"}.write(t, t.TempDir()), t.TempDir()
+		must(t, os.Chmod(source, tc.folder))
+		must(t, os.Chmod(filepath.Join(source, ".env"), tc.file))
+		var archive bytes.Buffer
+		_, err := Pack(t.Context(), &archive, []images.Copy{{Source: source}})
+		must(t, err)
+		must(t, unpack(&archive, unpacked))
+		info, err := os.Stat(filepath.Join(unpacked, "1", ".env"))
+		if must(t, err); info.Mode() != tc.want {
+			t.Errorf("%o in a folder with %o becomes %o, want %o", tc.file, tc.folder, info.Mode(), tc.want)
+		}
 	}
 }

@@ -190,7 +190,7 @@ func (m merger) setAside(name string) error {
 // put creates or replaces an entry in one step. It gets the owner of the old one, or else of its folder.
 func (m merger) put(name string, e entry, content io.Reader) error {
 	if _, err := m.volume.Stat(path.Dir(name)); errors.Is(err, fs.ErrNotExist) && path.Dir(name) != "." { // the service has removed it
-		if err := m.put(path.Dir(name), entry{Mode: fs.ModeDir}, nil); err != nil {
+		if err := m.put(path.Dir(name), entry{Mode: fs.ModeDir | 0o755}, nil); err != nil {
 			return err
 		}
 	}
@@ -203,8 +203,8 @@ func (m merger) put(name string, e entry, content io.Reader) error {
 	owner := model.Sys().(*syscall.Stat_t)
 	err = cmp.Or(m.volume.RemoveAll(temporaryFile), create(m.volume, temporaryFile, e.Mode, e.Content, content),
 		m.volume.Lchown(temporaryFile, int(owner.Uid), int(owner.Gid)))
-	if err == nil && name == recordFile { // a web server must not show it, and it must not reach the disk before the files
-		err = cmp.Or(m.volume.Chmod(temporaryFile, 0o600), m.flush())
+	if err == nil && name == recordFile { // it must not reach the disk before the files
+		err = m.flush()
 	}
 	if err != nil {
 		return err
@@ -214,5 +214,5 @@ func (m merger) put(name string, e entry, content io.Reader) error {
 
 func (m merger) save(r record) error {
 	text, _ := json.Marshal(r) // it is plain data
-	return m.put(recordFile, entry{}, bytes.NewReader(text))
+	return m.put(recordFile, entry{Mode: 0o600}, bytes.NewReader(text)) // a web server must not show it
 }

@@ -48,16 +48,22 @@ func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error 
 }
 
 // Pack writes the copies as a tar archive, and returns its hash. Every checkout gives the same archive: it has no times and no
-// owners, and of a file's mode only whether it is a program.
+// owners, and of a file's mode only whether it is a program, and whether it is private in a folder that others can read. A strict
+// umask makes the folder private too, so it changes nothing.
 func Pack(ctx context.Context, w io.Writer, parts []images.Copy) (string, error) {
 	sum := sha256.New()
 	out := tar.NewWriter(io.MultiWriter(w, sum))
 	for i, part := range parts {
+		var top fs.FileMode
 		err := Walk(part, func(name string, info fs.FileInfo) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return add(out, path.Join(strconv.Itoa(i+1), name), filepath.Join(part.Source, name), info)
+			if name == "." {
+				top = info.Mode()
+			}
+			mode := usualMode(info.Mode() | othersRead&^top)
+			return add(out, path.Join(strconv.Itoa(i+1), name), filepath.Join(part.Source, name), mode, info)
 		})
 		if err != nil {
 			return "", fmt.Errorf("copy %s: %w", part.Source, err)
@@ -67,10 +73,10 @@ func Pack(ctx context.Context, w io.Writer, parts []images.Copy) (string, error)
 	return hex.EncodeToString(sum.Sum(nil)), err
 }
 
-func add(out *tar.Writer, name, file string, info fs.FileInfo) error {
+func add(out *tar.Writer, name, file string, mode fs.FileMode, info fs.FileInfo) error {
 	switch info.Mode().Type() {
 	case fs.ModeDir:
-		return out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o755})
+		return out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: int64(mode)})
 	case fs.ModeSymlink:
 		target, err := os.Readlink(file)
 		if err != nil {
@@ -83,16 +89,23 @@ func add(out *tar.Writer, name, file string, info fs.FileInfo) error {
 		return err
 	}
 	defer in.Close()
-	if err := out.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: int64(usualMode(info.Mode()))}); err != nil {
+	if err := out.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: int64(mode)}); err != nil {
 		return err
 	}
 	_, err = io.CopyN(out, in, info.Size())
 	return err
 }
 
+const othersRead = 0o004
+
+// usualMode returns 644, 755, 600 or 700.
 func usualMode(mode fs.FileMode) fs.FileMode {
-	if mode&0o100 != 0 {
-		return 0o755
+	usual := fs.FileMode(0o644)
+	if mode.IsDir() || mode&0o100 != 0 {
+		usual = 0o755
 	}
-	return 0o644
+	if mode&othersRead == 0 {
+		usual &= 0o700
+	}
+	return usual
 }

@@ -43,7 +43,7 @@ func unpack(r io.Reader, folder string) error {
 func create(root *os.Root, name string, mode fs.FileMode, target string, content io.Reader) error {
 	switch mode.Type() {
 	case fs.ModeDir:
-		return cmp.Or(root.Mkdir(name, 0o700), root.Chmod(name, 0o755))
+		return cmp.Or(root.Mkdir(name, 0o700), root.Chmod(name, usualMode(mode)))
 	case fs.ModeSymlink:
 		return root.Symlink(target, name)
 	}
