@@ -29,7 +29,7 @@ func TestPublishedPortsInFirewall(t *testing.T) {
 		}
 	}
 	want := []string{
-		"instances-udp-from-worker udp 20000-29999",
+		"tunnel-from-worker udp 4789-4789", "instances-udp-from-worker udp 20000-29999",
 		"port-8080-from-clients tcp 8080-8080", "port-8081-from-clients tcp 8081-8081",
 		"port-8083-from-clients tcp 8083-8083", "port-5656-from-clients tcp 5656-5656",
 		"udp-5656-from-clients udp 5656-5656", "udp-10000-from-clients udp 10000-10019",

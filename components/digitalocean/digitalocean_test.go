@@ -353,7 +353,7 @@ func TestFirewalls(t *testing.T) {
 		}
 		if diff := cmp.Diff([]string{
 			"tcp 1-65535 to [10.20.0.0/20]", "tcp 80 to [169.254.169.254/32]", "tcp 443 to [0.0.0.0/0]", "udp 67 to [0.0.0.0/0]",
-			"tcp 53 to [0.0.0.0/0]", "udp 53 to [0.0.0.0/0]", "udp 123 to [0.0.0.0/0]",
+			"tcp 53 to [0.0.0.0/0]", "udp 53 to [0.0.0.0/0]", "udp 123 to [0.0.0.0/0]", "udp 1-65535 to [10.20.0.0/20]",
 		}, out); diff != "" {
 			t.Errorf("the ways out of firewall %s (-want +got):\n%s", role, diff)
 		}

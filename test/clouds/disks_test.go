@@ -69,8 +69,8 @@ func TestAWSDisks(t *testing.T) {
 	s.ups(v)
 	v = v.withDisks(t)
 	s.does("up with disks", up, v, slices.Concat(each("create Volume disk-%", data...), []string{"update RolePolicy data: policy"},
-		each("create SecurityGroupRule %-from-data", "ec2", "data-instances", "worker-instances", "worker-endpoint", "worker-shards", "worker-servers"),
-		each("create SecurityGroupRule %", "data-instances-from-worker", "data-instances-from-main", "worker-servers-from-clients"))...)
+		each("create SecurityGroupRule %-from-data", "ec2", "data-instances", "worker-instances", "worker-endpoint", "worker-shards", "worker-servers", "data-tunnel", "worker-tunnel"),
+		each("create SecurityGroupRule %", "data-instances-from-worker", "data-tunnel-from-worker", "data-instances-from-main", "worker-servers-from-clients"))...)
 	s.knowsNothingElse("aws")
 	id := s.ids("Volume")["disk-data-2"]
 

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
+	"devctl/api"
 	"devctl/components"
 	"devctl/internal/engine/standin"
 	"devctl/stacks"
@@ -29,6 +30,12 @@ type fixedConfig struct{ components.Cloud }
 func (c fixedConfig) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (components.NodeGroup, error) {
 	args.Config = `{"ignition":{"version":"3.3.0"}}`
 	return c.Cloud.NodeGroup(ctx, args)
+}
+
+// Network leaves out the rules for the tunnel between instances, which an upgrade adds.
+func (c fixedConfig) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
+	args.Rules = slices.DeleteFunc(slices.Clone(args.Rules), func(r components.Rule) bool { return r.First == api.TunnelPort })
+	return c.Cloud.Network(ctx, args)
 }
 
 // newReleasedStack returns a stack without a state, and a setting that uses every type of resource.

@@ -1727,6 +1727,18 @@ SecurityGroupRule worker-to-nodes:
   after:
     - Authority authority
     - SecurityGroup worker
+SecurityGroupRule worker-tunnel-from-worker:
+  inputs:
+    description: e9b6d048158a/worker-tunnel-from-worker
+    fromPort: 4789
+    protocol: udp
+    securityGroupId: id of worker
+    self: true
+    toPort: 4789
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup worker
 SecurityGroupRule worker-vrrp-from-worker:
   inputs:
     description: e9b6d048158a/worker-vrrp-from-worker
@@ -1866,6 +1878,7 @@ VpcEndpoint ec2:
     - SecurityGroupRule worker-stats-from-admins
     - SecurityGroupRule worker-to-https
     - SecurityGroupRule worker-to-nodes
+    - SecurityGroupRule worker-tunnel-from-worker
     - SecurityGroupRule worker-vrrp-from-worker
     - Subnet eu-central-1a
     - Subnet eu-central-1b

@@ -28,7 +28,7 @@ func networkPorts(d api.Deployment) []kind.Port {
 	out := []kind.Port{names, names}
 	out[1].Protocol = "udp"
 	for _, role := range kind.Hosts(d) {
-		out = append(out, kind.Port{Name: "tunnel", Role: role, First: api.TunnelPort, Last: api.TunnelPort, Protocol: "udp", User: "the tunnel between nodes"})
+		out = append(out, kind.Port{Name: "tunnel", Role: role, First: api.TunnelPort, Last: api.TunnelPort, Protocol: "udp", From: kind.Hosts(d), User: "the tunnel between nodes"})
 	}
 	return out
 }
