@@ -319,7 +319,7 @@ func TestServiceMistakes(t *testing.T) {
 	t.Parallel()
 	w, _ := clitest.WithServices(t)
 	w.Write("stacks/team.yaml", clitest.TeamFile+"  other: {privileged: true, image: x}\n")
-	const message = "team.yaml:7:11: services.other.privileged: is not supported: name the capabilities that the service needs, as cap_add"
+	const message = "team.yaml:7:11: services.other.privileged: is not supported: it gives the service control of its node: name only the capabilities that it needs, for example cap_add: [NET_ADMIN]"
 	w.Run("config", "check").Want(t, 2, message)
 	w.Run("deploy").Want(t, 2, message)
 	w.Run("render", "units").Want(t, 2, message)
