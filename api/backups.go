@@ -43,6 +43,8 @@ type Backup struct {
 	Time time.Time `json:"time"`
 	Keys int64     `json:"keys"`
 	Size int64     `json:"size"` // bytes
+	// Volumes is how many volumes of services it has.
+	Volumes int `json:"volumes,omitempty"`
 }
 
 // BackupTask is a backup or restore in progress, or a finished one.
@@ -55,7 +57,9 @@ type BackupTask struct {
 	// Writing is set when a restore has found Redis without keys and starts to write. From then on, the restore can be
 	// repeated.
 	Writing bool `json:"writing,omitempty"`
-	// Missing says which Redis servers a finished backup lacks, and why.
+	// Volumes is how many volumes a finished backup has.
+	Volumes int `json:"volumes,omitempty"`
+	// Missing says which Redis servers or volumes a finished backup lacks, and why.
 	Missing string `json:"missing,omitempty"`
 	// Problem is why the task failed or makes no progress.
 	Problem string `json:"problem,omitempty"`

@@ -29,9 +29,11 @@ type Info struct {
 	Shards []File    `json:"shards"`
 	// Servers are the Redis servers on request.
 	Servers []Server `json:"servers,omitempty"`
-	// Archives are the files of other kinds of services. They come last.
+	// Archives are the files of other kinds of services.
 	Archives []Archive `json:"archives,omitempty"`
-	// Missing says why other servers or archives could not be copied, by their names.
+	// Volumes are those of services. Their files come last.
+	Volumes []Volume `json:"volumes,omitempty"`
+	// Missing says why other servers, archives or volumes could not be copied, by their names.
 	Missing map[string]string `json:"missing,omitempty"`
 }
 
@@ -65,6 +67,9 @@ func (i Info) Files() []File {
 	for _, a := range i.Archives {
 		out = append(out, a.File)
 	}
+	for _, v := range i.Volumes {
+		out = append(out, v.File)
+	}
 	return out
 }
 
@@ -80,13 +85,17 @@ func (i Info) Server(name string) (s Server, file int) {
 	return i.Servers[at], len(i.Shards) + at
 }
 
-// Lacks describes the missing servers in one line. It returns "" if there are none.
+// Lacks describes the missing servers and volumes in one line. It returns "" if there are none.
 func (i Info) Lacks() string {
 	if len(i.Missing) == 0 {
 		return ""
 	}
 	first := slices.Min(slices.Collect(maps.Keys(i.Missing)))
-	text := fmt.Sprintf("backup %s lacks the server %s (%s)", i.Name, first, i.Missing[first])
+	what := first
+	if !strings.HasPrefix(first, MissingVolume) {
+		what = "server " + first
+	}
+	text := fmt.Sprintf("backup %s lacks the %s (%s)", i.Name, what, i.Missing[first])
 	if len(i.Missing) > 1 {
 		text += fmt.Sprintf(" and %d more", len(i.Missing)-1)
 	}

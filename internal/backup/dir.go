@@ -165,13 +165,19 @@ func (d Dir) Prune(rule Rule, added string) error {
 	if err != nil {
 		return err
 	}
-	last := lastCopies(all, max(rule.Keep, 1))
-	for _, old := range all[min(max(rule.Keep, 1), len(all)):] {
+	stays := lastCopies(all, max(rule.Keep, 1))
+	for n, old := range all {
 		stored, err := os.Stat(d.info(old.Name))
 		if err != nil {
 			return fmt.Errorf("remove an old backup: %w", err)
 		}
-		if old.Name == added || last[old.Name] || time.Since(stored.ModTime()) < rule.Age {
+		if n < max(rule.Keep, 1) || old.Name == added || time.Since(stored.ModTime()) < rule.Age {
+			stays[old.Name] = true
+		}
+	}
+	keepVolumes(all, stays)
+	for _, old := range all {
+		if stays[old.Name] {
 			continue
 		}
 		// Remove the description first, because a backup with a description is complete.

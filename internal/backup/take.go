@@ -25,7 +25,7 @@ func (i Info) Write(ctx context.Context, to Store, open func() (io.ReadCloser, e
 		return File{}, err
 	}
 	defer func() { err = errors.Join(err, data.Close()) }()
-	return to.Write(ctx, i.Name, len(i.Shards)+len(i.Servers)+len(i.Archives), data)
+	return to.Write(ctx, i.Name, len(i.Files()), data)
 }
 
 // Check reads the files of a backup's shards and compares them with its description.

@@ -32,7 +32,7 @@ func keepersOf(c kind.Controller) (out []kind.Keeper) {
 func (c *controller) forKeepers() kind.Controller {
 	return kind.Controller{
 		Log: c.log, Store: storeIn(c.etcd), Secret: c.secret, CreateSecret: c.createSecret, Backups: c.place, Record: c.record, Unavailable: c.unavailable,
-		Archives: kinds.Archives,
+		Archives: kinds.Archives, Nodes: c.agents,
 		Look: func(ctx context.Context) (kind.State, error) {
 			s, err := c.look(ctx)
 			return s.forKeepers(s.now(c.self.Name, time.Now())), err

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/kinds/redishost"
 	"devctl/internal/kinds/redisservers"
 	"devctl/internal/kinds/routes"
+	"devctl/internal/kinds/volumebackups"
 )
 
 // All contains each kind, in the order in which new services start.
@@ -26,6 +27,7 @@ var All = []kind.Kind{
 	redishost.Kind,
 	redisservers.Kind,
 	redisbackups.Kind,
+	volumebackups.Kind,
 }
 
 // RolloutOf returns how a service changes.

@@ -122,7 +122,7 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 	info, err := redisbackups.Take(ctx, shards{API: s.API}, dir, backup.Name(now), func(keys int64) error {
 		progress(keys)
 		return nil
-	})
+	}, s.addVolumes(dir))
 	if err == nil {
 		err = dir.Prune(backup.Rule{Keep: savedKeep}, info.Name)
 	}

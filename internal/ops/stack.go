@@ -30,6 +30,8 @@ type Controllers interface {
 	Drain(ctx context.Context, req api.DrainRequest) (api.DrainResponse, error)
 	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
 	Volume(ctx context.Context, req api.VolumeRequest) error
+	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
+	BackupKey(ctx context.Context) (string, error)
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
 	Backup(ctx context.Context) (api.BackupTask, error)
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)

@@ -25,10 +25,11 @@ const (
 func NewBackupCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "backup",
-		Short: "Back up and restore the data of Redis",
+		Short: "Back up and restore Redis and volumes",
 		Long: `Copies the data of every shard from a replica in sync, and restores it into an empty stack. The number of shards
 may be different there. Each shard is copied as it is at one moment, but not all shards at the same moment.
-A backup also contains the servers from "devctl redis create" and from mr-redis.
+A backup also contains the servers from "devctl redis create" and from mr-redis. With devctl:volumeBackups in the
+spec, it contains the volumes of your services too.
 
 The controllers take backups as devctl:backups says:
 
@@ -64,8 +65,8 @@ func newBackupSaveCommand(d *session.Session) *cobra.Command {
 		Use:   "save",
 		Short: "Save a backup on this machine",
 		Long: `Writes a backup to devctl's data folder, in backups/STACK, which keeps the last 28. You can copy that folder
-elsewhere, or to the data folder of another machine: "list" and "restore" find backups there. The files are not
-encrypted, but only you can read them.`,
+elsewhere, or to the data folder of another machine: "list" and "restore" find backups there. Only you can read the
+files, and only those of volumes are encrypted.`,
 		Example: `  devctl backup save
   devctl -s prod backup save --timeout 1h`,
 		Args: session.Exactly(),
@@ -93,31 +94,39 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 
 func newBackupRestoreCommand(d *session.Session) *cobra.Command {
 	var latest bool
-	var servers []string
+	var servers, volumes []string
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "restore NAME",
-		Short: "Restore a backup into an empty stack",
+		Short: "Restore a backup",
 		Long: `Restores all keys with their expiry times, and all functions. The stack may have a different number of shards than
-the backup. It must have no keys: a restore never replaces data. Expired keys are counted, but not restored.
+the backup. It must have no keys: a restore never replaces keys. Expired keys are counted, but not restored.
 
 It also restores the Redis servers, except those that have keys. A missing one is created with a new password,
 and with its old port if that is free. With --server, it restores nothing else.
 
+Volumes are replaced in place after you have confirmed it, and their services restart. The replaced data stays in
+another volume until you remove that. With --volume, it restores nothing else.
+
 If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,
 		Example: `  devctl backup restore --latest
   devctl backup restore 20261121T075600.123Z
-  devctl backup restore --latest --server cache`,
+  devctl backup restore --latest --server cache
+  devctl backup restore --latest --volume data`,
 		Args: session.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if latest == (len(args) == 1) {
 				return session.Usagef(cmd, "give either the name of a backup or --latest")
 			}
-			return runBackupRestore(cmd.Context(), d, append(args, "")[0], servers, timeout)
+			if len(servers) > 0 && len(volumes) > 0 {
+				return session.Usagef(cmd, "give either --server or --volume")
+			}
+			return runBackupRestore(cmd, d, append(args, "")[0], servers, volumes, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
 	cmd.Flags().StringArrayVar(&servers, "server", nil, "only restore the Redis server with this `name`; can be repeated")
+	cmd.Flags().StringArrayVar(&volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
 	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
@@ -165,6 +174,8 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 		return err
 	}
 	defer c.Close()
+	d.KeepBackupKey(ctx, spec)
+	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
 	done, err := d.Stack(c).Backup(ctx, timeout)
@@ -172,11 +183,11 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 		return err
 	}
 	show.Close()
-	if done.Keys == 0 {
+	if done.Keys == 0 && done.Volumes == 0 {
 		d.Say("Stack %s has no keys, so there is nothing to back up.", spec.Stack)
 		return nil
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.KeyCount(done.Keys), backups.KeptIn())
+	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.Contents(done.Keys, done.Volumes), backups.KeptIn())
 	return nil
 }
 
@@ -191,26 +202,37 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 		return err
 	}
 	defer c.Close()
+	d.KeepBackupKey(ctx, spec)
+	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
 	info, err := d.Stack(c).SaveBackup(ctx, dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
 	if err != nil {
 		return err
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.KeyCount(info.Keys()), dir)
+	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes)), dir)
 	if len(info.Missing) > 0 {
 		return ops.WithNext(errors.New(info.Lacks()), d.Command("redis list")+" shows the state of the servers")
 	}
 	return nil
 }
 
-func runBackupRestore(ctx context.Context, d *session.Session, name string, servers []string, timeout time.Duration) error {
+func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, servers, volumes []string, timeout time.Duration) error {
+	ctx := cmd.Context()
 	backups, err := backupsOf(d)
 	if err != nil {
 		return err
 	}
 	spec := backups.Spec
-	info, err := backups.Choose(ctx, name, servers)
+	var info ops.Stored
+	if len(volumes) > 0 {
+		info, err = backups.ChooseVolumes(ctx, name, volumes)
+	} else if info, err = backups.Choose(ctx, name, servers); len(servers) > 0 {
+		info.Volumes = nil
+	}
+	if err == nil {
+		err = confirmVolumes(cmd, d, info)
+	}
 	if err != nil {
 		return err
 	}
@@ -219,14 +241,25 @@ func runBackupRestore(ctx context.Context, d *session.Session, name string, serv
 		return err
 	}
 	defer c.Close()
+	d.KeepBackupKey(ctx, spec)
 	show := d.Display()
 	defer show.Close()
 	keys, err := d.Stack(c).Restore(ctx, info, servers, timeout)
 	if err != nil {
+		if len(info.Volumes) > 0 {
+			d.Say("No volume was changed. %s restores only the volumes.", d.Command(volumesCommand(info)))
+		}
+		return err
+	}
+	replaced, err := restoreVolumes(ctx, d, d.Stack(c), backups, info, timeout)
+	if err != nil {
 		return err
 	}
 	show.Close()
-	d.Say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, view.KeyCount(keys))
+	d.Say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, view.Contents(keys, len(info.Volumes)))
+	for _, name := range replaced {
+		d.Say("The replaced data stays until you run %s.", d.Command("volume rm "+name))
+	}
 	if len(info.Servers) > 0 {
 		d.Say("Servers that were missing have new passwords. %s prints the URL of one.", d.Command("redis show NAME --show-secrets"))
 	}

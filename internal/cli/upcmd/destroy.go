@@ -57,7 +57,8 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if spec != nil {
 		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 	}
-	if spec != nil && len(spec.Services) > 0 {
+	d.KeepBackupKey(ctx, spec)
+	if spec != nil && len(spec.Services) > 0 && !ops.BacksUpVolumes(spec) {
 		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume backup") + " saves one"
 	}
 	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)

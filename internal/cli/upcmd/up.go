@@ -195,6 +195,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	}
 	show.Close()
 	warnOfBroken(d, now.Status)
+	d.KeepBackupKey(ctx, spec)
 	if now.Unsupervised != nil {
 		d.Say("%s%s.", d.ErrStyle().Warn("warning: "), now.Unsupervised)
 	}

@@ -56,6 +56,8 @@ type Controller struct {
 	Backups func(*api.Deployment) backup.Place
 	// Archives returns those of all kinds.
 	Archives func(api.Deployment) []Archive
+	// Nodes sends requests to nodes, with the controller's certificate.
+	Nodes http.RoundTripper
 	// Record tells users who has changed something.
 	Record func(r *http.Request, format string, args ...any)
 	// Unavailable turns an error of etcd into the answer for a client.

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/volumebackups"
 	"devctl/internal/redis"
 )
 
@@ -155,7 +156,9 @@ func (l *leader) saveOrRestore(ctx context.Context) error {
 	switch s.backupWork(now) {
 	case scheduleBackup:
 		return l.note(ctx, func(b *api.BackupStatus) {
-			if !b.Backup.Running() {
+			if b.Checked.IsZero() && volumebackups.On(*s.Deployment) {
+				b.Checked = now // the fresh volumes of a new stack must not become the latest backup before a restore
+			} else if !b.Backup.Running() {
 				b.Backup = &api.BackupTask{Backup: backup.Name(now), Begun: now}
 			}
 		})
@@ -238,7 +241,7 @@ func (l *leader) concludeBackup(b *api.BackupStatus, name string, info backup.In
 	if err == nil {
 		b.Checked, b.BackupProblem = now, info.Lacks()
 		if len(info.Files()) > 0 {
-			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size()}
+			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size(), Volumes: len(info.Volumes)}
 		}
 	}
 	if b.Backup == nil || b.Backup.Backup != name {
@@ -247,7 +250,7 @@ func (l *leader) concludeBackup(b *api.BackupStatus, name string, info backup.In
 	l.conclude(b.Backup, err)
 	switch {
 	case err == nil:
-		b.Backup.Keys, b.Backup.Missing = info.Keys(), info.Lacks()
+		b.Backup.Keys, b.Backup.Volumes, b.Backup.Missing = info.Keys(), len(info.Volumes), info.Lacks()
 	case !b.Backup.Running():
 		b.BackupProblem = fmt.Sprintf("backup %s failed: %s", name, err)
 	}
@@ -291,7 +294,7 @@ func countKeys(ctx context.Context, c kind.Controller, s state) (int64, error) {
 	return redis.CountKeys(ctx, primaries(shards), admin)
 }
 
-// backUp takes a backup. If Redis has no keys, it takes none and returns an empty description.
+// backUp takes a backup. If there is no data, it takes none and returns an empty description.
 func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (backup.Info, error) {
 	store := l.Backups(s.Deployment)
 	if store == nil {
@@ -301,8 +304,12 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 		return info, nil // complete, but the last leader could not record it
 	}
 	keys, err := countKeys(ctx, l.Controller, s)
-	if err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 {
+	if err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 && !volumebackups.On(*s.Deployment) {
 		return backup.Info{}, err
+	}
+	volumes := volumebackups.Taker{Send: volumebackups.Relay{Controller: l.Controller}.Send, Deployment: *s.Deployment, Locations: s.Volumes, To: store}
+	if last := s.backups.Last; last != nil {
+		volumes.Last = last.Name
 	}
 	info, err := Take(ctx, sourceOf(l.Controller), store, task.Backup, func(done int64) error {
 		return l.note(ctx, func(b *api.BackupStatus) {
@@ -310,7 +317,7 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 				b.Backup.Keys, b.Backup.Of = done, keys
 			}
 		})
-	})
+	}, volumes.Add)
 	if errors.Is(err, ErrEmpty) {
 		return backup.Info{}, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/volumebackups"
 )
 
 // Kind has no units: the controllers copy the data.
@@ -33,14 +34,14 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Key: kind.Backups, Wakes: true, Pass: k.pass, Work: k.keepBackups,
 		Latest:   &kind.Latest{}, // an older status would repeat a restore, or forget that one is incomplete
 		Warnings: func(s kind.State) []string { return stateOf(s).backupProblems(s.Time) },
-		Routes: []kind.Route{
+		Routes: append([]kind.Route{
 			{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.postBackup},
 			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: k.postRestore},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},
 			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Handle: k.postKeys},
 			{Method: http.MethodGet, Path: api.PathArchive, Role: api.Admin, Handle: k.getArchive},
 			{Method: http.MethodPost, Path: api.PathArchive, Role: api.Admin, Stream: true, Handle: k.postArchive},
-		},
+		}, volumebackups.Relay{Controller: c}.Routes()...),
 	}
 }
 

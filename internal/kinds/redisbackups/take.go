@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"devctl/api"
 	"devctl/internal/backup"
@@ -31,8 +32,8 @@ type Source interface {
 var ErrEmpty = errors.New("there are no keys to back up")
 
 // Take copies all data into a store. A broken server does not keep the others from their backup. After every shard it
-// calls progress with the number of keys.
-func Take(ctx context.Context, from Source, to backup.Store, name string, progress func(keys int64) error) (backup.Info, error) {
+// calls progress with the number of keys. Each of more adds files at the end.
+func Take(ctx context.Context, from Source, to backup.Store, name string, progress func(keys int64) error, more ...func(context.Context, *backup.Info) error) (backup.Info, error) {
 	begun, err := backup.Begun(name)
 	if err != nil {
 		return backup.Info{}, err
@@ -59,15 +60,31 @@ func Take(ctx context.Context, from Source, to backup.Store, name string, progre
 	if !slices.Equal(slots, after) {
 		return backup.Info{}, errors.New("slots moved between shards during the backup, so keys may be missing")
 	}
-	switch err := addOthers(ctx, &info, from, to); {
+	err = addOthers(ctx, &info, from, to)
+	for _, add := range more {
+		if err == nil {
+			err = add(ctx, &info)
+		}
+	}
+	switch {
 	case err != nil:
 		return backup.Info{}, err
-	case info.Keys() > 0, slices.ContainsFunc(info.Archives, func(a backup.Archive) bool { return !a.Empty }):
+	case info.Keys() > 0, len(info.Volumes) > 0, slices.ContainsFunc(info.Archives, func(a backup.Archive) bool { return !a.Empty }):
 		return info, to.Finish(ctx, info)
 	case len(info.Missing) > 0:
-		return backup.Info{}, errors.New(info.Lacks())
+		return backup.Info{}, lacking(info)
 	}
 	return backup.Info{}, ErrEmpty
+}
+
+// lacking returns the error of a backup without any data. It is final if a volume is missing, because each try pauses services.
+func lacking(info backup.Info) error {
+	for name := range info.Missing {
+		if strings.HasPrefix(name, backup.MissingVolume) {
+			return final{errors.New(info.Lacks())}
+		}
+	}
+	return errors.New(info.Lacks())
 }
 
 // addOthers adds the servers and the archives, and notes those that are missing.

@@ -1,0 +1,134 @@
+package volumebackups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/kind"
+)
+
+const (
+	keySecret = "backup-key"
+	// commandLabel is the label of a service whose command makes its files consistent.
+	commandLabel = "devctl.backup.command"
+)
+
+// Relay is a controller that passes jobs on to nodes.
+type Relay struct{ kind.Controller }
+
+// Routes returns its part of the API.
+func (c Relay) Routes() []kind.Route {
+	return []kind.Route{
+		{Method: http.MethodPost, Path: api.PathVolumeJob, Role: api.Admin, Stream: true, Handle: c.postJob},
+		{Method: http.MethodGet, Path: api.PathBackupKey, Role: api.Admin, Handle: c.getKey},
+	}
+}
+
+func (c Relay) key(ctx context.Context) (string, error) {
+	if err := c.CreateSecret(ctx, keySecret); err != nil {
+		return "", err
+	}
+	return c.Secret(ctx, keySecret)
+}
+
+func (c Relay) getKey(w http.ResponseWriter, r *http.Request) error {
+	key, err := c.key(r.Context())
+	if err != nil {
+		return c.Unavailable(r.Context(), err)
+	}
+	httpbody.WriteJSON(w, http.StatusOK, key)
+	return nil
+}
+
+func (c Relay) postJob(w http.ResponseWriter, r *http.Request) error {
+	control := http.NewResponseController(w) // a job takes as long as its data needs
+	if err := errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})); err != nil {
+		return err
+	}
+	answer, err := c.Send(r.Context(), func() (io.ReadCloser, error) { return r.Body, nil })
+	if err != nil {
+		return &api.Error{Status: http.StatusConflict, Message: err.Error()}
+	}
+	httpbody.SendFile(w, r, answer, c.Log)
+	return nil
+}
+
+// Send is a Sender. It adds what only the controllers know.
+func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error) {
+	body, err := open()
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	var job Job
+	rest, err := readLine(body, &job)
+	if err != nil {
+		return nil, err
+	}
+	s, err := c.Look(ctx)
+	if err != nil {
+		return nil, err
+	}
+	address, err := job.complete(s)
+	if err == nil && job.Key == "" {
+		job.Key, err = c.key(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	data := func(w io.Writer) error {
+		if _, err := io.Copy(w, rest); err != nil || job.Step != Stage || job.Saved {
+			return err
+		}
+		if from := c.Backups(s.Deployment); from != nil {
+			return backup.CopyVolume(ctx, w, from, job.Backup, job.Volumes[0].Name)
+		}
+		return backup.ErrNoPlace
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+net.JoinHostPort(address, strconv.Itoa(api.VolumeBackupsPort)), job.body(data))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.Nodes.RoundTrip(req)
+	if err != nil {
+		return nil, fmt.Errorf("send it to %s: %w", job.Node, err)
+	}
+	return resp.Body, nil
+}
+
+// complete sets the disk and the users of a job, and returns the address of its node.
+func (j *Job) complete(s kind.State) (address string, err error) {
+	node, live := s.Node(j.Node)
+	switch {
+	case s.Deployment == nil || !On(*s.Deployment):
+		return "", fmt.Errorf("the stack has no backups of volumes: add `%s: {}` to the spec, and run `devctl up`", Setting)
+	case !live:
+		return "", fmt.Errorf("%s does not respond", j.Node)
+	}
+	j.Disk, j.Users = s.Deployment.Disks[j.Node].ID, nil
+	has := func(name string) bool {
+		return slices.ContainsFunc(j.Volumes, func(v backup.Volume) bool { return v.Name == name })
+	}
+	for _, a := range s.Assignments {
+		if a.Node != j.Node || a.Instance == nil || !slices.ContainsFunc(a.Instance.Volumes, has) {
+			continue
+		}
+		u := user{Unit: a.Unit, Writes: true}
+		if service := s.Deployment.Service(a.Service); service != nil {
+			u.Writes = slices.ContainsFunc(service.Volumes, func(v api.Volume) bool { return !v.ReadOnly })
+			u.Command = service.Labels[commandLabel]
+		}
+		j.Users = append(j.Users, u)
+	}
+	return node.Address, j.check()
+}

@@ -1,0 +1,119 @@
+package volumebackups
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"devctl/api"
+	"devctl/internal/backup"
+)
+
+// Step is what a job does. Only Swap changes a volume.
+type Step string
+
+// A backup is Snapshot and then Fetch. A restore is Stage and then Swap.
+const (
+	Snapshot Step = "snapshot" // copies volumes into their repositories, all as of one moment
+	Fetch    Step = "fetch"    // answers with the new files of one repository
+	Stage    Step = "stage"    // restores one volume into another folder
+	Swap     Step = "swap"     // exchanges volumes with these folders, and restarts their services
+)
+
+// Job is one step on one node.
+type Job struct {
+	Step Step   `json:"step"`
+	Node string `json:"node"`
+	// Volumes have a name and a snapshot. For Snapshot, that is the last one that the backups have, if any.
+	Volumes []backup.Volume `json:"volumes"`
+	// Saved is set if devctl has the backups, not the controllers. Both have their own repositories.
+	Saved  bool   `json:"saved,omitempty"`
+	Backup string `json:"backup,omitempty"` // for Stage
+	Suffix string `json:"suffix,omitempty"` // of the volumes in which Swap keeps the replaced data
+	Key    string `json:"key,omitempty"`    // without one, the controller adds the stack's
+
+	// The controller sets the rest.
+	Disk  string `json:"disk,omitempty"`
+	Users []user `json:"users,omitempty"`
+}
+
+// user is a unit that mounts one of a job's volumes.
+type user struct {
+	Unit    string `json:"unit"`
+	Writes  bool   `json:"writes,omitempty"`
+	Command string `json:"command,omitempty"` // replaces its pause
+}
+
+// result is the first line of a node's answer.
+type result struct {
+	Error string           `json:"error,omitempty"`
+	Taken map[string]taken `json:"taken,omitempty"` // by volume; empty ones are missing
+}
+
+type taken struct {
+	Snapshot    string `json:"snapshot"`
+	KeyID       string `json:"keyId"`
+	Incremental bool   `json:"incremental,omitempty"`
+}
+
+// KeyID names a random key, and does not reveal it.
+func KeyID(key string) string { return api.HashOf("backup key " + key)[:12] }
+
+// Sender brings a job to its node, and returns the answer. api.Client.VolumeJob is one.
+type Sender func(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
+
+// Run does a job. data writes what follows it, and may be nil.
+func (send Sender) Run(ctx context.Context, job Job, data func(io.Writer) error) error {
+	_, rest, err := send.open(ctx, job, data)
+	if err != nil {
+		return err
+	}
+	return rest.Close()
+}
+
+// open does a job, and returns its result and the rest of the answer.
+func (send Sender) open(ctx context.Context, job Job, data func(io.Writer) error) (r result, rest io.ReadCloser, err error) {
+	answer, err := send(ctx, func() (io.ReadCloser, error) { return job.body(data), nil })
+	if err != nil {
+		return r, nil, err
+	}
+	in, err := readLine(answer, &r)
+	if err == nil && r.Error != "" {
+		err = errors.New(r.Error)
+	}
+	if err != nil {
+		_ = answer.Close() // it was only read
+		return r, nil, fmt.Errorf("on %s: %w", job.Node, err)
+	}
+	return r, readCloser{in, answer}, nil
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
+}
+
+func (j Job) body(data func(io.Writer) error) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		err := json.NewEncoder(w).Encode(j)
+		if err == nil && data != nil {
+			err = data(w)
+		}
+		w.CloseWithError(err)
+	}()
+	return r
+}
+
+// readLine decodes the first line, and returns the rest.
+func readLine(r io.Reader, into any) (io.Reader, error) {
+	in := bufio.NewReaderSize(r, 256<<10)
+	line, err := in.ReadSlice('\n')
+	if err != nil {
+		return nil, fmt.Errorf("the transfer broke off: %w", err)
+	}
+	return in, json.Unmarshal(line, into)
+}

@@ -1,0 +1,109 @@
+package volumebackups
+
+import (
+	"archive/tar"
+	"bufio"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"devctl/internal/backup"
+)
+
+// restoring is the work folder of a restore. A restored snapshot only has its ID as a name there when it is complete.
+const restoring = "restoring"
+
+// receive unpacks the tar.gz files of several backups into one repository, and returns the folder around it.
+func (n *node) receive(volume string, data io.Reader) (work string, err error) {
+	all := n.work(volume, restoring)
+	if err := errors.Join(os.RemoveAll(all), os.MkdirAll(all, 0o700)); err != nil {
+		return "", err
+	}
+	if work, err = os.MkdirTemp(all, "work-"); err != nil {
+		return "", err
+	}
+	plain, err := gzip.NewReader(data)
+	if err != nil {
+		return work, fmt.Errorf("read the backup: %w", err)
+	}
+	for in := bufio.NewReader(plain); err == nil; {
+		if _, err = in.Peek(1); errors.Is(err, io.EOF) {
+			return work, nil
+		} else if err == nil {
+			err = n.unpack(filepath.Join(work, "repo"), tar.NewReader(in))
+		}
+	}
+	return work, fmt.Errorf("read the backup: %w", err)
+}
+
+func (n *node) unpack(folder string, files *tar.Reader) error {
+	for {
+		header, err := files.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case n.full():
+			return errFull
+		case !filepath.IsLocal(header.Name):
+			return fmt.Errorf("invalid file name %q", header.Name)
+		case header.Typeflag != tar.TypeReg:
+			continue
+		}
+		name := filepath.Join(folder, header.Name)
+		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+			return err
+		}
+		f, err := os.Create(name)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(f, files)
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+}
+
+func (n *node) staged(v backup.Volume) string {
+	return filepath.Join(n.work(v.Name, restoring), v.Snapshot)
+}
+
+// stage restores a snapshot next to its volume.
+func (n *node) stage(ctx context.Context, key string, v backup.Volume, work string) error {
+	if _, err := n.restic.run(ctx, key, work, "", "restore", "--no-lock", "--verify", "--target=/work/restored", v.Snapshot); err != nil {
+		return err
+	}
+	if err := n.flush(ctx); err != nil {
+		return err
+	}
+	return os.Rename(filepath.Join(work, "restored"), n.staged(v))
+}
+
+// swap puts staged data in place. Running containers keep the old folders until they restart, so none sees a mix.
+func (n *node) swap(ctx context.Context, job Job) error {
+	for _, v := range job.Volumes {
+		folder := filepath.Join(n.staged(v), top)
+		filled, _ := hasFiles(folder)
+		if stat, err := os.Lstat(folder); err != nil || !stat.IsDir() || !filled { // a link could lead to the node's own files
+			return fmt.Errorf("volume %s has no complete copy with files, so nothing was replaced", v.Name)
+		}
+	}
+	return n.services.restartAfter(ctx, job.Users, func() error {
+		for _, v := range job.Volumes {
+			now, old := filepath.Join(n.dir, v.Name, top), filepath.Join(n.dir, v.Name+job.Suffix)
+			if err := errors.Join(os.MkdirAll(now, 0o700), os.Rename(n.staged(v), old)); err != nil {
+				return err
+			}
+			if err := exchange(now, filepath.Join(old, top)); err != nil {
+				return fmt.Errorf("replace volume %s: %w", v.Name, err)
+			}
+		}
+		return n.flush(context.WithoutCancel(ctx))
+	})
+}

@@ -1,0 +1,150 @@
+package volumebackups
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+
+	"devctl/api"
+	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/pki"
+)
+
+// node does the jobs of one node.
+type node struct {
+	dir      string // has the volumes
+	restic   restic
+	services services
+	log      *slog.Logger
+	busy     sync.Mutex // restic runs once at a time
+}
+
+func serve(ctx context.Context, c kind.Call) error {
+	ca, err := os.ReadFile(filepath.Join(api.PKIDir, "ca.crt"))
+	if err != nil {
+		return err
+	}
+	config, err := pki.StoredServerTLS(string(ca), api.NodePKIDir, "node")
+	if err != nil {
+		return err
+	}
+	l, err := tls.Listen("tcp", net.JoinHostPort(c.Args[1], strconv.Itoa(api.VolumeBackupsPort)), config)
+	if err != nil {
+		return err
+	}
+	web := &http.Server{
+		Handler:           &node{dir: api.VolumesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log},
+		ReadHeaderTimeout: 5 * time.Second,
+		ErrorLog:          slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug), // scans and bad certificates
+	}
+	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
+	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
+		return err
+	}
+	if err := web.Serve(l); ctx.Err() == nil {
+		return err
+	}
+	return context.Cause(ctx)
+}
+
+func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !slices.Equal(r.TLS.VerifiedChains[0][0].Subject.Organization, []string{"devctl:controller"}) {
+		http.Error(w, "only controllers may send jobs", http.StatusForbidden)
+		return
+	}
+	var job Job
+	var out result
+	var received string
+	data, err := readLine(r.Body, &job)
+	if err == nil {
+		err = errors.Join(job.check(), n.checkDisk(job.Disk))
+	}
+	if err == nil && job.Step == Stage {
+		received, err = n.receive(job.Volumes[0].Name, data)
+		defer os.RemoveAll(received)
+	}
+	_, _ = io.Copy(io.Discard, r.Body)        // otherwise the controller sees a broken connection, and not the cause
+	_ = http.NewResponseController(w).Flush() // it only waits a short time for the headers
+	n.busy.Lock()
+	defer n.busy.Unlock()
+	if err == nil {
+		out, err = n.do(r.Context(), job, received)
+	}
+	if err != nil {
+		out = result{Error: err.Error()}
+	}
+	n.log.Info("job has ended", "step", job.Step, "error", err)
+	if json.NewEncoder(w).Encode(out) != nil || err != nil || job.Step != Fetch {
+		return
+	}
+	if err := n.repository(job, job.Volumes[0].Name).handOver(w); err != nil {
+		n.log.Warn("cannot send a backup", "error", err)
+		panic(http.ErrAbortHandler) // the answer must not look complete
+	}
+}
+
+func (n *node) do(ctx context.Context, job Job, received string) (out result, err error) {
+	ctx, stop := n.whileRoom(ctx)
+	defer stop()
+	switch v := job.Volumes[0]; job.Step {
+	case Snapshot:
+		out.Taken, err = n.snapshot(ctx, job)
+	case Fetch:
+		if !n.repository(job, v.Name).is(takenFile, v.Snapshot) {
+			err = errors.New("another backup has started")
+		}
+	case Stage:
+		err = n.stage(ctx, job.Key, v, received)
+	case Swap:
+		err = n.swap(ctx, job)
+	default:
+		err = fmt.Errorf("unknown step %q: `devctl up` updates the node", job.Step)
+	}
+	return out, err
+}
+
+var snapshotID = regexp.MustCompile(`^[0-9a-f]{8,64}$`)
+
+// check refuses what cannot be part of a path or a command.
+func (j Job) check() error {
+	if len(j.Volumes) == 0 || j.Step == Swap && j.Suffix == "" {
+		return errors.New("the job is incomplete")
+	}
+	for _, v := range j.Volumes {
+		if !containers.VolumeName.MatchString(v.Name) || !containers.VolumeName.MatchString(v.Name+j.Suffix) || j.Step != Snapshot && !snapshotID.MatchString(v.Snapshot) {
+			return fmt.Errorf("invalid volume %q or snapshot %q", v.Name+j.Suffix, v.Snapshot)
+		}
+	}
+	return nil
+}
+
+func (n *node) checkDisk(id string) error {
+	if _, err := os.Stat(filepath.Join(n.dir, api.DiskMarker(id))); id != "" && err != nil {
+		return fmt.Errorf("disk %s with the volumes is not mounted", id)
+	}
+	return nil
+}
+
+// top is the folder of a volume that containers see.
+const top = "_data"
+
+// work returns a folder for the jobs of a volume. It is on the same disk, and no volume can have its name.
+func (n *node) work(volume, name string) string {
+	return filepath.Join(n.dir, ".backups", volume, name)
+}

@@ -1,0 +1,121 @@
+package volumebackups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/units"
+)
+
+// services pauses and restarts the users of volumes.
+type services struct {
+	output func(ctx context.Context, name string, args ...string) (string, error)
+}
+
+// running returns the main process of each user that has one, by unit.
+func (s services) running(ctx context.Context, users []user) (map[string]string, error) {
+	out := map[string]string{}
+	for _, u := range users {
+		pid, err := s.output(ctx, "systemctl", "show", "--property=MainPID", "--value", u.Unit)
+		if err != nil {
+			return nil, err
+		}
+		if pid != "0" {
+			out[u.Unit] = pid
+		}
+	}
+	return out, nil
+}
+
+// prepare runs the commands of the users in their containers.
+func (s services) prepare(ctx context.Context, users []user) error {
+	running, err := s.running(ctx, users)
+	for _, u := range users {
+		if u.Command == "" || running[u.Unit] == "" {
+			continue
+		}
+		// Its output may be large. So it only goes to the node's journal.
+		name := strings.TrimSuffix(u.Unit, ".service")
+		if _, err := s.output(ctx, "systemd-cat", "--identifier="+name, units.Podman, "exec", name, "sh", "-c", u.Command); err != nil {
+			return fmt.Errorf("the %s of %s has failed", commandLabel, strings.TrimPrefix(name, api.InstancePrefix))
+		}
+	}
+	return err
+}
+
+// paused calls do while those users wait that can write and have no command.
+func (s services) paused(ctx context.Context, users []user, do func() error) error {
+	users = slices.DeleteFunc(slices.Clone(users), func(u user) bool { return !u.Writes || u.Command != "" })
+	before, err := s.running(ctx, users)
+	if err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(before))
+	return s.owing(ctx, []string{"kill", "--signal=CONT"}, names, func() error {
+		for _, name := range names {
+			if _, err := s.output(ctx, "systemctl", "kill", "--signal=STOP", name); err != nil {
+				return err
+			}
+			// The fence of a singleton must continue, or systemd kills the unit. pkill fails if there is none.
+			_, _ = s.output(ctx, "pkill", "-CONT", "-f", "^"+api.Daemon+" fence "+name)
+		}
+		if err := do(); err != nil {
+			return err
+		}
+		after, err := s.running(ctx, users)
+		if err == nil && !maps.Equal(before, after) {
+			err = errors.New("a service started during the copy")
+		}
+		return err
+	})
+}
+
+// restartAfter calls do, restarts the users that run, and waits until their old containers have ended.
+func (s services) restartAfter(ctx context.Context, users []user, do func() error) error {
+	before, err := s.running(ctx, users)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, u := range users {
+		if before[u.Unit] != "" || !units.IsRun(u.Unit) { // it may be about to start
+			names = append(names, u.Unit)
+		}
+	}
+	if err := s.owing(ctx, []string{"try-restart", "--no-block"}, names, do); err != nil {
+		return err
+	}
+	for {
+		now, err := s.running(ctx, users)
+		if err != nil || !slices.ContainsFunc(names, func(unit string) bool { return now[unit] != "" && now[unit] == before[unit] }) {
+			return err
+		}
+		if err := backoff.Sleep(ctx, 300*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// owing calls do, and then a command of systemctl for some units. If this process is killed, its unit runs that command.
+func (s services) owing(ctx context.Context, command, names []string, do func() error) error {
+	if len(names) == 0 {
+		return do()
+	}
+	args := slices.Concat(command, names)
+	if err := os.WriteFile(units.OwedFile, []byte(strings.Join(args, " ")), 0o600); err != nil {
+		return err
+	}
+	failed := do()
+	if _, err := s.output(context.WithoutCancel(ctx), "systemctl", args...); err != nil {
+		return errors.Join(failed, err)
+	}
+	return errors.Join(failed, os.Remove(units.OwedFile))
+}

@@ -1,0 +1,130 @@
+package volumebackups
+
+import (
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/kind"
+)
+
+const (
+	// maxNeeds limits the backups that one restore reads.
+	maxNeeds = 200
+	// copyTimeout keeps a node that hangs from blocking all later backups.
+	copyTimeout = 4 * time.Hour
+)
+
+// Taker adds volumes to a backup.
+type Taker struct {
+	Send       Sender
+	Deployment api.Deployment
+	Locations  map[string]string // of the volumes
+	To         backup.Place
+	Last       string // name of the latest backup there, or ""
+	Saved      bool   // as in a Job
+}
+
+// Groups returns the existing volumes of services. Those that a service mounts together are in one group, and so on one node.
+func Groups(services []api.Service, locations map[string]string) (out [][]string) {
+	for _, s := range api.VolumeUsers(services) {
+		var group []string
+		for _, v := range s.Volumes {
+			if locations[v.Name] != "" {
+				group = append(group, v.Name)
+			}
+			if at := slices.IndexFunc(out, func(other []string) bool { return slices.Contains(other, v.Name) }); at >= 0 {
+				group = append(group, out[at]...)
+				out = slices.Delete(out, at, at+1)
+			}
+		}
+		if slices.Sort(group); len(group) > 0 {
+			out = append(out, slices.Compact(group))
+		}
+	}
+	return out
+}
+
+// Add stores all volumes that have files, and notes those that are missing.
+func (t Taker) Add(ctx context.Context, info *backup.Info) error {
+	if !On(t.Deployment) {
+		return nil
+	}
+	last := t.base(ctx, info.Time)
+	for _, group := range Groups(t.Deployment.Services, t.Locations) {
+		err := t.addGroup(ctx, info, last, group)
+		if err == nil {
+			continue
+		}
+		if info.Missing == nil {
+			info.Missing = map[string]string{}
+		}
+		for _, name := range group {
+			if _, file := info.Volume(name); file < 0 {
+				info.Missing[backup.MissingVolume+name] = err.Error()
+			}
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// base returns the backup to build on. It is empty if a full copy is due, or if a part is gone. All volumes get their full copies
+// together: otherwise each backup could need an older one, and none could ever be removed.
+func (t Taker) base(ctx context.Context, now time.Time) (none backup.Info) {
+	last, err := t.To.Find(ctx, t.Last)
+	if err != nil {
+		return none
+	}
+	needs := []string{last.Name}
+	for _, v := range last.Volumes {
+		needs = append(needs, v.Needs...)
+	}
+	slices.Sort(needs)
+	needs = slices.Compact(needs)
+	oldest := now.AddDate(0, 0, -kind.Value[int](t.Deployment, fullSetting))
+	for _, name := range needs {
+		if part, err := t.To.Find(ctx, name); err != nil || !part.Time.After(oldest) || !part.Time.Before(now) || len(needs) > maxNeeds {
+			return none
+		}
+	}
+	return last
+}
+
+func (t Taker) addGroup(ctx context.Context, info *backup.Info, last backup.Info, group []string) error {
+	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
+	defer cancel()
+	job := Job{Step: Snapshot, Saved: t.Saved}
+	job.Node, _ = api.SplitLocation(t.Locations[group[0]])
+	for _, name := range group {
+		old, _ := last.Volume(name)
+		job.Volumes = append(job.Volumes, backup.Volume{Name: name, Snapshot: old.Snapshot, KeyID: old.KeyID})
+	}
+	r, rest, err := t.Send.open(ctx, job, nil)
+	if err != nil {
+		return err
+	}
+	_ = rest.Close() // there is nothing more
+	for _, name := range group {
+		now, filled := r.Taken[name]
+		if !filled {
+			continue
+		}
+		v := backup.Volume{Name: name, Snapshot: now.Snapshot, KeyID: now.KeyID}
+		job.Step, job.Volumes = Fetch, []backup.Volume{v}
+		v.File, err = info.Write(ctx, t.To, func() (io.ReadCloser, error) {
+			_, file, err := t.Send.open(ctx, job, nil)
+			return file, err
+		})
+		if err != nil {
+			return err
+		}
+		if old, _ := last.Volume(name); now.Incremental {
+			v.Needs = append(slices.Clone(old.Needs), last.Name)
+		}
+		info.Volumes = append(info.Volumes, v)
+	}
+	return nil
+}

@@ -1,0 +1,66 @@
+// Package volumebackups backs up and restores the volumes of services with restic.
+//
+// restic writes to a repository on the volume's node. The files that it adds travel in an ordinary backup, and the node only keeps
+// the index. A restore unpacks the files of several backups into one repository.
+package volumebackups
+
+import (
+	"embed"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
+)
+
+// Setting is the key of the spec that turns the backups of volumes on.
+const Setting = "devctl:volumeBackups"
+
+const (
+	fullSetting = Setting + ".fullEveryDays"
+	image       = "restic"
+)
+
+//go:embed restic
+var sources embed.FS
+
+// Kind runs a small server on each node that can have volumes. The keeper of all backups has its Routes.
+var Kind = kind.Kind{
+	Settings: []kind.Setting{
+		{Key: Setting, Want: "a mapping, for example {}", Doc: "Adds the volumes of your services to each backup, encrypted. `{}` turns it on."},
+		{Key: fullSetting, Default: 7, Min: 1, Max: 90, Want: "a number of days from 1 to 90",
+			Doc: "Days between two full copies. The backups in between only have the changes. Default: 7."},
+	},
+	Images: func(d api.Deployment) []kind.Image {
+		if !On(d) {
+			return nil
+		}
+		return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources}, {Name: image, Role: api.RoleData, Sources: sources}}
+	},
+	Ports: ports, Units: servers,
+	Commands: []kind.Command{{Use: "serve-volumes IMAGE ADDRESS", Help: "back up and restore volumes for the controllers (nodes with volumes)", Run: serve}},
+}
+
+// On reports whether the backups of a stack have its volumes.
+func On(d api.Deployment) bool { return kind.Value[bool](d, Setting) }
+
+func ports(d api.Deployment) (out []kind.Port) {
+	if !On(d) {
+		return nil
+	}
+	for _, role := range kind.Hosts(d) {
+		out = append(out, kind.Open("volume-backups", role, api.VolumeBackupsPort, api.VolumeBackupsPort, api.RoleMain).Of("the backups of volumes"))
+	}
+	return out
+}
+
+func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
+	if !On(d) {
+		return nil
+	}
+	for _, n := range d.VolumeNodes() {
+		unit := units.VolumeBackups(d.Images.Ref(image), n.Address)
+		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServiceVolumeBackups}
+		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Ref(image), Reason: "backs up the node's volumes"})
+	}
+	return out
+}

@@ -1,0 +1,177 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/volumebackups"
+	"devctl/stacks"
+)
+
+// BacksUpVolumes reports whether the backups of a stack have its volumes.
+func BacksUpVolumes(spec *stacks.Spec) bool { return spec.Settings[volumebackups.Setting] != nil }
+
+// BackupKeys is a folder with the keys for the backups of volumes. It outlives the stack, and is apart from the backups.
+type BackupKeys string
+
+// BackupKeysOf returns that of a stack in devctl's data folder.
+func BackupKeysOf(home, stack string) BackupKeys {
+	return BackupKeys(filepath.Join(home, "backup-keys", stack))
+}
+
+func (k BackupKeys) file(id string) string { return filepath.Join(string(k), filepath.Base(id+".key")) }
+
+func (k BackupKeys) read(id string) (string, error) {
+	text, err := os.ReadFile(k.file(id))
+	key := strings.TrimSpace(string(text))
+	if err == nil && volumebackups.KeyID(key) != id {
+		err = fmt.Errorf("%s contains another key", k.file(id))
+	}
+	return key, err
+}
+
+// KeepBackupKey copies the stack's key to this machine. It returns the file if it is new.
+func (s Stack) KeepBackupKey(ctx context.Context, keys BackupKeys) (file string, err error) {
+	key, err := ask(ctx, s.API.BackupKey)
+	if err != nil {
+		return "", err
+	}
+	id := volumebackups.KeyID(key)
+	if _, err := keys.read(id); err == nil {
+		return "", nil
+	}
+	if err := os.MkdirAll(string(keys), 0o700); err != nil {
+		return "", err
+	}
+	return keys.file(id), atomicfile.Write(keys.file(id), []byte(key+"\n"), 0o600)
+}
+
+// UnsavedVolumes returns the volumes of services if backups leave them out. Without an answer it returns none.
+func (s Stack) UnsavedVolumes(ctx context.Context) []string {
+	now, err := ask(ctx, s.API.Assignments)
+	if err != nil || now.Deployment == nil || volumebackups.On(*now.Deployment) {
+		return nil
+	}
+	return slices.Concat(volumebackups.Groups(now.Deployment.Services, now.Volumes)...)
+}
+
+// addVolumes returns what adds the volumes to a backup on this machine.
+func (s Stack) addVolumes(dir backup.Dir) func(context.Context, *backup.Info) error {
+	return func(ctx context.Context, info *backup.Info) error {
+		now, err := s.API.Assignments(ctx)
+		if err != nil || now.Deployment == nil {
+			return err
+		}
+		t := volumebackups.Taker{Send: s.API.VolumeJob, Deployment: *now.Deployment, Locations: now.Volumes, To: dir, Saved: true}
+		if all, _ := dir.List(); len(all) > 0 { // without them, it is a full copy
+			t.Last = all[0].Name
+		}
+		return t.Add(ctx, info)
+	}
+}
+
+// ChooseVolumes returns the named backup, or else the latest one with all of the volumes. It leaves out everything else.
+func (c Catalog) ChooseVolumes(ctx context.Context, name string, volumes []string) (Stored, error) {
+	all, err := c.List(ctx)
+	if err != nil {
+		return Stored{}, err
+	}
+	for _, b := range all {
+		if name != "" && b.Name != name || slices.ContainsFunc(volumes, func(v string) bool { _, file := b.Volume(v); return file < 0 }) {
+			continue
+		}
+		b.Info = backup.Info{Name: b.Name, Time: b.Time, Volumes: b.Volumes}
+		b.Volumes = slices.DeleteFunc(b.Volumes, func(v backup.Volume) bool { return !slices.Contains(volumes, v.Name) })
+		if name == "" {
+			err = checkDate("backup "+b.Name, b.Time, "backup")
+		}
+		return b, err
+	}
+	return Stored{}, WithNext(fmt.Errorf("there is no %s with volume %s", strings.TrimSpace("backup "+name), strings.Join(volumes, " and ")),
+		"%s shows the volumes in each backup", "backup list -o json")
+}
+
+// RestoreVolumes replaces volumes with those of a backup, once all copies are complete. It returns the new volumes with the old data.
+func (s Stack) RestoreVolumes(ctx context.Context, from Stored, keys BackupKeys, at time.Time) (replaced []string, err error) {
+	now, err := s.API.Assignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byNode, err := homesOf(from.Volumes, now)
+	if err != nil {
+		return nil, err
+	}
+	nodes := slices.Sorted(maps.Keys(byNode))
+	for _, node := range nodes {
+		for _, v := range byNode[node] {
+			if err := s.stageVolume(ctx, from, keys, node, v); err != nil {
+				return nil, fmt.Errorf("no volume was changed: restore volume %s: %w", v.Name, err)
+			}
+		}
+	}
+	suffix := ".replaced-" + at.UTC().Format("20060102-150405")
+	for _, node := range nodes {
+		s.Show.Start("Replacing the volumes on " + node)
+		for _, v := range byNode[node] { // first, so that an interruption hides no data
+			for _, name := range []string{v.Name, v.Name + suffix} {
+				if err := s.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
+					return nil, err
+				}
+			}
+			replaced = append(replaced, v.Name+suffix)
+		}
+		job := volumebackups.Job{Step: volumebackups.Swap, Node: node, Volumes: byNode[node], Suffix: suffix}
+		if err := volumebackups.Sender(s.API.VolumeJob).Run(ctx, job, nil); err != nil {
+			return nil, err
+		}
+		s.Show.Done("Replaced the volumes on " + node)
+	}
+	return replaced, nil
+}
+
+// homesOf sorts volumes by their nodes. Unknown ones share a node, because a service may need them together.
+func homesOf(volumes []backup.Volume, now api.Assigned) (map[string][]backup.Volume, error) {
+	if now.Deployment == nil || len(now.Deployment.VolumeNodes()) == 0 {
+		return nil, fmt.Errorf("the stack has no disk for volume %s: set devctl:nodes.data.disk in the spec", volumes[0].Name)
+	}
+	out := map[string][]backup.Volume{}
+	for _, v := range volumes {
+		node, _ := api.SplitLocation(schedule.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name}))
+		node = cmp.Or(node, now.Deployment.VolumeNodes()[0].Name)
+		out[node] = append(out[node], v)
+	}
+	return out, nil
+}
+
+func (s Stack) stageVolume(ctx context.Context, from Stored, keys BackupKeys, node string, v backup.Volume) error {
+	s.Show.Start("Unpacking volume " + v.Name)
+	key, err := keys.read(v.KeyID)
+	if err != nil {
+		return fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
+	}
+	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: from.Name, Saved: from.dir != "", Key: key}
+	var data func(io.Writer) error
+	if job.Saved {
+		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, from.dir, from.Name, v.Name) }
+		if err := data(io.Discard); err != nil { // the client would take it for an error of the network, and try again
+			return err
+		}
+	}
+	if err := volumebackups.Sender(s.API.VolumeJob).Run(ctx, job, data); err != nil {
+		return err
+	}
+	s.Show.Done("Unpacked volume " + v.Name)
+	return nil
+}

@@ -1,0 +1,122 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// store is paused for its backups, and db has a command.
+const backedUpFile = `services:
+  store: {build: web, ports: ['80:8080'], volumes: ['data:/data', 'unused:/unused']}
+  db:
+    image: %s
+    entrypoint: [sleep, infinity]
+    user: root
+    stop_signal: SIGKILL
+    volumes: ['dumps:/dumps']
+    labels: {devctl.backup.command: 'test ! -e /dumps/broken && echo dumped >/dumps/dump'}
+volumes: {data: {}, dumps: {}, unused: {}}
+`
+
+// TestVolumeBackups backs up and restores volumes with restic, on a stack without Redis.
+func TestVolumeBackups(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2erestic", "198.18.173.0/24")
+	s.small(t)
+	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
+	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
+	s.serve(t, fmt.Sprintf(backedUpFile, newestImage(t, "localhost/devctl/restic")))
+	s.must(t, "deploy", "--yes")
+	note := "http://" + s.endpoint() + "/note"
+	onNode := func(t *testing.T, script string) string {
+		t.Helper()
+		return s.must(t, "exec", "node/worker-1", "--", "sh", "-ec", "cd /var/lib/devctl-volumes; "+script).stdout
+	}
+	fails := func(t *testing.T, want string, args ...string) {
+		t.Helper()
+		if r := s.run(t, args...); r.code == 0 || !strings.Contains(r.stderr, want) {
+			t.Fatalf("%v: got %+v, want an error with %q", args, r, want)
+		}
+	}
+	const describe = "sha256sum data/_data/deep/big; stat -c '%u:%g %a' data/_data data/_data/deep/big"
+	want := onNode(t, "mkdir data/_data/deep; head -c 4M /dev/urandom >data/_data/deep/big; printf first >data/_data/note; chown -R 70:71 data/_data; chmod 750 data/_data; "+describe)
+	var all []struct {
+		Name, Where string
+		Size        int
+		Volumes     []struct{ Name string }
+	}
+	list := func(t *testing.T) {
+		t.Helper()
+		if err := json.Unmarshal([]byte(s.must(t, "backup", "list", "-o", "json").stdout), &all); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.step(t, "the second backup only has the changes", func(t *testing.T, s *stack) {
+		s.must(t, "backup", "create")
+		onNode(t, "printf second >data/_data/note")
+		s.must(t, "backup", "create")
+		if list(t); len(all) != 2 || len(all[0].Volumes) != 2 || all[0].Size > 1<<20 || all[1].Size < 4<<20 {
+			t.Fatalf("the backups are %+v", all)
+		}
+		waitForPage(t, note, "second")
+	})
+	s.step(t, "a restore keeps the replaced data", func(t *testing.T, s *stack) {
+		onNode(t, "printf third >data/_data/note; rm -r data/_data/deep")
+		old := regexp.MustCompile(`data\.replaced-[\d-]+`).FindString(s.must(t, "backup", "restore", all[1].Name, "--volume", "data", "--yes").stderr)
+		waitForPage(t, note, "first")
+		if got := onNode(t, describe+"; cat "+old+"/_data/note"); got != want+"third" {
+			t.Errorf("got %q, want %q", got, want+"third")
+		}
+		s.must(t, "volume", "rm", old, "--yes")
+		onNode(t, "test ! -e "+old)
+	})
+	s.step(t, "a damaged copy replaces nothing", func(t *testing.T, s *stack) {
+		onNode(t, "printf saved >data/_data/note; touch dumps/_data/broken")
+		fails(t, "lacks the volume dumps", "backup", "save")
+		onNode(t, "printf newer >data/_data/note")
+		list(t)
+		file := all[0].Where + "/" + all[0].Name + "/shard-1.rdb"
+		whole, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Truncate(file, 1<<20); err != nil {
+			t.Fatal(err)
+		}
+		fails(t, "no volume was changed", "backup", "restore", "--latest", "--yes")
+		waitForPage(t, note, "newer")
+		if err := os.WriteFile(file, whole, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.must(t, "backup", "restore", "--latest", "--yes")
+		waitForPage(t, note, "saved")
+		if err := os.RemoveAll(all[0].Where); err != nil {
+			t.Fatal(err)
+		}
+	})
+	s.step(t, "a killed backup ends its pause", func(t *testing.T, s *stack) {
+		onNode(t, `systemd-run --quiet sh -c 'until pgrep -r T -x app; do sleep 0.05; done; systemctl kill --signal=KILL --kill-who=main volume-backups'`)
+		fails(t, "lacks the volume data", "backup", "create")
+		waitForPage(t, note, "saved")
+	})
+	s.step(t, "a new stack restores them with the key", func(t *testing.T, s *stack) {
+		s.must(t, "destroy", "--yes")
+		s.must(t, "up", "--yes")
+		if err := os.Rename(key, key+".away"); err != nil {
+			t.Fatal(err)
+		}
+		fails(t, key, "backup", "restore", "--latest", "--yes")
+		if err := os.Rename(key+".away", key); err != nil {
+			t.Fatal(err)
+		}
+		s.must(t, "backup", "restore", "--latest", "--yes")
+		waitForPage(t, note, "second")
+		if got := onNode(t, describe+"; cat dumps/_data/dump"); got != want+"dumped\n" {
+			t.Errorf("got %q, want %q and the dump", got, want)
+		}
+	})
+}
