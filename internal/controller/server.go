@@ -46,6 +46,7 @@ func (c *controller) routes() []kind.Route {
 		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Handle: c.putWorkers},
 		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Handle: c.putDrain},
 		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Handle: c.putVolume},
+		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Handle: c.putMove},
 		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Handle: c.postRun},
 		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Handle: c.putMark},
 		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: c.getAssignments},

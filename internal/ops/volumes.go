@@ -37,6 +37,7 @@ type Volumes struct {
 	All   []Volume // by name
 	stack Stack
 	exec  Exec
+	now   api.Assigned
 	disks map[string]api.Disk // by node
 }
 
@@ -46,7 +47,7 @@ type Exec func(ctx context.Context, node string, argv []string, in io.Reader, ou
 // Volumes asks the controllers for the volumes.
 func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 	now, err := s.API.Assignments(ctx)
-	all := Volumes{All: []Volume{}, stack: s, exec: exec}
+	all := Volumes{All: []Volume{}, stack: s, exec: exec, now: now}
 	var services []api.Service
 	if now.Deployment != nil {
 		all.disks, services = now.Deployment.Disks, now.Deployment.Services

@@ -32,9 +32,10 @@ func TestVolumeBackups(t *testing.T) {
 	s.serve(t, fmt.Sprintf(backedUpFile, newestImage(t, "localhost/devctl/restic")))
 	s.must(t, "deploy", "--yes")
 	note := "http://" + s.endpoint() + "/note"
+	worker := "worker-1"
 	onNode := func(t *testing.T, script string) string {
 		t.Helper()
-		return s.must(t, "exec", "node/worker-1", "--", "sh", "-ec", "cd /var/lib/devctl-volumes; "+script).stdout
+		return s.must(t, "exec", "node/"+worker, "--", "sh", "-ec", "cd /var/lib/devctl-volumes; "+script).stdout
 	}
 	fails := func(t *testing.T, want string, args ...string) {
 		t.Helper()
@@ -118,5 +119,23 @@ func TestVolumeBackups(t *testing.T) {
 		if got := onNode(t, describe+"; cat dumps/_data/dump"); got != want+"dumped\n" {
 			t.Errorf("got %q, want %q and the dump", got, want)
 		}
+	})
+	s.step(t, "a volume moves to another node", func(t *testing.T, s *stack) {
+		fails(t, "worker-2 is not a worker", "volume", "move", "data", "worker-2", "--yes")
+		s.editSpec(t, "min: 1", "min: 2")
+		s.editSpec(t, "max: 1", "max: 2")
+		s.must(t, "up", "--yes")
+		worker = "worker-2"
+		onNode(t, "mkdir -p unused/_data/other")
+		fails(t, "still has the data of a deleted volume", "volume", "move", "data", "worker-2", "--yes")
+		waitForPage(t, note, "second")
+		onNode(t, "podman volume rm unused")
+		s.must(t, "volume", "move", "data", "worker-2", "--yes")
+		waitForPage(t, note, "second")
+		if got := onNode(t, describe); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		worker = "worker-1"
+		onNode(t, "test ! -e data; test ! -e unused")
 	})
 }

@@ -20,13 +20,13 @@ import (
 func NewVolumeCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "volume",
-		Short: "List, back up, restore and remove the volumes of your own services",
+		Short: "List, back up, restore, move and remove the volumes of your own services",
 		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
 "destroy" deletes it. On clouds, these commands use your SSH client and your key in devctl:sshKeys.`,
 		Example: `  devctl volume list
   devctl volume backup data data.tar
   devctl volume restore data data.tar`,
-	}, newVolumeListCommand(d), newVolumeBackupCommand(d), newVolumeRestoreCommand(d), newVolumeRemoveCommand(d))
+	}, newVolumeListCommand(d), newVolumeBackupCommand(d), newVolumeRestoreCommand(d), newVolumeMoveCommand(d), newVolumeRemoveCommand(d))
 }
 
 func newVolumeListCommand(d *session.Session) *cobra.Command {

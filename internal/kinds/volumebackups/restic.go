@@ -28,7 +28,7 @@ func (r restic) run(ctx context.Context, key, work, volume string, args ...strin
 	}
 	cmd := exec.CommandContext(ctx, units.Podman, slices.Concat(options, []string{r.image, "--repo=/work/repo", "--cache-dir=/work/cache", "--quiet"}, args)...)
 	var said bytes.Buffer
-	cmd.Env, cmd.Stderr = append(os.Environ(), "RESTIC_PASSWORD="+key, "NOTIFY_SOCKET="), &said
+	cmd.Env, cmd.Stderr = append(os.Environ(), "RESTIC_PASSWORD="+key), &said
 	cmd.Cancel = exec.Command(units.Podman, "rm", "--force", "--time=0", "--ignore", name).Run
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.Output()

@@ -54,7 +54,7 @@ func serve(ctx context.Context, c kind.Call) error {
 		ErrorLog:          slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug), // scans and bad certificates
 	}
 	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
-	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
+	if _, err := sd.SdNotify(true, sd.SdNotifyReady); err != nil { // podman must not find the socket
 		return err
 	}
 	if err := web.Serve(l); ctx.Err() == nil {

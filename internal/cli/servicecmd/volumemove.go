@@ -1,0 +1,63 @@
+package servicecmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+)
+
+func newVolumeMoveCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "move VOLUME NODE",
+		Short: "Move a volume and its services to another node",
+		Long: `Stops the services of a volume, copies it through this machine, and starts them on the other node. Their other
+volumes move too. If the copy fails, they start again where they were. If devctl is killed, they stay stopped until
+you run the command again.`,
+		Example:           `  devctl volume move data worker-2`,
+		Args:              session.Exactly("VOLUME", "NODE"),
+		ValidArgsFunction: session.CompleteVolumes(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runVolumeMove(cmd.Context(), d, args[0], args[1])
+		},
+	}
+}
+
+func runVolumeMove(ctx context.Context, d *session.Session, name, node string) error {
+	home, err := host.DataDir(d.Getenv)
+	if err != nil {
+		return err
+	}
+	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
+		if v.Node == node {
+			d.Say("Volume %s is already on %s.", name, node)
+			return nil
+		}
+		release, err := d.Hold(d.Global.Stack, "volume move")
+		if err != nil {
+			return err
+		}
+		defer release()
+		move, err := volumes.PlanMove(ctx, v, node)
+		if err != nil {
+			return err
+		}
+		what := fmt.Sprintf("%s from %s to %s", strings.Join(move.Names, ", "), v.Node, node)
+		if err := session.Confirm(ctx, d, "Move "+what+"? The services stop during the copy."); err != nil {
+			return err
+		}
+		if err := move.Run(ctx, home); err != nil {
+			return err
+		}
+		d.Say("Moved %s.", what)
+		return nil
+	})
+}
