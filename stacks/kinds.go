@@ -71,6 +71,9 @@ func (s *Spec) fillInKinds() {
 			delete(s.Settings, k.path)
 		}
 	}
+	if len(s.Settings) == 0 {
+		s.Settings = nil
+	}
 }
 
 // kindSettings returns the Settings as a deployment has them.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"devctl/api"
 )
 
 // store is paused for its backups, and db has a command.
@@ -137,5 +139,15 @@ func TestVolumeBackups(t *testing.T) {
 		}
 		worker = "worker-1"
 		onNode(t, "test ! -e data; test ! -e unused")
+	})
+	s.step(t, "the schedule backs them up", func(t *testing.T, s *stack) {
+		s.editSpec(t, "every: 6h", "every: 1m")
+		s.must(t, "up", "--yes")
+		s.waitStatus(t, "a backup with both volumes", func(st api.Status) error {
+			if last := st.Backups.Last; last == nil || last.Volumes != 2 {
+				return fmt.Errorf("the status is %+v", st.Backups)
+			}
+			return nil
+		})
 	})
 }

@@ -93,7 +93,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if json.NewEncoder(w).Encode(out) != nil || err != nil || job.Step != Fetch {
 		return
 	}
-	if err := n.repository(job, job.Volumes[0].Name).handOver(w); err != nil {
+	if err := n.repository(job, job.Volumes[0].Name).handOver(w, job.Volumes[0].Snapshot); err != nil {
 		n.log.Warn("cannot send a backup", "error", err)
 		panic(http.ErrAbortHandler) // the answer must not look complete
 	}

@@ -109,12 +109,15 @@ func (n *node) copy(ctx context.Context, key string, r repository, volume string
 }
 
 // handOver writes the repository as a tar.gz file, and removes its data. The next snapshot only needs the index and the cache.
-func (r repository) handOver(w io.Writer) error {
+func (r repository) handOver(w io.Writer, snapshot string) error {
+	if err := os.Remove(r.path(takenFile)); err != nil { // a second try would lack the data
+		return err
+	}
 	packed, _ := gzip.NewWriterLevel(w, gzip.NoCompression) // the level is valid, and restic has compressed the data
 	files := tar.NewWriter(packed)
 	data := r.path("repo/data")
 	if err := errors.Join(files.AddFS(os.DirFS(r.path("repo"))), files.Close(), os.RemoveAll(data), os.Mkdir(data, 0o700)); err != nil {
 		return err
 	}
-	return errors.Join(packed.Close(), os.Rename(r.path(takenFile), r.path(sentFile)))
+	return errors.Join(packed.Close(), os.WriteFile(r.path(sentFile), []byte(snapshot), 0o600))
 }
