@@ -57,9 +57,10 @@ type AccessResponse struct {
 // LogsRequest says which log lines of a node to read. It is the query of GET /v1/logs, which the agents take too.
 type LogsRequest struct {
 	Node   string
-	Units  []string // names or patterns, as journalctl takes them; all units if it is empty
-	Lines  int      // the last ones
-	Follow bool     // also send new lines, until the client disconnects
+	Units  []string  // names or patterns, as journalctl takes them; all units if it is empty
+	Lines  int       // the last ones
+	Since  time.Time // if it is set: all lines from then on, instead of Lines
+	Follow bool      // also send new lines, until the client disconnects
 }
 
 // Journalctl returns the command that prints these lines on the node.
@@ -67,6 +68,12 @@ func (r LogsRequest) Journalctl() []string {
 	argv := []string{"journalctl", "--no-pager", "--quiet", "--output=short-iso", "--lines=" + strconv.Itoa(r.Lines)}
 	for _, unit := range r.Units {
 		argv = append(argv, "--unit="+unit)
+	}
+	if !r.Since.IsZero() {
+		argv = append(argv, "--lines=all", "--since=@"+strconv.FormatInt(r.Since.Unix(), 10))
+		if r.Follow {
+			return append(argv, "--follow")
+		}
 	}
 	if !r.Follow {
 		return argv
@@ -76,7 +83,11 @@ func (r LogsRequest) Journalctl() []string {
 }
 
 func (r LogsRequest) query() string {
-	return url.Values{"node": {r.Node}, "unit": r.Units, "lines": {strconv.Itoa(r.Lines)}, "follow": {strconv.FormatBool(r.Follow)}}.Encode()
+	q := url.Values{"node": {r.Node}, "unit": r.Units, "lines": {strconv.Itoa(r.Lines)}, "follow": {strconv.FormatBool(r.Follow)}}
+	if !r.Since.IsZero() {
+		q.Set("since", r.Since.UTC().Format(time.RFC3339))
+	}
+	return q.Encode()
 }
 
 // ParseLogsRequest reads the query of a request.
@@ -86,6 +97,11 @@ func ParseLogsRequest(r *http.Request) (LogsRequest, error) {
 	var err error
 	if out.Lines, err = strconv.Atoi(q.Get("lines")); err != nil || out.Lines < 0 {
 		return out, &Error{Status: http.StatusBadRequest, Message: "lines=" + strconv.Quote(q.Get("lines")) + " is not a number of lines"}
+	}
+	if since := q.Get("since"); since != "" {
+		if out.Since, err = time.Parse(time.RFC3339, since); err != nil {
+			return out, &Error{Status: http.StatusBadRequest, Message: "since=" + strconv.Quote(since) + " is not a time like 2026-01-31T08:00:00Z"}
+		}
 	}
 	return out, nil
 }

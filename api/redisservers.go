@@ -52,6 +52,8 @@ type RedisServer struct {
 	Manager string `json:"manager,omitempty"` // SHA-256 of SecretServers
 	// Instance is its name for the clients of mr-redis who requested it. It differs from the server's name.
 	Instance string `json:"instance,omitempty"`
+	// PerNode is how many of its copies may share a node; 0: any number.
+	PerNode int `json:"perNode,omitempty"`
 	// Restoring is the name of a backup of which it only has a part so far.
 	Restoring string `json:"restoring,omitempty"`
 	// Replicas is the wanted number of copies in addition to the first one. The fields below are only used if there are any.
@@ -68,6 +70,7 @@ type SavedServer struct {
 	Replicas int    `json:"replicas,omitempty"`
 	Durable  bool   `json:"durable,omitempty"`
 	Instance string `json:"instance,omitempty"`
+	PerNode  int    `json:"perNode,omitempty"`
 }
 
 // Saved returns the servers that belong into a backup: all but those that are deleted, or end by themselves.
@@ -75,7 +78,7 @@ func Saved(all []RedisServer) []SavedServer {
 	var out []SavedServer
 	for _, s := range all {
 		if !s.Deleted && !s.FromPage() {
-			out = append(out, SavedServer{Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable, Instance: s.Instance})
+			out = append(out, SavedServer{Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable, Instance: s.Instance, PerNode: s.PerNode})
 		}
 	}
 	return out

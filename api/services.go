@@ -78,6 +78,7 @@ type Service struct {
 	DependsOn   []Dependency `json:"dependsOn,omitempty"`
 	// Trigger is set if the service does not run all the time. Instances is then 0.
 	Trigger *Trigger `json:"trigger,omitempty"`
+	Control Control  `json:"control,omitzero"`
 }
 
 // Trigger says when a service runs that ends by itself: at fixed times, or when instances of other services go up or down.
@@ -221,7 +222,8 @@ type ServiceStatus struct {
 	Ready     int           `json:"ready"`     // of these, with the latest version
 	Ports     []ServicePort `json:"ports,omitempty"`
 	UDP       []ServicePort `json:"udp,omitempty"`
-	Marked    string        `json:"marked,omitempty"` // MarkUp or MarkDown, if watchers get this instead of the real state
+	Marked    string        `json:"marked,omitempty"`  // MarkUp or MarkDown, if watchers get this instead of the real state
+	Stopped   bool          `json:"stopped,omitempty"` // by a user; Instances is then 0
 	// These are for a service that does not run all the time.
 	Trigger *Trigger   `json:"trigger,omitempty"`
 	Running *Run       `json:"running,omitempty"` // the current run

@@ -359,6 +359,8 @@ type Assigned struct {
 	Passwords map[string][]string `json:"passwords,omitempty"`
 	// Worked are the services from Compose files that worked last. They may have to run again.
 	Worked []Service `json:"worked,omitempty"`
+	// Kept are the images that a rollback may need.
+	Kept []string `json:"kept,omitempty"`
 }
 
 // Certified reports whether something shows clients the certificate of the endpoint.

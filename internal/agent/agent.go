@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/liveness"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
@@ -129,6 +130,7 @@ func Run(outer context.Context, c Config) error {
 		}
 		return r.run(ctx, desired)
 	})
+	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
 	g.Go(func() error { return beat(ctx, cli, c, board) })
 	g.Go(func() error { return serve(ctx, c, ca, board.desiredOrApplied) })
 	for _, k := range own {

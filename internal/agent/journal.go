@@ -32,13 +32,17 @@ func journal(ctx context.Context, unit string) (string, error) {
 }
 
 // noise matches messages about every failure, which never contain the reason.
-var noise = regexp.MustCompile(`: Failed with result '[a-z-]+'\.$|^level=WARN msg="failed soon after its start"|^Failed to stop health-`)
+var noise = regexp.MustCompile(`: Failed with result '[a-z-]+'\.$|^level=WARN msg="failed soon after its start"|^Failed to stop health-` +
+	`|\.service: (Killing process|Found left-over process) |^This usually indicates unclean termination`)
+
+// outcome matches what systemd says after a program has given its reason. A signal is a reason of its own.
+var outcome = regexp.MustCompile(`process exited, code=exited|^Failed to start |Start request repeated too quickly`)
 
 // telling selects the messages from JSON journal entries that explain a failure: those of the unit itself, notices of
 // systemd, and errors. It leaves out the start and the end of each attempt. They fill most of the journal and never
-// contain the reason. What each attempt logs appears once.
+// contain the reason. What each attempt logs appears once, and the cause comes last.
 func telling(entries []byte, identifier string) string {
-	var lines []string
+	var lines, ends []string
 	for entry := range bytes.Lines(entries) {
 		var e struct {
 			Message    string `json:"MESSAGE"`
@@ -51,10 +55,15 @@ func telling(entries []byte, identifier string) string {
 		}
 		message, worth := plain(strings.TrimRight(e.Message, "\n"))
 		if worth && !noise.MatchString(message) && (e.Identifier == identifier || e.Identifier == "systemd" && e.Priority <= "5" || e.Priority <= "3") {
-			lines = append(slices.DeleteFunc(lines, func(line string) bool { return line == message }), message)
+			to := &lines
+			if e.Identifier == "systemd" && outcome.MatchString(message) {
+				to = &ends
+			}
+			*to = append(slices.DeleteFunc(*to, func(line string) bool { return line == message }), message)
 		}
 	}
-	return strings.Join(lines[max(0, len(lines)-evidenceLines):], "\n")
+	ends = ends[max(0, len(ends)-evidenceLines/2):]
+	return strings.Join(append(ends, lines[max(0, len(ends)+len(lines)-evidenceLines):]...), "\n")
 }
 
 // plain returns the text of a message that is a JSON object, as etcd writes them. Such a message is only worth showing if

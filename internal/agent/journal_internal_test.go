@@ -21,12 +21,13 @@ func TestTelling(t *testing.T) {
 		entry("redis-1", "6", "*** FATAL CONFIG FILE ERROR (Redis 7.0.15) ***") +
 		entry("redis-1", "6", "Permission denied") +
 		entry("systemd", "5", "redis-1.service: Main process exited, code=exited, status=1/FAILURE") +
+		entry("systemd", "5", "redis-1.service: Killing process 2324 (conmon) with signal SIGKILL.") +
 		entry("systemd", "4", "redis-1.service: Failed with result 'exit-code'.") +
 		entry("systemd", "3", "Failed to start redis-1.service.")
 	once := []string{
-		"*** FATAL CONFIG FILE ERROR (Redis 7.0.15) ***", "Permission denied",
 		"redis-1.service: Main process exited, code=exited, status=1/FAILURE",
 		"Failed to start redis-1.service.",
+		"*** FATAL CONFIG FILE ERROR (Redis 7.0.15) ***", "Permission denied",
 	}
 	for name, tc := range map[string]struct {
 		entries string

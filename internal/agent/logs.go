@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/backoff"
 	"devctl/internal/pki"
 )
@@ -98,6 +99,9 @@ func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	cmd.Stdout, cmd.Stderr = &censor{w: out}, &complaint
 	if req.Follow { // the first line may come much later than the client waits for an answer
 		_, _ = out.Write(nil)
+	}
+	if err := oldlogs.OfNode.Print(r.Context(), req, cmd.Stdout); err != nil {
+		_, _ = fmt.Fprintln(cmd.Stdout, "older lines may be missing:", err)
 	}
 	if err := cmd.Run(); err != nil && r.Context().Err() == nil && !out.written {
 		refuse(http.StatusInternalServerError, strings.TrimSpace(complaint.String()+" "+err.Error()))

@@ -165,8 +165,8 @@ func (c *controller) store(ctx context.Context, deployment []byte, secrets map[s
 // etcdDefaultChanges is how many keys the etcd of an older main node changes in one transaction.
 const etcdDefaultChanges = 128
 
-// forgetSecrets deletes the secrets of services that neither the deployment nor a current assignment uses, nor the services
-// that worked last. It deletes none if there is another deployment by now.
+// forgetSecrets deletes the secrets of services that neither the deployment nor a current assignment uses, nor a release
+// in the history. It deletes none if there is another deployment by now.
 func (c *controller) forgetSecrets(ctx context.Context, deployment string, s state) error {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
@@ -174,7 +174,11 @@ func (c *controller) forgetSecrets(ctx context.Context, deployment string, s sta
 	if err != nil {
 		return err
 	}
-	others := encode([]any{s.assignments, s.worked})
+	history, err := c.releases(ctx, s)
+	if err != nil {
+		return err
+	}
+	others := encode([]any{s.assignments, s.worked, history})
 	var old []clientv3.Op
 	for _, kv := range all.Kvs {
 		placeholder := "${secret:" + strings.TrimPrefix(string(kv.Key), discovery.SecretsPrefix) + "}"

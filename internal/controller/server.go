@@ -42,6 +42,9 @@ func (c *controller) routes() []kind.Route {
 		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: c.putDeployment},
 		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: c.putServices},
 		{Method: http.MethodGet, Path: api.PathServices, Role: api.Operator, Handle: c.getServices},
+		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Handle: c.postControl},
+		{Method: http.MethodGet, Path: api.PathHistory, Role: api.Viewer, Handle: c.getHistory},
+		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Handle: c.postRollback},
 		{Method: http.MethodPost, Path: api.PathHash, Role: api.Operator, Handle: c.postHash},
 		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Handle: c.putWorkers},
 		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Handle: c.putDrain},
@@ -220,6 +223,11 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 	if s.worked != nil {
 		out.Worked = s.worked.Services
 	}
+	history, err := c.releases(ctx, s)
+	if err != nil {
+		return out, c.unavailable(ctx, err)
+	}
+	out.Kept = imagesOf(history)
 	return out, nil
 }
 

@@ -179,6 +179,9 @@ func (c timers) continued(last timers, a api.Assignment) time.Duration {
 
 // remember stores which services worked.
 func (l *leader) remember(ctx context.Context, s *state, w worked) error {
+	if err := l.addRelease(ctx, *s, w.Services); err != nil {
+		return err
+	}
 	if err := l.write(ctx, clientv3.OpPut(discovery.ServicesKey, encode(w))); err != nil {
 		return fmt.Errorf("store the services that worked: %w", err)
 	}

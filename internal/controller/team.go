@@ -28,13 +28,11 @@ var archiveSecret = regexp.MustCompile(`-image-[0-9a-f]{12}$`)
 func (c *controller) putServices(w http.ResponseWriter, r *http.Request) error {
 	var req api.ServicesRequest
 	s, err := c.request(r, &req)
-	switch {
-	case err != nil:
+	if err == nil {
+		err = s.checkBase(req.Base)
+	}
+	if err != nil {
 		return err
-	case s.deployment == nil:
-		return errNotDeployed
-	case req.Base == "":
-		return &api.Error{Status: http.StatusBadRequest, Message: "the request has no base: the revision of the deployment that it changes"}
 	}
 	problems := kinds.Refusals(*s.deployment, req.Services)
 	for name := range req.Secrets {

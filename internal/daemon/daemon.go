@@ -4,6 +4,7 @@ package daemon
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent"
+	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
 	"devctl/internal/etcd/etcdmember"
@@ -39,6 +41,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   fence UNIT COMMAND...
                 start a singleton, and confirm that no other node may run it (workers)
 ` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
+  old-logs JSON print the requested lines that the journal has deleted
   version       print the version
 `
 
@@ -56,7 +59,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	switch {
 	case ofKind:
 		wanted = len(strings.Fields(command.Use))
-	case len(args) > 0 && args[0] == "ended":
+	case len(args) > 0 && (args[0] == "ended" || args[0] == "old-logs"):
 		wanted = 2
 	case len(args) > 2 && args[0] == "fence":
 		wanted = len(args)
@@ -89,6 +92,14 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		}
 	case "ended":
 		run = func(ctx context.Context, get getter, log *slog.Logger) error { return ended(ctx, args[1], get, log) }
+	case "old-logs":
+		run = func(ctx context.Context, _ getter, _ *slog.Logger) error {
+			var req api.LogsRequest
+			if err := json.Unmarshal([]byte(args[1]), &req); err != nil {
+				return err
+			}
+			return oldlogs.OfNode.Print(ctx, req, stdout)
+		}
 	case "version":
 		_, _ = fmt.Fprintln(stdout, version.Version)
 		return exitOK

@@ -57,7 +57,14 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		if req.Deployment.Services, sources, err = d.provide(ctx, d.Stack.API.Assignments, vault, check); err != nil {
 			return last, false, err
 		}
-		d.Spec.AddServices(&req.Deployment, req.Deployment.Services)
+		services, err := d.Services.withOthers(req.Deployment.Services, now.Deployment, vault)
+		if err != nil {
+			return last, false, err
+		}
+		if len(d.Services.Only) > 0 {
+			req.Deployment = *now.Deployment
+		}
+		d.Spec.AddServices(&req.Deployment, services)
 		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
 			return last, false, err
 		}
@@ -92,7 +99,7 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 	if err != nil {
 		return last, false, err
 	}
-	if now.Deployment != nil {
+	if now.Deployment != nil && len(d.Services.Only) == 0 {
 		want, known := d.Spec.Deployment(d.Images.Deployed(), d.Outputs), slices.Concat(now.Deployment.Nodes, now.Live)
 		if want.Images != now.Deployment.Images {
 			return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl or the stack's packages have changed, so the nodes need new images", d.Spec.Stack),
@@ -126,6 +133,9 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 		}
 		return nil
 	})
+	if err == nil {
+		services, err = d.Services.withOthers(services, now.Deployment, vault)
+	}
 	if errors.Is(err, errUpload) && ctx.Err() == nil {
 		err = WithNext(err, "an admin can deploy this image, or let you list the stack's bucket, and read and write its folder "+api.BucketServices)
 	}
@@ -282,7 +292,7 @@ func (s *settling) failure(err error) error {
 	if errors.Is(err, errReplaced) {
 		return WithNext(fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, err), "%s shows how it differs from yours", "deploy --preview")
 	}
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusConflict { // it says what to do
+	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Status == http.StatusConflict || refusal.Status == http.StatusForbidden) { // it says what to do
 		return fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, refusal)
 	}
 	if field := api.RefusedField(err); field != "" {

@@ -34,6 +34,9 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 		return err
 	}
 	r := record{Project: d.Services.Project(), Images: map[string]string{}, Secrets: slices.Sorted(maps.Keys(vault.Values))}
+	if last, err := d.Services.readRecord(d.Spec.Stack); err == nil && len(d.Services.Only) > 0 {
+		maps.Copy(r.Images, last.Images)
+	}
 	if r.Assigned, err = ask(ctx, d.Stack.API.Assignments); err != nil {
 		return err
 	}

@@ -93,6 +93,9 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 			return Redeployment{Unknown: err.Error()}
 		}
 		_ = sign(services, spec, out, vault) // without an access key, up creates it
+		if len(own.Only) > 0 && now.Deployment != nil {
+			want = *now.Deployment
+		}
 		spec.AddServices(&want, services)
 		r := redeployment(want, now)
 		r.Unknowns = unknowns

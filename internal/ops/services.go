@@ -19,6 +19,7 @@ import (
 	"devctl/internal/image/pins"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
@@ -36,6 +37,8 @@ type Services struct {
 	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
 	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
 	Pull bool
+	// Only names the services to deploy. Everything else then stays as it runs. If it is empty, all are deployed.
+	Only []string
 }
 
 // ImageStore has the images of this machine, and gives them to the nodes of a stack.
@@ -140,10 +143,14 @@ func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.De
 func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser, vault *compose.Vault) (services []api.Service, sources []images.Service, _ error) {
 	vault.Running = chooser.Running
 	found, err := own.load(spec, vault)
+	if err == nil {
+		found, err = own.selected(found, chooser.Running)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, s := range found {
+		s.Control = plan.ControlOf(s.Service, chooser.Running)
 		s.Source.Stack, s.Source.Name, s.Source.Login = spec.Stack, s.Name, s.Login
 		err := chooser.Choose(ctx, s.Service, &s.Source)
 		switch _, unknown := errors.AsType[pins.UnknownError](err); {
@@ -276,7 +283,7 @@ func imagesOf(now api.Assigned) (refs []string) {
 			refs = append(refs, s.Copies.Image)
 		}
 	}
-	return refs
+	return append(refs, now.Kept...)
 }
 
 // checkWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.
@@ -456,6 +463,9 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	})
 	if len(guessed) > 0 {
 		unknowns = append(unknowns, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
+	}
+	if err == nil {
+		services, err = own.withOthers(services, running, vault)
 	}
 	return services, unknowns, err
 }

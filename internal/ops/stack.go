@@ -18,6 +18,7 @@ import (
 // Controllers is the part of the controllers' API that operations use.
 type Controllers interface {
 	Servers
+	Controls
 	Status(ctx context.Context) (api.Status, error)
 	Assignments(ctx context.Context) (api.Assigned, error)
 	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)

@@ -132,18 +132,21 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 
 // commands returns devctl's commands, grouped as in the help.
 func commands(d *session.Session) []*cobra.Command {
+	service := servicecmd.NewServiceCommand(d)
+	service.AddCommand(upcmd.NewControlCommands(d)...)
 	grouped := []struct {
 		group    string
 		commands []*cobra.Command
 	}{
 		{groupLife, []*cobra.Command{
 			stackcmd.NewInitCommand(d),
-			upcmd.NewUpCommand(d), upcmd.NewPreviewCommand(d), upcmd.NewDeployCommand(d), upcmd.NewRollCommand(d), upcmd.NewScaleCommand(d), upcmd.NewDrainCommand(d), upcmd.NewOutdatedCommand(d), upcmd.NewRefreshCommand(d), upcmd.NewDestroyCommand(d),
+			upcmd.NewUpCommand(d), upcmd.NewPreviewCommand(d), upcmd.NewDeployCommand(d), upcmd.NewHistoryCommand(d), upcmd.NewRollbackCommand(d),
+			upcmd.NewRollCommand(d), upcmd.NewScaleCommand(d), upcmd.NewDrainCommand(d), upcmd.NewOutdatedCommand(d), upcmd.NewRefreshCommand(d), upcmd.NewDestroyCommand(d),
 			backupcmd.NewBackupCommand(d), backupcmd.NewEtcdCommand(d),
 		}},
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
-			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), servicecmd.NewServiceCommand(d), servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d)}},
+			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d)}},
 		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), configcmd.NewRenderCommand(d)}},
 		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d)}},
 	}

@@ -3,12 +3,14 @@ package nodecmd
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
@@ -28,6 +30,7 @@ import (
 type logsOptions struct {
 	follow bool
 	lines  int
+	since  time.Time
 }
 
 // journals are the logs of a stack's nodes.
@@ -41,6 +44,7 @@ type journals struct {
 
 func NewLogsCommand(d *session.Session) *cobra.Command {
 	var opts logsOptions
+	var since string
 	cmd := &cobra.Command{
 		Use:   "logs NODE [UNIT...] | UNIT...",
 		Short: "Show the journal of a node, or of a unit or service on all nodes that run it",
@@ -50,6 +54,7 @@ line starts with the node's name. The name of one of your own services stands fo
 Otherwise, the controllers get them.`,
 		Example: `  devctl logs main-1 -n 50
   devctl logs data-1 redis-1
+  devctl logs web --since 10m
   devctl logs redis-1 -f             # on every node that runs it
   devctl logs web -f                 # all instances of the service web
   devctl logs devctl-controller -f   # of all controllers`,
@@ -60,6 +65,16 @@ Otherwise, the controllers get them.`,
 			if opts.lines < 0 {
 				return session.Usagef(cmd, "--lines does not take \"%d\": use 0 or more", opts.lines)
 			}
+			if !cmd.Flags().Changed("since") {
+				return nil
+			}
+			if cmd.Flags().Changed("lines") {
+				return session.Usagef(cmd, "use either --since or --lines")
+			}
+			var ok bool
+			if opts.since, ok = parseSince(since, d.Now()); !ok {
+				return session.Usagef(cmd, "--since does not take %q: use an age such as 10m or 48h, or a time such as 2026-01-31T08:00:00Z", since)
+			}
 			return nil
 		},
 		ValidArgsFunction: completeLogs(d),
@@ -67,6 +82,7 @@ Otherwise, the controllers get them.`,
 	}
 	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "follow new lines")
 	cmd.Flags().IntVarP(&opts.lines, "lines", "n", 200, "number of lines per node")
+	cmd.Flags().StringVar(&since, "since", "", "show all lines since this `time`: 10m, 2026-01-31 or 2026-01-31T08:00:00Z")
 	return cmd
 }
 
@@ -121,7 +137,7 @@ func openJournals(ctx context.Context, d *session.Session) (from journals, mista
 				}
 			}
 			from.read = func(ctx context.Context, req api.LogsRequest, stdout, stderr io.Writer) (int, error) {
-				return exec(ctx, spec.Stack, req.Node, process.Options{Argv: req.Journalctl(), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
+				return exec(ctx, spec.Stack, req.Node, process.Options{Argv: logsCommand(req), Stdout: stdout, Stderr: stderr, Tied: req.Follow})
 			}
 			from.services, mistakes = d.Services().Load(spec, &compose.Vault{})
 			return from, mistakes, nil
@@ -129,6 +145,12 @@ func openJournals(ctx context.Context, d *session.Session) (from journals, mista
 	}
 	from, err = deployedJournals(ctx, d)
 	return from, nil, err
+}
+
+// logsCommand returns the command that prints the lines on a node, first those that the journal has deleted. An older devctld keeps none.
+func logsCommand(req api.LogsRequest) []string {
+	text, _ := json.Marshal(req) // it is plain data
+	return append([]string{"/bin/sh", "-c", api.Daemon + ` old-logs "$0" 2>/dev/null; exec "$@"`, string(text)}, req.Journalctl()...)
 }
 
 // deployedJournals returns the logs that the controllers know.
@@ -166,7 +188,7 @@ func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 	out := &prefixWriter{mu: new(sync.Mutex), w: d.Streams.Out, printed: &printed}
 	code, err := from.read(ctx, from.request(opts, node, units), out, d.Streams.Err)
 	out.flush()
-	if err := logsError(ctx, d, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || len(units) == 0 {
+	if err := logsError(ctx, d, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || !opts.since.IsZero() || len(units) == 0 {
 		return err
 	}
 	hint := ""
@@ -235,13 +257,15 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		return nil
 	case len(failed) > 0:
 		return failed[0]
+	case !opts.since.IsZero():
+		return nil
 	}
 	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), d.Command("status")+" shows the units")
 }
 
 // request asks for the log lines of the named units and services on a node.
 func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
-	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
+	req := api.LogsRequest{Node: node, Lines: opts.lines, Since: opts.since, Follow: opts.follow}
 	for _, unit := range names {
 		if i := slices.Index(session.ServiceNames(j.services), unit); i >= 0 {
 			req.Units = append(req.Units, units.Patterns(j.services[i].Service)...)

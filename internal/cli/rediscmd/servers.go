@@ -26,10 +26,11 @@ const serverTimeout = 2 * time.Minute
 
 // serverView is a Redis server in the output of commands.
 type serverView struct {
-	Name    string `json:"name"`
-	State   string `json:"state"`
-	Problem string `json:"problem,omitempty"` // why it or a replica does not run
-	Node    string `json:"node,omitempty"`    // of its primary
+	Name     string `json:"name"`
+	Instance string `json:"instance,omitempty"` // its name for the clients of mr-redis
+	State    string `json:"state"`
+	Problem  string `json:"problem,omitempty"` // why it or a replica does not run
+	Node     string `json:"node,omitempty"`    // of its primary
 	// Replicas are the nodes of its replicas.
 	Replicas []string    `json:"replicas,omitempty"`
 	Memory   stacks.Size `json:"memory"`
@@ -44,7 +45,7 @@ type serverView struct {
 func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 	v := serverView{
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
-		Created: s.Created,
+		Created: s.Created, Instance: s.Instance,
 	}
 	v.URL, v.TLSURL = view.LoginURLs(view.JoinPort(endpoint, s.Port), url.UserPassword(ops.ServerUser, s.Password), s.TLS, s.Password != "")
 	return v
@@ -293,6 +294,9 @@ func runRedisList(ctx context.Context, d *session.Session, format output.Format)
 			}
 			g := output.NewGrid("NAME", "STATE", "MEMORY", strings.ToUpper(hostLabel(out)), "REPLICAS", "ADDRESS")
 			for _, s := range all {
+				if s.Instance != "" {
+					s.Name = s.Instance + " (" + s.Name + ")"
+				}
 				g.Row(s.Name, s.State, s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
 			}
 			return g.Write(w)

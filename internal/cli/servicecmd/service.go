@@ -27,7 +27,7 @@ import (
 func NewServiceCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "service",
-		Short: "List your own services, and show where they run",
+		Short: "List, restart, stop and start your own services",
 		Long: `Your own services come from Compose files. "deploy" applies their changes. "logs", "exec" and "run" also take
 the name of a service.`,
 		Example: `  devctl service list
@@ -230,6 +230,9 @@ func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView)
 		case len(v.Trigger.Watches) > 0:
 			head.Row("watches", strings.Join(v.Trigger.Watches, ", "))
 		}
+	}
+	if v.Stopped {
+		state = "stopped"
 	}
 	if v.Marked != "" {
 		state += ", marked " + v.Marked

@@ -12,6 +12,7 @@ import (
 // accessible are the commands that need nothing but the controllers. "deploy" also needs the project.
 var accessible = []string{
 	"deploy", "status", "logs", "run", "forward", "service list", "service show", "service mark",
+	"service restart", "service stop", "service start", "history", "rollback",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send",
 }
 

@@ -31,6 +31,7 @@ type Session struct {
 	Global  GlobalOptions
 	Access  ops.AccessFile    // of --access, set by bind
 	Pull    bool              // of --pull
+	Only    []string          // the services that deploy names
 	shown   *progress.Display // the last one, or nil
 	Program string            // how devctl was called, for commands to paste
 	Running string            // the command, for example "devctl redis create"
@@ -179,7 +180,7 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 
 // Services returns the stack's own services, for operations on them.
 func (d *Session) Services() ops.Services {
-	return ops.Services{Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record, Buckets: d.Buckets, Pull: d.Pull}
+	return ops.Services{Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record, Buckets: d.Buckets, Pull: d.Pull, Only: d.Only}
 }
 
 // projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.

@@ -31,10 +31,12 @@ type deployOptions struct {
 func NewDeployCommand(d *session.Session) *cobra.Command {
 	opts := deployOptions{format: previewText}
 	cmd := &cobra.Command{
-		Use:   "deploy",
+		Use:   "deploy [SERVICE...]",
 		Short: "Deploy Redis, the load balancers and your own services on an existing stack",
 		Long: `Tells the controllers what to run on the nodes, and waits until everything is ready. It does not change machines.
 "devctl up" does the same after it has updated the machines.
+
+With names, it only deploys these services, and those that they depend on and the stack lacks.
 
 A tag such as postgres:17 stays at the image that the stack has, also in a Dockerfile. With --pull, all tags get the
 newest images of their registries. "devctl outdated" lists these.
@@ -43,12 +45,19 @@ With --preview, it only shows what would change on each node: the units and thei
 
 With --access and the role operator, it only deploys your own services. It needs the project, but not its state.`,
 		Example: `  devctl deploy
+  devctl deploy web
   devctl deploy --preview
   devctl deploy --pull
   devctl deploy --timeout 10m
   devctl --access local-bob.json deploy`,
-		Args: session.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: session.CompleteServices(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if d.Only = args; len(args) > 0 {
+				if _, spec, err := d.Files(); err == nil && len(spec.Services) == 0 {
+					return session.Usagef(cmd, "stack %q has no service %q: its spec names no Compose files", spec.Stack, args[0])
+				}
+			}
 			switch {
 			case opts.preview:
 				return runDeployPreview(cmd.Context(), d, opts.format)
@@ -102,6 +111,9 @@ func runDeploy(ctx context.Context, d *session.Session, opts deployOptions) erro
 // warnOfBroken names the services that do not work after a deployment. It has not waited for them, because it has not changed them.
 func warnOfBroken(d *session.Session, st api.Status) {
 	for _, s := range st.Services {
+		if s.Stopped {
+			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
+		}
 		if s.Ready < s.Instances {
 			d.Say("%sservice %s has %d of %d instances ready; %s shows why.", d.ErrStyle().Warn("warning: "), s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
 		}

@@ -32,6 +32,9 @@ func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 		if service.Trigger != nil {
 			ready = RunText(service, now, s)
 		}
+		if service.Stopped {
+			ready = s.Warn("stopped")
+		}
 		g.Row(service.Name, ready, strings.Join(Published(st.Endpoint.Address, service), ", "))
 	}
 	return g

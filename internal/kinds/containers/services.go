@@ -40,6 +40,9 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 // files returns the firewall, the environment and the files of an instance.
 func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
 	var b strings.Builder
+	if restarted := i.Service.Control.Restarted; restarted != "" { // another file replaces the container
+		fmt.Fprintf(&b, "# restart %.12s\n", api.HashOf(restarted))
+	}
 	for _, key := range slices.Sorted(maps.Keys(i.Service.Environment)) {
 		fmt.Fprintf(&b, "%s=%s\n", key, i.Service.Environment[key])
 	}

@@ -27,9 +27,10 @@ func IsElastic(d api.Deployment, id api.Identity) bool {
 
 // Expected adds the elastic workers that count to d's nodes. These are the live ones, and the silent ones whose load
 // balancer no live worker could take over. A silent worker may return in a moment. Its load balancer therefore only
-// moves if another worker can run it. Global services get one instance for each of these workers.
+// moves if another worker can run it. Global services get one instance for each of these workers, and stopped ones get none.
 func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assignment) api.Deployment {
 	if d.Workers == nil {
+		d.Services = withStops(d)
 		return d
 	}
 	workers := elastic(d, live)
@@ -41,7 +42,32 @@ func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assig
 	workers = slices.Concat(workers, holders[:min(lacking, len(holders))])
 	d.Nodes = slices.Concat(d.Nodes, workers)
 	d.Services = OnEachWorker(d.Services, d.Nodes)
+	d.Services = withStops(d)
 	return d
+}
+
+// ControlOf returns the stop and the restart that another version of a service keeps from the running one.
+func ControlOf(s api.Service, running []api.Service) api.Control {
+	at := slices.IndexFunc(running, func(old api.Service) bool { return old.Name == s.Name })
+	if at < 0 || s.Trigger != nil {
+		return api.Control{}
+	}
+	return running[at].Control
+}
+
+// withStops returns the services without instances of the stopped ones. No other service waits for these.
+func withStops(d api.Deployment) []api.Service {
+	services := slices.Clone(d.Services)
+	for i, s := range d.Services {
+		if !s.Control.Stopped {
+			continue
+		}
+		services[i].Instances = 0
+		for n, other := range services {
+			services[n].DependsOn = slices.DeleteFunc(slices.Clone(other.DependsOn), func(on api.Dependency) bool { return on.Service == s.Name })
+		}
+	}
+	return services
 }
 
 // OnEachWorker returns the services with one instance of the global ones for each worker among the nodes.

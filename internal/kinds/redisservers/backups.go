@@ -112,7 +112,7 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	case err != nil:
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
 		one = newServer(req, s.Time)
-		one.Port, one.Restoring = saved.Port, name
+		one.Port, one.Restoring, one.PerNode = saved.Port, name, saved.PerNode
 		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken && s.Deployment != nil && s.Deployment.MrRedis > 0 {
 			one.Instance, one.Open = saved.Instance, true
 		}

@@ -44,6 +44,15 @@ func (all List) instance(name string) (server, bool) {
 	return all.All[i], true
 }
 
+// resolve returns the name of the server that a user means: its own, or else the one that a client of mr-redis gave it.
+func (all List) resolve(name string) string {
+	one, found := all.instance(name)
+	if name == "" || !found || slices.ContainsFunc(all.All, func(other server) bool { return other.Name == name }) {
+		return name
+	}
+	return one.Name
+}
+
 func (i instances) Find(ctx context.Context, name string) (*mrredis.Instance, error) {
 	s, err := look(ctx, i.Controller)
 	if err != nil {
@@ -133,7 +142,7 @@ func numbers(ctx context.Context, address string, capacity int) mrredis.Server {
 	return s
 }
 
-func (i instances) Create(ctx context.Context, name string, megabytes, replicas int) (again bool, err error) {
+func (i instances) Create(ctx context.Context, name string, megabytes, replicas, perNode int) (again bool, err error) {
 	if !instanceName(name) {
 		return false, errors.New("use a name of up to 100 characters, without spaces")
 	}
@@ -146,7 +155,7 @@ func (i instances) Create(ctx context.Context, name string, megabytes, replicas 
 	}
 	// The name of the Redis server must fit devctl's rules, and the old server of the same name may still be deleted.
 	one := newServer(api.RedisServerRequest{Name: "mr-" + strings.ToLower(rand.Text()[:10])}, s.Time)
-	one.Instance, one.Open = name, true
+	one.Instance, one.Open, one.PerNode = name, true, perNode
 	err = i.storeServer(ctx, s, &one, api.RedisServerRequest{Memory: int64(megabytes) << 20, Replicas: &replicas}, func(all *List, one *server) error {
 		if _, found := all.instance(name); found {
 			return mrredis.ErrExists

@@ -206,7 +206,7 @@ func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	wanted, err := s.servers.find(req.Name)
+	wanted, err := s.servers.find(s.servers.resolve(req.Name))
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
 		httpbody.WriteJSON(w, http.StatusOK, s.needing(r.Context(), node))
 		return nil
 	}
-	name := r.URL.Query().Get("name")
+	name := s.servers.resolve(r.URL.Query().Get("name"))
 	out := []api.RedisServerStatus{}
 	for _, one := range s.servers.All {
 		switch {
@@ -83,6 +83,8 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 		st.State = api.ServerDeleting
 	case st.Node == "":
 		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.awaited()
+	case one.PerNode > 0 && copies <= one.Replicas && copies >= one.PerNode*len(new(s.Target()).VolumeNodes()):
+		st.Problem = fmt.Sprintf("it has %d of %d replicas: its Distribution of %d needs more %ss", copies-1, one.Replicas, one.PerNode, s.Deployment.VolumeHost())
 	case copies != 1+one.Replicas:
 		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.awaited()
 	}

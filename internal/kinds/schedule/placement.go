@@ -193,6 +193,11 @@ func (p *Schedule) choose(i *Instance) bool {
 	nodes, kept := p.nodes[i.Service.Name], i.Node.Name
 	if home := p.home(i.Service); home != "" {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool { return n.Name != home })
+	} else if i.Server != nil && i.Server.PerNode > 0 && kept == "" {
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool {
+			return p.instances[spot{service: i.Service.Name, node: n.Name}] >= i.Server.PerNode
+		})
+		p.waiting = p.waiting || len(nodes) == 0
 	}
 	switch {
 	case len(nodes) == 0:

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -51,8 +52,9 @@ type Instances interface {
 	Find(ctx context.Context, name string) (*Instance, error)
 	// All returns the instances that run.
 	All(ctx context.Context) ([]Instance, error)
-	// Create requests an instance. again is set if an older one with this name was deleted.
-	Create(ctx context.Context, name string, megabytes, replicas int) (again bool, err error)
+	// Create requests an instance. again is set if an older one with this name was deleted. perNode is how many
+	// of its copies may share a machine, or 0.
+	Create(ctx context.Context, name string, megabytes, replicas, perNode int) (again bool, err error)
 	Delete(ctx context.Context, name string) error
 	// Resize changes the memory, and Replicate the number of replicas.
 	Resize(ctx context.Context, name string, megabytes int) error
@@ -121,7 +123,7 @@ func route(r *http.Request) action {
 	}
 	switch {
 	case is(http.MethodPost, 7, "CREATE"):
-		return create(words[3], words[4], words[5], words[6])
+		return create(words[3], words[4], words[5], words[6], distribution(r.Body))
 	case is(http.MethodDelete, 4, "DELETE"):
 		return destroy(words[3])
 	case is(http.MethodGet, 3, "STATUS"):
@@ -136,9 +138,18 @@ func route(r *http.Request) action {
 	return nil
 }
 
-// create ignores the body. It could limit how many copies share a machine, but copies are apart whenever that is possible.
-// The web page waits forever after any status except 200 and 201, so refusals have 200.
-func create(name, capacity, masters, slaves string) action {
+// distribution returns how many copies may share a machine, or 0 if the body does not say it. No body is an error, whatever its
+// content type.
+func distribution(body io.Reader) int {
+	var options struct{ Distribution int }
+	if json.NewDecoder(io.LimitReader(body, 64<<10)).Decode(&options) != nil {
+		return 0
+	}
+	return max(0, options.Distribution)
+}
+
+// create requests an instance. The web page waits forever after any status except 200 and 201, so refusals have 200.
+func create(name, capacity, masters, slaves string, perNode int) action {
 	return func(ctx context.Context, instances Instances) (int, string) {
 		megabytes, replicas, err := 0, 0, error(nil)
 		if megabytes, err = number(capacity); err == nil {
@@ -148,7 +159,7 @@ func create(name, capacity, masters, slaves string) action {
 		}
 		again := false
 		if err == nil {
-			again, err = instances.Create(ctx, name, megabytes, replicas)
+			again, err = instances.Create(ctx, name, megabytes, replicas, perNode)
 		}
 		const accepted = "Request Accepted, Instance will be created."
 		switch {

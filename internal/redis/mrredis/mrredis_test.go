@@ -35,7 +35,7 @@ func (f *fake) All(context.Context) (out []Instance, err error) {
 	return out, nil
 }
 
-func (f *fake) Create(ctx context.Context, name string, megabytes, replicas int) (bool, error) {
+func (f *fake) Create(ctx context.Context, name string, megabytes, replicas, _ int) (bool, error) {
 	old := f.all[name]
 	switch {
 	case ctx.Err() != nil:

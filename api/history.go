@@ -1,0 +1,101 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// Paths of the controller's API that change services without their Compose files.
+const (
+	PathControl  = "/v1/control"  // POST ControlRequest → DeployResponse
+	PathHistory  = "/v1/history"  // GET → History
+	PathRollback = "/v1/rollback" // POST RollbackRequest → DeployResponse
+)
+
+// Action is what a ControlRequest does to services.
+type Action string
+
+// The actions. Restart also starts a stopped service.
+const (
+	Restart Action = "restart"
+	Stop    Action = "stop"
+	Start   Action = "start"
+)
+
+// Control is what actions have done to a service. Deployments and rollbacks keep it.
+type Control struct {
+	Stopped   bool   `json:"stopped,omitempty"`
+	Restarted string `json:"restarted,omitempty"` // the revision of the deployment before its last restart
+}
+
+// ControlRequest is the body of POST /v1/control.
+type ControlRequest struct {
+	Action   Action   `json:"action"`
+	Services []string `json:"services"`
+	Base     string   `json:"base"` // as in a ServicesRequest
+}
+
+// RollbackRequest is the body of POST /v1/rollback.
+type RollbackRequest struct {
+	Number int    `json:"number"` // of a Release
+	Base   string `json:"base"`   // as in a ServicesRequest
+}
+
+// History is the response of GET /v1/history.
+type History struct {
+	Deployed string          `json:"deployed"` // revision of the desired deployment
+	Services ServiceVersions `json:"services"` // in this deployment
+	Releases []Release       `json:"releases"` // the oldest first
+}
+
+// Release is a set of the stack's own services that has worked.
+type Release struct {
+	Number   int             `json:"number"`
+	Time     time.Time       `json:"time,omitzero"` // unknown if an older devctl deployed it
+	Services ServiceVersions `json:"services"`
+}
+
+// ServiceVersions has a hash of the image and the settings of each service, by name.
+type ServiceVersions map[string]string
+
+// Since says in words how the services differ from earlier ones.
+func (v ServiceVersions) Since(before ServiceVersions) []string {
+	out := []string{}
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		if before[name] == "" {
+			out = append(out, "adds "+name)
+		} else if before[name] != v[name] {
+			out = append(out, "changes "+name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if v[name] == "" {
+			out = append(out, "removes "+name)
+		}
+	}
+	return out
+}
+
+// Control restarts, stops or starts services. Like Deploy, it returns before the nodes have done it.
+func (c *Client) Control(ctx context.Context, req ControlRequest) (DeployResponse, error) {
+	var out DeployResponse
+	err := c.call(ctx, http.MethodPost, PathControl, req, &out)
+	return out, wrap(string(req.Action)+" services", err)
+}
+
+// Releases returns the releases that RollBack can return to.
+func (c *Client) Releases(ctx context.Context) (History, error) {
+	var out History
+	err := c.call(ctx, http.MethodGet, PathHistory, nil, &out)
+	return out, wrap("get the history", err)
+}
+
+// RollBack deploys the services of a release again.
+func (c *Client) RollBack(ctx context.Context, req RollbackRequest) (DeployResponse, error) {
+	var out DeployResponse
+	err := c.call(ctx, http.MethodPost, PathRollback, req, &out)
+	return out, wrap("roll back", err)
+}

@@ -1,0 +1,83 @@
+package oldlogs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+)
+
+// Print writes the lines that a request for units asks for, and that the journal no longer has. The output of journalctl continues them.
+func (s Store) Print(ctx context.Context, req api.LogsRequest, w io.Writer) error {
+	if len(req.Units) == 0 || len(s.files()) == 0 {
+		return nil
+	}
+	if req.Follow = false; req.Since.IsZero() {
+		argv := append(req.Journalctl(), "--output=json", "--output-fields=_PID")
+		newer, _ := exec.CommandContext(ctx, argv[0], argv[1:]...).Output() // it fails if no unit matches
+		if req.Lines -= bytes.Count(newer, []byte("\n")); req.Lines <= 0 {
+			return nil
+		}
+	}
+	var first entry
+	text, err := exec.CommandContext(ctx, "/bin/sh", "-c", "journalctl --quiet --system --output=json | head -n 1").Output()
+	if err = cmp.Or(err, json.Unmarshal(text, &first)); err != nil {
+		return fmt.Errorf("find the start of the journal: %w", err)
+	}
+	return s.print(req, first.Time, w)
+}
+
+// print writes the requested lines before a time.
+func (s Store) print(req api.LogsRequest, before int64, w io.Writer) error {
+	var found []line
+	for _, file := range s.files() {
+		service := strings.TrimSuffix(path.Base(file), ".jsonl")
+		if !slices.ContainsFunc(req.Units, func(pattern string) bool { return mayMatch(pattern, service) }) {
+			continue
+		}
+		lines, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		for text := range bytes.Lines(lines) {
+			var l line
+			if json.Unmarshal(text, &l) == nil && l.Time < before && l.Time >= req.Since.UnixMicro() && matches(req.Units, l.Unit) {
+				found = append(found, l)
+			}
+		}
+	}
+	slices.SortStableFunc(found, func(a, b line) int { return cmp.Compare(a.Time, b.Time) })
+	found = slices.Compact(found) // an interrupted agent copies a file again
+	if req.Since.IsZero() {
+		found = found[max(0, len(found)-req.Lines):]
+	}
+	for _, l := range found {
+		if _, err := fmt.Fprintln(w, time.UnixMicro(l.Time).UTC().Format("2006-01-02T15:04:05-0700"), l.Text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayMatch reports whether a pattern can match a name with this prefix.
+func mayMatch(pattern, prefix string) bool {
+	fixed := pattern[:strings.IndexAny(pattern+"*", "*?[")]
+	return strings.HasPrefix(fixed, prefix) || strings.HasPrefix(prefix, fixed)
+}
+
+func matches(patterns []string, unit string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		ok, _ := path.Match(pattern, unit) // an invalid one matches nothing
+		return ok
+	})
+}

@@ -1,0 +1,23 @@
+package clitest
+
+import (
+	"context"
+	"net/http"
+
+	"devctl/api"
+)
+
+// errNoRoute is the answer of controllers that are older than the history.
+var errNoRoute = &api.Error{Status: http.StatusNotFound, Message: "there is no such path"}
+
+func (c *fakeCluster) Releases(context.Context) (api.History, error) {
+	return api.History{}, errNoRoute
+}
+
+func (c *fakeCluster) Control(context.Context, api.ControlRequest) (api.DeployResponse, error) {
+	return api.DeployResponse{}, errNoRoute
+}
+
+func (c *fakeCluster) RollBack(context.Context, api.RollbackRequest) (api.DeployResponse, error) {
+	return api.DeployResponse{}, errNoRoute
+}

@@ -1,0 +1,66 @@
+package upcmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// NewControlCommands returns `restart`, `stop` and `start` for `devctl service`. They are deployments.
+func NewControlCommands(d *session.Session) []*cobra.Command {
+	return []*cobra.Command{
+		newControlCommand(d, api.Restart, "Replace the containers of services",
+			`Replaces the containers of services in the same order as a deployment does, and waits until they are ready. Their
+images and settings stay the same. A stopped service starts.`),
+		newControlCommand(d, api.Stop, "Stop services until you start them again",
+			`Stops all instances of services, and keeps their volumes. They stay stopped until "service start", also after
+"deploy" and "up".`),
+		newControlCommand(d, api.Start, "Start stopped services", `Starts services after "service stop", and waits until they are ready.`),
+	}
+}
+
+func newControlCommand(d *session.Session, action api.Action, short, long string) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use: string(action) + " SERVICE...", Short: short, Long: long,
+		Example: "  devctl service " + string(action) + " web",
+		Args: func(cmd *cobra.Command, args []string) error {
+			return session.Exactly("SERVICE")(cmd, args[:min(1, len(args))])
+		},
+		ValidArgsFunction: session.CompleteServices(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var st api.Status
+			err := withoutFiles(cmd.Context(), d, timeout, func(work ops.Deploy) (err error) {
+				st, err = work.Control(cmd.Context(), action, args)
+				return err
+			})
+			if err == nil {
+				warnOfBroken(d, st)
+			}
+			return err
+		},
+	}
+	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
+	return cmd
+}
+
+// withoutFiles runs a deployment that needs only the controllers. It takes no lock, because they refuse one that would undo another.
+func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(ops.Deploy) error) error {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	show := d.Display()
+	defer show.Close()
+	return run(ops.Deploy{
+		Stack: d.Stack(c), Spec: &stacks.Spec{Stack: d.Global.Stack}, Timeout: timeout,
+		Event: func(e api.Event) { show.Detail(eventLine(e)) }, Status: func(api.Status) {}, Started: func() {},
+	})
+}

@@ -1,0 +1,144 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops"
+)
+
+// releaseView is one line of `devctl history`.
+type releaseView struct {
+	api.Release
+	Current bool     `json:"current"`
+	Changes []string `json:"changes"` // since the release before it, if the stack still has that one
+}
+
+// NewHistoryCommand returns `devctl history`.
+func NewHistoryCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "history",
+		Short: "List the releases of your own services",
+		Long: `Lists the last ten releases. A release is a deployment that changed your own services, and that worked.
+"devctl rollback" returns to one.`,
+		Example: `  devctl history
+  devctl history -o json`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runHistory(cmd.Context(), d, format) },
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func readHistory(ctx context.Context, d *session.Session) (api.History, error) {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return api.History{}, err
+	}
+	defer c.Close()
+	return d.Stack(c).History(ctx)
+}
+
+func runHistory(ctx context.Context, d *session.Session, format output.Format) error {
+	h, err := readHistory(ctx, d)
+	if err != nil {
+		return err
+	}
+	all, before := []releaseView{}, api.Release{}
+	for i, r := range h.Releases {
+		v := releaseView{Release: r, Current: i == len(h.Releases)-1 && maps.Equal(r.Services, h.Services), Changes: []string{}}
+		if before.Number == r.Number-1 {
+			v.Changes = r.Services.Since(before.Services)
+		}
+		all, before = append(all, v), r
+	}
+	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+		if len(all) == 0 {
+			_, err := fmt.Fprintf(w, "Stack %s has no releases yet.\n", d.Global.Stack)
+			return err
+		}
+		g := output.NewGrid("RELEASE", "AGE", "CHANGES")
+		for _, r := range all {
+			number, age := strconv.Itoa(r.Number), "unknown"
+			if r.Current {
+				number += " (current)"
+			}
+			if !r.Time.IsZero() {
+				age = view.Age(d.Now().Sub(r.Time))
+			}
+			g.Row(number, age, strings.Join(r.Changes, ", "))
+		}
+		return g.Write(w)
+	})
+}
+
+// NewRollbackCommand returns `devctl rollback`.
+func NewRollbackCommand(d *session.Session) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "rollback [RELEASE]",
+		Short: "Return your own services to an earlier release",
+		Long: `Deploys all of your own services as they were in a release, with its images, settings and secrets. Without a
+number from "devctl history", it takes the release before the current one. It names the services that change, and asks.
+
+The data in volumes does not return. Your Compose files stay as they are, so the next "deploy" applies them again.`,
+		Example: `  devctl rollback
+  devctl rollback 7 --yes`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return session.Exactly("RELEASE")(cmd, args)
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			number := 0
+			if len(args) > 0 {
+				if number, err = strconv.Atoi(args[0]); err != nil || number < 1 {
+					return session.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], d.Command("history"))
+				}
+			}
+			if err := session.MayAsk(cmd, d); err != nil {
+				return err
+			}
+			return runRollback(cmd.Context(), d, number, timeout)
+		},
+	}
+	session.AddTimeout(cmd, &timeout, DeployTimeout, "time limit for the deployment")
+	return cmd
+}
+
+func runRollback(ctx context.Context, d *session.Session, number int, timeout time.Duration) error {
+	h, err := readHistory(ctx, d)
+	if err != nil {
+		return err
+	}
+	to, err := ops.ChooseRelease(h, number)
+	if err != nil {
+		return err
+	}
+	changes := to.Services.Since(h.Services)
+	if len(changes) == 0 {
+		d.Say("No changes: the services are those of release %d.", to.Number)
+		return nil
+	}
+	d.Say("The rollback %s.", strings.Join(changes, ", "))
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Return stack %s to release %d?", d.Global.Stack, to.Number)); err != nil {
+		return err
+	}
+	return withoutFiles(ctx, d, timeout, func(work ops.Deploy) error {
+		return work.RollBack(ctx, api.RollbackRequest{Number: to.Number, Base: h.Deployed})
+	})
+}
