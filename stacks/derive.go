@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -192,23 +191,6 @@ func (s *Spec) EndpointPort() int {
 		return 0
 	}
 	return s.Endpoint.Port
-}
-
-// ComposeFiles returns the paths of the Compose files with the stack's own services.
-func (s *Spec) ComposeFiles() []string {
-	var paths []string
-	for _, name := range s.Services {
-		if !filepath.IsAbs(name) {
-			name = filepath.Join(filepath.Dir(s.source.file), name)
-		}
-		paths = append(paths, name)
-	}
-	return paths
-}
-
-// UnreadableComposeFile returns the problem that the i-th of ComposeFiles cannot be read.
-func (s *Spec) UnreadableComposeFile(i int, cause error) Problem {
-	return s.source.problem(fmt.Sprintf("devctl:services[%d]", i), s.Services[i], fmt.Sprintf("must be a Compose file, relative to this file: %s", cause))
 }
 
 // Bucket returns the region and the name of a cloud stack's own bucket.

@@ -236,7 +236,7 @@ func commonKeys() []key {
 			field: func(s *Spec) any { return &s.SSHKeys }},
 
 		{path: "devctl:services", example: []string{"team.yaml"},
-			doc:     "Compose files with your own services, in the folder of this file. The workers run them.",
+			doc:     "Compose files with your own services, in the folder of this file. The workers run them. NAME=FILE puts a file into a separate project.",
 			want:    "a list of Compose files, for example [team.yaml]",
 			pattern: `^[^\s].*\.ya?ml$`,
 			field:   func(s *Spec) any { return &s.Services }},

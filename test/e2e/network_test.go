@@ -114,6 +114,14 @@ func TestNetwork(t *testing.T) {
 		stop()
 		gets(t, "gate", "front-2", "front-2 blue")
 	})
+	s.step(t, "another project has the same names", func(t *testing.T, s *stack) {
+		s.write(t, "stacks/shop.yaml", "x-devctl: {egress: []}\nservices: {gate: {build: ./web}, front: {build: ./web, environment: {COLOUR: red}}}")
+		s.editSpec(t, "[team.yaml]", "[team.yaml, shop=shop.yaml]")
+		s.must(t, "deploy")
+		gets(t, "shop-gate", "front", "shop-front-1 red")
+		gets(t, "gate", "front", " blue")
+		gets(t, "shop-gate", "door", "no such host")
+	})
 }
 
 // TestZooKeeper runs the example, whose instances find each other by their names.

@@ -213,6 +213,6 @@ func (m merger) put(name string, e entry, content io.Reader) error {
 }
 
 func (m merger) save(r record) error {
-	text, _ := json.Marshal(r) // it is plain data
+	text, _ := json.Marshal(r)                                          // it is plain data
 	return m.put(recordFile, entry{Mode: 0o600}, bytes.NewReader(text)) // a web server must not show it
 }

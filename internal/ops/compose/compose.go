@@ -3,6 +3,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,28 +45,26 @@ type Service struct {
 	Login string
 }
 
-// Load reads the services of a stack. As with `docker compose`, later files change what earlier ones say, and a .env file
-// in the folder of the first one sets variables that env does not. If the files contain mistakes, the error is a *stacks.SpecError
-// with all of them. The vault gets the secrets.
+// Load reads the services of a stack. As with `docker compose`, later files of a project change what earlier ones say,
+// and a .env file in the folder of the first one sets variables that env does not. If the files contain mistakes, the error is a
+// *stacks.SpecError with all of them. The vault gets the secrets.
 func Load(spec *stacks.Spec, env []string, vault *Vault) ([]Service, error) {
-	return newReader(env, vault).load(spec)
+	all := readProjects(spec, env, vault)
+	return all.services, all.err
 }
 
 // Check returns the mistakes that the files have on any machine. If this one lacks a variable or a secret's file, as in the checks of a
 // pull request, it cannot know them and returns nil.
 func Check(spec *stacks.Spec, env []string) error {
-	l := newReader(env, &Vault{Offline: true, StackUnknown: true})
-	if _, err := l.load(spec); !l.lacks {
-		return err
+	if all := readProjects(spec, env, &Vault{Offline: true, StackUnknown: true}); !all.lacks {
+		return all.err
 	}
 	return nil
 }
 
 // Notes returns where devctl runs the files in another way than Compose does.
 func Notes(spec *stacks.Spec, env []string) []stacks.Problem {
-	l := newReader(env, &Vault{Offline: true, StackUnknown: true})
-	_, _ = l.load(spec) // Load reports mistakes
-	return inOrder(l.notes)
+	return inOrder(readProjects(spec, env, &Vault{Offline: true, StackUnknown: true}).notes)
 }
 
 func newReader(env []string, vault *Vault) *reader {
@@ -75,14 +74,18 @@ func newReader(env []string, vault *Vault) *reader {
 // implicit is what Compose files can use without declaring it.
 const implicit = "networks: {default: {}}"
 
+// load reads the files of one project.
 func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
-	stack, files := spec.Stack, spec.ComposeFiles()
-	if len(files) == 0 {
-		return nil, nil
-	}
+	stack := spec.Stack
 	l.cloud = spec.Provider != stacks.ProviderLocal
 	var details types.ConfigDetails
-	for i, name := range files {
+	var first string
+	for i := range spec.Services {
+		name, project := spec.ComposeFile(i)
+		if project != l.scope {
+			continue
+		}
+		first = cmp.Or(first, name)
 		content, err := textfile.HeadOf(name)
 		if err != nil {
 			l.problems = append(l.problems, spec.UnreadableComposeFile(i, err))
@@ -96,7 +99,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		l.read(document{file: filepath.Clean(name)}, content)
 	}
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
-	l.environment(filepath.Join(filepath.Dir(files[0]), ".env"))
+	l.environment(filepath.Join(filepath.Dir(first), ".env"))
 	details.Environment = l.env
 	l.refuseFloods()
 	details.ConfigFiles = slices.Insert(details.ConfigFiles, 0, types.ConfigFile{Filename: details.ConfigFiles[0].Filename, Content: []byte(implicit)})
@@ -128,6 +131,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 		out = append(out, l.service(l.project.Services[name]))
 	}
 	l.nameConflicts(out)
+	l.projectConflicts(out)
 	l.portConflicts(out, spec)
 	l.refuseVolumes(out, spec)
 	if len(l.problems) > 0 {
@@ -136,9 +140,10 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	return out, l.vault.failed
 }
 
-// reader collects the problems of all files.
+// reader collects the problems of the files of one project.
 type reader struct {
 	naming
+	earlier   []Service // of other projects
 	documents []document
 	env       types.Mapping
 	portable  types.Mapping // env without the paths of the checkout and of the user's home

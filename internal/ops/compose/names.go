@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
@@ -15,7 +14,7 @@ import (
 
 // naming is how the services of a project get their names and networks in the stack.
 type naming struct {
-	// scope is the start of the names of its services and networks. It is empty for the stack's first project.
+	// scope is the start of the names of its services and networks. It is empty for the stack's own project.
 	scope string
 	// divided is set if the services need their networks: some are apart, or other projects may share one.
 	divided bool
@@ -110,8 +109,7 @@ func (l *reader) nameConflicts(all []Service) {
 			}
 		}
 		for _, other := range all {
-			number, found := strings.CutPrefix(s.Name, other.Name+"-")
-			if n, err := strconv.Atoi(number); found && err == nil && n <= other.Instances {
+			if other.hasInstance(s.Name) {
 				l.report("services."+s.Name, "is also the name of an instance of %s: choose another one", other.Name)
 			}
 		}

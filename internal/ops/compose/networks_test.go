@@ -10,9 +10,8 @@ import (
 // connections returns a line for each service of a file, with what it has of aliases, network, egress, dependencies and ports.
 func connections(t *testing.T, scope, file string) (string, error) {
 	t.Helper()
-	l := newReader(nil, &Vault{})
-	l.scope = scope
-	all, err := l.load(team(files(t, map[string]string{"team.yaml": file})))
+	paths := files(t, map[string]string{"team.yaml": file})
+	all, err := Load(team([]string{strings.TrimPrefix(scope+"="+paths[0], "=")}), nil, &Vault{})
 	var lines []string
 	for _, s := range all {
 		line := s.Name

@@ -162,14 +162,15 @@ func (l *reader) portsExist(service string, ports ...int) bool {
 // portConflicts reports ports that are taken, and then chooses those that the files leave open.
 func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 	moved := *spec // some of its ports give way
-	publish(&moved, all)
+	both := slices.Concat(l.earlier, all)
+	publish(&moved, both)
 	d := moved.Deployment(api.ServiceImages{}, nil)
 	for _, protocol := range []string{"tcp", "udp"} {
 		owners, suffix := kinds.TakenPorts(d), ""
 		if protocol == "udp" {
 			owners, suffix = kinds.TakenUDP(d), "/udp"
 		}
-		for _, s := range all {
+		for _, s := range both {
 			reported := map[string]bool{} // once for a range
 			for _, p := range *s.portsFor(protocol) {
 				switch owner := owners[p.Published]; {

@@ -1,0 +1,62 @@
+package compose
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"devctl/stacks"
+)
+
+// projects is what the files of all projects of a stack contain.
+type projects struct {
+	services []Service // sorted by name
+	notes    []stacks.Problem
+	lacks    bool // see reader
+	err      error
+}
+
+// readProjects reads each project by itself, so they share no variables. Their order in the spec does not matter.
+func readProjects(spec *stacks.Spec, env []string, vault *Vault) (all projects) {
+	names := map[string]bool{}
+	for i := range spec.Services {
+		_, project := spec.ComposeFile(i)
+		names[project] = true
+	}
+	var mistakes stacks.SpecError
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		l := newReader(env, vault)
+		l.scope, l.earlier = name, all.services
+		services, err := l.load(spec)
+		all.services, all.notes, all.lacks = append(all.services, services...), append(all.notes, l.notes...), all.lacks || l.lacks
+		if more, ok := errors.AsType[*stacks.SpecError](err); ok {
+			mistakes.Problems, mistakes.Next = append(mistakes.Problems, more.Problems...), more.Next
+		} else if err != nil {
+			all.err = err
+		}
+	}
+	if len(mistakes.Problems) > 0 {
+		all.services, all.err = nil, &mistakes
+	}
+	slices.SortFunc(all.services, func(a, b Service) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// projectConflicts reports services whose names in the stack belong to another project.
+func (l *reader) projectConflicts(own []Service) {
+	for _, s := range own {
+		for _, other := range l.earlier {
+			if s.Name == other.Name || other.hasInstance(s.Name) || s.hasInstance(other.Name) {
+				l.report("services."+s.Name, "is called %s in the stack, but another project has %s: rename one of them", s.Name, other.Name)
+			}
+		}
+	}
+}
+
+func (s Service) hasInstance(name string) bool {
+	number, found := strings.CutPrefix(name, s.Name+"-")
+	n, err := strconv.Atoi(number)
+	return found && err == nil && n <= s.Instances
+}
