@@ -169,7 +169,7 @@ func moreMains(t *testing.T, s *stack, secrets *needles) {
 	previewed(t, s, secrets, "+ main-4, main-5 are created", "± main-1, main-2, main-3 are replaced one by one by devctl: configuration",
 		"+ DEVCTL_MAINS=main-1=198.18.76.11,main-2=198.18.76.12,main-3=198.18.76.13,main-4=198.18.76.14,main-5=198.18.76.15")
 
-	p := s.start(t, "up", "--yes")
+	p := s.start(t, "up", "--yes", "--verbose")
 	p.until("main-4 is there", func() bool { return strings.Contains(p.said.String(), "main-4: ready") })
 	p.signal(syscall.SIGINT)
 	p.end(130, "next: ")

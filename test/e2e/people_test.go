@@ -34,7 +34,7 @@ func oneAtATime(t *testing.T, s *stack) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	up := s.start(t, "up", "--yes")
+	up := s.start(t, "up", "--yes", "--verbose")
 	begun := time.Now()
 	refusal := regexp.MustCompile(fmt.Sprintf(`error: stack %q is being changed by process %d of %s on %s since (\S+) \(devctl up\); wait for it`,
 		s.name, up.cmd.Process.Pid, regexp.QuoteMeta(who.Username), regexp.QuoteMeta(host)))

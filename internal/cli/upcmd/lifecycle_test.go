@@ -28,12 +28,21 @@ func TestUp(t *testing.T) {
 	w.Env.UpEvents = clitest.Creation()
 	w.Cluster.Changed = true
 	w.Cluster.Statuses = []api.Status{clitest.Status()}
-	r := w.Run("up", "--yes").Want(t, 0)
+	r := w.Run("up", "--yes", "--verbose").Want(t, 0)
 	clitest.Golden(t, "up.txt", r.Out)
 	clitest.Golden(t, "up.log", r.Err)
 	if d := cmp.Diff([]string{"open", "preview", "up", "supervise"}, w.Env.Calls); d != "" {
 		t.Error(d)
 	}
+}
+
+func TestUpPrintsStepsAndWarnings(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Env.UpEvents = append(clitest.Creation(), engine.Event{Kind: engine.KindDiagnostic, Severity: engine.SeverityWarning, Message: "the disk is slow"})
+	w.Cluster.Changed = true
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	clitest.Golden(t, "up-steps.log", w.Run("up", "--yes").Want(t, 0).Err)
 }
 
 func TestUpWithNothingToChange(t *testing.T) {

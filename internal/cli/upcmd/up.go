@@ -29,6 +29,7 @@ type Options struct {
 	AllowReplace []string      // names that may be deleted or replaced although they hold data
 	shrinks      bool          // see ops.Approval
 	Confirmed    bool          // do not ask
+	brief        bool          // show steps, but not their events
 }
 
 // Limit returns the time limit for the deployment on a provider.
@@ -52,6 +53,7 @@ func defaultLimits() string {
 
 func NewUpCommand(d *session.Session) *cobra.Command {
 	var opts Options
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "up",
 		Short: "Create a stack, or update it to match its spec",
@@ -89,12 +91,13 @@ stops at once.`,
 					return err
 				}
 			}
-			opts.Confirmed = d.Global.Yes
+			opts.Confirmed, opts.brief = d.Global.Yes, !verbose
 			return runUp(cmd.Context(), d, opts)
 		},
 	}
 	session.AddTimeout(cmd, &opts.Timeout, 0, "time limit for the deployment ("+defaultLimits()+")")
 	cmd.Flags().StringVar(&opts.plan, "plan", "", "apply the plan that preview --save-plan wrote to `FILE`")
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also print each event of the nodes and their units")
 	addPull(d, cmd)
 	addAllowReplace(d, cmd, &opts.AllowReplace)
 	return cmd
@@ -183,6 +186,9 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	}
 	show := d.Display()
 	defer show.Close()
+	if opts.brief {
+		show.HideDetails()
+	}
 	work, err := deployment(d, show, spec, opts.Limit(spec.Provider))
 	if err != nil {
 		return now, err
