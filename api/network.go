@@ -5,7 +5,9 @@ import "net/netip"
 // Ports of the nodes that run services.
 const (
 	TunnelPort = 4789 // UDP; carries the packets between instances on different nodes
-	NamesPort  = 9447 // TCP and UDP; the name server for the node's own containers
+	// NamesPort is that of the name server for the node's own containers, with TCP and UDP. The agent listens at another address, so
+	// they share a number, and services can publish all others.
+	NamesPort = AgentPort
 )
 
 // DefaultNetwork is the network of a service that names none.

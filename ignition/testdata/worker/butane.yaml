@@ -149,8 +149,8 @@ systemd:
 
         [Socket]
         ListenStream=/run/devctl-network.sock
-        ListenStream=198.19.192.1:9447
-        ListenDatagram=198.19.192.1:9447
+        ListenStream=198.19.192.1:9445
+        ListenDatagram=198.19.192.1:9445
         SocketMode=0600
         FreeBind=yes
         TriggerLimitIntervalSec=0

@@ -25,8 +25,8 @@ var Network = kind.Kind{Ports: networkPorts, Commands: []kind.Command{
 
 func networkPorts(d api.Deployment) []kind.Port {
 	names := kind.Open("names", api.RoleWorker, api.NamesPort, api.NamesPort).Of("the name server of services")
-	out := []kind.Port{names, names}
-	out[1].Protocol = "udp"
+	names.Protocol = "udp"
+	out := []kind.Port{names}
 	for _, role := range kind.Hosts(d) {
 		out = append(out, kind.Port{Name: "tunnel", Role: role, First: api.TunnelPort, Last: api.TunnelPort, Protocol: "udp", From: kind.Hosts(d), User: "the tunnel between nodes"})
 	}
