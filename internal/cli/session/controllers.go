@@ -11,7 +11,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/ops"
-	"devctl/internal/pki"
 	"devctl/stacks"
 )
 
@@ -130,11 +129,10 @@ func (d *Session) caller() string {
 
 // DialControllers connects with the certificate in the outputs. It is the stack's admin, unless it is from --access.
 func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
-	config, err := pki.ClientTLS(o.CACert, pki.Pair{Cert: o.AdminCert, Key: o.AdminKey})
+	c, err := o.Client()
 	if err != nil {
 		return nil, fmt.Errorf("read the stack's admin certificate: %w", err)
 	}
-	c := api.NewClient(o.Controllers, config)
 	c.Caller = d.caller()
 	return c, nil
 }
