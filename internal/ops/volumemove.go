@@ -63,25 +63,49 @@ func (v Volumes) PlanMove(ctx context.Context, volume Volume, to string) (Move, 
 // Run stops the services, copies the volumes through a folder on this machine, and removes the old data when the services have left.
 func (m Move) Run(ctx context.Context, folder string) error {
 	again := "volume move " + m.Names[0] + " " + m.To
+	unwritten, err := m.watchTasks(ctx)
+	if err != nil {
+		return err
+	}
 	copied, err := m.copy(ctx, folder)
+	if err == nil {
+		err = unwritten(ctx)
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveTimeout) // the services must run on one of the nodes
 	defer cancel()
 	if err == nil {
 		err = m.volumes.stack.API.MoveVolumes(ctx, m.MoveRequest)
 		if refusal, ok := errors.AsType[*api.Error](err); err != nil && (!ok || refusal.Status >= http.StatusInternalServerError) {
-			return WithNext(err, "both nodes have the data, and the services stay stopped on "+m.From+": %s continues", again)
+			return WithNext(err, "both nodes have the data, and the services stay stopped on "+m.From+": %s starts them, and says what is left to do", again)
 		}
 	}
 	if err != nil {
 		return WithNext(errors.Join(err, m.each(ctx, m.group, m.From, resumeVolume), m.each(ctx, copied, m.To, removeVolume)), "%s tries again", again)
 	}
-	if err = m.left(ctx); err == nil {
+	if err = m.left(ctx); err == nil && unwritten(ctx) != nil {
+		err = errors.Join(errors.New("a task may have written there at the end of the move"), m.each(ctx, m.group, m.From, releaseVolume))
+	} else if err == nil {
 		err = m.each(ctx, m.group, m.From, removeVolume+"\n"+releaseVolume)
 	}
 	if err != nil {
 		return WithNext(fmt.Errorf("the volumes have moved, but %s still has their old data: %w", m.From, err), "%s shows the services", "status")
 	}
 	return nil
+}
+
+// watchTasks returns a check that no task with one of the volumes has run since now. A move cannot stop tasks.
+func (m Move) watchTasks(ctx context.Context) (func(context.Context) error, error) {
+	all := Volume{Name: m.Names[0]}
+	for _, v := range m.group {
+		all.tasks = append(all.tasks, v.tasks...)
+	}
+	before, err := m.volumes.lastRun(ctx, all)
+	return func(ctx context.Context) error {
+		if after, err := m.volumes.lastRun(ctx, all); err != nil || after != before {
+			return cmp.Or(err, all.errWritten())
+		}
+		return nil
+	}, err
 }
 
 // each runs a script for each volume.
@@ -100,14 +124,7 @@ func (m Move) copy(ctx context.Context, folder string) (copied []Volume, err err
 		return nil, err
 	}
 	defer os.RemoveAll(folder)
-	all, file := Volume{Name: m.Names[0]}, filepath.Join(folder, "volume.tar")
-	for _, v := range m.group {
-		all.tasks = append(all.tasks, v.tasks...)
-	}
-	before, err := m.volumes.lastRun(ctx, all)
-	if err != nil {
-		return nil, err
-	}
+	file := filepath.Join(folder, "volume.tar")
 	if err := m.each(ctx, m.group, m.From, holdVolume); err != nil {
 		return nil, err
 	}
@@ -121,13 +138,7 @@ func (m Move) copy(ctx context.Context, folder string) (copied []Volume, err err
 		}
 		copied = append(copied, v)
 	}
-	if err := m.each(ctx, m.group, m.From, stillHeld); err != nil {
-		return copied, err
-	}
-	if after, err := m.volumes.lastRun(ctx, all); err != nil || after != before {
-		return copied, cmp.Or(err, all.errWritten())
-	}
-	return copied, nil
+	return copied, m.each(ctx, m.group, m.From, stillHeld)
 }
 
 func (m Move) fill(ctx context.Context, name, file string) error {
