@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"devctl/api"
 	"devctl/internal/backup"
 )
 
@@ -85,12 +86,22 @@ func (n *node) stage(ctx context.Context, key string, v backup.Volume, work stri
 	return os.Rename(filepath.Join(work, "restored"), n.staged(v))
 }
 
+// usable reports whether a folder has files, and nothing that podman mounts is a link. That could lead to the node's own files.
+func usable(volume, folder string) bool {
+	if stat, err := os.Lstat(folder); err != nil || !stat.IsDir() {
+		return false
+	}
+	if stat, err := os.Lstat(filepath.Join(folder, api.VolumeFile)); (api.Volume{Name: volume}).IsFile() && (err != nil || !stat.Mode().IsRegular()) {
+		return false
+	}
+	filled, _ := hasFiles(folder)
+	return filled
+}
+
 // swap puts staged data in place. Running containers keep the old folders until they restart, so none sees a mix.
 func (n *node) swap(ctx context.Context, job Job) error {
 	for _, v := range job.Volumes {
-		folder := filepath.Join(n.staged(v), top)
-		filled, _ := hasFiles(folder)
-		if stat, err := os.Lstat(folder); err != nil || !stat.IsDir() || !filled { // a link could lead to the node's own files
+		if !usable(v.Name, filepath.Join(n.staged(v), top)) {
 			return fmt.Errorf("volume %s has no complete copy with files, so nothing was replaced", v.Name)
 		}
 	}

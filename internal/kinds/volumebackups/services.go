@@ -42,9 +42,9 @@ func (s services) prepare(ctx context.Context, users []user) error {
 		if u.Command == "" || running[u.Unit] == "" {
 			continue
 		}
-		// Its output may be large. So it only goes to the node's journal.
+		// Only its errors go to the logs, which viewers can read: its output may be a dump.
 		name := strings.TrimSuffix(u.Unit, ".service")
-		if _, err := s.output(ctx, "systemd-cat", "--identifier="+name, units.Podman, "exec", name, "sh", "-c", u.Command); err != nil {
+		if _, err := s.output(ctx, "systemd-cat", "--identifier="+name, units.Podman, "exec", name, "sh", "-c", "exec >/dev/null; "+u.Command); err != nil {
 			return fmt.Errorf("the %s of %s has failed", commandLabel, strings.TrimPrefix(name, api.InstancePrefix))
 		}
 	}
