@@ -135,6 +135,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, timeout ti
 		return nil
 	}
 	d.Say("The rollback %s.", strings.Join(changes, ", "))
+	d.Say("Volumes keep today's data, so check that the older images and tasks can use it. Secrets return to their old values.")
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Return stack %s to release %d?", d.Global.Stack, to.Number)); err != nil {
 		return err
 	}
