@@ -33,10 +33,16 @@ func (p Problem) String() string {
 }
 
 // Limits of Summarize.
-const maxShown, maxAlike = 50, 3
+const maxShown, maxAlike, shortList = 50, 3, 20
 
-// Summarize returns a line for each problem. It only counts those that repeat a message, and those that would make the list too long.
+// Summarize returns a line for each problem. In a long list, it only counts those that repeat a message, and those at the end.
 func Summarize(problems []Problem) (lines []string) {
+	if len(problems) <= shortList {
+		for _, p := range problems {
+			lines = append(lines, p.String())
+		}
+		return lines
+	}
 	total, shown, left := map[string]int{}, map[string]int{}, len(problems)
 	for _, p := range problems {
 		total[p.Message]++
