@@ -74,6 +74,7 @@ func (a Access) Rules() []Rule {
 		among("shards", worker, first, last, worker)
 	}
 	rules = append(rules, Rule{Name: "vrrp-from-worker", Role: worker, From: worker, Protocol: VRRP})
+	rules = append(rules, Rule{Name: "tunnel-from-worker", Role: worker, From: worker, Protocol: UDP, First: api.TunnelPort, Last: api.TunnelPort})
 	outside("stats-from-admins", worker, a.StatsPort, a.StatsPort, a.AdminCIDRs)
 	among("instances", worker, api.FirstInstancePort, api.LastInstancePort, worker)
 	for _, role := range api.Roles() {
