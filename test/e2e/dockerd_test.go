@@ -216,4 +216,10 @@ func TestDockerRestarted(t *testing.T) {
 			}
 		})
 	}
+	t.Run("a move to a new container was interrupted, and the old one seems to run", func(t *testing.T) {
+		host, name := "--host="+d.host(), "devctl-"+s.name+"-main-3"
+		docker(t, host, "rename", name, name+"-moving")
+		poll.Until(t, "it has a new container", func() error { return exec.Command("docker", host, "container", "inspect", name).Run() })
+		s.healthy(t, 8, time.Now())
+	})
 }

@@ -60,9 +60,10 @@ const (
 
 // step is one change towards the desired state of a group.
 type step struct {
-	kind kind
-	node api.Identity // for remove, only the name and the role
-	id   string       // of the container, or "" for create
+	kind   kind
+	node   api.Identity // for remove, only the name and the role
+	id     string       // of the container, or "" for create
+	moving bool         // see Node
 }
 
 // plan returns the steps from the existing nodes to the desired state, in order.
@@ -72,7 +73,7 @@ func plan(g Group, have []Node) []step {
 	for _, node := range g.Nodes {
 		n, exists := existing[node.Name]
 		delete(existing, node.Name)
-		s := step{node: node, id: n.ID}
+		s := step{node: node, id: n.ID, moving: n.Moving}
 		switch {
 		case !exists:
 			s.kind = create
@@ -401,9 +402,11 @@ func (c *Cloud) begin(ctx context.Context, g Group, s step, formed bool) (id str
 		}
 		return id, c.startNode(ctx, name, id)
 	case start:
-		err := c.startNode(ctx, name, id)
-		if err == nil || silent(err) || ctx.Err() != nil || errdefs.IsConflict(err) { // a conflict: somebody removes it
-			return id, err
+		if !s.moving {
+			err = c.startNode(ctx, name, id)
+			if err == nil || silent(err) || ctx.Err() != nil || errdefs.IsConflict(err) { // a conflict: somebody removes it
+				return id, err
+			}
 		}
 		moved, moveErr := c.rehouse(ctx, g, s.node, id)
 		if moveErr != nil {

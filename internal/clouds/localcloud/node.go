@@ -46,6 +46,7 @@ type Node struct {
 	Version     string // of the devctl that created it; "" for 0.1
 	Running     bool
 	Paused      bool // by `docker pause`
+	Moving      bool // its move to a new container was interrupted, so it does not count as running
 	// Ready is set if the node was ready once, and nobody has begun to remove it. Docker only restarts such nodes
 	// automatically.
 	Ready bool
@@ -69,12 +70,14 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 				return err
 			}
 			removed := details.State.Status == container.StateRemoving || details.State.Status == container.StateDead
+			moving := strings.HasSuffix(details.Name, movingSuffix)
 			nodes = append(nodes, Node{
 				Name:        f.Labels[labelNode],
 				ID:          f.ID,
 				Fingerprint: f.Labels[labelConfig],
 				Version:     f.Labels[labelVersion],
-				Running:     details.State.Running && !details.State.Paused && !details.State.Restarting,
+				Running:     details.State.Running && !details.State.Paused && !details.State.Restarting && !moving,
+				Moving:      moving,
 				Paused:      details.State.Paused,
 				Ready:       !details.HostConfig.RestartPolicy.IsNone() && !removed,
 			})
@@ -196,6 +199,9 @@ func (c *Cloud) startNode(ctx context.Context, name, id string) error {
 	})
 }
 
+// movingSuffix ends the name of a container that rehouse has begun to replace.
+const movingSuffix = "-moving"
+
 // rehouse moves the disks of a machine to a new container and removes the old one. Docker can lose track of a container
 // while it shuts down. Then it can never start this container again, but the data is still there.
 //
@@ -216,8 +222,13 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 		if len(disks) != len(dataDirs) {
 			return fmt.Errorf("its disks are missing: it has %v", details.Mounts)
 		}
+		if details.State.Running { // a start that failed while Docker shut down can leave a process without files and network
+			if err := c.docker.ContainerKill(ctx, old, "KILL"); err != nil && !errdefs.IsConflict(err) {
+				return err
+			}
+		}
 		if strings.TrimPrefix(details.Name, "/") == name {
-			return c.docker.ContainerRename(ctx, old, name+"-old")
+			return c.docker.ContainerRename(ctx, old, name+movingSuffix)
 		}
 		// An interrupted run has renamed it, and may have left an incomplete container.
 		err = c.docker.ContainerRemove(ctx, name, container.RemoveOptions{})
