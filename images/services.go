@@ -18,8 +18,8 @@ type Service struct {
 	From  string // the image to use, if it is not built
 	Build *Build
 	Check CheckUse
-	// Copies are set instead of From and Build for the image of api.Copies.
-	Copies []Copy
+	// Copies are set instead of From and Build for the image of api.Copies. The pointer keeps Service comparable.
+	Copies *[]Copy
 	// Mounted is that image of the same service, or nil.
 	Mounted *Service
 

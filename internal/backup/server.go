@@ -28,10 +28,10 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 		return err
 	}
 	s, routes := server{dir, rule}, http.NewServeMux()
-	routes.Handle("PUT /{name}/{number}", handler(s.write))
+	routes.Handle("PUT /{name}/{shard}", handler(s.write))
 	routes.Handle("PUT /{name}", handler(s.finish))
 	routes.Handle("GET /{name}", handler(s.find))
-	routes.Handle("GET /{name}/{number}", handler(s.open))
+	routes.Handle("GET /{name}/{shard}", handler(s.open))
 	web := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
 	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
 	if err := web.Serve(listener); ctx.Err() == nil {
@@ -57,7 +57,7 @@ type server struct {
 }
 
 func (s server) write(w http.ResponseWriter, r *http.Request) error {
-	number, err := strconv.Atoi(r.PathValue("number"))
+	number, err := strconv.Atoi(r.PathValue("shard"))
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (s server) find(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s server) open(w http.ResponseWriter, r *http.Request) error {
-	number, err := strconv.Atoi(r.PathValue("number"))
+	number, err := strconv.Atoi(r.PathValue("shard"))
 	if err != nil {
 		return err
 	}

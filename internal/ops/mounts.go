@@ -26,7 +26,7 @@ func nameCopies(ctx context.Context, s *compose.Service) error {
 		return fmt.Errorf("read the files that service %s mounts: %w", s.Name, err)
 	}
 	s.Copies.Image = images.CopiesRef(s.Name, content)
-	s.Source.Mounted = &images.Service{Stack: s.Source.Stack, Name: s.Name, Ref: s.Copies.Image, Copies: s.Parts}
+	s.Source.Mounted = &images.Service{Stack: s.Source.Stack, Name: s.Name, Ref: s.Copies.Image, Copies: new(s.Parts)}
 	return nil
 }
 

@@ -19,7 +19,7 @@ func (c *Cloud) importCopies(ctx context.Context, s images.Service, log func(str
 		return err
 	}
 	defer file.Close()
-	content, err := copies.Pack(ctx, file, s.Copies)
+	content, err := copies.Pack(ctx, file, *s.Copies)
 	if err != nil {
 		return err
 	}
