@@ -293,7 +293,7 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 // describeRule returns an item for each source of a rule, in another order than the program's.
 func describeRule(t standin.Thing) (text string) {
 	first, last := t.Inputs.Get("fromPort").AsNumber(), t.Inputs.Get("toPort").AsNumber()
-	if input(t, "protocol") != "tcp" {
+	if protocol := input(t, "protocol"); protocol != "tcp" && protocol != "udp" {
 		first, last = -1, -1
 	}
 	add := func(field, source string) {
