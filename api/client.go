@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,8 +38,9 @@ type Client struct {
 	http      *http.Client
 	timeout   time.Duration // of a call without a deadline
 
-	mu   sync.Mutex
-	good int // index of the endpoint that last answered
+	mu       sync.Mutex
+	good     int      // index of the endpoint to ask first
+	upgraded []string // the endpoints that have answered with a version after the first
 }
 
 // NewClient returns a client for the controllers at endpoints (host:port, at least one). It connects on the first call.
@@ -146,9 +148,7 @@ func (c *Client) try(ctx context.Context, attempt func(endpoint string) error) e
 			return noAnswer(ended, failures)
 		}
 		if _, again := errors.AsType[temporary](err); !again {
-			c.mu.Lock()
-			c.good = n
-			c.mu.Unlock()
+			c.prefer(n)
 			return err
 		}
 		failures[n] = err
@@ -158,6 +158,25 @@ func (c *Client) try(ctx context.Context, attempt func(endpoint string) error) e
 		if backoff.Sleep(ctx, retryPause) != nil {
 			return noAnswer(ctx.Err(), failures)
 		}
+	}
+}
+
+// prefer asks an endpoint first from now on, unless that would leave an upgraded controller for one of the first version. While
+// a newer one leads, such a controller may report for ever that the deployment is unfinished.
+func (c *Client) prefer(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.Contains(c.upgraded, c.endpoints[n]) || !slices.Contains(c.upgraded, c.endpoints[c.good]) {
+		c.good = n
+	}
+}
+
+// noteVersion remembers for prefer what an endpoint runs.
+func (c *Client) noteVersion(endpoint, v string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if v != FirstVersion && !slices.Contains(c.upgraded, endpoint) {
+		c.upgraded = append(c.upgraded, endpoint)
 	}
 }
 
@@ -219,6 +238,7 @@ func (c *Client) do(req *http.Request, want int) (*http.Response, error) {
 		}
 		return nil, temporary{fmt.Errorf("ask %s: %w", endpoint, err)}
 	}
+	c.noteVersion(endpoint, VersionOf(resp.Header))
 	// A server that rejects our version explains that in its own error.
 	if resp.StatusCode == want {
 		if err := CheckVersion("devctl", version.Version, "the controller", VersionOf(resp.Header)); err != nil {

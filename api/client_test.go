@@ -106,6 +106,29 @@ func nobody(t *testing.T) string {
 	return l.Addr().String()
 }
 
+func TestClientReturnsToAnUpgradedController(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	var asked atomic.Int32
+	upgraded := ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		if asked.Add(1) == 2 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, `{"node":"upgraded"}`)
+	})
+	old := ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(VersionHeader, FirstVersion)
+		fmt.Fprint(w, `{"node":"old"}`)
+	})
+	c := NewClient([]string{upgraded, old}, ca.client)
+	defer c.Close()
+	for i, want := range []string{"upgraded", "old", "upgraded"} {
+		if got, err := c.Health(t.Context()); err != nil || got.Node != want {
+			t.Errorf("call %d: %+v, %v, want %s", i+1, got, err, want)
+		}
+	}
+}
+
 func TestClientFailsOverAndRemembers(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
