@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 )
 
@@ -96,6 +97,7 @@ type RedisInstance struct {
 	State     string `json:"state"`               // cluster_state: ok | fail
 	Offset    int64  `json:"offset"`              // replication offset
 	Used      int64  `json:"used,omitempty"`      // bytes that count towards its maxmemory
+	Data      int64  `json:"data,omitempty"`      // those of them that its keys take
 	DiskFull  bool   `json:"diskFull,omitempty"`  // its data disk is full
 	Direct    bool   `json:"direct,omitempty"`    // it sends clients to other members, and not to RedisSpec.Endpoint
 	// Copy says where the instance has a complete copy of its shard: on disk, in memory until its log is written, or
@@ -111,6 +113,37 @@ func (d *Deployment) LargestShard(nodes []NodeRecord) (used int64) {
 		}
 	}
 	return min(used, d.Redis.MaxMemory)
+}
+
+// ShardUse is what the primary of a shard holds. The fields are as in a RedisInstance.
+type ShardUse struct {
+	Slots int   `json:"slots"`
+	Used  int64 `json:"used"`
+	Data  int64 `json:"data"`
+}
+
+// ShardUses returns what the nodes report about their primaries, by shard.
+func ShardUses(nodes []NodeRecord) (uses map[int]ShardUse) {
+	for _, n := range nodes {
+		for _, r := range n.Redis {
+			if r.Slots == 0 {
+				continue
+			}
+			if uses == nil {
+				uses = map[int]ShardUse{}
+			}
+			uses[r.Shard] = ShardUse{r.Slots, r.Used, cmp.Or(r.Data, r.Used)} // an older agent only reports Used
+		}
+	}
+	return uses
+}
+
+// AssignedShards returns the highest shard that has a member. A shard that has left the spec keeps its members until it is empty.
+func AssignedShards(current []Assignment) (shards int) {
+	for _, a := range current {
+		shards = max(shards, a.Shard)
+	}
+	return shards
 }
 
 // Copies returns the shards of which the node has a complete copy on its disk.
@@ -140,6 +173,20 @@ type RedisStatus struct {
 	Shards        []ShardStatus `json:"shards"`
 	// Problems explain why the state is not ok, and what you must repair yourself. One sentence each.
 	Problems []string `json:"problems,omitempty"`
+	// Resharding is set while the number of shards changes.
+	Resharding *Resharding `json:"resharding,omitempty"`
+}
+
+// Resharding is the progress of a change of the number of shards.
+type Resharding struct {
+	Shards    int `json:"shards"`    // at the end
+	SlotsLeft int `json:"slotsLeft"` // that have yet to move
+	// Emptied is set when the members of the surplus shards have no slots and no keys, and have left the cluster.
+	Emptied bool `json:"emptied,omitempty"`
+}
+
+func (r Resharding) String() string {
+	return fmt.Sprintf("changing to %d shards, slots left to move: %d", r.Shards, r.SlotsLeft)
 }
 
 // ShardStatus is one shard.

@@ -130,6 +130,7 @@ type Status struct {
 	Problems []string // they make the stack unhealthy
 	Warnings []string // they do not
 	Lagging  []string // services whose copies are not all in sync, so none of them may change
+	Emptied  []string // services whose surplus parts hold no data any longer, so all their copies may end
 	Unsaved  []string // nodes whose copies of the data may not be on their disks
 	Lines    []Line
 	Rows     []api.KindStatus // for `devctl status`
