@@ -3,20 +3,27 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/netip"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-retryablehttp"
 )
 
-// DefaultBase is the URL of the clouds' services.
-const DefaultBase = "http://169.254.169.254"
+// KeyURL is the environment variable with another URL for the service.
+const KeyURL = "DEVCTL_METADATA_URL"
+
+// Base returns the URL of the service, without a slash at the end.
+func Base() string {
+	return strings.TrimRight(cmp.Or(os.Getenv(KeyURL), "http://169.254.169.254"), "/")
+}
 
 // Machine is what a metadata service reports about the machine that asks.
 type Machine struct {

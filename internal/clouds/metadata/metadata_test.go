@@ -164,3 +164,12 @@ func TestTokenIsNotTakenForGranted(t *testing.T) {
 		t.Errorf("error = %v", err)
 	}
 }
+
+func TestBase(t *testing.T) {
+	for set, want := range map[string]string{"": "http://169.254.169.254", "http://127.0.0.1:1/": "http://127.0.0.1:1"} {
+		t.Setenv(metadata.KeyURL, set)
+		if got := metadata.Base(); got != want {
+			t.Errorf("with %q, the URL is %s, want %s", set, got, want)
+		}
+	}
+}

@@ -24,7 +24,7 @@ type Cloud struct {
 
 // New returns the cloud of this machine.
 func New(registry string) Cloud {
-	return Cloud{aws.Client{Metadata: aws.Metadata{Base: metadata.DefaultBase}}, registry}
+	return Cloud{aws.Client{Metadata: aws.Metadata{Base: metadata.Base()}}, registry}
 }
 
 // Machine returns the identity of the machine.

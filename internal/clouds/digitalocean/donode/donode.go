@@ -34,7 +34,7 @@ type Cloud struct {
 
 // New returns the cloud of this machine.
 func New(registry string) Cloud {
-	return Cloud{digitalocean.Metadata{Base: metadata.DefaultBase}, digitalocean.DefaultAPI, registry}
+	return Cloud{digitalocean.Metadata{Base: metadata.Base()}, digitalocean.DefaultAPI, registry}
 }
 
 func (c Cloud) read(ctx context.Context, name string) (map[string]string, error) {
