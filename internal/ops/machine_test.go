@@ -1,17 +1,15 @@
 package ops_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 	"devctl/units"
 )
 
@@ -21,42 +19,12 @@ type machine string
 // machineImage is the image that its podman has: a shell and Redis, for the user 7100.
 const machineImage = "localhost/app:1"
 
-func output(t *testing.T, name string, args ...string) string {
-	t.Helper()
-	var said bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &said)
-	}
-	return strings.TrimSpace(string(out))
-}
-
-// debian returns the image of a release. Without a registry, it builds one from packages. Later runs use it again.
-func debian(t *testing.T, suite string) string {
-	t.Helper()
-	pulled, built := "debian:"+suite+"-slim", "localhost/devctl-test/debian:"+suite
-	for _, image := range []string{pulled, built} {
-		if output(t, "docker", "images", "--quiet", image) != "" {
-			return image
-		}
-	}
-	if exec.CommandContext(t.Context(), "docker", "pull", pulled).Run() == nil {
-		return pulled
-	}
-	archive := filepath.Join(t.TempDir(), "debian.tar")
-	output(t, "mmdebstrap", "--quiet", "--variant=apt", suite, archive)
-	output(t, "docker", "import", archive, built)
-	return built
-}
-
 func bootMachine(t *testing.T, suite string) machine {
 	t.Helper()
 	image := "localhost/devctl-test/machine:" + suite
-	output(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+debian(t, suite), "--tag="+image,
+	program.Must(t, "docker", "build", "--network=host", "--build-arg=http_proxy", "--build-arg=BASE="+program.Debian(t, suite), "--tag="+image,
 		"--file=testdata/machine.Containerfile", "../../images/node")
-	m := machine(output(t, "docker", "run", "--detach", "--network=none", "--cgroupns=private", "--tmpfs=/run", "--cap-add=SYS_ADMIN", "--cap-add=NET_ADMIN",
+	m := machine(program.Must(t, "docker", "run", "--detach", "--network=none", "--cgroupns=private", "--tmpfs=/run", "--cap-add=SYS_ADMIN", "--cap-add=NET_ADMIN",
 		"--security-opt=seccomp=unconfined", "--security-opt=apparmor=unconfined", "--security-opt=systempaths=unconfined", image))
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -90,7 +58,7 @@ func (m machine) exec(ctx context.Context, _ string, argv []string, in io.Reader
 
 func (m machine) sh(t *testing.T, script string, args ...string) string {
 	t.Helper()
-	return output(t, "docker", append([]string{"exec", string(m), "sh", "-ec", script, "sh"}, args...)...)
+	return program.Must(t, "docker", append([]string{"exec", string(m), "sh", "-ec", script, "sh"}, args...)...)
 }
 
 func (m machine) write(t *testing.T, file, text string) {

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/redis"
 	"devctl/test/poll"
+	"devctl/test/program"
 	"devctl/test/size"
 	"devctl/units"
 )
@@ -79,7 +80,7 @@ func (m machine) testOldArchives(t *testing.T) {
 			m.task(t, name)
 			m.sh(t, `cd "$1"; `+change+`; podman volume export "$2" >/old.tar`, top(name), name) // as devctl 0.1.0 does
 			file := filepath.Join(t.TempDir(), "old.tar")
-			output(t, "docker", "cp", string(m)+":/old.tar", file)
+			program.Must(t, "docker", "cp", string(m)+":/old.tar", file)
 			m.restore(t, name+"-restored", file)
 			m.task(t, name+"-restored")
 		})

@@ -27,12 +27,13 @@ import (
 	"devctl/internal/engine/standin"
 	"devctl/internal/ops"
 	"devctl/stacks"
+	"devctl/test/clouds/account"
 	"devctl/test/size"
 )
 
 // leftovers returns what devctl uses for resources that are in no state.
 func (s *stack) leftovers(v setting) ops.Leftovers {
-	server := httptest.NewServer(account{s.world})
+	server := httptest.NewServer(account.New(s.world))
 	s.t.Cleanup(server.Close)
 	s3 := amazonapi.Client{
 		Region: "eu-central-1", Endpoint: func(string) string { return server.URL },
@@ -59,7 +60,7 @@ type checkedState struct {
 
 func (c checkedState) Adopt(ctx context.Context, found []engine.Existing) error {
 	for _, r := range found {
-		if r.ID == foreign {
+		if r.ID == account.Foreign {
 			c.of.t.Errorf("%v belongs to another stack", r)
 		}
 	}

@@ -75,6 +75,9 @@ func (s *provider) create(ctx context.Context, req p.CreateRequest) (p.CreateRes
 	}
 	t, err := s.world.create(r, req.Urn, req.Properties)
 	if err == nil {
+		t, err = s.world.watched("create", t)
+	}
+	if err == nil {
 		err = s.world.answered(req.Urn)
 	}
 	return p.CreateResponse{ID: t.ID, Properties: t.Outputs}, s.report(ctx, err)
@@ -111,6 +114,9 @@ func (s *provider) update(ctx context.Context, req p.UpdateRequest) (p.UpdateRes
 		return p.UpdateResponse{}, s.previewsOnly("update", req.Urn)
 	}
 	t, err := s.world.update(r, req.Urn, req.ID, req.Inputs)
+	if err == nil {
+		t, err = s.world.watched("update", t)
+	}
 	return p.UpdateResponse{Properties: t.Outputs}, s.report(ctx, err)
 }
 
@@ -124,6 +130,11 @@ func (s *provider) delete(ctx context.Context, req p.DeleteRequest) error {
 	}
 	if req.Timeout < r.Deletion {
 		return s.report(ctx, fmt.Errorf("delete %s: timeout while waiting for it to shut down", req.ID))
+	}
+	if t, found := s.world.read(string(req.Urn.Type()), req.ID); found {
+		if _, err := s.world.watched("delete", t); err != nil {
+			return s.report(ctx, err)
+		}
 	}
 	return s.report(ctx, s.world.remove(r, req.Urn, req.ID))
 }

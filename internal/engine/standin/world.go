@@ -21,6 +21,7 @@ type World struct {
 	lost   map[string]func() error        // answers to creations, by type
 	first  func(token, name string) error // see AnswerFirst
 	seen   map[resource.URN]bool          // resources that got this answer
+	watch  func(verb string, t *Thing) error
 }
 
 // Thing is a resource that exists in a World.
@@ -80,6 +81,25 @@ func (w *World) answered(urn resource.URN) error {
 		return nil
 	}
 	return answer()
+}
+
+// Watch lets a function act on resources after a "create" or an "update", and before a "delete". It may change their outputs, and the
+// ID of a new one. Its error fails the call. Call Watch before the first run.
+func (w *World) Watch(watch func(verb string, t *Thing) error) { w.watch = watch }
+
+// watched passes a resource to the function from Watch, and keeps its changes.
+func (w *World) watched(verb string, t Thing) (Thing, error) {
+	if w.watch == nil {
+		return t, nil
+	}
+	id := t.ID
+	err := w.watch(verb, &t)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := w.find(t.Type, id); i >= 0 {
+		w.things[i].ID, w.things[i].Outputs = t.ID, t.Outputs
+	}
+	return t, err
 }
 
 // Lose deletes a resource without the engine's knowledge. It reports whether it existed.

@@ -1,4 +1,5 @@
-package clouds
+// Package account serves the parts of the clouds' APIs that find the resources of a simulated provider.
+package account
 
 import (
 	"cmp"
@@ -6,17 +7,19 @@ import (
 	"encoding/xml"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 
-	"devctl/api"
-	"devctl/internal/clouds/digitalocean"
 	"devctl/internal/engine/standin"
 )
 
-// account serves the parts of the clouds' APIs that find resources.
+// New returns the API for the resources in a world.
+func New(world *standin.World) http.Handler { return account{world} }
+
 type account struct{ world *standin.World }
+
+// shortType returns the last part of a type token, such as Vpc.
+func shortType(token string) string { return token[strings.LastIndex(token, ":")+1:] }
 
 type tag struct{ Key, Value string }
 
@@ -81,37 +84,20 @@ func (a account) serveTag(w http.ResponseWriter, r *http.Request, name string) {
 		return
 	}
 	tagged := slices.DeleteFunc(a.world.Things(), func(t standin.Thing) bool {
-		return t.Type != typeDroplet || t.Inputs.Get("tags").AsArray().Get(0).AsString() != name
+		return shortType(t.Type) != "Droplet" || t.Inputs.Get("tags").AsArray().Get(0).AsString() != name
 	})
 	_, _ = fmt.Fprintf(w, `{"tag": {"resources": {"count": %d}}}`, len(tagged))
-}
-
-// removesTags removes the tags of roles as `devctl destroy` does, and returns how many stay.
-func (s *stack) removesTags(roles ...api.Role) (stay int) {
-	s.t.Helper()
-	server := httptest.NewServer(account{s.world})
-	defer server.Close()
-	for _, role := range roles {
-		stays, err := digitalocean.Client{API: server.URL}.RemoveTag(s.t.Context(), api.ResourceName(s.options.Stack, string(role)))
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		if stays {
-			stay++
-		}
-	}
-	return stay
 }
 
 // list answers for DigitalOcean. Each list starts with a resource of another stack that has the same name.
 func (a account) list(kind string) []map[string]any {
 	rule := func(to string) any { return map[string]any{"destinations": map[string]any{"addresses": []string{to}}} }
 	all := []map[string]any{{
-		"id": foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
+		"id": Foreign, "name": "devctl-digitalocean-main", "description": "Stack digitalocean of devctl, 0123456789ab",
 		"created_at": "2100-02-01T00:00:00Z", "ip_range": "10.99.0.0/20", "outbound_rules": []any{rule("10.99.0.0/20"), rule("0.0.0.0/0")},
 	}}
 	if kind == "images" {
-		all[0]["id"] = json.Number(foreign)
+		all[0]["id"] = json.Number(Foreign)
 	}
 	for _, t := range a.world.Things() {
 		if !strings.HasSuffix(strings.ToLower(t.Type)+"s", kind) {
@@ -141,8 +127,8 @@ func (a account) list(kind string) []map[string]any {
 // created is when all resources were created. It is after the stack's authority, which has the real time.
 const created = "2100-01-01T00:00:00Z"
 
-// foreign is the ID of another stack's resources.
-const foreign = "7"
+// Foreign is the ID of another stack's resources.
+const Foreign = "7"
 
 // describeTags answers for EC2, whose IDs begin with the type's own prefix.
 func (a account) describeTags(key, prefix string) any {
@@ -179,7 +165,7 @@ func (a account) describeGroups() any {
 		Groups  []group  `xml:"DescribeAutoScalingGroupsResult>AutoScalingGroups>member"`
 	}
 	for _, t := range a.world.Things() {
-		if t.Type == awsGroup {
+		if shortType(t.Type) == "Group" {
 			answer.Groups = append(answer.Groups, group{t.ID, tags(t)})
 		}
 	}
@@ -192,12 +178,12 @@ func (a account) tagsOf(list, item, kind, id string) any {
 		if shortType(t.Type) == kind && t.ID == id {
 			text := ""
 			for _, one := range tags(t) {
-				text += element(item, element("Key", one.Key)+element("Value", one.Value))
+				text += Element(item, Element("Key", one.Key)+Element("Value", one.Value))
 			}
 			return struct {
 				XMLName xml.Name `xml:"Response"`
 				Content string   `xml:",innerxml"`
-			}{Content: element(list, text)}
+			}{Content: Element(list, text)}
 		}
 	}
 	return nil
@@ -215,7 +201,7 @@ func input(t standin.Thing, name string) string {
 func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind string) {
 	type object = map[string]any
 	lists := map[string][]object{
-		"keys": {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": foreign}},
+		"keys": {{"name": "devctl-digitalocean-reader-0123456789ab", "access_key": Foreign}},
 	}
 	for _, t := range a.world.Things() {
 		if r.Method == http.MethodDelete && slices.Contains(strings.Split(kind, "/"), t.ID) {
@@ -238,7 +224,7 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 		case "ReservedIp":
 			region := object{"slug": input(t, "region")}
 			lists["reserved_ips"] = append(lists["reserved_ips"], object{"ip": t.ID, "region": region, "droplet": nil},
-				object{"ip": foreign, "region": region, "droplet": object{"id": 7}}, object{"ip": foreign, "region": object{"slug": "syd1"}})
+				object{"ip": Foreign, "region": region, "droplet": object{"id": 7}}, object{"ip": Foreign, "region": object{"slug": "syd1"}})
 		}
 	}
 	if kind != "droplets" && kind != "reserved_ips" {
@@ -257,34 +243,34 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 				text += item(t)
 			}
 		}
-		return element(list, text)
+		return Element(list, text)
 	}
 	only := func(name string) func(standin.Thing) string {
-		return func(t standin.Thing) string { return element("item>"+name, input(t, name)) }
+		return func(t standin.Thing) string { return Element("item>"+name, input(t, name)) }
 	}
 	switch id := r.Form.Get("Filter.1.Value.1"); r.Form.Get("Action") {
 	case "DescribeSecurityGroupRules":
 		return items("securityGroupRuleSet", "SecurityGroupRule", "securityGroupId", id, describeRule), true
 	case "DescribeRouteTables":
-		return element("routeTableSet>item", items("routeSet", "Route", "routeTableId", id, only("destinationCidrBlock"))+
+		return Element("routeTableSet>item", items("routeSet", "Route", "routeTableId", id, only("destinationCidrBlock"))+
 			items("associationSet", "RouteTableAssociation", "routeTableId", id, only("subnetId"))), true
 	case "GetSubnetCidrReservations":
 		return items("subnetIpv4CidrReservationSet", "SubnetCidrReservation", "subnetId", r.Form.Get("SubnetId"), func(t standin.Thing) string {
-			return element("item", element("subnetCidrReservationId", t.ID)+element("description", input(t, "description")))
+			return Element("item", Element("subnetCidrReservationId", t.ID)+Element("description", input(t, "description")))
 		}), true
 	}
 	if r.Method == http.MethodGet && r.URL.Path == "/" {
 		for _, t := range a.world.Things() {
 			if kind := shortType(t.Type); kind == "SpacesBucket" || kind == "BucketV2" {
-				answer += element("Bucket", element("Name", t.ID)+element("CreationDate", created))
+				answer += Element("Bucket", Element("Name", t.ID)+Element("CreationDate", created))
 			}
 		}
-		return element("Buckets", answer), true
+		return Element("Buckets", answer), true
 	}
 	if strings.HasSuffix(r.URL.Path, "/rrset") {
 		return items("ResourceRecordSets", "Record", "name", r.Form.Get("name"), func(t standin.Thing) string {
-			return element("ResourceRecordSet", element("Name", input(t, "name")+".")+element("Type", input(t, "type"))+
-				element("ResourceRecords>ResourceRecord>Value", t.Inputs.Get("records").AsArray().Get(0).AsString()))
+			return Element("ResourceRecordSet", Element("Name", input(t, "name")+".")+Element("Type", input(t, "type"))+
+				Element("ResourceRecords>ResourceRecord>Value", t.Inputs.Get("records").AsArray().Get(0).AsString()))
 		}), true
 	}
 	return "", a.tagsOf("TagSet", "Tag", "SpacesBucket", strings.TrimPrefix(r.URL.Path, "/")) != nil
@@ -297,8 +283,8 @@ func describeRule(t standin.Thing) (text string) {
 		first, last = -1, -1
 	}
 	add := func(field, source string) {
-		text = element("item", element("description", input(t, "description"))+element("isEgress", input(t, "type") == "egress")+
-			element("ipProtocol", input(t, "protocol"))+element("fromPort", first)+element("toPort", last)+element(field, source)) + text
+		text = Element("item", Element("description", input(t, "description"))+Element("isEgress", input(t, "type") == "egress")+
+			Element("ipProtocol", input(t, "protocol"))+Element("fromPort", first)+Element("toPort", last)+Element(field, source)) + text
 	}
 	for name, field := range map[string]string{"cidrBlocks": "cidrIpv4", "prefixListIds": "prefixListId"} {
 		if v := t.Inputs.Get(name); v.IsArray() {
@@ -313,11 +299,11 @@ func describeRule(t standin.Thing) (text string) {
 	return text
 }
 
-// element returns XML with content in nested elements, such as a>b.
-func element(path string, content any) string {
+// Element returns XML with content in nested elements, such as a>b.
+func Element(path string, content any) string {
 	name, rest, nested := strings.Cut(path, ">")
 	if nested {
-		content = element(rest, content)
+		content = Element(rest, content)
 	}
 	return fmt.Sprintf("<%s>%v</%[1]s>", name, content)
 }

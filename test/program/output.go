@@ -1,0 +1,53 @@
+package program
+
+import (
+	"bytes"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Output runs a program and returns what it prints. An error includes its messages.
+func Output(name string, args ...string) (string, error) { return Feed("", name, args...) }
+
+// Feed is Output for a program that reads input.
+func Feed(input, name string, args ...string) (string, error) {
+	var said bytes.Buffer
+	cmd := exec.Command(name, args...)
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &said
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s%s", cmd, err, out, &said)
+	}
+	return strings.TrimSpace(string(out)), err
+}
+
+// Must is Output for a program that must succeed.
+func Must(t testing.TB, name string, args ...string) string {
+	t.Helper()
+	out, err := Output(name, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// Debian returns the Docker image of a release. Without a registry, it builds one from packages. Later runs use it again.
+func Debian(t testing.TB, suite string) string {
+	t.Helper()
+	pulled, built := "debian:"+suite+"-slim", "localhost/devctl-test/debian:"+suite
+	for _, image := range []string{pulled, built} {
+		if Must(t, "docker", "images", "--quiet", image) != "" {
+			return image
+		}
+	}
+	if _, err := Output("docker", "pull", pulled); err == nil {
+		return pulled
+	}
+	archive := filepath.Join(t.TempDir(), "debian.tar")
+	Must(t, "mmdebstrap", "--quiet", "--variant=apt", suite, archive)
+	Must(t, "docker", "import", archive, built)
+	return built
+}

@@ -1,0 +1,153 @@
+// Package lab runs the real bin/devctl against a simulated cloud whose machines boot. It has the parts that all clouds share.
+package lab
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"devctl/internal/engine/standin"
+	"devctl/test/poll"
+	"devctl/test/program"
+	"devctl/test/rehearsal/machine"
+	"devctl/test/rehearsal/network"
+	"devctl/test/rehearsal/store"
+)
+
+// Stack is the name of the stack.
+const Stack = "rehearsal"
+
+var hold = flag.Bool("hold", false, "keep the machines of a failed rehearsal until Ctrl-C")
+
+// Lab is an empty cloud, and a user with an empty project.
+type Lab struct {
+	T     *testing.T
+	Net   *network.Network
+	Store *store.Store
+	World *standin.World // the resources of the cloud's provider
+
+	Dir       string   // of the project
+	Env       []string // all variables of devctl
+	SSHKey    string   // the user's public key
+	BaseImage string   // Debian, for the images of services
+
+	mu       sync.Mutex
+	machines []*machine.Machine
+}
+
+func newLab(t *testing.T, provider string) *Lab {
+	l := &Lab{T: t, Net: network.New(t), Store: store.New(), World: standin.NewWorld(), Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref}
+	home := t.TempDir()
+	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack, "DEVCTL_YES=true")
+	l.installProvider(home, provider)
+	l.startAgent(home)
+	l.Write("Pulumi.yaml", "name: rehearsal\nruntime: go\nstackConfigDir: stacks\n")
+	return l
+}
+
+// installProvider installs a stand-in as the provider's plugin. To Pulumi, a plugin is a program that prints a port.
+func (l *Lab) installProvider(home, name string) {
+	served, err := standin.Serve(l.T.Context(), standin.Options{Packages: []string{name}, World: l.World})
+	l.Check(err)
+	version, err := standin.Version(name)
+	l.Check(err)
+	l.write(filepath.Join(home, "pulumi", "plugins", "resource-"+name+"-v"+version, "pulumi-resource-"+name),
+		fmt.Sprintf("#!/bin/sh\necho %d\nexec tail --follow --pid=$PPID /dev/null\n", served.Ports[name]), 0o755)
+}
+
+// startAgent starts an SSH agent with a new key.
+func (l *Lab) startAgent(home string) {
+	key, socket := filepath.Join(home, "key"), filepath.Join(home, "agent")
+	program.Must(l.T, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", Stack, "-f", key)
+	program.Start(l.T, "ssh-agent", "-D", "-a", socket)
+	poll.Until(l.T, "the SSH agent", func() error {
+		_, err := program.Output("env", "SSH_AUTH_SOCK="+socket, "ssh-add", key)
+		return err
+	})
+	l.SSHKey, l.Env = program.Must(l.T, "ssh-keygen", "-y", "-f", key), append(l.Env, "SSH_AUTH_SOCK="+socket)
+}
+
+// Check ends the test if there is an error.
+func (l *Lab) Check(err error) {
+	l.T.Helper()
+	if err != nil {
+		l.T.Fatal(err)
+	}
+}
+
+// Write writes a file of the project.
+func (l *Lab) Write(file, text string) { l.write(filepath.Join(l.Dir, file), text, 0o644) }
+
+func (l *Lab) write(path, text string, mode os.FileMode) {
+	l.Check(os.MkdirAll(filepath.Dir(path), 0o755))
+	l.Check(os.WriteFile(path, []byte(text), mode))
+}
+
+// Command returns a command of devctl in the project.
+func (l *Lab) Command(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(l.T.Context(), program.Built(l.T, "devctl"), args...)
+	cmd.Dir, cmd.Env = l.Dir, l.Env
+	return cmd
+}
+
+// Try runs devctl and returns its data. An error includes its messages.
+func (l *Lab) Try(args ...string) (string, error) {
+	var said bytes.Buffer
+	cmd := l.Command(args...)
+	cmd.Stderr = &said
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("devctl %s: %w\n%s%s", strings.Join(args, " "), err, out, &said)
+	}
+	return string(out), err
+}
+
+// Devctl is Try for a command that must succeed.
+func (l *Lab) Devctl(args ...string) string {
+	l.T.Helper()
+	begun := time.Now()
+	out, err := l.Try(args...)
+	l.Check(err)
+	l.T.Logf("devctl %s took %v", strings.Join(args, " "), time.Since(begun).Round(time.Second))
+	return out
+}
+
+// Boot starts a machine whose log is shown if the test fails. Any goroutine may call it.
+func (l *Lab) Boot(c machine.Config) (*machine.Machine, error) {
+	m, err := machine.Boot(l.Net, c)
+	if err != nil {
+		return nil, fmt.Errorf("boot %s: %w", c.Name, err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.machines = append(l.machines, m)
+	return m, nil
+}
+
+// explain helps to find out why the test has failed.
+func (l *Lab) explain() {
+	if !l.T.Failed() {
+		return
+	}
+	l.mu.Lock()
+	for _, m := range l.machines {
+		l.T.Logf("%s:\n%s", m.Container, m.Log())
+	}
+	l.mu.Unlock()
+	if *hold {
+		fmt.Printf("Waiting for Ctrl-C. To run devctl:\nnsenter --net --mount --target %d env -i -C %s %s %s\n",
+			os.Getpid(), l.Dir, strings.Join(l.Env, " "), program.Built(l.T, "devctl"))
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+		defer stop()
+		<-ctx.Done()
+	}
+}

@@ -1,0 +1,101 @@
+package lab
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/images"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/clouds/metadata"
+	"devctl/test/program"
+	"devctl/test/rehearsal/machine"
+	"devctl/test/rehearsal/network"
+	"devctl/test/size"
+)
+
+// keyInside is set in the process that has its own network.
+const keyInside = "DEVCTL_TEST_ISOLATED"
+
+// Run runs a rehearsal with the stand-in for a Pulumi provider. It builds the images, and then starts the test again in a process
+// that cannot reach any other host. Only that process calls rehearse.
+func Run(t *testing.T, provider string, rehearse func(*Lab)) {
+	size.Long(t, "it boots the machines of a cloud")
+	if os.Getenv(keyInside) == "" {
+		buildImages(t)
+		repeatIsolated(t)
+		return
+	}
+	l := newLab(t, provider)
+	defer l.explain()
+	rehearse(l)
+}
+
+func imageSet(t *testing.T) *images.Set {
+	set, err := images.Load(os.DirFS(filepath.Dir(program.Built(t, "devctld"))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Contains(set.Daemon.Data, []byte(metadata.KeyURL)) {
+		t.Fatalf("bin/devctld does not know %s: run `make build`", metadata.KeyURL)
+	}
+	return set
+}
+
+func buildImages(t *testing.T) {
+	docker, err := localcloud.Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = docker.Close() }()
+	set := imageSet(t)
+	if err := docker.BuildImages(t.Context(), set.Base, set.Services, func(line string) { t.Log(line) }); err != nil {
+		t.Fatal(err)
+	}
+	machine.Build(t)
+}
+
+// repeatIsolated runs the test in a new process, and removes its machines and files however it ends.
+func repeatIsolated(t *testing.T) {
+	argv := []string{os.Args[0], "-test.v", "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"}
+	if deadline, limited := t.Deadline(); limited {
+		argv = append(argv, "-test.timeout="+(time.Until(deadline)*19/20).String())
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if !strings.HasPrefix(f.Name, "test.") {
+			argv = append(argv, "-"+f.Name+"="+f.Value.String())
+		}
+	})
+	dir, err := os.MkdirTemp("", "lab") // t.TempDir is too long for the paths of sockets
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	_, stop := signal.NotifyContext(t.Context(), os.Interrupt) // Ctrl-C only ends the other process
+	defer stop()
+	cmd := network.Isolated(argv...)
+	cmd.Env = append(os.Environ(), keyInside+"=true", "TMPDIR="+dir)
+	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer machine.RemoveAll(t, cmd.Process.Pid)
+	if err := cmd.Wait(); err != nil {
+		t.Errorf("the rehearsal failed: %v", err)
+	}
+}
+
+// inherited returns those of the variables that this process has.
+func inherited(names ...string) (env []string) {
+	for _, name := range names {
+		if value, set := os.LookupEnv(name); set {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}
