@@ -57,9 +57,9 @@ const (
 const (
 	podmanFile     = "/etc/containers/containers.conf.d/50-devctl.conf"
 	podmanDefaults = "[containers]\ndefault_sysctls = [\"net.ipv4.ping_group_range=0 0\", \"net.ipv4.ip_unprivileged_port_start=0\"]\n" +
-		"pids_limit = 0\n"
+		"pids_limit = 0\n[engine]\nevents_logger = \"none\"\n"
 	// All data nodes have it, so that adding disks replaces no machine.
-	podmanVolumes = "[engine]\nvolume_path = \"" + api.VolumesDir + "\"\n"
+	podmanVolumes = "volume_path = \"" + api.VolumesDir + "\"\n"
 )
 
 // addCloud adds the additional config of Fedora CoreOS machines to a role's config.

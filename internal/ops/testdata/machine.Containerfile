@@ -2,7 +2,7 @@
 ARG BASE
 FROM ${BASE}
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends systemd dbus podman crun netavark procps busybox-static redis-tools \
+ && apt-get install --yes --no-install-recommends systemd dbus podman crun netavark nftables iptables procps busybox-static redis-tools \
  && apt-get clean
 RUN mkdir -p /image/bin /image/etc /image/tmp \
  && cp /bin/busybox /image/bin/ && chroot /image /bin/busybox --install -s /bin \

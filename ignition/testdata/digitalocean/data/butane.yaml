@@ -76,6 +76,7 @@ storage:
           default_sysctls = ["net.ipv4.ping_group_range=0 0", "net.ipv4.ip_unprivileged_port_start=0"]
           pids_limit = 0
           [engine]
+          events_logger = "none"
           volume_path = "/var/lib/devctl-volumes"
     - path: /usr/local/bin/devctld
       mode: 0755
