@@ -168,6 +168,9 @@ func TestGitLabPipeline(t *testing.T) {
 		}
 		jobs++
 		keys(t, id, job, []string{"stage", "script", "rules"}, optional)
+		if job["services"] != nil && !strings.Contains(fmt.Sprint(job["script"]), "docker-cli") {
+			t.Errorf("job %s has a Docker engine, but not the program that builds the images of services", id)
+		}
 		if !slices.Contains(stages, fmt.Sprint(job["stage"])) {
 			t.Errorf("job %s: there is no stage %v", id, job["stage"])
 		}
