@@ -27,6 +27,8 @@ const (
 	minMemory = 2 << 30
 	// inotifyPerNode is how many inotify instances a node uses: three for systemd, one for D-Bus.
 	inotifyPerNode = 4
+	// inotifyForContainers is for the containers of a node, which hold one each on cgroup v2. It leaves room for a few services.
+	inotifyForContainers = 6
 	// inotifyLimit is the file with the kernel's limit per user. All nodes share the limit of root.
 	inotifyLimit = "/proc/sys/fs/inotify/max_user_instances"
 )
@@ -89,7 +91,7 @@ func (c *Cloud) preflight(ctx context.Context, args PreflightArgs) []error {
 	// If the file cannot be read, Docker uses another kernel. If a node then does not boot, its error says what is
 	// missing.
 	if limit, err := os.ReadFile(inotifyLimit); err == nil {
-		if err := crowded(args.Nodes, others, string(limit)); err != nil {
+		if err := crowded(args.Nodes, others, info.CgroupVersion, string(limit)); err != nil {
 			problems = append(problems, err)
 		}
 	}
@@ -111,9 +113,13 @@ func (c *Cloud) nodesOfOthers(ctx context.Context, stack string) (others int, er
 }
 
 // crowded returns an error if the kernel's limit does not allow that many nodes together with those of other stacks.
-func crowded(nodes, others int, limit string) error {
+func crowded(nodes, others int, cgroups, limit string) error {
+	needed := (nodes + others) * inotifyPerNode
+	if cgroups == "2" {
+		needed += (nodes + others) * inotifyForContainers
+	}
 	allowed, err := strconv.Atoi(strings.TrimSpace(limit))
-	if err != nil || (nodes+others)*inotifyPerNode < allowed { // root also uses a few
+	if err != nil || needed < allowed { // root also uses a few
 		return nil
 	}
 	otherNodes := ""
@@ -121,7 +127,7 @@ func crowded(nodes, others int, limit string) error {
 		otherNodes = fmt.Sprintf(" and %d of other stacks", others)
 	}
 	return fmt.Errorf("%d nodes%s need more than %d inotify instances, but this machine allows %d; run `sudo sysctl fs.inotify.max_user_instances=1024`",
-		nodes, otherNodes, (nodes+others)*inotifyPerNode, allowed)
+		nodes, otherNodes, needed, allowed)
 }
 
 // checkEngine checks that Docker responds and is new enough.

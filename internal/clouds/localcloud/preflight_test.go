@@ -98,6 +98,15 @@ func TestOutsideBoundingSet(t *testing.T) {
 	}
 }
 
+func TestContainersCountOnCgroupV2(t *testing.T) {
+	t.Parallel()
+	for nodes, fits := range map[int]bool{8: true, 16: false} {
+		if err := crowded(nodes, 0, "2", "128"); (err == nil) != fits {
+			t.Errorf("%d nodes: %v", nodes, err)
+		}
+	}
+}
+
 func TestCrowded(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -113,7 +122,7 @@ func TestCrowded(t *testing.T) {
 	}
 	for _, test := range tests {
 		got := ""
-		if err := crowded(test.nodes, test.others, test.limit); err != nil {
+		if err := crowded(test.nodes, test.others, "1", test.limit); err != nil {
 			got = err.Error()
 		}
 		if got != test.want {
