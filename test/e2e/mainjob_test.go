@@ -79,4 +79,17 @@ func TestMainJob(t *testing.T) {
 		s.must(t, "backup", "restore", "--latest", "--server", "cache")
 		poll.Until(t, "the key is back", s.redisAnswers(t, "cache", "hello", "GET", "greeting"))
 	})
+
+	s.step(t, "verify passes, and leaves nothing behind", func(t *testing.T, s *stack) {
+		s.healthy(t, 8)
+		r := s.run(t, "verify")
+		if t.Log(r.stdout); r.code != 0 || strings.Count(r.stdout, "skip") != 1 || !strings.Contains(r.stdout, "3 shards") {
+			t.Errorf("verify: exit %d\n%s", r.code, r.stderr)
+		}
+		for _, list := range [][]string{{"redis", "list"}, {"volume", "list"}, {"redis", "send", "SCAN", "0", "COUNT", "100000"}} {
+			if r := s.run(t, list...); r.code != 0 || strings.Contains(r.stdout, "devctl-verify") {
+				t.Errorf("%s: exit %d\n%s%s", list, r.code, r.stdout, r.stderr)
+			}
+		}
+	})
 }

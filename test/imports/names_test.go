@@ -25,7 +25,7 @@ var names = []struct {
 			// The wire types, operations, commands and output of kinds.
 			"api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
 			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
-			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go",
+			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go", "internal/ops/verify/redis.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/status.go", // older versions read the kinds' fields in these messages

@@ -3,6 +3,7 @@ package statuscmd
 import (
 	"context"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -33,18 +34,22 @@ warnings.`,
 }
 
 func runDoctor(ctx context.Context, d *session.Session, opts doctorOptions) error {
-	findings, failed := []host.Finding{}, false
+	findings := []host.Finding{}
 	for _, c := range d.Checks() {
 		f := c.Run(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		f.Check = c.Name
-		failed = failed || f.Verdict == host.VerdictFail
 		findings = append(findings, f)
 	}
-	err := output.Write(d.Streams.Out, opts.format, findings, func(w io.Writer) error { return findingGrid(findings, d.OutStyle()).Write(w) })
-	if err == nil && failed {
+	return report(d, opts.format, findings)
+}
+
+// report prints findings, and fails the command if one has failed.
+func report(d *session.Session, format output.Format, findings []host.Finding) error {
+	err := output.Write(d.Streams.Out, format, findings, func(w io.Writer) error { return findingGrid(findings, d.OutStyle()).Write(w) })
+	if err == nil && slices.ContainsFunc(findings, func(f host.Finding) bool { return f.Verdict == host.VerdictFail }) {
 		return &session.ExitError{Code: session.ExitFailed}
 	}
 	return err
@@ -53,7 +58,7 @@ func runDoctor(ctx context.Context, d *session.Session, opts doctorOptions) erro
 func findingGrid(findings []host.Finding, s output.Style) *output.Grid {
 	g := output.NewGrid()
 	for _, f := range findings {
-		paint := map[string]func(string) string{host.VerdictOK: s.Good, host.VerdictWarn: s.Warn, host.VerdictFail: s.Bad}[f.Verdict]
+		paint := map[string]func(string) string{host.VerdictOK: s.Good, host.VerdictWarn: s.Warn, host.VerdictFail: s.Bad, host.VerdictSkip: s.Faint}[f.Verdict]
 		g.Row(paint(f.Verdict), f.Check, f.Detail)
 		if f.Fix != "" {
 			g.Row(" ", " ", "fix: "+f.Fix)

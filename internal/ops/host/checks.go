@@ -25,12 +25,13 @@ const (
 	VerdictOK   = "ok"
 	VerdictWarn = "warn"
 	VerdictFail = "fail"
+	VerdictSkip = "skip" // only of `devctl verify`
 )
 
 // Finding is the result of a check.
 type Finding struct {
 	Check   string `json:"check"`
-	Verdict string `json:"verdict"` // ok | warn | fail
+	Verdict string `json:"verdict"` // ok | warn | fail | skip
 	Detail  string `json:"detail"`
 	Fix     string `json:"fix,omitempty"` // what to do about it; required if the verdict is fail
 }

@@ -1,0 +1,89 @@
+package statuscmd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/nodecmd"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/internal/ops/verify"
+)
+
+func NewVerifyCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "verify",
+		Short: "Try a running stack as its users would, and print a report",
+		Long: `Tries what a stack must do: logs, a shell, published ports, the firewall, a key in each Redis shard, a new Redis server with
+its volume, backup and restore, and snapshots of etcd. Run it from a machine that the spec admits as admin and as client.
+
+It stops nothing, and does not touch your data. Its own keys and its server start with "devctl-verify-". It deletes them at
+the end, and the server also after Ctrl-C. The exit code is 1 if a step failed.`,
+		Example: `  devctl verify -s prod
+  devctl verify -o json | jq '.[] | select(.verdict == "fail")'`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			results, err := runVerify(cmd.Context(), d, timeout)
+			if err != nil {
+				return err
+			}
+			var findings []host.Finding
+			for _, r := range results {
+				findings = append(findings, findingOf(r, d.Command))
+			}
+			return report(d, format, findings)
+		},
+	}
+	session.AddFormat(cmd, &format)
+	session.AddTimeout(cmd, &timeout, 3*time.Minute, "how long each step may take")
+	return cmd
+}
+
+func runVerify(ctx context.Context, d *session.Session, timeout time.Duration) ([]verify.Result, error) {
+	spec, err := d.Spec()
+	if err != nil {
+		return nil, err
+	}
+	home, err := host.DataDir(d.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	defer d.Display().Close()
+	cloud := d.Driver(spec.Provider)
+	return verify.Trial{
+		Stack: d.Stack(c), Spec: spec, Outputs: out, Cloud: cloud, Backups: ops.Catalog{Spec: spec, Home: home, Cloud: cloud},
+		Exec: nodecmd.ExecOn(d, spec), Timeout: timeout, Hard: d.Hard,
+		Logs: func(ctx context.Context, node string) error {
+			return c.Logs(ctx, api.LogsRequest{Node: node, Lines: 1}, io.Discard)
+		},
+	}.Run(ctx)
+}
+
+func findingOf(r verify.Result, command func(args string) string) host.Finding {
+	f := host.Finding{Check: r.Step, Verdict: host.VerdictOK, Detail: r.Detail}
+	if r.Skipped {
+		f.Verdict = host.VerdictSkip
+	}
+	if r.Err != nil {
+		f.Verdict, f.Detail = host.VerdictFail, strings.ReplaceAll(r.Err.Error(), "\n", "; ")
+	}
+	if next, ok := errors.AsType[*ops.NextError](r.Err); ok {
+		f.Fix = next.Text(command)
+	}
+	return f
+}

@@ -1,0 +1,109 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/ops"
+)
+
+// dialTimeout is how long a port may be silent. Firewalls of clouds drop packets without an answer.
+const dialTimeout = 5 * time.Second
+
+func (t Trial) health(context.Context) (string, error) {
+	st := t.status
+	if !st.Healthy {
+		return "", ops.WithNext(errors.New(cmp.Or(strings.Join(st.Problems, "\n"), "the stack is not healthy")), "%s shows more", "status")
+	}
+	return fmt.Sprintf("%s ready, and %s has the endpoint", ops.Count(len(st.Nodes), "node is", "nodes are"), st.Endpoint.Holder), nil
+}
+
+func (t Trial) logs(ctx context.Context) (string, error) {
+	var errs []error
+	for _, n := range t.status.Nodes {
+		if err := t.Logs(ctx, n.Name); err != nil {
+			errs = append(errs, ops.WithNext(fmt.Errorf("%s: %w", n.Name, err), "%s tries it again", "logs "+n.Name))
+		}
+	}
+	return "the controllers read the journal of each node", errors.Join(errs...)
+}
+
+// shell runs a command on one node of each role.
+func (t Trial) shell(ctx context.Context) (string, error) {
+	ssh := t.Cloud.Exec == nil
+	if ssh && len(t.Spec.SSHKeys) == 0 {
+		return "", skipped("the spec has no devctl:sshKeys")
+	}
+	var names []string
+	for _, n := range slices.CompactFunc(slices.Clone(t.status.Nodes), func(a, b api.NodeStatus) bool { return a.Role == b.Role }) {
+		var said strings.Builder
+		code, err := t.Exec(ctx, n.Name, []string{"true"}, nil, io.Discard, &said)
+		if err == nil && code != 0 {
+			err = fmt.Errorf("exit code %d: %s", code, strings.TrimSpace(said.String()))
+		}
+		if ssh {
+			err = ops.WithNext(err, "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs")
+		}
+		if err != nil {
+			return "", ops.WithNext(fmt.Errorf("%s: %w", n.Name, err), "%s tries it again", "ssh "+n.Name)
+		}
+		names = append(names, n.Name)
+	}
+	return "ran a command on " + strings.Join(names, ", "), nil
+}
+
+// ports connects to the TCP ports that services publish, and sends nothing.
+func (t Trial) ports(ctx context.Context) (string, error) {
+	var errs []error
+	for _, s := range t.status.Services {
+		for _, p := range s.Ports {
+			if p.Published != 0 && s.Instances > 0 {
+				errs = append(errs, t.reach(ctx, p.Published))
+			}
+		}
+	}
+	if len(errs) == 0 {
+		return "", skipped("no service publishes a TCP port")
+	}
+	return "the endpoint takes connections at " + ops.Count(len(errs), "published port", "published ports"), errors.Join(errs...)
+}
+
+// firewall checks that etcd is closed at the address where this machine reaches a controller.
+func (t Trial) firewall(ctx context.Context) (string, error) {
+	if t.Cloud.OpenPorts {
+		return "", skipped("no cloud's firewall is in front of this stack")
+	}
+	for _, controller := range t.Outputs.Controllers {
+		host, _, _ := net.SplitHostPort(controller)
+		if dial(ctx, host, api.EtcdClientPort) == nil {
+			return "", ops.WithNext(fmt.Errorf("this machine reaches etcd at %s:%d", host, api.EtcdClientPort), "close this port in the firewall of the main nodes")
+		}
+	}
+	return "this machine cannot reach etcd", ctx.Err()
+}
+
+// reach connects to a port of the endpoint.
+func (t Trial) reach(ctx context.Context, port int) error {
+	err := dial(ctx, t.Outputs.Endpoint.Address, port)
+	if t.Cloud.OpenPorts {
+		return ops.WithNext(err, "%s shows the endpoint", "status")
+	}
+	return ops.WithNext(err, "this machine must be in the port's ranges under devctl:endpoint; %s shows the endpoint", "status")
+}
+
+func dial(ctx context.Context, host string, port int) error {
+	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
