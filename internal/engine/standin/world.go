@@ -102,6 +102,13 @@ func (w *World) watched(verb string, t Thing) (Thing, error) {
 	return t, err
 }
 
+// Add creates a resource without the engine's knowledge.
+func (w *World) Add(t Thing) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.things = append(w.things, &t)
+}
+
 // Lose deletes a resource without the engine's knowledge. It reports whether it existed.
 func (w *World) Lose(token, name string) bool {
 	w.mu.Lock()

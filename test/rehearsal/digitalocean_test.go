@@ -1,0 +1,33 @@
+package rehearsal
+
+import (
+	"testing"
+
+	"devctl/test/rehearsal/dosim"
+	"devctl/test/rehearsal/lab"
+)
+
+// digitalOcean signs the user in. settings are more keys for devctl:digitalocean.
+func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
+	// These are the guide's scopes, except those that only the provider needs.
+	user := cloud.Token("droplet:create", "droplet:read", "droplet:update", "droplet:delete", "tag:read", "tag:delete",
+		"block_storage:read", "firewall:read", "image:read", "project:read", "reserved_ip:read", "spaces_key:read", "vpc:read")
+	return provider{
+		spec: `  devctl:provider: digitalocean
+  devctl:digitalocean: {region: ` + dosim.Region + `, coreos: {url: "https://images.test/coreos.qcow2.gz"}, ` + settings + `}
+  devctl:network: {cidr: 10.20.0.0/20}`,
+		small: "s-1vcpu-2gb", larger: "s-2vcpu-4gb",
+		secrets: "DIGITALOCEAN_TOKEN=" + user + "\ndigitalocean-token=" + cloud.Token("reserved_ip:update") + "\n",
+		lose:    cloud.Lose,
+		roll:    func(node string) { l.Devctl("up", "--allow-replace", node) },
+	}
+}
+
+// The rehearsals do not run in parallel, because each needs the whole machine.
+func TestDigitalOceanWithPool(t *testing.T) {
+	lab.Run(t, "digitalocean", func(l *lab.Lab) {
+		p := digitalOcean(l, dosim.New(l), "")
+		p.needsUp = true
+		rehearse(l, p)
+	})
+}

@@ -1,0 +1,237 @@
+// Package rehearsal runs the life of a stack on simulated clouds whose machines boot.
+package rehearsal
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/test/poll"
+	"devctl/test/program"
+	"devctl/test/rehearsal/lab"
+	"devctl/test/rehearsal/network"
+)
+
+var chosen = flag.String("steps", "", "run only these steps of the scenario after up, such as lose-data,destroy")
+
+// provider is what differs between clouds.
+type provider struct {
+	spec          string                // its own keys of the spec, indented
+	small, larger string                // machine types
+	secrets       string                // to import
+	lose          func(id string) error // ends a machine without a shutdown
+	needsUp       bool                  // only `up` creates lost main and data nodes again
+	roll          func(node string)     // applies a changed spec, and replaces a data node
+	skip          []string              // steps
+}
+
+// backups is the user's own bucket.
+const backups = "kept"
+
+// nodes is the smallest number with which a stack survives the loss of any one.
+const nodes = 3 + 2 + 3
+
+const spec = `config:
+%[1]s
+  devctl:domain: rehearsal.test
+  devctl:nodes:
+    main: {count: 3, machineType: %[2]s}
+    worker: {min: 2, machineType: %[3]s}
+    data: {count: 3, machineType: %[3]s, disk: 1GiB}
+  devctl:redis: {shards: 3, replicas: 1, maxmemory: 64MiB}
+  devctl:endpoint: {port: 7010, statsPort: 7020, tls: required, clientCidrs: [` + network.Client + `/32, ` + network.Admin + `/32]}
+  devctl:adminCidrs: [` + network.Admin + `/32]
+  devctl:sshKeys: [%[4]s]
+  devctl:services: [compose.yaml]
+  devctl:volumeBackups: {}
+`
+
+// web runs on a worker. It gets its pages from store, which runs on a data node.
+const services = `services:
+  web:
+    build: ./app
+    ports: [{target: 8080, published: "8080", app_protocol: http}]
+  store:
+    build: ./app
+    expose: [8080]
+    mem_limit: 64m
+    volumes: ["notes:/data"]
+volumes: {notes: {}}
+`
+
+// scenario is a stack, and the data that it must have.
+type scenario struct {
+	*lab.Lab
+	provider
+	checks map[string]func() error
+}
+
+type step struct {
+	name string
+	run  func(*scenario)
+}
+
+// Each step leaves the stack healthy. Only those that restore need another one, the backup.
+var steps = []step{
+	{"firewall", (*scenario).checkFirewall},
+	{"verify", func(s *scenario) { s.T.Log(s.Devctl("verify")) }},
+	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
+	{"lose-data", func(s *scenario) { s.loseNode(s.volumeNode()) }},
+	{"lose-main", func(s *scenario) { s.loseNode(s.waitHealthy().Etcd.Leader) }},
+	{"roll", (*scenario).rollNodes},
+	{"backup", func(s *scenario) { s.Devctl("backup", "save") }},
+	{"restore", (*scenario).restore},
+	{"destroy", (*scenario).destroy},
+}
+
+// rehearse creates a stack with data, and checks the data after each step.
+func rehearse(l *lab.Lab, p provider) {
+	s := &scenario{Lab: l, provider: p}
+	only := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
+	for _, name := range only {
+		if !slices.ContainsFunc(steps, func(one step) bool { return one.name == name }) {
+			l.T.Fatalf("-steps: unknown step %q", name)
+		}
+	}
+	s.run(step{"up", (*scenario).up})
+	for _, one := range steps {
+		if slices.Contains(only, one.name) || len(only) == 0 && !slices.Contains(p.skip, one.name) {
+			s.run(one)
+		}
+	}
+}
+
+func (s *scenario) run(one step) {
+	begun := time.Now()
+	s.T.Logf("step %s starts", one.name)
+	one.run(s)
+	for _, what := range slices.Sorted(maps.Keys(s.checks)) {
+		poll.Until(s.T, what+" after "+one.name, s.checks[what])
+	}
+	s.T.Logf("step %s took %v", one.name, time.Since(begun).Round(time.Second))
+}
+
+func (s *scenario) writeSpec(machineType string) {
+	s.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(spec, s.spec, s.small, machineType, s.SSHKey))
+}
+
+// writeApp writes the sources of an image. It does not run as root, so it needs a volume that keeps its owner.
+func writeApp(l *lab.Lab) {
+	l.Write("stacks/app/Dockerfile", "FROM scratch\nCOPY --chown=1000:1000 root /\nUSER 1000:1000\nENTRYPOINT [\"/app\"]\n")
+	l.Write("stacks/app/root/data/empty", "")
+	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-o", filepath.Join(l.Dir, "stacks/app/root/app"), "../e2e/testdata/app")
+}
+
+func importSecrets(l *lab.Lab, secrets string) {
+	if secrets != "" {
+		l.Write("secrets", secrets)
+		program.Must(l.T, "chmod", "600", filepath.Join(l.Dir, "secrets"))
+		l.Devctl("secrets", "import", "secrets")
+	}
+}
+
+func (s *scenario) up() {
+	s.Check(s.Store.Create(backups))
+	s.writeSpec(s.small)
+	s.Write("stacks/compose.yaml", services)
+	writeApp(s.Lab)
+	importSecrets(s.Lab, s.secrets)
+	s.Devctl("up", "--timeout", "20m")
+	s.waitHealthy()
+	s.Devctl("redis", "create", server, "--durable")
+	s.writeData()
+}
+
+// ask runs a command that prints JSON.
+func ask[T any](l *lab.Lab, args ...string) (answer T, err error) {
+	text, err := l.Try(append(args, "-o", "json")...)
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &answer)
+	}
+	return answer, err
+}
+
+// waitFor waits for a status.
+func (s *scenario) waitFor(what string, reached func(api.Status) bool) (st api.Status) {
+	poll.Until(s.T, what, func() (err error) {
+		if st, err = ask[api.Status](s.Lab, "status"); err == nil && !reached(st) {
+			err = fmt.Errorf("%d nodes run, and the problems are %q", len(st.Nodes), st.Problems)
+		}
+		return err
+	})
+	return st
+}
+
+func (s *scenario) waitHealthy() api.Status {
+	return s.waitFor("a healthy stack", func(st api.Status) bool {
+		return st.Healthy && st.Settled && len(st.Nodes) == nodes && st.Etcd.Members == 3 && st.Etcd.Healthy == 3
+	})
+}
+
+func (s *scenario) node(name string) api.NodeStatus {
+	all := s.waitHealthy().Nodes
+	i := slices.IndexFunc(all, func(n api.NodeStatus) bool { return n.Name == name })
+	if i < 0 {
+		s.T.Fatalf("the stack has no node %q", name)
+	}
+	return all[i]
+}
+
+func (s *scenario) volumeNode() string {
+	volumes, err := ask[[]struct{ Name, Node string }](s.Lab, "volume", "list")
+	for _, v := range volumes {
+		if v.Name == "notes" {
+			return v.Node
+		}
+	}
+	s.T.Fatalf("the volumes are %v: %v", volumes, err)
+	return ""
+}
+
+func hasMachine(st api.Status, id string) bool {
+	return slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.ID == id })
+}
+
+func (s *scenario) loseNode(name string) {
+	lost := s.node(name)
+	s.Check(s.lose(lost.ID))
+	s.waitFor("the loss of "+name, func(st api.Status) bool { return !hasMachine(st, lost.ID) })
+	poll.Until(s.T, "the Redis Cluster without "+name, s.checkCluster)
+	if s.needsUp && lost.Role != api.RoleWorker {
+		s.Devctl("up")
+	}
+	s.waitFor("the successor of "+name, func(st api.Status) bool { return len(st.Nodes) == nodes })
+	s.waitHealthy()
+}
+
+// rollNodes gives another machine type to the workers, and to the node with the volume.
+func (s *scenario) rollNodes() {
+	before, name := s.waitHealthy(), s.volumeNode()
+	s.writeSpec(s.larger)
+	s.roll(name)
+	for _, n := range s.waitHealthy().Nodes {
+		replace := n.Name == name || n.Role == api.RoleWorker
+		if kept := hasMachine(before, n.ID); kept == replace || n.Outdated != (n.Role == api.RoleData && !replace) {
+			s.T.Errorf("after a roll of the workers and %s, %s has its old machine: %t, and is outdated: %t", name, n.Name, kept, n.Outdated)
+		}
+	}
+}
+
+func (s *scenario) restore() {
+	s.spoilData()
+	s.Devctl("backup", "restore", "--latest")
+}
+
+func (s *scenario) destroy() {
+	s.Devctl("destroy")
+	s.checks = nil
+	for _, left := range s.World.Things() {
+		s.T.Errorf("destroy has left %s %s", left.Type, left.Name)
+	}
+}
