@@ -314,6 +314,9 @@ func (r *reconciler) way(a api.Assignment, o applied, text string, now unitState
 		return r.systemd.restart, false
 	}
 	if o.Hash != "" || o.Renews {
+		if text == a.Text && len(o.Files) == 0 && len(r.files[a.Unit]) == 0 { // nothing that it reads has changed, and no file shows its kind
+			return r.systemd.start, false
+		}
 		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
 		if i >= 0 {
 			return func(ctx context.Context, unit string) error { return r.renew(ctx, r.kinds[i], unit) }, true

@@ -212,6 +212,21 @@ func TestReload(t *testing.T) {
 	b.expect("an installation that did not finish", "reload", "enable redis-1.service", "restart redis-1.service")
 }
 
+// TestUnitWithoutFiles changes only what a unit waits for. The first service of a stack does this to the units of its disks.
+func TestUnitWithoutFiles(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.r.kinds[0].Renew = func(context.Context, kind.Node, api.Assignment, []api.File) error {
+		return errors.New("it is not Redis")
+	}
+	b.assign(api.Assignment{Unit: "disk.service", Text: "[Unit]\n", Hash: "h1"})
+	b.expect("new", "enable disk.service", "restart disk.service")
+	b.assign(api.Assignment{Unit: "disk.service", Text: "[Unit]\n", Hash: "h2"})
+	b.expect("the same text", "enable disk.service", "start disk.service")
+	b.assign(api.Assignment{Unit: "disk.service", Text: "[Service]\n", Hash: "h3"})
+	b.expect("another text", "reload", "enable disk.service", "restart disk.service")
+}
+
 // TestPasswordsOfRedis checks that a Redis member with new passwords only restarts if it accepts none that the agent knows.
 func TestPasswordsOfRedis(t *testing.T) {
 	t.Parallel()
