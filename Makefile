@@ -146,7 +146,7 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	cd examples/pulumi && go vet . && $(abspath $(BIN))/staticcheck . && go mod tidy -diff
 
 bench: ## Measure speed and memory, and write docs/reference/benchmarks.md
-	@scripts/prerequisites test
+	@scripts/prerequisites bench
 	@$(MAKE) --silent build
 	go run ./test/bench -o docs/reference/benchmarks.md
 
