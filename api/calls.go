@@ -101,7 +101,8 @@ func (c *Client) Mark(ctx context.Context, req MarkRequest) error {
 // Assignments returns what the nodes must run now.
 func (c *Client) Assignments(ctx context.Context) (Assigned, error) {
 	var out Assigned
-	err := c.call(ctx, http.MethodGet, PathAssignments, nil, &out)
+	err := c.call(ctx, http.MethodGet, PathAssignments+"?"+SharedQuery, nil, &out)
+	out.Unpack()
 	return out, wrap("get assignments", err)
 }
 

@@ -24,7 +24,7 @@ const (
 	requestTimeout = 20 * time.Second // for one attempt at one controller
 	callTimeout    = time.Minute      // for all attempts; enough to elect another leader on a busy machine
 	retryPause     = 250 * time.Millisecond
-	maxAnswer      = 16 << 20 // bytes
+	maxAnswer      = 128 << 20 // bytes; enough for two versions of MaxInstances
 )
 
 // Client calls the controllers of one stack. All of them give the same answers, so it keeps using one until that fails,

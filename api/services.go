@@ -15,7 +15,7 @@ import (
 // InstancePrefix is the start of the names of instances' units, so that a service can have any name.
 const InstancePrefix = "app-"
 
-// Ports of a node that lead to containers of services. No port is used twice in a stack.
+// Ports of a node that lead to containers of services. Two nodes only use the same one if no other is left.
 const (
 	FirstInstancePort = 20000
 	LastInstancePort  = 29999
@@ -265,7 +265,8 @@ func (c *Client) Hash(ctx context.Context, text string) (string, error) {
 // Services returns what Assignments does, without Redis.
 func (c *Client) Services(ctx context.Context) (Assigned, error) {
 	var out Assigned
-	err := c.call(ctx, http.MethodGet, PathServices, nil, &out)
+	err := c.call(ctx, http.MethodGet, PathServices+"?"+SharedQuery, nil, &out)
+	out.Unpack()
 	return out, wrap("get the stack's services", err)
 }
 

@@ -125,6 +125,8 @@ type NodeRecord struct {
 	Trust string `json:"trust,omitempty"`
 	// Layers is set if the node can download an image layer by layer. Older nodes need a whole archive.
 	Layers bool `json:"layers,omitempty"`
+	// Shares is set if the agent can fetch the contents of shared files. Older agents need them in their assignments.
+	Shares bool `json:"shares,omitempty"`
 	// EndpointLosses is how often the virtual IP has left this node in the last minutes, while its agent ran.
 	EndpointLosses int `json:"endpointLosses,omitempty"`
 }
@@ -306,6 +308,8 @@ type Assignment struct {
 	Unit  string `json:"unit"` // for example redis-1.service
 	Text  string `json:"text"` // the unit file
 	Files []File `json:"files,omitempty"`
+	// Shared contains the HashOf the large files that other assignments have too, by path. See Contents.
+	Shared map[string]string `json:"shared,omitempty"`
 	// Dirs are created before the unit starts and are kept when it is removed. Their Content is not used.
 	Dirs []File `json:"dirs,omitempty"`
 	// Shard is the shard of a Redis unit (1-based), or 0 for other units.
@@ -361,6 +365,8 @@ type Assigned struct {
 	Worked []Service `json:"worked,omitempty"`
 	// Kept are the images that a rollback may need.
 	Kept []string `json:"kept,omitempty"`
+	// Contents is only set between Pack and Unpack.
+	Contents Contents `json:"contents,omitempty"`
 }
 
 // Certified reports whether something shows clients the certificate of the endpoint.

@@ -107,10 +107,10 @@ func Run(outer context.Context, c Config) error {
 	g.Go(func() error { return certificates.run(ctx) })
 	desired := make(chan assigned)
 	g.Go(func() error {
-		return followAssignments(ctx, cli, c, func(now assigned) {
-			board.setDesired(now.units)
+		return discovery.FollowAssignments(ctx, cli, c.Identity.Name, c.Log, func(all map[string]api.Assignment, revision int64) {
+			board.setDesired(all)
 			select {
-			case desired <- now:
+			case desired <- assigned{all, revision}:
 			case <-ctx.Done():
 			}
 		})

@@ -165,7 +165,7 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 		Alive:  c.Alive,
 		Keys: func(now time.Time) (map[string][]byte, error) {
 			r := api.NodeRecord{
-				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition, Layers: true,
+				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition, Layers: true, Shares: true,
 				Started: started, LastHeartbeat: now.UTC(), Memory: memory, Leaving: ctx.Err() != nil,
 			}
 			b.record(&r)

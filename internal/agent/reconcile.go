@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,11 +13,8 @@ import (
 	"sync"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"devctl/api"
 	"devctl/internal/base/backoff"
-	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -75,28 +71,6 @@ type reconciler struct {
 type assigned struct {
 	units    map[string]api.Assignment
 	revision int64
-}
-
-// followAssignments calls f with the node's assignments whenever they change. It ignores assignments that it cannot parse.
-func followAssignments(ctx context.Context, cli *clientv3.Client, c Config, f func(assigned)) error {
-	var texts map[string][]byte
-	var last map[string]api.Assignment // of these texts
-	return discovery.Follow(ctx, cli, discovery.AssignmentsOf(c.Identity.Name), c.Log, func(s discovery.Snapshot) {
-		changed := maps.Clone(s.Values)
-		maps.DeleteFunc(changed, func(unit string, text []byte) bool { return texts[unit] != nil && bytes.Equal(text, texts[unit]) })
-		assignments, err := discovery.ParseAssignments(changed)
-		if err != nil {
-			c.Log.Error("assignments are invalid, keeping the running units", "error", err)
-			return
-		}
-		for unit := range s.Values {
-			if changed[unit] == nil {
-				assignments[unit] = last[unit]
-			}
-		}
-		texts, last = s.Values, assignments
-		f(assigned{assignments, s.Revision})
-	})
 }
 
 // run reconciles until ctx ends. It makes a full pass when the assignments change and every 30 s. After a failure it

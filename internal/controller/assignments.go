@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -23,16 +24,22 @@ type storedAssignment struct {
 	created, changed int64
 }
 
+// lostHash replaces the hash of an assignment whose shared file is missing, so that the leader writes both again.
+const lostHash = "lost"
+
 // readAssignments returns the assignments with these keys, as of a revision. They are most of the state, and rarely change. So it
 // only fetches those that it does not know from the last call. The callers share their content, and must not change it.
 func (c *controller) readAssignments(ctx context.Context, keys []*mvccpb.KeyValue, revision int64) ([]storedAssignment, error) {
-	known := map[string]storedAssignment{}
+	var known map[string]*storedAssignment
 	if last := c.assignments.Load(); last != nil {
-		maps.Copy(known, *last)
+		known = *last
 	}
+	now := make(map[string]*storedAssignment, len(keys))
 	oldest := int64(math.MaxInt64) // of the unknown changes
 	for _, kv := range keys {
-		if known[string(kv.Key)].changed != kv.ModRevision {
+		if a := known[string(kv.Key)]; a != nil && a.changed == kv.ModRevision {
+			now[string(kv.Key)] = a
+		} else {
 			oldest = min(oldest, kv.ModRevision)
 		}
 	}
@@ -40,6 +47,10 @@ func (c *controller) readAssignments(ctx context.Context, keys []*mvccpb.KeyValu
 		resp, err := c.etcd.Get(ctx, discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithRev(revision), clientv3.WithMinModRev(oldest))
 		if err != nil {
 			return nil, fmt.Errorf("read the assignments: %w", err)
+		}
+		contents := api.Contents{}
+		for _, a := range known {
+			contents.Take(a.Assignment)
 		}
 		for _, kv := range resp.Kvs {
 			a := storedAssignment{created: kv.CreateRevision, changed: kv.ModRevision}
@@ -49,13 +60,17 @@ func (c *controller) readAssignments(ctx context.Context, keys []*mvccpb.KeyValu
 			if discovery.AssignmentKey(a.Node, a.Unit) != string(kv.Key) {
 				return nil, fmt.Errorf("%s contains the assignment of %s on %s", kv.Key, a.Unit, a.Node)
 			}
-			known[string(kv.Key)] = a
+			if a.Assignment, err = discovery.Complete(ctx, c.etcd, a.Assignment, contents, revision); errors.Is(err, discovery.ErrNoContent) {
+				a.Hash = lostHash
+			} else if err != nil {
+				return nil, err
+			}
+			now[string(kv.Key)] = &a
 		}
 	}
-	out, now := make([]storedAssignment, len(keys)), make(map[string]storedAssignment, len(keys))
+	out := make([]storedAssignment, len(keys))
 	for i, kv := range keys {
-		out[i] = known[string(kv.Key)]
-		now[string(kv.Key)] = out[i]
+		out[i] = *now[string(kv.Key)]
 	}
 	c.assignments.Store(&now)
 	return out, nil
@@ -74,12 +89,18 @@ func (s state) operations() []plan.Operation {
 		return plan.Assignments(s.target(), s.assignments)
 	}
 	last, target := s.planned.Load(), s.target()
-	if last == nil || !reflect.DeepEqual(last.target, target) || !reflect.DeepEqual(last.current, s.assignments) {
+	if last == nil || !reflect.DeepEqual(last.target, target) || !slices.EqualFunc(last.current, s.assignments, sameVersion) {
 		target.Volumes = maps.Clone(target.Volumes) // the leader changes them
 		last = &lastPlan{target, slices.Clone(s.assignments), plan.Assignments(target, s.assignments)}
 		s.planned.Store(last)
 	}
 	return slices.Clone(last.ops)
+}
+
+// sameVersion reports whether two assignments are known to be the same. The hash leaves out the instance, but each version that
+// readAssignments decodes has its own.
+func sameVersion(a, b api.Assignment) bool {
+	return a.Node == b.Node && a.Unit == b.Unit && a.Hash == b.Hash && a.Service == b.Service && a.Instance == b.Instance
 }
 
 // unitsOf returns the state of the units by node and unit, including those that the records only summarize.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -86,6 +87,9 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 		{key: discovery.NodeKey(name), write: true},
 		prefix(discovery.AssignmentsOf(name)),
 	}
+	if role != api.RoleMain {
+		out = append(out, prefix(discovery.SharedPrefix))
+	}
 	for _, r := range kinds.Rights(name, role, assignments) {
 		g := grant{key: r.Key, write: r.Write}
 		if r.Prefix {
@@ -103,23 +107,17 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 func (l *leader) grantSecrets(ctx context.Context, s *state, due []plan.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
-	var coming []api.Assignment
-	var nodes []string
-	for _, op := range due {
-		if op.Kind == plan.Put {
-			coming, nodes = append(coming, op.Assignment), append(nodes, op.Assignment.Node)
-		}
-	}
-	for _, node := range slices.Compact(slices.Sorted(slices.Values(nodes))) {
+	coming := byNode(plan.Apply(nil, due))
+	for _, node := range slices.Sorted(maps.Keys(coming)) {
 		name := joined.FindStringSubmatch(node) // a record may have a false role
 		if name == nil {
 			continue
 		}
 		role := api.Role(name[1])
-		if s.ageOf(node) != firstRelease && slices.Equal(grants(node, role, coming), grants(node, role, nil)) {
+		if s.ageOf(node) != firstRelease && slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
 			continue
 		}
-		want, err := l.grantsByAge(ctx, node, role, s.ageOf(node), slices.Concat(s.assignments, coming))
+		want, err := l.grantsByAge(ctx, node, role, s.ageOf(node), slices.Concat(s.assignments, coming[node]))
 		if err != nil {
 			return err
 		}
@@ -128,6 +126,14 @@ func (l *leader) grantSecrets(ctx context.Context, s *state, due []plan.Operatio
 		}
 	}
 	return nil
+}
+
+func byNode(all []api.Assignment) map[string][]api.Assignment {
+	out := map[string][]api.Assignment{}
+	for _, a := range all {
+		out[a.Node] = append(out[a.Node], a)
+	}
+	return out
 }
 
 // ensureUser ensures that the user exists and has the role, and that the role has exactly these grants. It changes only

@@ -81,6 +81,7 @@ func TestWhoMayDoWhatInEtcd(t *testing.T) {
 		{discovery.NodeKey("main-1"), [4]string{"rw", "r", "-", "rw"}},
 		{discovery.AssignmentKey("worker-1", "haproxy.service"), [4]string{"rw", "r", "-", "-"}},
 		{discovery.AssignmentKey("data-1", "redis-1.service"), [4]string{"rw", "-", "r", "-"}},
+		{discovery.SharedKey("0a"), [4]string{"rw", "r", "r", "-"}},
 		{discovery.DeploymentKey, [4]string{"rw", "-", "-", "-"}},
 		{discovery.PlacementKey, [4]string{"rw", "r", "-", "-"}},
 		{discovery.ElectionKey + "/1", [4]string{"rw", "-", "-", "-"}},

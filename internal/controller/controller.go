@@ -79,7 +79,7 @@ type controller struct {
 	seen      lastLook
 
 	planned     atomic.Pointer[lastPlan]
-	assignments atomic.Pointer[map[string]storedAssignment] // by key, as last read
+	assignments atomic.Pointer[map[string]*storedAssignment] // by key, as last read
 	log         *slog.Logger
 }
 

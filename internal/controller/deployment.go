@@ -117,6 +117,9 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 	if len(req.Deployment.Nodes) == 0 {
 		return bad("the deployment has no nodes")
 	}
+	if err := checkSize(req.Deployment); err != nil {
+		return bad("%v", err)
+	}
 	names := map[string]bool{}
 	for _, n := range slices.Concat(req.Deployment.Nodes, req.Deployment.Spares) {
 		if names[n.Name] {
@@ -139,6 +142,21 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 		if name == "" || strings.Contains(name, "/") {
 			return bad("invalid secret name %q", name)
 		}
+	}
+	return nil
+}
+
+// checkSize refuses a deployment with too many nodes.
+func checkSize(d api.Deployment) error {
+	listed, elastic := slices.Concat(d.Nodes, d.Spares), 0
+	if d.Workers != nil {
+		elastic = max(0, d.Workers.Min)
+	}
+	if workers := max(elastic, len(kind.Group(listed, api.RoleWorker))); workers > api.MaxWorkers {
+		return fmt.Errorf("the deployment has %d workers, must have at most %d", workers, api.MaxWorkers)
+	}
+	if nodes := len(listed) + elastic; nodes > api.MaxNodes {
+		return fmt.Errorf("the deployment has %d nodes, must have at most %d", nodes, api.MaxNodes)
 	}
 	return nil
 }
@@ -178,14 +196,19 @@ func (c *controller) forgetSecrets(ctx context.Context, deployment string, s sta
 	if err != nil {
 		return err
 	}
-	others := encode([]any{s.assignments, s.worked, history})
+	assigned := api.Assigned{Assignments: s.assignments}
+	assigned.Pack()
+	used := map[string]bool{}
+	for _, rest := range strings.Split(deployment+encode([]any{assigned, s.worked, history}), "${secret:")[1:] {
+		name, _, _ := strings.Cut(rest, "}")
+		used[discovery.SecretKey(name)] = true
+	}
 	var old []clientv3.Op
 	for _, kv := range all.Kvs {
-		placeholder := "${secret:" + strings.TrimPrefix(string(kv.Key), discovery.SecretsPrefix) + "}"
 		if strings.HasPrefix(string(kv.Key), discovery.SecretKey(api.InstancePrefix+"_")) { // the controllers created it
 			continue
 		}
-		if !strings.Contains(deployment, placeholder) && !strings.Contains(others, placeholder) {
+		if !used[string(kv.Key)] {
 			old = append(old, clientv3.OpDelete(string(kv.Key)))
 		}
 	}

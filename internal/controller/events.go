@@ -20,7 +20,7 @@ import (
 
 const (
 	eventsKept = 500
-	eventBatch = 100 // events in one transaction
+	eventBatch = 100 // events and parts of told in one transaction
 )
 
 // eventKey returns the key of an event. The keys sort like the sequence numbers.
@@ -35,13 +35,14 @@ func (l *leader) tell(ctx context.Context, s state, st api.Status, done []api.Ev
 	}
 	events, forget := s.recorded()
 	events = slices.Concat(events, done, seen)
-	if len(events) == 0 && reflect.DeepEqual(after.normal(), s.told.normal()) {
+	parts := s.toldParts.writes(after.Units)
+	if len(events)+len(parts) == 0 && reflect.DeepEqual(after.normal(), s.told.normal()) {
 		return nil
 	}
 	for {
 		some := events[:min(len(events), eventBatch)]
-		events = events[len(some):]
-		var writes []clientv3.Op
+		writes := slices.Clone(parts[:min(len(parts), eventBatch-len(some))])
+		events, parts = events[len(some):], parts[len(writes):]
 		for _, e := range some {
 			after.Seq++
 			e.Seq, e.Time = after.Seq, now
@@ -52,39 +53,33 @@ func (l *leader) tell(ctx context.Context, s state, st api.Status, done []api.Ev
 			writes = append(writes, clientv3.OpPut(eventKey(e.Seq), string(text)))
 		}
 		// Until the last batch, store only the number. After a crash, the missing events are then written again.
-		stored := after
-		if len(events) > 0 {
-			stored = s.told
-			stored.Seq = after.Seq
+		key, value, complete := discovery.ToldSeqKey, any(after.Seq), len(events)+len(parts) == 0
+		if complete {
+			key, value, writes = discovery.ToldKey, after.normal(), append(writes, forget...)
 		}
-		text, err := json.Marshal(stored)
+		text, err := json.Marshal(value)
 		if err != nil {
 			return fmt.Errorf("encode the last reported state: %w", err)
 		}
-		writes = append(writes, clientv3.OpPut(discovery.ToldKey, string(text)))
-		if len(events) == 0 {
-			writes = append(writes, forget...)
-		}
+		writes = append(writes, clientv3.OpPut(key, string(text)))
 		if last := after.Seq - eventsKept; last > 0 && len(some) > 0 {
 			writes = append(writes, clientv3.OpDelete(eventKey(0), clientv3.WithRange(eventKey(last+1))))
 		}
 		if err := l.write(ctx, writes...); err != nil {
 			return fmt.Errorf("write events: %w", err)
 		}
-		if len(events) == 0 {
+		if complete {
 			return nil
 		}
 	}
 }
 
-// normal returns t as it is after it was stored and read again.
+// normal returns t as it is in ToldKey.
 func (t told) normal() told {
 	if len(t.Nodes) == 0 {
 		t.Nodes = nil
 	}
-	if len(t.Units) == 0 {
-		t.Units = nil
-	}
+	t.Units = nil
 	return t
 }
 

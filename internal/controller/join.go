@@ -34,7 +34,7 @@ func (c *controller) postJoin(w http.ResponseWriter, r *http.Request) error {
 	if err := checkJoin(c.self.Stack, bootstrap, peer, req.Identity); err != nil {
 		return err
 	}
-	s, err := c.read(r.Context())
+	s, err := c.look(r.Context()) // hundreds of nodes may join at once
 	if err != nil {
 		return c.unavailable(r.Context(), err)
 	}

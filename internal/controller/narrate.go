@@ -27,7 +27,7 @@ type told struct {
 	Deployed string              `json:"deployed,omitempty"`
 	Settled  string              `json:"settled,omitempty"` // the deployment that was reported as settled, while it is
 	Nodes    map[string]toldNode `json:"nodes,omitempty"`
-	Units    map[string]toldUnit `json:"units,omitempty"`  // by node/unit
+	Units    map[string]toldUnit `json:"units,omitempty"`  // by node/unit; see toldParts
 	Lines    map[string]string   `json:"lines"`            // about services; an older devctl stored them elsewhere
 	Floods   []string            `json:"floods,omitempty"` // nodes that write too much to etcd
 	// Clocks is how far wrong clocks are ahead of the others, in nanoseconds.
@@ -121,12 +121,13 @@ func (n *narrator) nodes() {
 		}
 		n.after.Nodes[r.Name] = t
 	}
+	records, expects := n.state.records(), n.state.expected()
 	for _, name := range slices.SortedFunc(maps.Keys(n.before.Nodes), plan.CompareNames) {
 		t := n.before.Nodes[name]
-		if _, live := n.state.node(name); live {
+		if records[name] != nil {
 			continue
 		}
-		expected := n.state.expects(name)
+		expected := expects(name)
 		if t.Silent.IsZero() {
 			t.Silent = n.now
 			if beat, seen := n.beats[name]; seen {

@@ -137,26 +137,31 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 
 // assign carries out the operations that are due, and updates s.
 func (l *leader) assign(ctx context.Context, s *state) ([]api.Event, error) {
-	due := plan.Next(s.operations(), s.assignments, l.observed(*s))
+	due := slices.DeleteFunc(plan.Next(s.operations(), s.assignments, l.observed(*s)), s.oversized)
 	var news []api.Event
 	if err := errors.Join(l.keepVolumes(ctx, s, due), l.grantSecrets(ctx, s, due)); err != nil {
 		return nil, err
 	}
-	for len(due) > 0 {
-		writes := firstWrites(due)
+	stored, err := l.share(ctx, *s, due)
+	if err != nil {
+		return nil, err
+	}
+	for done := 0; done < len(due); {
+		writes := firstWrites(stored[done:])
 		if err := l.write(ctx, writes...); err != nil {
+			s.apply(due[:done]...)
 			return news, fmt.Errorf("write assignments: %w", err)
 		}
-		for _, op := range due[:len(writes)] {
-			s.apply(op)
+		for _, op := range due[done:][:len(writes)] {
 			if op.Kind == plan.Put || !op.Assignment.Once() { // keepRuns reports the end of a run
 				news = append(news, operationEvent(op))
 			}
 			l.log.Info("assignment changed", "kind", op.Kind, "node", op.Assignment.Node, "unit", op.Assignment.Unit, "reason", op.Reason)
 		}
-		due = due[len(writes):]
+		done += len(writes)
 	}
-	return news, nil
+	s.apply(due...)
+	return news, l.forgetShared(ctx, *s)
 }
 
 // firstWrites returns the writes for as many of the first operations as fit into one transaction, and at least one.
@@ -206,15 +211,8 @@ func (l *leader) keepVolumes(ctx context.Context, s *state, due []plan.Operation
 	return nil
 }
 
-// apply updates the state with an operation that was written to etcd.
-func (s *state) apply(op plan.Operation) {
-	s.assignments = slices.DeleteFunc(s.assignments, func(a api.Assignment) bool {
-		return a.Node == op.Assignment.Node && a.Unit == op.Assignment.Unit
-	})
-	if op.Kind == plan.Put {
-		s.assignments = append(s.assignments, op.Assignment)
-	}
-}
+// apply updates the state with operations that were written to etcd.
+func (s *state) apply(ops ...plan.Operation) { s.assignments = plan.Apply(s.assignments, ops) }
 
 // watch wakes the loop when something changes that may need action. It is only a trigger: the loop reads everything
 // again, and also runs without it. If a watch misses something, the loop finds it a little later.
@@ -241,7 +239,7 @@ func (l *leader) watchPrefix(ctx context.Context, prefix string) error {
 					l.writes.count(node, e.Kv.Value)
 				}
 				var r api.NodeRecord
-				if e.Type == mvccpb.PUT && json.Unmarshal(e.Kv.Value, &r) == nil && string(e.Kv.Key) == discovery.NodeKey(r.Name) {
+				if prefix == discovery.NodesPrefix && e.Type == mvccpb.PUT && json.Unmarshal(e.Kv.Value, &r) == nil && string(e.Kv.Key) == discovery.NodeKey(r.Name) {
 					l.clocks.hear(r, time.Now())
 				}
 			}

@@ -222,11 +222,12 @@ func (r *runs) schedule(s state, now time.Time) {
 func (r *runs) watch(s state, now time.Time) []api.Event {
 	watched := map[string]sight{}
 	var news []api.Event
+	tasks := slices.DeleteFunc(slices.Clone(s.deployment.Services), func(service api.Service) bool { return service.Trigger == nil })
 	for _, a := range s.assignments {
 		var watchers []string
-		for _, service := range s.deployment.Services {
-			if service.Trigger != nil && slices.Contains(service.Trigger.Watches, a.Service) {
-				watchers = append(watchers, service.Name)
+		for _, task := range tasks {
+			if slices.Contains(task.Trigger.Watches, a.Service) {
+				watchers = append(watchers, task.Name)
 			}
 		}
 		if a.Instance == nil || a.Once() || len(watchers) == 0 {
@@ -368,9 +369,10 @@ func (r *runs) add(s state, run api.Run) {
 // place chooses a live worker for each run that is next. A run stays at its worker while this is part of the stack, because it
 // may have ended there. A drained worker only gets runs if there is no other one.
 func (r *runs) place(s state) {
+	expects := s.expected()
 	var live []string
 	for _, n := range s.nodes {
-		if n.Role == api.RoleWorker && !n.Leaving && s.expects(n.Name) && !s.deployment.IsSpare(n.Name) {
+		if n.Role == api.RoleWorker && !n.Leaving && expects(n.Name) && !s.deployment.IsSpare(n.Name) {
 			live = append(live, n.Name)
 		}
 	}
@@ -380,7 +382,7 @@ func (r *runs) place(s state) {
 	}
 	busy := map[string]bool{}
 	for i, run := range r.Due {
-		if len(live) > 0 && !busy[run.Service] && (run.Node == "" || !s.expects(run.Node)) {
+		if len(live) > 0 && !busy[run.Service] && (run.Node == "" || !expects(run.Node)) {
 			r.Due[i].Node = live[int(run.Number)%len(live)]
 		}
 		busy[run.Service] = true

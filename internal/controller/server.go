@@ -199,8 +199,7 @@ func (c *controller) getAssignments(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return sendAssigned(w, r, out)
 }
 
 func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {

@@ -37,9 +37,13 @@ func (s state) changed() []string {
 	if s.worked == nil {
 		return nil
 	}
+	worked := make(map[string]api.Service, len(s.worked.Services))
+	for _, before := range s.worked.Services {
+		worked[before.Name] = before
+	}
 	var out []string
 	for _, now := range s.deployment.Services {
-		if !slices.ContainsFunc(s.worked.Services, func(before api.Service) bool { return reflect.DeepEqual(itself(before), itself(now)) }) {
+		if !reflect.DeepEqual(itself(worked[now.Name]), itself(now)) {
 			out = append(out, now.Name)
 		}
 	}
@@ -113,12 +117,15 @@ func (s state) works(ops []plan.Operation, now plan.Observed) bool {
 // onTrial returns the instances of new and changed services that their nodes have installed. An instance that one of ops replaces does
 // not count, because the new version may be its repair.
 func (s state) onTrial(ops []plan.Operation, now plan.Observed) (out []api.Assignment) {
-	outdated := map[string]bool{}
+	changed, outdated := map[string]bool{}, map[string]bool{}
+	for _, service := range now.Changed {
+		changed[service] = true
+	}
 	for _, op := range ops {
 		outdated[op.Assignment.Node+"/"+op.Assignment.Unit] = true
 	}
 	for _, a := range s.assignments {
-		if slices.Contains(now.Changed, a.Service) && s.units[a.Node][a.Unit].Hash == a.Hash && !a.Once() && !outdated[a.Node+"/"+a.Unit] {
+		if changed[a.Service] && s.units[a.Node][a.Unit].Hash == a.Hash && !a.Once() && !outdated[a.Node+"/"+a.Unit] {
 			out = append(out, a)
 		}
 	}
@@ -155,10 +162,11 @@ func (l *leader) failed(s state, ops []plan.Operation, now plan.Observed) (unit 
 // observed returns what the state shows, and which instances are on probation.
 func (l *leader) observed(s state) plan.Observed {
 	now, running := s.observed(), timers{}
+	now.Unproven = map[[2]string]bool{}
 	for _, a := range s.onTrial(s.operations(), now) {
 		service := s.deployment.Service(a.Service)
 		if service.Health == nil && service.Check == nil && now.Done(a) && running.continued(l.running, a) < probation {
-			now.Unproven = append(now.Unproven, a)
+			now.Unproven[[2]string{a.Node, a.Unit}] = true
 		}
 	}
 	l.running = running

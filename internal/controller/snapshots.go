@@ -124,13 +124,16 @@ func (l *leader) saveLatest(s state) error {
 	}
 	pattern, keys := regexp.MustCompile(latestPattern(keepers)), maps.Clone(version)
 	maps.DeleteFunc(keys, func(key, _ string) bool { return !pattern.MatchString(key) })
+	contents := api.Contents{}
 	for _, a := range s.assignments {
 		key := discovery.AssignmentKey(a.Node, a.Unit)
 		if _, wanted := keys[key]; wanted {
 			a.Summaries = true
-			text, _ := json.Marshal(a) // it is plain data
-			keys[key] = string(text)
+			keys[key] = encode(s.forEtcd(a, contents))
 		}
+	}
+	for hash, content := range contents {
+		keys[discovery.SharedKey(hash)] = discovery.EncodeContent(content)
 	}
 	if err := place.SetLatest(snapshot.Latest{Pattern: pattern.String(), Values: keys}); err != nil {
 		return fmt.Errorf("store the latest keys next to the snapshots: %w", err)

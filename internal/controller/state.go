@@ -40,7 +40,9 @@ type state struct {
 	placement   api.Placement
 	assignments []api.Assignment
 	units       map[string]map[string]api.UnitStatus // by node, then unit
+	shared      map[string]bool                      // the keys of shared files
 	told        told
+	toldParts   toldParts
 	leading     bool                      // this controller leads, and decides what is left to do
 	floods      []string                  // nodes that write too much to etcd; only the leader knows
 	clocks      map[string]time.Duration  // how wrong the nodes' clocks are; only the leader knows
@@ -63,16 +65,19 @@ type state struct {
 func (c *controller) read(ctx context.Context) (state, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
-	s := state{planned: &c.planned, volumes: map[string]string{}}
+	s := state{planned: &c.planned, volumes: map[string]string{}, shared: map[string]bool{}}
+	var seq int64
 	documents := map[string]any{ // the keys with JSON, and where it goes
 		discovery.DeploymentKey: &s.deployment, discovery.ToldKey: &s.told, discovery.ServicesKey: &s.worked, discovery.RunsKey: &s.runs,
-		discovery.PlacementKey: &s.placement, discovery.PasswordsKey: &s.passwords, discovery.RevokedKey: &s.revoked,
+		discovery.PlacementKey: &s.placement, discovery.PasswordsKey: &s.passwords, discovery.RevokedKey: &s.revoked, discovery.ToldSeqKey: &seq,
 		discovery.DrainedKey: &s.drains, discovery.SparesKey: &s.spares, discovery.JoinedKey: &s.joined,
 	}
 	endpointKey := discovery.SecretKey(api.SecretEndpoint)
 	own := []clientv3.Op{
 		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.SharedPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.ToldUnitsPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(endpointKey),
@@ -97,6 +102,13 @@ func (c *controller) read(ctx context.Context) (state, error) {
 			return state{}, err
 		}
 	}
+	if err := s.addTold(found[discovery.ToldUnitsPrefix]); err != nil {
+		return state{}, err
+	}
+	s.told.Seq = max(s.told.Seq, seq)
+	for _, kv := range found[discovery.SharedPrefix] {
+		s.shared[string(kv.Key)] = true
+	}
 	s.revision, s.changes = resp.Header.Revision, found[discovery.ChangesPrefix]
 	for _, kv := range found[discovery.DeploymentKey] {
 		s.deployed, s.stored = revisionOf(kv.Value), kv.ModRevision
@@ -119,7 +131,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	if err != nil {
 		return state{}, err
 	}
-	s.units = unitsOf(s.nodes, assigned)
+	s.units, s.assignments = unitsOf(s.nodes, assigned), slices.Grow(s.assignments, len(assigned))
 	for _, a := range assigned {
 		s.assignments = append(s.assignments, a.Assignment)
 	}
@@ -222,6 +234,15 @@ func decodeOne(kvs []*mvccpb.KeyValue, into any) error {
 // node returns the record of a live node.
 func (s state) node(name string) (api.NodeRecord, bool) { return kind.Nodes(s.nodes).Node(name) }
 
+// records returns the records of the live nodes by name, for callers that need many.
+func (s state) records() map[string]*api.NodeRecord {
+	out := make(map[string]*api.NodeRecord, len(s.nodes))
+	for i := range s.nodes {
+		out[s.nodes[i].Name] = &s.nodes[i]
+	}
+	return out
+}
+
 // missedBeat is how much older than another node's record one is when its node has missed a heartbeat. Heartbeats come
 // every 3 s.
 const missedBeat = 4 * time.Second
@@ -232,14 +253,15 @@ func (s state) target() api.Deployment {
 	d := kind.Complete(plan.Expected(s.deployment.WithSpares(s.expectedSpares()), live, silent, s.assignments), s.values)
 	d.Volumes, d.Runs, d.Passwords = s.volumes, s.runs.Due, s.passwords.valid()
 	d.Sizes, d.Drained = map[string]int64{}, s.drained()
+	records := s.records()
 	for _, n := range d.Nodes {
-		record, responds := s.node(n.Name)
+		record, responds := records[n.Name]
 		switch {
 		case n.Role != api.RoleWorker && d.Disks[n.Name].ID == "":
 		case !responds:
 			d.Silent = append(d.Silent, n.Name)
 		case record.Memory > 0:
-			d.Sizes[n.Name] = s.memoryForServices(record)
+			d.Sizes[n.Name] = s.memoryForServices(*record)
 		}
 	}
 	s.estimateSpares(d)
@@ -254,9 +276,9 @@ func (s state) memoryForServices(n api.NodeRecord) int64 {
 	}
 	size := int64(n.Memory) / 2
 	for _, k := range kinds.All {
-		for _, a := range s.assignments {
-			if a.Node == n.Name && k.Reserves != nil {
-				size -= k.Reserves(s.deployment, a)
+		for i := 0; k.Reserves != nil && i < len(s.assignments); i++ {
+			if s.assignments[i].Node == n.Name {
+				size -= k.Reserves(s.deployment, s.assignments[i])
 			}
 		}
 	}
@@ -277,8 +299,18 @@ func (s state) around() (live, silent []api.Identity) {
 }
 
 // expects reports whether the node is part of the stack. Before the first deployment, any node may be.
-func (s state) expects(name string) bool {
-	return s.deployment == nil || slices.ContainsFunc(s.target().Nodes, func(id api.Identity) bool { return id.Name == name })
+func (s state) expects(name string) bool { return s.expected()(name) }
+
+// expected returns expects, for callers that ask about many nodes.
+func (s state) expected() func(name string) bool {
+	names := sync.OnceValue(func() map[string]bool {
+		out := map[string]bool{}
+		for _, n := range s.target().Nodes {
+			out[n.Name] = true
+		}
+		return out
+	})
+	return func(name string) bool { return s.deployment == nil || names()[name] }
 }
 
 // holders returns the live nodes that hold the endpoint's address. The record of a killed node stays until its lease

@@ -80,11 +80,12 @@ func (s state) status(stack string, now time.Time) api.Status {
 	st.Healthy = len(st.Problems) == 0
 	seen := s.observed()
 	st.Settled = len(ops) == 0 && len(running) == 0 && !s.lingers() && len(seen.Changed) == 0 && !s.passwords.waiting() && !slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return awaited(a) && !seen.Done(a) })
+	starting := map[string]int{}
 	for _, a := range s.assignments {
-		at := slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Name == a.Node })
-		if at >= 0 && a.Instance != nil && !a.Once() && !seen.Done(a) && !s.fails(a) {
-			st.Nodes[at].Starting++
-		}
+		starting[a.Node] += kind.Bit(a.Instance != nil && !a.Once() && !seen.Done(a) && !s.fails(a))
+	}
+	for i, n := range st.Nodes {
+		st.Nodes[i].Starting = starting[n.Name]
 	}
 	return st
 }
@@ -120,7 +121,7 @@ func (s state) serviceProblems() []string {
 			out = append(out, fmt.Sprintf("%s is drained and gets no instances; `devctl drain %[1]s --undo` ends this", name))
 		}
 	}
-	return slices.Concat(out, s.volumeProblems(), s.unitProblems(true), s.assignmentProblems(true))
+	return slices.Concat(out, s.sizeProblems(), s.volumeProblems(), s.unitProblems(true), s.assignmentProblems(true))
 }
 
 // volumeProblems returns the services that cannot move away from a silent node, because it has their data.
@@ -134,9 +135,10 @@ func (s state) volumeProblems() []string {
 			}
 		}
 	}
+	records := s.records()
 	for _, op := range s.operations() {
 		a := op.Assignment
-		if _, live := s.node(a.Node); !live && op.Kind == plan.Delete && units.IsFromCompose(a.Unit) && a.Instance != nil && len(a.Instance.Volumes) > 0 {
+		if records[a.Node] == nil && op.Kind == plan.Delete && units.IsFromCompose(a.Unit) && a.Instance != nil && len(a.Instance.Volumes) > 0 {
 			out = append(out, fmt.Sprintf("%s may still write to its volume on %s, so nothing replaces it until that node is back or replaced", a.Service, a.Node))
 		}
 	}
@@ -145,7 +147,10 @@ func (s state) volumeProblems() []string {
 
 // services returns the state of the services from Compose files.
 func (s state) services() []api.ServiceStatus {
-	now := s.observed()
+	records, ready := s.records(), map[string]int{}
+	for _, a := range s.assignments {
+		ready[a.Service] += kind.Bit(!a.Once() && records[a.Node] != nil && kind.Units(s.units).Done(a))
+	}
 	var out []api.ServiceStatus
 	for _, service := range s.target().Services {
 		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, Trigger: service.Trigger, Marked: s.runs.Marks[service.Name]}
@@ -153,11 +158,7 @@ func (s state) services() []api.ServiceStatus {
 		if last, known := s.runs.Last[service.Name]; known {
 			st.Last = &last
 		}
-		for _, a := range s.assignments {
-			if a.Service == service.Name && !a.Once() && now.Done(a) {
-				st.Ready++
-			}
-		}
+		st.Ready = ready[service.Name]
 		out = append(out, st)
 	}
 	return out
@@ -183,10 +184,8 @@ func (s state) missing() []api.Identity {
 	if s.deployment == nil {
 		return nil
 	}
-	missing := slices.DeleteFunc(slices.Clone(s.target().Nodes), func(n api.Identity) bool {
-		_, live := s.node(n.Name)
-		return live
-	})
+	records := s.records()
+	missing := slices.DeleteFunc(slices.Clone(s.target().Nodes), func(n api.Identity) bool { return records[n.Name] != nil })
 	slices.SortFunc(missing, func(a, b api.Identity) int { return plan.CompareNames(a.Name, b.Name) })
 	return missing
 }
@@ -246,12 +245,12 @@ func because(message string) string {
 // assignmentProblems returns the assigned units on live nodes that their agent has not started or updated yet, selected as
 // in unitProblems.
 func (s state) assignmentProblems(own bool) []string {
+	records := s.records()
 	var out []string
 	for _, a := range s.assignments {
 		u, known := s.units[a.Node][a.Unit]
-		_, live := s.node(a.Node)
 		switch {
-		case !live: // the node itself is a problem
+		case records[a.Node] == nil: // the node itself is a problem
 		case own != (a.Instance != nil), a.Once():
 		case !known:
 			out = append(out, fmt.Sprintf("%s on %s has not been started yet", a.Unit, a.Node))

@@ -59,8 +59,7 @@ func (c *controller) getServices(w http.ResponseWriter, r *http.Request) error {
 	}
 	out.Passwords = nil
 	out.Assignments = slices.DeleteFunc(out.Assignments, kinds.ChecksPasswords)
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return sendAssigned(w, r, out)
 }
 
 // postHash returns the hash of a text with the key that only admins have.

@@ -90,12 +90,13 @@ func (l *leader) keepUsersOnce(ctx context.Context, absences map[string]int) err
 		}
 		l.log.Info("removed the etcd user of a deleted node", "user", name)
 	}
+	assigned := byNode(s.assignments)
 	for _, name := range users.Users {
 		role := joined.FindStringSubmatch(name)
 		if role == nil || slices.Contains(absent, name) {
 			continue
 		}
-		if err := l.ensureNodeUser(ctx, name, api.Role(role[1]), s.ageOf(nodeOf(name)), s.assignments...); err != nil {
+		if err := l.ensureNodeUser(ctx, name, api.Role(role[1]), s.ageOf(nodeOf(name)), assigned[nodeOf(name)]...); err != nil {
 			return err
 		}
 	}

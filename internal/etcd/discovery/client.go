@@ -98,6 +98,7 @@ func refusedByLearner(err error) bool {
 // Snapshot is the content of a prefix in etcd at one revision.
 type Snapshot struct {
 	Revision int64
+	Written  int64             // no value was written after this revision; unlike Revision, it does not grow with other keys
 	Values   map[string][]byte // by key, without the prefix
 }
 
@@ -109,11 +110,11 @@ func List(ctx context.Context, cli *clientv3.Client, prefix string) (Snapshot, e
 	if err != nil {
 		return Snapshot{}, fmt.Errorf("list %s: %w", prefix, err)
 	}
-	values := make(map[string][]byte, len(resp.Kvs))
+	s := Snapshot{Revision: resp.Header.Revision, Values: make(map[string][]byte, len(resp.Kvs))}
 	for _, kv := range resp.Kvs {
-		values[string(kv.Key[len(prefix):])] = kv.Value
+		s.Values[string(kv.Key[len(prefix):])], s.Written = kv.Value, max(s.Written, kv.ModRevision)
 	}
-	return Snapshot{Revision: resp.Header.Revision, Values: values}, nil
+	return s, nil
 }
 
 // Get reads the JSON value at key, with a quorum. found is false if the key does not exist. revision is that of the

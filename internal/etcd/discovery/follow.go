@@ -1,11 +1,14 @@
 package discovery
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -65,9 +68,23 @@ func FollowRevoked(ctx context.Context, cli *clientv3.Client, log *slog.Logger, 
 	})
 }
 
-// FollowNodes is like Follow, for node records, sorted by name.
+// FollowNodes is like Follow, for node records, sorted by name. changed must not modify them.
 func FollowNodes(ctx context.Context, cli *clientv3.Client, log *slog.Logger, changed func([]api.NodeRecord)) error {
-	return Follow(ctx, cli, NodesPrefix, log, func(s Snapshot) { changed(ParseNodes(s.Values)) })
+	var texts map[string][]byte
+	var last []api.NodeRecord // of these texts; each heartbeat only changes one of them
+	return Follow(ctx, cli, NodesPrefix, log, func(s Snapshot) {
+		others := maps.Clone(s.Values)
+		maps.DeleteFunc(others, func(name string, text []byte) bool { return bytes.Equal(text, texts[name]) })
+		records := ParseNodes(others)
+		for _, r := range last {
+			if bytes.Equal(s.Values[r.Name], texts[r.Name]) {
+				records = append(records, r)
+			}
+		}
+		slices.SortFunc(records, func(a, b api.NodeRecord) int { return strings.Compare(a.Name, b.Name) })
+		texts, last = s.Values, records
+		changed(records)
+	})
 }
 
 // follow lists everything once and watches from there on, until it is time to list again.
@@ -85,7 +102,7 @@ func follow(ctx context.Context, cli *clientv3.Client, prefix string, changed fu
 	var due <-chan time.Time // when the next call is due; nil while nothing has changed
 	tell := func() {
 		told, due = time.Now(), nil
-		changed(Snapshot{Revision: snap.Revision, Values: maps.Clone(snap.Values)})
+		changed(Snapshot{Revision: snap.Revision, Written: snap.Written, Values: maps.Clone(snap.Values)})
 	}
 	tell()
 	for {
@@ -112,7 +129,7 @@ func follow(ctx context.Context, cli *clientv3.Client, prefix string, changed fu
 				if e.Type == mvccpb.DELETE {
 					delete(snap.Values, name)
 				} else {
-					snap.Values[name] = e.Kv.Value
+					snap.Values[name], snap.Written = e.Kv.Value, e.Kv.ModRevision
 				}
 			}
 			snap.Revision = resp.Events[len(resp.Events)-1].Kv.ModRevision // more events may be on their way

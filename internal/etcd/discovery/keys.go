@@ -11,6 +11,7 @@ const root = api.KeyRoot
 const (
 	NodesPrefix       = api.NodesPrefix       // <name>: api.NodeRecord, leased
 	AssignmentsPrefix = root + "assignments/" // <node>/<unit>: api.Assignment
+	SharedPrefix      = root + "shared/"      // <hash>: a file of many assignments, see EncodeContent
 	VolumesPrefix     = root + "volumes/"     // <volume>: its api.Location, not JSON
 	SecretsPrefix     = api.SecretsPrefix     // <key>: the secret itself, not JSON
 	EventsPrefix      = root + "events/"      // <seq, 16 digits>: api.Event
@@ -28,9 +29,11 @@ const (
 	BootsKey          = root + "boots"        // which machines have joined; only for controllers
 	JoinedKey         = root + "joined"       // checked addresses of elastic workers by name; only for controllers
 	ElectionKey       = root + "election/controller"
-	EndpointPrefix    = api.EndpointPrefix // empty while no node holds the endpoint
-	EndpointKey       = api.EndpointKey    // its holder, if keepalived does not choose it
-	ToldKey           = root + "told"      // what events have reported so far; only for controllers
+	EndpointPrefix    = api.EndpointPrefix  // empty while no node holds the endpoint
+	EndpointKey       = api.EndpointKey     // its holder, if keepalived does not choose it
+	ToldKey           = root + "told"       // what events have reported so far; only for controllers
+	ToldUnitsPrefix   = ToldKey + "/units/" // <node>: the same about its units
+	ToldSeqKey        = ToldKey + "/seq"    // the number of the last event, if it is higher than in ToldKey
 )
 
 // NodeKey returns the key of a node's record.
@@ -41,6 +44,9 @@ func AssignmentsOf(node string) string { return AssignmentsPrefix + node + "/" }
 
 // AssignmentKey returns the key of the assignment of one unit to a node.
 func AssignmentKey(node, unit string) string { return AssignmentsOf(node) + unit }
+
+// SharedKey returns the key of a shared file.
+func SharedKey(hash string) string { return SharedPrefix + hash }
 
 // VolumeKey returns the key with the location of a volume.
 func VolumeKey(name string) string { return VolumesPrefix + name }

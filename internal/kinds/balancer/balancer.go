@@ -107,12 +107,15 @@ func Placement(sorted []api.Assignment, addresses map[string]string) api.Placeme
 
 // choose returns the workers that run HAProxy. It keeps the current ones and adds the first others until there are enough.
 func choose(count int, workers []api.Identity, current []api.Assignment) []api.Identity {
-	serves := func(w api.Identity) bool {
-		return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == w.Name && Runs(a) })
+	serves := map[string]bool{}
+	for _, a := range current {
+		if Runs(a) {
+			serves[a.Node] = true
+		}
 	}
 	missing := count
 	for _, w := range workers {
-		if serves(w) {
+		if serves[w.Name] {
 			missing--
 		}
 	}
@@ -120,7 +123,7 @@ func choose(count int, workers []api.Identity, current []api.Assignment) []api.I
 	for _, w := range workers {
 		switch {
 		case len(out) == count:
-		case serves(w):
+		case serves[w.Name]:
 			out = append(out, w)
 		case missing > 0:
 			out = append(out, w)

@@ -25,12 +25,12 @@ type Observed struct {
 	// Ended are the services that run once, and whose current version has ended with success.
 	Ended []string
 	// Unproven are instances of changed services that run, but have no check and may still crash. They do not count as done.
-	Unproven []api.Assignment
+	Unproven map[[2]string]bool // by node and unit
 }
 
 // Done reports whether the assignment is done on a node that still responds.
 func (o Observed) Done(a api.Assignment) bool {
-	return o.Live[a.Node] && o.Units.Done(a) && !slices.ContainsFunc(o.Unproven, func(b api.Assignment) bool { return refOf(a) == refOf(b) })
+	return o.Live[a.Node] && o.Units.Done(a) && !o.Unproven[[2]string{a.Node, a.Unit}]
 }
 
 // down reports whether the unit is known not to work. Changing it then affects no clients.
@@ -55,25 +55,28 @@ func (o Observed) down(a api.Assignment) bool {
 //
 // Images are downloaded at once on all nodes, while services run. Units that need an image wait for it.
 func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
+	if len(ops) == 0 {
+		return nil
+	}
 	var out []Operation
 	var order []string                   // services with changes
 	changes := map[string][]Operation{}  // by service
 	starting := map[string][]Operation{} // by service: what is still being created
-	stays := staying(ops, current)
+	r := newRound(ops, current, now)
 	for _, op := range ops {
 		service := kinds.ServiceOf(op.Assignment)
-		unwanted := op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !stays[op.Assignment.Service]
+		unwanted := op.Kind == Delete && op.Assignment.Instance != nil && !op.Assignment.Once() && !r.stays[op.Assignment.Service]
 		switch {
 		case op.Notes(), op.Kind == Delete && now.stopped(op.Assignment):
 			out = append(out, op)
-		case waits(op, ops, current, now), interrupts(op, now) && !routed(ops, current, now):
-		case units.IsImage(op.Assignment.Unit), yields(op, ops):
+		case r.waits(op), interrupts(op, now) && !r.routed:
+		case units.IsImage(op.Assignment.Unit), r.yields(op):
 			out = append(out, op)
-		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && (!proven(ops, current, now) || heirStarts(op, ops, current, now)):
-		case unwanted && !interrupts(op, now) && !slices.ContainsFunc(ops, op.continued):
+		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && (!r.proven || r.heirStarts(op)):
+		case unwanted && !interrupts(op, now) && !r.replacing[op.Assignment.Service]:
 			out = append(out, op)
-		case op.Creates() && !slices.ContainsFunc(ops, func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
-			op.reloads(ops, current) && now.Live[op.Assignment.Node]:
+		case op.Creates() && !r.versionsOf(op.Assignment).anyOperation(func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
+			r.reloads(op) && now.Live[op.Assignment.Node]:
 			out = append(out, op)
 			if op.Creates() {
 				starting[service] = append(starting[service], op)
@@ -91,94 +94,75 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		case kinds.PartOf(a) > 0:
 			out = append(out, nextCopies(some, len(started) > 0, current, now)...)
 		case a.Instance != nil:
-			out = append(out, nextInstances(some, ops, len(started) > 0, current, now)...)
+			out = append(out, r.nextInstances(some, len(started) > 0)...)
 		default:
-			out = append(out, nextNodes(some, started, current, now)...)
+			out = append(out, r.nextNodes(some, started)...)
 		}
 	}
-	return stopFirst(out, ops, current, stays, now)
+	return r.stopFirst(out)
 }
 
 // reloads reports whether the operation only changes files that the unit reloads, and nothing else of its service on its node. That
 // interrupts nobody.
-func (o Operation) reloads(ops []Operation, current []api.Assignment) bool {
-	return o.Kind == Put && o.Assignment.Reloads && slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return refOf(a) == refOf(o.Assignment) && a.Text == o.Assignment.Text
-	}) && !slices.ContainsFunc(ops, func(other Operation) bool {
+func (r *round) reloads(o Operation) bool {
+	old, exists := r.assigned[refOf(o.Assignment)]
+	return o.Kind == Put && o.Assignment.Reloads && exists && old.Text == o.Assignment.Text && !r.nodes[old.Node].anyOperation(func(other Operation) bool {
 		a := other.Assignment
-		return a.Node == o.Assignment.Node && a.Unit != o.Assignment.Unit && kinds.ServiceOf(a) == kinds.ServiceOf(o.Assignment)
+		return a.Unit != o.Assignment.Unit && kinds.ServiceOf(a) == kinds.ServiceOf(o.Assignment)
 	})
 }
 
 // waits reports whether the operation needs another unit of its node, or another service, that is not ready yet. A unit
 // is deleted after those that need it.
-func waits(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
+func (r *round) waits(op Operation) bool {
+	now, service := r.now, r.serviceOf(op.Assignment)
 	if op.Kind == Delete {
-		return slices.ContainsFunc(current, func(a api.Assignment) bool { return (ref{a.Node, a.Needs}) == refOf(op.Assignment) }) ||
-			op.Assignment.Instance != nil && unfenced(op.Assignment.Service, ops, current, now) ||
-			op.alone() && now.Done(op.Assignment) && slices.ContainsFunc(ops, func(o Operation) bool { // its successor needs an image first
-				return op.continued(o) && unprepared(o, ops, current, now)
+		return r.needed[refOf(op.Assignment)] || op.Assignment.Instance != nil && r.unfenced(op.Assignment.Service) ||
+			op.alone() && now.Done(op.Assignment) && service.anyOperation(func(o Operation) bool { // its successor needs an image first
+				return o.Kind == Put && !o.Assignment.Once() && r.unprepared(o)
 			})
 	}
-	if op.alone() && slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return a.Service == op.Assignment.Service && refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once()
-	}) {
+	if op.alone() && service.anyCurrent(func(a api.Assignment) bool { return refOf(a) != refOf(op.Assignment) && a.Instance != nil && !a.Once() }) {
 		return true
 	}
-	if slices.ContainsFunc(ops, op.displaces) || unprepared(op, ops, current, now) {
+	if r.singletons.anyOperation(op.displaces) || r.unprepared(op) {
 		return true
 	}
 	return slices.ContainsFunc(op.Assignment.After, func(d api.Dependency) bool {
-		changes := d.Healthy && changing(d.Service, current, now)
+		changes := d.Healthy && r.changing[d.Service]
 		switch {
 		case d.Ended:
 			return !slices.Contains(now.Ended, d.Service)
 		case !op.Creates() && (!changes || now.down(op.Assignment)): // a repair waits for nothing
 			return false
-		case changes && (op.Assignment.Once() || !op.Creates()) && replacing(d.Service, ops): // it would be interrupted
+		case changes && (op.Assignment.Once() || !op.Creates()) && r.replacing[d.Service]: // it would be interrupted
 			return true
 		}
-		return !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == d.Service && (now.Done(a) || !d.Healthy) })
+		return len(r.services[d.Service].current) == 0 || d.Healthy && !r.ready[d.Service]
 	})
 }
 
 // unprepared reports whether the unit that the operation needs on its node is not ready yet.
-func unprepared(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
+func (r *round) unprepared(op Operation) bool {
 	needs := ref{op.Assignment.Node, op.Assignment.Needs}
-	if needs.unit == "" {
-		return false
+	switch a, exists := r.assigned[needs]; {
+	case !exists:
+		return needs.unit != ""
+	case a.Reloads: // a change does not interrupt it
+		u := r.now.Units[a.Node][a.Unit]
+		return !r.now.Live[a.Node] || !u.Ready() && u.Active != "reloading"
+	default:
+		return r.operations[needs].Kind == Put || !r.now.Done(a)
 	}
-	changes := slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && refOf(o.Assignment) == needs })
-	serves := func(a api.Assignment) bool {
-		if a.Reloads { // a change does not interrupt it
-			u := now.Units[a.Node][a.Unit]
-			return now.Live[a.Node] && (u.Ready() || u.Active == "reloading")
-		}
-		return !changes && now.Done(a)
-	}
-	return !slices.ContainsFunc(current, func(a api.Assignment) bool { return refOf(a) == needs && serves(a) })
 }
 
 // unfenced reports whether a service becomes a singleton while an ordinary instance may still run on a silent node of the stack.
 // All of its instances then stay, and the singleton waits for them.
-func unfenced(service string, ops []Operation, current []api.Assignment, now Observed) bool {
-	return slices.ContainsFunc(ops, func(o Operation) bool { return o.Kind == Put && o.alone() && o.Assignment.Service == service }) &&
-		slices.ContainsFunc(current, func(a api.Assignment) bool {
-			return a.Service == service && a.Instance != nil && !a.Instance.Singleton && !now.Live[a.Node] && inStack(a.Node, ops, current)
+func (r *round) unfenced(service string) bool {
+	return r.singletons.anyOperation(func(o Operation) bool { return o.Kind == Put && o.Assignment.Service == service }) &&
+		r.services[service].anyCurrent(func(a api.Assignment) bool {
+			return a.Instance != nil && !a.Instance.Singleton && !r.now.Live[a.Node] && r.inStack(a.Node)
 		})
-}
-
-// changing reports whether a service is new or changed, and gets ahead. It does not while one of its nodes is silent.
-func changing(service string, current []api.Assignment, now Observed) bool {
-	return slices.Contains(now.Changed, service) &&
-		!slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == service && !a.Once() && !now.Live[a.Node] })
-}
-
-// replacing reports whether an instance of a service is about to start or to change.
-func replacing(service string, ops []Operation) bool {
-	return slices.ContainsFunc(ops, func(op Operation) bool {
-		return op.Kind == Put && op.Assignment.Service == service && !op.Assignment.Once()
-	})
 }
 
 // nextCopies returns the changes and deletions of a service's copies that may run now. starting is set if others are still being
@@ -224,14 +208,12 @@ func dataSurvives(a api.Assignment, current []api.Assignment, gone map[ref]bool,
 
 // nextNodes returns the changes and deletions that may run now, if all nodes of the service do the same. started are the
 // units that are still being created.
-func nextNodes(ops, started []Operation, current []api.Assignment, now Observed) []Operation {
-	service := kinds.ServiceOf(ops[0].Assignment)
+func (r *round) nextNodes(ops, started []Operation) []Operation {
+	now, service := r.now, r.serviceOf(ops[0].Assignment)
 	// The other nodes must serve while this one restarts.
 	busy := func(node string) bool {
 		return slices.ContainsFunc(started, func(op Operation) bool { return op.Assignment.Node != node }) ||
-			slices.ContainsFunc(current, func(a api.Assignment) bool {
-				return kinds.ServiceOf(a) == service && !units.IsImage(a.Unit) && a.Node != node && !now.Done(a)
-			})
+			service.anyCurrent(func(a api.Assignment) bool { return !units.IsImage(a.Unit) && a.Node != node && !now.Done(a) })
 	}
 	holds := func(op Operation) bool { return op.Assignment.Node == now.Holder }
 	rest := slices.DeleteFunc(slices.Clone(ops), holds)
@@ -253,12 +235,10 @@ func nextNodes(ops, started []Operation, current []api.Assignment, now Observed)
 }
 
 // nextInstances returns the changes and deletions of a service's instances that may run now. One instance changes at a time,
-// while all others are ready. all are the operations of all services, also those that wait.
-func nextInstances(ops, all []Operation, starting bool, current []api.Assignment, now Observed) []Operation {
-	service := kinds.ServiceOf(ops[0].Assignment)
-	busy := starting || slices.ContainsFunc(current, func(a api.Assignment) bool {
-		return kinds.ServiceOf(a) == service && !now.Done(a) && !deletes(all, a)
-	})
+// while all others are ready.
+func (r *round) nextInstances(ops []Operation, starting bool) []Operation {
+	now, service := r.now, kinds.ServiceOf(ops[0].Assignment)
+	busy := starting || r.services[service].anyCurrent(func(a api.Assignment) bool { return !now.Done(a) && !r.deletes(a) })
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
 	if kinds.RolloutOf(service).DeletesLast {
 		slices.Reverse(ops)
@@ -268,7 +248,7 @@ func nextInstances(ops, all []Operation, starting bool, current []api.Assignment
 		a := op.Assignment
 		switch {
 		case now.down(a), op.Kind == Delete && (!now.Live[a.Node] || a.Once()):
-		case op.Kind == Delete && slices.ContainsFunc(all, func(o Operation) bool { return o.succeeds(op) }):
+		case op.Kind == Delete && r.versionsOf(a).anyOperation(func(o Operation) bool { return o.succeeds(op) }):
 			continue // its successor starts first
 		case busy, !now.Live[a.Node]:
 			continue
@@ -286,9 +266,9 @@ func (o Operation) alone() bool {
 }
 
 // yields reports whether the operation ends an instance for which another one waits.
-func yields(op Operation, ops []Operation) bool {
-	return op.Kind == Delete && op.Assignment.Instance != nil && slices.ContainsFunc(ops, func(o Operation) bool {
-		return o.Kind == Put && o.alone() && o.Assignment.Service == op.Assignment.Service || o.displaces(op)
+func (r *round) yields(op Operation) bool {
+	return op.Kind == Delete && op.Assignment.Instance != nil && r.singletons.anyOperation(func(o Operation) bool {
+		return o.Kind == Put && o.Assignment.Service == op.Assignment.Service || o.displaces(op)
 	})
 }
 
@@ -305,28 +285,6 @@ func (o Operation) succeeds(other Operation) bool {
 	return o.Creates() && !o.alone() && !a.Once() && !b.Once() && other.Kind == Delete && a.Instance != nil && b.Instance != nil && a.Service == b.Service && a.Instance.Number == b.Instance.Number
 }
 
-// staying returns the services that keep one of their current assignments.
-func staying(ops []Operation, current []api.Assignment) map[string]bool {
-	deleted, out := map[ref]bool{}, map[string]bool{}
-	for _, op := range ops {
-		deleted[refOf(op.Assignment)] = op.Kind == Delete
-	}
-	for _, a := range current {
-		out[a.Service] = out[a.Service] || !deleted[refOf(a)]
-	}
-	return out
-}
-
-// deletes reports whether one of the operations deletes the assignment.
-func deletes(ops []Operation, a api.Assignment) bool {
-	return operationOn(a, ops).Kind == Delete
-}
-
-// continued reports whether other starts or changes an instance of the same service.
-func (o Operation) continued(other Operation) bool {
-	return other.Kind == Put && other.Assignment.Service == o.Assignment.Service && !other.Assignment.Once()
-}
-
 // interrupts reports whether the operation ends or restarts an instance that clients may still use. A deleted server on request has no
 // clients to spare. It must not wait for the proxies: while servers come and go, these may never be up to date.
 func interrupts(op Operation, now Observed) bool {
@@ -336,35 +294,36 @@ func interrupts(op Operation, now Observed) bool {
 }
 
 // routed reports whether the proxies of all services know where the instances are now. A proxy that has failed does not count.
-func routed(ops []Operation, current []api.Assignment, now Observed) bool {
+func routed(r *round) bool {
+	now, proxies := r.now, r.services[api.ServiceProxy]
 	late := func(a api.Assignment) bool {
-		return a.Service == api.ServiceProxy && now.Live[a.Node] && !now.Done(a) && !now.Units[a.Node][a.Unit].Failed()
+		return now.Live[a.Node] && !now.Done(a) && !now.Units[a.Node][a.Unit].Failed()
 	}
-	return !slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && late(op.Assignment) }) && !slices.ContainsFunc(current, late)
+	return !proxies.anyOperation(func(op Operation) bool { return op.Kind == Put && late(op.Assignment) }) && !proxies.anyCurrent(late)
 }
 
 // heirStarts reports whether another service takes over a published port of the instance that op ends, and is not ready yet. After
 // a rollback, that service does not count as changed.
-func heirStarts(op Operation, ops []Operation, current []api.Assignment, now Observed) bool {
-	inherits := func(a api.Assignment) bool {
-		return a.Instance != nil && a.Service != op.Assignment.Service && sharePort(a, op.Assignment)
+func (r *round) heirStarts(op Operation) bool {
+	if !publishes(op.Assignment) {
+		return false
 	}
-	starts := slices.ContainsFunc(ops, func(o Operation) bool { return o.Creates() && inherits(o.Assignment) })
-	for _, a := range current {
-		if !inherits(a) || deletes(ops, a) {
+	inherits := func(a api.Assignment) bool { return a.Service != op.Assignment.Service && sharePort(a, op.Assignment) }
+	starts := r.published.anyOperation(func(o Operation) bool { return o.Creates() && inherits(o.Assignment) })
+	for _, a := range r.published.current {
+		if !inherits(*a) || r.deletes(*a) {
 			continue
 		}
-		if now.Done(a) {
+		if r.now.Done(*a) {
 			return false
 		}
-		starts = starts || now.Live[a.Node] && !now.Units[a.Node][a.Unit].Failed()
+		starts = starts || r.now.Live[a.Node] && !r.now.Units[a.Node][a.Unit].Failed()
 	}
 	return starts
 }
 
 // proven reports whether all new and changed services run and are ready. Instances that only have to end do not count.
-func proven(ops []Operation, current []api.Assignment, now Observed) bool {
-	changed := func(a api.Assignment) bool { return slices.Contains(now.Changed, a.Service) && !a.Once() }
-	return !slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Put && changed(op.Assignment) }) &&
-		!slices.ContainsFunc(current, func(a api.Assignment) bool { return changed(a) && !now.Done(a) && !deletes(ops, a) })
+func proven(r *round) bool {
+	starts := func(a api.Assignment) bool { return !a.Once() && !r.now.Done(a) && !r.deletes(a) }
+	return !slices.ContainsFunc(r.now.Changed, func(service string) bool { return r.replacing[service] || r.services[service].anyCurrent(starts) })
 }

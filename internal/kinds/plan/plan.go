@@ -12,6 +12,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -56,6 +57,7 @@ func (o Operation) String() string {
 // kinds.All, and deletions last. If nodes must download an image, that comes before its service. If nothing has to change, it
 // returns no operations.
 func Assignments(d api.Deployment, current []api.Assignment) []Operation {
+	d, current = Sorted(d, current)
 	have := make(map[ref]api.Assignment, len(current))
 	for _, a := range current {
 		have[refOf(a)] = a
@@ -79,7 +81,7 @@ func Assignments(d api.Deployment, current []api.Assignment) []Operation {
 	for _, n := range d.Nodes {
 		expected[n.Name] = true
 	}
-	for _, a := range slices.SortedFunc(slices.Values(current), compareAssignments) {
+	for _, a := range current {
 		if wanted[refOf(a)] {
 			continue
 		}
@@ -97,25 +99,43 @@ func Assignments(d api.Deployment, current []api.Assignment) []Operation {
 	return ops
 }
 
+// Apply returns the assignments after the operations. New and changed ones are last.
+func Apply(current []api.Assignment, ops []Operation) []api.Assignment {
+	changed := make(map[ref]bool, len(ops))
+	for _, op := range ops {
+		changed[refOf(op.Assignment)] = true
+	}
+	out := slices.DeleteFunc(slices.Clone(current), func(a api.Assignment) bool { return changed[refOf(a)] })
+	for _, op := range ops {
+		if op.Kind == Put {
+			out = append(out, op.Assignment)
+		}
+	}
+	return out
+}
+
 // ref identifies an assignment.
 type ref struct{ node, unit string }
 
 func refOf(a api.Assignment) ref { return ref{a.Node, a.Unit} }
 
-// desired returns all assignments that should exist, in the best order of execution.
+// desired returns all assignments that should exist, in the best order of execution. Its arguments are sorted.
 func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
-	d, current = Sorted(d, current)
 	d.Listeners = kinds.Listeners(d)
-	var out []kind.Unit
+	services := make(map[string]api.Service, len(d.Services))
+	for _, s := range d.Services {
+		services[s.Name] = s
+	}
+	out, added := make([]kind.Unit, 0, len(current)), map[ref]bool{}
 	for _, k := range kinds.All {
 		if k.Units == nil {
 			continue
 		}
 		for _, u := range k.Units(d, current) {
 			if u.Hash == "" && u.Image != "" && d.Images.Source != "" {
-				for _, image := range imagesOf(u, d) {
-					if !slices.ContainsFunc(out, func(o kind.Unit) bool { return refOf(o.Assignment) == refOf(image) }) {
-						out = append(out, kind.Unit{Assignment: image, Reason: "a service there needs it"})
+				for _, image := range imagesOf(u, services[u.Service], d.Images.Source) {
+					if !added[refOf(image)] {
+						out, added[refOf(image)] = append(out, kind.Unit{Assignment: image, Reason: "a service there needs it"}), true
 					}
 					u.Needs = image.Unit
 				}
@@ -123,21 +143,19 @@ func desired(d api.Deployment, current []api.Assignment) []kind.Unit {
 			if u.Hash == "" {
 				u.Assignment = sealed(u.Assignment)
 			}
-			out = append(out, u)
+			out, added[refOf(u.Assignment)] = append(out, u), true
 		}
 	}
 	return out
 }
 
 // imagesOf returns the units that download the images of u. Each waits for the one before it.
-func imagesOf(u kind.Unit, d api.Deployment) []api.Assignment {
+func imagesOf(u kind.Unit, s api.Service, source string) []api.Assignment {
 	name, version, _ := strings.Cut(u.Image, ":")
 	name = path.Base(name)
-	source := d.Images.Source
 	if u.Instance != nil { // two versions of a service may run on a node, so each version of its image has a unit
 		name, source = u.Service+"-"+version, strings.TrimSuffix(source, api.BucketImages)+api.BucketServices
 	}
-	s := cmp.Or(d.Service(u.Service), &api.Service{})
 	out := []api.Assignment{download(u, name, source, s.Archive)}
 	if u.Instance != nil && s.Copies.Image != "" {
 		u.Image, u.Needs = s.Copies.Image, out[0].Unit
@@ -178,7 +196,7 @@ func Obstacles(d api.Deployment, current []api.Assignment) []string {
 // sealed returns the assignment with its hash: a SHA-256 in hex. Agents restart a unit whose hash changes. So the hash
 // leaves out what only the controllers need, and a new devctl gives the same assignment the same hash.
 func sealed(a api.Assignment) api.Assignment {
-	applied := a
+	applied := api.Contents{}.Take(a) // the hashes of shared files stand for them
 	applied.Hash, applied.Service, applied.After, applied.Instance, applied.Reloads, applied.Auxiliary = "", "", nil, nil, false, false
 	text, err := json.Marshal(applied)
 	if err != nil {
@@ -219,11 +237,26 @@ func difference(old, changed api.Assignment) string {
 // Sorted returns a deployment with sorted nodes, and sorted assignments, as the kinds of services need them.
 func Sorted(d api.Deployment, current []api.Assignment) (api.Deployment, []api.Assignment) {
 	d.Nodes = slices.SortedFunc(slices.Values(d.Nodes), func(a, b api.Identity) int { return CompareNames(a.Name, b.Name) })
-	return d, slices.SortedFunc(slices.Values(current), compareAssignments)
-}
-
-func compareAssignments(a, b api.Assignment) int {
-	return cmp.Or(cmp.Compare(kinds.PartOf(a), kinds.PartOf(b)), CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
+	// There are many more assignments than nodes, and they are large. So it sorts the names of the nodes, and small keys.
+	type key struct{ part, node, at int }
+	nodes, keys := map[string]int{}, make([]key, len(current))
+	for _, a := range current {
+		nodes[a.Node] = 0
+	}
+	for rank, name := range slices.SortedFunc(maps.Keys(nodes), CompareNames) {
+		nodes[name] = rank
+	}
+	for at, a := range current {
+		keys[at] = key{kinds.PartOf(a), nodes[a.Node], at}
+	}
+	slices.SortFunc(keys, func(a, b key) int {
+		return cmp.Or(a.part-b.part, a.node-b.node, strings.Compare(current[a.at].Unit, current[b.at].Unit))
+	})
+	sorted := make([]api.Assignment, len(current))
+	for i, k := range keys {
+		sorted[i] = current[k.at]
+	}
+	return d, sorted
 }
 
 // CompareNodes orders nodes by role, then by name.
@@ -234,9 +267,6 @@ func CompareNodes(a, b api.NodeStatus) int {
 
 // CompareNames sorts node names by number: data-2 before data-10.
 func CompareNames(a, b string) int {
-	if a == b { // most assignments share their node
-		return 0
-	}
 	prefix := func(s string) string { return strings.TrimRight(s, "0123456789") }
 	pa, pb := prefix(a), prefix(b)
 	if pa != pb {

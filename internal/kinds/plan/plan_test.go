@@ -52,7 +52,8 @@ func apply(current []api.Assignment, ops []Operation) []api.Assignment {
 // layout describes which shards each data node has, and which workers are load balancers.
 func layout(assignments []api.Assignment) []string {
 	shards := map[string][]string{}
-	for _, a := range slices.SortedFunc(slices.Values(assignments), compareAssignments) {
+	_, sorted := Sorted(api.Deployment{}, assignments)
+	for _, a := range sorted {
 		text := strings.TrimSuffix(a.Unit, ".service")
 		shards[a.Node] = append(shards[a.Node], text)
 	}
@@ -210,7 +211,7 @@ func TestProperties(t *testing.T) {
 			fresh := len(current) == 0
 			current = apply(current, ops)
 			// The proxies forget an instance after it has ended. That interrupts nobody.
-			again := slices.DeleteFunc(Assignments(d, current), func(op Operation) bool { return op.reloads(nil, current) })
+			again := slices.DeleteFunc(Assignments(d, current), func(op Operation) bool { return newRound(nil, current, Observed{}).reloads(op) })
 			if current = apply(current, Assignments(d, current)); len(again) > 0 || len(Assignments(d, current)) > 0 {
 				t.Errorf("seed %d: applied, and still there is to do:\n%s", seed, strings.Join(lines(append(again, Assignments(d, current)...)), "\n"))
 				return false

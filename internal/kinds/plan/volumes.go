@@ -14,26 +14,27 @@ import (
 
 // stopFirst returns the operations that may run without two copies of a service's data taking writes. It replaces the others with
 // halts of the instances that they wait for. due are those among all operations for which everything else is ready.
-func stopFirst(due, all []Operation, current []api.Assignment, stays map[string]bool, now Observed) []Operation {
+func (r *round) stopFirst(due []Operation) []Operation {
+	now, halted := r.now, map[ref]bool{}
 	var out, halts []Operation
 	for _, op := range due {
-		running := slices.DeleteFunc(predecessors(op, all, current, stays), func(a api.Assignment) bool {
-			return now.stopped(a) || !now.Live[a.Node] && !inStack(a.Node, all, current)
+		running := slices.DeleteFunc(r.predecessors(op), func(a api.Assignment) bool {
+			return now.stopped(a) || !now.Live[a.Node] && !r.inStack(a.Node)
 		})
 		if len(running) == 0 {
 			out = append(out, op)
 			continue
 		}
-		if !now.Live[op.Assignment.Node] || !routed(all, current, now) || slices.ContainsFunc(running, func(a api.Assignment) bool { return !now.Live[a.Node] }) {
+		if !now.Live[op.Assignment.Node] || !r.routed || slices.ContainsFunc(running, func(a api.Assignment) bool { return !now.Live[a.Node] }) {
 			continue // a halt would only begin the outage early
 		}
 		for _, a := range running {
-			if operationOn(a, halts).Kind == "" && !units.IsHalted(a.Text) {
-				halts = append(halts, halt(a))
+			if !halted[refOf(a)] && !units.IsHalted(a.Text) {
+				halts, halted[refOf(a)] = append(halts, halt(a)), true
 			}
 		}
 	}
-	return append(slices.DeleteFunc(out, func(op Operation) bool { return operationOn(op.Assignment, halts).Kind != "" }), halts...)
+	return append(slices.DeleteFunc(out, func(op Operation) bool { return halted[refOf(op.Assignment)] }), halts...)
 }
 
 func halt(a api.Assignment) Operation {
@@ -48,23 +49,25 @@ func (o Observed) stopped(a api.Assignment) bool {
 }
 
 // predecessors returns the instances that must have stopped before the operation. Its own unit may be one of them.
-func predecessors(op Operation, all []Operation, current []api.Assignment, stays map[string]bool) (out []api.Assignment) {
+func (r *round) predecessors(op Operation) (out []api.Assignment) {
 	a := op.Assignment
-	switch {
+	switch old, exists := r.assigned[refOf(a)]; {
 	case a.Once() && op.Creates():
-		return sources(a, all, current)
+		return r.sources(a)
 	case !fromCompose(a):
 		return nil
 	case op.Kind == Delete && (len(a.Instance.Volumes) > 0 || units.IsHalted(a.Text)):
 		return []api.Assignment{a}
-	case op.Kind == Delete, slices.ContainsFunc(current, func(b api.Assignment) bool {
-		return refOf(a) == refOf(b) && sameData(a, b) && !units.IsHalted(b.Text) // it only restarts
-	}):
+	case op.Kind == Delete, exists && sameData(a, old) && !units.IsHalted(old.Text): // it only restarts
 		return nil
 	}
-	for _, b := range current {
-		if fromCompose(b) && precedes(b, a, all, stays) {
-			out = append(out, b)
+	candidates := r.all
+	if len(a.Instance.Volumes) == 0 { // one of the two must have data
+		candidates = r.stateful
+	}
+	for _, b := range candidates.current {
+		if fromCompose(*b) && r.precedes(*b, a) {
+			out = append(out, *b)
 		}
 	}
 	return out
@@ -72,13 +75,13 @@ func predecessors(op Operation, all []Operation, current []api.Assignment, stays
 
 // sources returns the instances that give up a volume of a task for which the deployment waits. The task may copy or convert their
 // data, and would miss later writes. Those on which it depends must run.
-func sources(task api.Assignment, all []Operation, current []api.Assignment) (out []api.Assignment) {
-	if !slices.ContainsFunc(all, func(op Operation) bool { return op.Kind == Put && dependsOn(op.Assignment, task) }) {
+func (r *round) sources(task api.Assignment) (out []api.Assignment) {
+	if !r.all.anyOperation(func(op Operation) bool { return op.Kind == Put && dependsOn(op.Assignment, task) }) {
 		return nil
 	}
-	for _, old := range current {
-		if fromCompose(old) && !dependsOn(task, old) && givesUp(old, task.Instance.Volumes, all) {
-			out = append(out, old)
+	for _, old := range r.stateful.current {
+		if fromCompose(*old) && !dependsOn(task, *old) && r.givesUp(*old, task.Instance.Volumes) {
+			out = append(out, *old)
 		}
 	}
 	return out
@@ -89,24 +92,24 @@ func dependsOn(a, other api.Assignment) bool {
 }
 
 // precedes reports whether next takes over the clients or a volume of old.
-func precedes(old, next api.Assignment, all []Operation, stays map[string]bool) bool {
+func (r *round) precedes(old, next api.Assignment) bool {
 	if old.Service == next.Service {
 		return !sameData(old, next) && !peers(old, next)
 	}
 	if len(old.Instance.Volumes) == 0 {
 		return false
 	}
-	if fate := operationOn(old, all); fate.Kind == Delete && !stays[old.Service] && !slices.ContainsFunc(all, fate.continued) {
+	if r.deletes(old) && !r.stays[old.Service] && !r.replacing[old.Service] {
 		// Its service is removed. With another name and another volume, nothing shows which service replaces it.
 		return len(next.Instance.Volumes) > 0 || sharePort(old, next)
 	}
-	return givesUp(old, next.Instance.Volumes, all)
+	return r.givesUp(old, next.Instance.Volumes)
 }
 
 // givesUp reports whether an instance has one of the volumes now, but not after the operations.
-func givesUp(old api.Assignment, volumes []string, all []Operation) bool {
+func (r *round) givesUp(old api.Assignment, volumes []string) bool {
 	return slices.ContainsFunc(old.Instance.Volumes, func(v string) bool {
-		fate := operationOn(old, all)
+		fate := r.operations[refOf(old)]
 		return fate.Kind != "" && slices.Contains(volumes, v) && (fate.Kind == Delete || !slices.Contains(fate.Assignment.Instance.Volumes, v))
 	})
 }
@@ -142,17 +145,4 @@ func sharePort(a, b api.Assignment) bool {
 // themselves which copy takes writes.
 func fromCompose(a api.Assignment) bool {
 	return a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent
-}
-
-// operationOn returns the operation that changes or deletes an assignment. It has no kind if there is none.
-func operationOn(a api.Assignment, ops []Operation) Operation {
-	if at := slices.IndexFunc(ops, func(op Operation) bool { return refOf(op.Assignment) == refOf(a) }); at >= 0 {
-		return ops[at]
-	}
-	return Operation{}
-}
-
-// inStack reports whether a node keeps one of its units.
-func inStack(node string, ops []Operation, current []api.Assignment) bool {
-	return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && !deletes(ops, a) })
 }

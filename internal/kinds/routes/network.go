@@ -84,15 +84,9 @@ func distinct(ports []int) []int { return slices.Compact(slices.Sorted(slices.Va
 
 // currentMaps returns the different maps that nodes have.
 func currentMaps(current []api.Assignment) (out []mesh.Map) {
-	seen := map[string]bool{}
-	for _, a := range current {
-		for _, f := range a.Files {
-			if f.Path != mesh.MapFile || seen[f.Content] {
-				continue
-			}
-			if m, err := mesh.Parse(f.Content); err == nil {
-				out, seen[f.Content] = append(out, m), true
-			}
+	for _, text := range schedule.Versions(current, mesh.MapFile) {
+		if m, err := mesh.Parse(text); err == nil {
+			out = append(out, m)
 		}
 	}
 	return out

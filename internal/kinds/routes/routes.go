@@ -37,13 +37,14 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	if len(d.Disks) > 0 {
 		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current, ports)...), haproxy.Servers{}), shared)
 	}
+	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}
 	public := ""
 	if d.Endpoint.Platform.Cloud() {
 		public = d.Endpoint.Address
 	}
+	unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
 	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
-		unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
-		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Service: api.ServiceProxy, Reloads: true}
+		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Shared: hashes[w.Role], Service: api.ServiceProxy, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
 	}
 	return out
@@ -56,17 +57,21 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 	for _, i := range wanted {
 		stays[[2]string{i.Node.Name, i.Unit()}] = i.Reach.Ports
 	}
+	nodes, files := map[string]api.Identity{}, proxyFiles(current)
+	for _, n := range d.Nodes {
+		nodes[n.Name] = n
+	}
 	var out []schedule.Instance
 	for _, a := range current {
-		at := slices.IndexFunc(d.Nodes, func(n api.Identity) bool { return n.Name == a.Node })
-		if a.Instance == nil || a.Once() || at < 0 || api.IsRedisServer(a.Service) {
+		node, expected := nodes[a.Node]
+		if a.Instance == nil || a.Once() || !expected || api.IsRedisServer(a.Service) {
 			continue
 		}
 		ports, found := stays[[2]string{a.Node, a.Unit}]
 		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
 		if !found || len(lost) > 0 {
-			service := api.Service{Name: a.Service, Ports: lost, Certificate: certificate(a.Service, current)}
-			out = append(out, schedule.Instance{Service: service, Number: a.Instance.Number, Node: d.Nodes[at], Reach: *a.Instance})
+			service := api.Service{Name: a.Service, Ports: lost, Certificate: files[haproxy.CertificateFile(a.Service)]}
+			out = append(out, schedule.Instance{Service: service, Number: a.Instance.Number, Node: node, Reach: *a.Instance})
 		}
 	}
 	return out
@@ -96,24 +101,40 @@ func withoutHeldPorts(wanted, old []schedule.Instance) []schedule.Instance {
 	return wanted
 }
 
-// certificate returns the one that the proxies have for a service, or "" if they have none.
-func certificate(service string, current []api.Assignment) string {
-	file := haproxy.CertificateFile(service)
+// proxyFiles returns the contents of the proxies' files by path, each from the first proxy that has it.
+func proxyFiles(current []api.Assignment) map[string]string {
+	out := map[string]string{}
 	for _, a := range current {
 		if a.Service != api.ServiceProxy {
 			continue
 		}
-		if at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == file }); at >= 0 {
-			return a.Files[at].Content
+		for _, f := range a.Files {
+			out[f.Path] = cmp.Or(out[f.Path], f.Content)
 		}
 	}
-	return ""
+	return out
 }
 
 // listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
 // leads to the instances of both.
 func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
+	type target struct {
+		service string
+		port    int
+	}
+	type route struct {
+		listener int
+		server   haproxy.Instance
+	}
 	var out []haproxy.Listener
+	targets, published, routes := map[target]int{}, map[int]int{}, map[route]bool{} // with indexes of out
+	lead := func(at int, server haproxy.Instance, certificate string) {
+		l := &out[at]
+		if !routes[route{at, server}] {
+			l.Instances, routes[route{at, server}] = append(l.Instances, server), true
+		}
+		l.Certificate = cmp.Or(l.Certificate, certificate)
+	}
 	for _, i := range all {
 		for _, port := range i.Service.Ports {
 			reached := i.Reach.Ports[port.Target]
@@ -121,23 +142,18 @@ func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
 			if !i.Unchecked {
 				server.ReadyPort = i.Reach.ReadyPorts[port.Target]
 			}
-			at := slices.IndexFunc(out, func(l haproxy.Listener) bool { return l.Service == i.Service.Name && l.Port == port.Target })
-			if at < 0 {
-				at = len(out)
+			at, found := targets[target{i.Service.Name, port.Target}]
+			if !found {
+				at, targets[target{i.Service.Name, port.Target}] = len(out), len(out)
 				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target, Trusted: trusted})
 			}
 			l := &out[at]
-			l.HTTP, l.HTTP2, l.Certificate = l.HTTP || port.HTTP, l.HTTP2 || port.HTTP2, cmp.Or(l.Certificate, i.Service.Certificate)
-			if !slices.Contains(l.Instances, server) {
-				l.Instances = append(l.Instances, server)
-			}
-			switch heir := slices.IndexFunc(out, func(l haproxy.Listener) bool { return slices.Contains(l.Published, port.Published) }); {
-			case port.Published == 0, heir == at:
-			case heir < 0:
-				l.Published = append(l.Published, port.Published)
-			case !slices.Contains(out[heir].Instances, server):
-				out[heir].Instances = append(out[heir].Instances, server)
-				out[heir].Certificate = cmp.Or(out[heir].Certificate, i.Service.Certificate)
+			l.HTTP, l.HTTP2 = l.HTTP || port.HTTP, l.HTTP2 || port.HTTP2
+			lead(at, server, i.Service.Certificate)
+			if heir, taken := published[port.Published]; taken {
+				lead(heir, server, i.Service.Certificate)
+			} else if port.Published > 0 {
+				l.Published, published[port.Published] = append(l.Published, port.Published), at
 			}
 		}
 	}

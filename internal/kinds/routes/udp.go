@@ -43,9 +43,13 @@ func relays(d api.Deployment, all []schedule.Instance) (out []kind.Unit) {
 	if len(routes[api.RoleWorker]) == 0 {
 		return nil
 	}
-	unit := units.Relay()
+	unit, files, hashes := units.Relay(), map[api.Role][]api.File{}, map[api.Role]map[string]string{}
+	for role, own := range routes {
+		files[role] = []api.File{own.File()}
+		hashes[role] = api.Share(files[role])
+	}
 	for _, n := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
-		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: []api.File{routes[n.Role].File()}, Service: api.ServiceRelay, Reloads: true}
+		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files[n.Role], Shared: hashes[n.Role], Service: api.ServiceRelay, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Reason: "leads to the UDP ports of the stack's own services"})
 	}
 	return out

@@ -3,6 +3,7 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"path"
@@ -115,14 +116,26 @@ var HostsFile = path.Join(api.ServicesDir, units.ServicesProxyName, units.HostsF
 // announced returns the address of each service in the hosts files of the proxies.
 func announced(current []api.Assignment) map[string]string {
 	out := map[string]string{}
-	for _, a := range current {
-		at := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == HostsFile })
-		if at < 0 {
-			continue
-		}
-		for line := range strings.Lines(a.Files[at].Content) {
+	for _, text := range Versions(current, HostsFile) {
+		for line := range strings.Lines(text) {
 			if words := strings.Fields(line); len(words) > 1 && words[0] != "127.0.0.1" {
 				out[words[1]] = words[0]
+			}
+		}
+	}
+	return out
+}
+
+// Versions returns the different contents that a file has in the assignments.
+func Versions(current []api.Assignment, file string) (out []string) {
+	seen := map[string]bool{}
+	for _, a := range current {
+		for _, f := range a.Files {
+			if f.Path != file {
+				continue
+			}
+			if key := cmp.Or(a.Shared[file], f.Content); !seen[key] {
+				out, seen[key] = append(out, f.Content), true
 			}
 		}
 	}

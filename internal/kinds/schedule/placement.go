@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -76,7 +77,8 @@ type Schedule struct {
 	volumes   map[string]string           // their nodes
 	sharing   []api.Service               // those with several volumes
 	addresses map[string]string           // by service
-	taken     map[any]bool                // addresses and ports
+	taken     map[any]bool                // addresses, and ports of instances
+	users     map[nodePort]string         // names of instances, or of what listens on all nodes
 	published map[int]bool                // ports of the endpoint
 	address   netip.Addr                  // those before it are taken
 	port      int                         // likewise
@@ -93,7 +95,7 @@ type spot struct{ service, zone, node string }
 func remember(d api.Deployment, current []api.Assignment) *Schedule {
 	p := &Schedule{
 		d: d, before: map[string][]api.Assignment{}, last: map[string]string{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
-		addresses: map[string]string{}, taken: map[any]bool{}, instances: map[spot]int{}, reserved: map[string]int64{},
+		addresses: map[string]string{}, taken: map[any]bool{}, users: map[nodePort]string{}, instances: map[spot]int{}, reserved: map[string]int64{},
 		address: netip.MustParsePrefix(units.ServiceNetwork).Addr().Next(), port: api.FirstInstancePort, readyPort: api.LastInstancePort,
 	}
 	for _, a := range current {
@@ -102,13 +104,11 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 		}
 		here := spot{service: a.Service, node: a.Node}
 		p.before[a.Unit], p.had[here] = append(p.before[a.Unit], a), true
-		p.last[Instance{Service: api.Service{Name: a.Service}, Number: a.Instance.Number}.Name()] = a.Node
+		name := Instance{Service: api.Service{Name: a.Service}, Number: a.Instance.Number}.Name()
+		p.last[name] = a.Node
 		p.addresses[a.Service], p.taken[a.Instance.Address] = a.Instance.Address, true
-		for _, port := range a.Instance.UDP {
-			p.taken[port] = true
-		}
-		for target, port := range a.Instance.Ports {
-			p.taken[port], p.taken[a.Instance.ReadyPorts[target]] = true, true
+		for _, port := range slices.AppendSeq(NodePorts(a), maps.Values(a.Instance.UDP)) {
+			p.taken[port], p.users[nodePort{a.Node, port}] = true, name
 		}
 	}
 	for name, location := range d.Volumes {
@@ -255,7 +255,7 @@ func (p *Schedule) claimVolumes(i *Instance) {
 // emptiest. A server's first replica is never next to its primary if there is another node, even a silent or a full one: copies
 // do not move later.
 func (p *Schedule) best(i *Instance, nodes []api.Identity) api.Identity {
-	rank := func(n api.Identity) []int {
+	rank := func(n api.Identity) [7]int {
 		free := p.d.Sizes[n.Name] - p.reserved[n.Name]
 		lacks, inZone, last := p.lacksRoom(i, n), p.instances[spot{service: i.Service.Name, zone: n.Zone}], p.instances[spot{node: n.Name}]
 		if i.Service.Global { // one on each worker
@@ -266,9 +266,15 @@ func (p *Schedule) best(i *Instance, nodes []api.Identity) api.Identity {
 		}
 		avoided, onNode := p.avoids(i, n), p.instances[spot{service: i.Service.Name, node: n.Name}]
 		drained, together := avoided && slices.Contains(p.d.Drained, n.Name), i.Server != nil && i.Number == 2 && onNode > 0
-		return []int{kind.Bit(drained), kind.Bit(together), kind.Bit(avoided), kind.Bit(lacks), inZone, onNode, last}
+		return [...]int{kind.Bit(drained), kind.Bit(together), kind.Bit(avoided), kind.Bit(lacks), inZone, onNode, last}
 	}
-	return slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
+	best, least := nodes[0], rank(nodes[0])
+	for _, n := range nodes[1:] {
+		if r := rank(n); slices.Compare(r[:], least[:]) < 0 {
+			best, least = n, r
+		}
+	}
+	return best
 }
 
 // count adds an instance to the load of its node, or with -1 takes it away.
@@ -292,10 +298,9 @@ func (p *Schedule) connect(i *Instance) {
 	p.claimVolumes(i)
 	next := func() int {
 		if i.Server != nil {
-			return p.takePort(scattered(*i.Server, i.Number), 1)
+			return p.takePort(i, new(scattered(*i.Server, i.Number)), 1)
 		}
-		p.port = p.takePort(p.port, 1)
-		return p.port
+		return p.takePort(i, &p.port, 1)
 	}
 	i.Reach.Ports = p.portsOf(i, s.Ports, had.Ports, next)
 	if len(s.UDP) > 0 {
@@ -303,10 +308,7 @@ func (p *Schedule) connect(i *Instance) {
 	}
 	if ChecksFirst(*s) {
 		// Older controllers do not know ready ports, and would give low ones to other instances.
-		i.Reach.ReadyPorts = p.portsOf(i, s.Ports, had.ReadyPorts, func() int {
-			p.readyPort = p.takePort(p.readyPort, -1)
-			return p.readyPort
-		})
+		i.Reach.ReadyPorts = p.portsOf(i, s.Ports, had.ReadyPorts, func() int { return p.takePort(i, &p.readyPort, -1) })
 	}
 	i.Unchecked = had.Ports != nil && had.ReadyPorts == nil
 	i.Assigned = p.last[i.Name()] != ""
@@ -315,15 +317,6 @@ func (p *Schedule) connect(i *Instance) {
 // ChecksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
 func ChecksFirst(s api.Service) bool {
 	return (s.Health != nil || s.Check != nil) && len(s.Ports) > 0 && !s.Singleton
-}
-
-// takePort takes the next free port for an instance, beginning with the given one. step is 1 or -1.
-func (p *Schedule) takePort(port, step int) int {
-	for p.taken[port] || port == api.SentinelPort {
-		port += step
-	}
-	p.taken[port] = true
-	return port
 }
 
 // scattered returns a port for a copy of a Redis server that no other copy is likely to have had. A Sentinel may still know a deleted
@@ -341,8 +334,8 @@ func numbers(s api.Service, workers []api.Identity, current []api.Assignment) []
 		if !s.Global {
 			break
 		}
-		stays := slices.ContainsFunc(workers, func(w api.Identity) bool { return w.Name == a.Node })
-		if a.Service == s.Name && a.Instance != nil && !a.Once() && stays && !slices.Contains(out, a.Instance.Number) {
+		hosts := func(w api.Identity) bool { return w.Name == a.Node }
+		if a.Service == s.Name && a.Instance != nil && !a.Once() && slices.ContainsFunc(workers, hosts) && !slices.Contains(out, a.Instance.Number) {
 			out = append(out, a.Instance.Number)
 		}
 	}
