@@ -153,6 +153,8 @@ type Deployment struct {
 	Services []Service     `json:"services,omitempty"` // sorted by name
 	// Settings are the values of the kinds of services that have no field here, by their keys in the spec.
 	Settings map[string]json.RawMessage `json:"settings,omitempty"`
+	// Egress is all that containers reach outside the stack. Without it, the nodes set no limit.
+	Egress []Destination `json:"egress,omitempty"`
 	// Listeners are those of all kinds. The planner adds them.
 	Listeners []Listener `json:"-"`
 	// Disks are the disks for volumes by node, on clouds only.

@@ -33,6 +33,8 @@ type NetworkArgs struct {
 	Zones []Zone
 	Rules []Rule // of the firewall
 	Disks bool   // data nodes attach disks for volumes
+	// Egress is where the containers of services connect outside the stack, see EgressOf.
+	Egress []api.Destination
 
 	// Access describes the firewall if Rules is nil.
 	//

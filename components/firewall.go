@@ -1,6 +1,10 @@
 package components
 
-import "devctl/api"
+import (
+	"slices"
+
+	"devctl/api"
+)
 
 // Protocol is the protocol of a rule.
 type Protocol string
@@ -22,4 +26,13 @@ type Rule struct {
 	Protocol Protocol
 	// First and Last are the first and the last port, or zero if the protocol has no ports.
 	First, Last int
+}
+
+// EgressOf returns the destinations that the firewall must open for a role: none, unless its nodes run services. It leaves out
+// the ports that are open to all addresses already.
+func (a NetworkArgs) EgressOf(role api.Role, open ...api.PortRange) []api.Destination {
+	if role == api.RoleMain || role == api.RoleData && !a.Disks {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(a.Egress), func(d api.Destination) bool { return len(d.To) == 0 || slices.Contains(open, d.Ports) })
 }

@@ -238,6 +238,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	}
 	d := s.wanted()
 	d.Endpoint, d.Nodes, d.Spares, d.Workers, d.Disks, d.Images = endpoint, nodes, s.Spares(), workers, s.disks(out), images
+	d.Egress = s.destinations()
 	if d.Balancer.Shards > 0 {
 		d.Redis.Endpoint = endpoint.Address
 	}
@@ -318,6 +319,9 @@ func ControllerSettings(d api.Deployment) map[string]string {
 	}
 	for key, value := range d.Settings { // only their kind knows whether a unit contains them
 		out[strings.TrimPrefix(key, namespace)] = string(value)
+	}
+	for _, to := range d.Egress { // a file has them too, but only if there are services
+		out["egress."+to.Ports.String()] = "[" + strings.Join(to.CIDRs(), ", ") + "]"
 	}
 	if p := d.Page; p != nil {
 		out["page.memory"], out["page.connections"], out["page.time"] = Size(p.Memory).String(), fmt.Sprint(p.Connections), seconds(p.Seconds)

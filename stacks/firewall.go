@@ -14,15 +14,18 @@ import (
 
 // Firewall returns all connections that the firewall of a cloud must allow, always in the same order.
 func (s *Spec) Firewall() []components.Rule {
-	outside := map[api.Role][]string{kind.Admins: s.AdminCIDRs, kind.Clients: s.Endpoint.ClientCIDRs}
+	listeners := kinds.Listeners(s.onCloud())
 	var rules []components.Rule
 	for _, p := range s.ports() {
 		for _, from := range p.From {
 			r := components.Rule{Name: p.Name + "-from-" + string(from), Role: p.Role, From: from, First: p.First, Last: p.Last}
 			r.Protocol = cmp.Or(components.Protocol(p.Protocol), components.TCP)
-			if cidrs, is := outside[from]; is {
-				// A spec may list ranges twice and in any order, but clouds accept each range only once.
-				r.From, r.CIDRs = "", slices.Compact(slices.Sorted(slices.Values(cidrs)))
+			switch from {
+			case kind.Admins:
+				r.From, r.CIDRs = "", distinct(s.AdminCIDRs)
+			case kind.Clients:
+				r.From = ""
+				r.CIDRs, _ = s.clients(cmp.Or(namesOfRules[p.Name], s.clientKey(p.First, r.Protocol == components.UDP, listeners)))
 			}
 			if r.From != "" || len(r.CIDRs) > 0 {
 				rules = append(rules, r)
@@ -30,6 +33,16 @@ func (s *Spec) Firewall() []components.Rule {
 		}
 	}
 	return rules
+}
+
+// onCloud returns the part of a cloud stack's deployment that decides which ports are open. It needs no valid network.
+func (s *Spec) onCloud() api.Deployment {
+	d := s.wanted()
+	d.Balancer.Shards = s.Redis.Shards
+	if s.Nodes.Data.Disk > 0 {
+		d.Disks = map[string]api.Disk{NodeName(api.RoleData, 0): {}}
+	}
+	return d
 }
 
 // ports returns those of devctl itself, of the kinds of services, and of the Compose files.
@@ -46,22 +59,21 @@ func (s *Spec) ports() (out []kind.Port) {
 	// Main nodes have the CA's key. They do not need to join, and they send no requests to a controller.
 	open("controller", api.RoleMain, api.ControllerPort, api.RoleWorker, api.RoleData, kind.Admins)
 
-	d := s.wanted()
-	d.Disks, d.Balancer.Shards = s.disks(nil), s.Redis.Shards // as on all clouds
+	d := s.onCloud()
 	out = append(out, kinds.Ports(d)...)
 	if s.UsesUDP {
 		for _, role := range kind.Hosts(d) {
 			udp(kind.Open("instances-udp", role, api.FirstInstancePort, api.LastInstancePort, kind.Hosts(d)...))
 		}
 	}
-	published := slices.Clone(s.Published)
-	for _, l := range kinds.Listeners(d) {
+	published, listeners := slices.Clone(s.Published), kinds.Listeners(d)
+	for _, l := range listeners {
 		published = append(published, l.Port)
 	}
-	for first, last := range portRanges(published) {
+	for first, last := range s.portRanges(published, false, listeners) {
 		out = append(out, kind.Open(fmt.Sprint("port-", first), api.RoleWorker, first, last, kind.Clients))
 	}
-	for first, last := range portRanges(s.PublishedUDP) {
+	for first, last := range s.portRanges(s.PublishedUDP, true, listeners) {
 		udp(kind.Open(fmt.Sprint("udp-", first), api.RoleWorker, first, last, kind.Clients))
 	}
 
@@ -82,12 +94,16 @@ func (s *Spec) ports() (out []kind.Port) {
 // refuses clients for a moment, and a new neighbour should not cause that.
 const minRange = 10
 
-// portRanges yields the first and the last port of each rule for these ports.
-func portRanges(ports []int) iter.Seq2[int, int] {
+// portRanges yields the first and the last port of each rule for these ports. Those of one rule have the same clients.
+func (s *Spec) portRanges(ports []int, udp bool, listeners []api.Listener) iter.Seq2[int, int] {
+	clients := func(port int) []string {
+		cidrs, _ := s.clients(s.clientKey(port, udp, listeners))
+		return cidrs
+	}
 	return func(yield func(first, last int) bool) {
 		for rest := ports; len(rest) > 0; {
 			n := 1
-			for n < len(rest) && rest[n] == rest[0]+n {
+			for n < len(rest) && rest[n] == rest[0]+n && slices.Equal(clients(rest[n]), clients(rest[0])) {
 				n++
 			}
 			if n < minRange {

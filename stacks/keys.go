@@ -13,11 +13,12 @@ type key struct {
 	path string // path in `config`, for example devctl:nodes.main.count
 	doc  string // description for the schema
 	want string // completes the sentence "must be …"
-	// field returns the destination of the value: *int, *string, *[]string, *Size or *Duration. If it is nil, the key
+	// field returns the destination of the value: *int, *string, *[]string, *PortCIDRs, *Size or *Duration. If it is nil, the key
 	// is a mapping of other keys.
 	field    func(*Spec) any
 	min, max int      // limits of a number, a size or the length of a list; max 0 means no limit
 	enum     []string // valid strings
+	names    []string // valid keys of PortCIDRs, in addition to ports
 	odd      bool     // only odd numbers
 	wholeGiB bool     // only sizes in whole GiB
 	pattern  string   // of a string or each item of a list
@@ -177,7 +178,7 @@ func commonKeys() []key {
 			field:   func(s *Spec) any { return &s.Redis.Failover.MaxWait }},
 
 		{path: "devctl:endpoint", doc: "Where clients connect.",
-			want: "a mapping with the keys port, statsPort, tls, address, clientCidrs and trustedProxies"},
+			want: "a mapping with the keys port, statsPort, tls, address, clientCidrs, portCidrs and trustedProxies"},
 		{path: "devctl:endpoint.port", example: 7010, min: minPort, max: maxPort, want: wantPort,
 			doc:   "Port on which the load balancers accept Redis clients.",
 			field: func(s *Spec) any { return &s.Endpoint.Port }},
@@ -196,11 +197,16 @@ func commonKeys() []key {
 			pattern:  patternAddress, check: checkAddress,
 			field: func(s *Spec) any { return &s.Endpoint.Address }},
 		{path: "devctl:endpoint.clientCidrs", example: []string{"203.0.113.0/24"},
-			doc: "Ranges from which clients can connect to the load balancers. Default: none. " +
+			doc: "Ranges from which clients can connect to the load balancers, except at the ports in portCidrs. Default: none. " +
 				"Not for the local provider, where only this machine can connect.",
 			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
 			pattern: patternCIDR, check: CheckCIDR,
 			field: func(s *Spec) any { return &s.Endpoint.ClientCIDRs }},
+		{path: portCIDRsKey, example: PortCIDRs{"443": {"0.0.0.0/0"}}, names: portNames(),
+			doc: "Ranges of clients for single ports, instead of clientCidrs. A key is a published port, such as 443, 514/udp or 9000-9100, or one of " +
+				strings.Join(portNames(), ", ") + ". An empty list closes the port. Not for the local provider.",
+			want:  "a mapping from ports to lists of IPv4 ranges, for example {443: [0.0.0.0/0]}",
+			field: func(s *Spec) any { return &s.Endpoint.PortCIDRs }},
 		{path: "devctl:endpoint.trustedProxies", example: []string{"203.0.113.0/24"},
 			doc:     "Ranges of proxies in front of the stack, such as a CDN. Services get their X-Forwarded-For and X-Forwarded-Proto. Default: none.",
 			want:    "a list of IPv4 ranges, for example [203.0.113.0/24]",
@@ -240,6 +246,11 @@ func commonKeys() []key {
 			want:    "a list of Compose files, for example [team.yaml]",
 			pattern: `^[^\s].*\.ya?ml$`,
 			field:   func(s *Spec) any { return &s.Services }},
+		{path: egressKey, example: PortCIDRs{"587": {"0.0.0.0/0"}, "5432": {"198.51.100.7/32"}},
+			doc: "Where containers can connect outside the stack, by ports such as 587, 514/udp or 9000-9100. Ports 443, 53 and 53/udp are open unless you list them. " +
+				"Default: everywhere on the local provider, at most HTTPS and DNS on clouds.",
+			want:  "a mapping from ports to lists of IPv4 ranges, for example {587: [0.0.0.0/0]}, or {} for HTTPS and DNS",
+			field: func(s *Spec) any { return &s.Egress }},
 
 		{path: "devctl:state", doc: "Where Pulumi stores the state of the stack.",
 			want: "a mapping with the keys backend and secrets"},
@@ -261,7 +272,7 @@ func commonKeys() []key {
 func cloudKeys() []key {
 	return []key{
 		{path: "devctl:aws", doc: "Settings for the provider aws.", required: true, provider: ProviderAWS,
-			want: "a mapping with the keys region, coreos, bucket, volumes and hostedZone"},
+			want: "a mapping with the keys region, coreos, bucket, volumes, hostedZone and rulesPerGroup"},
 		{path: "devctl:aws.region", example: "eu-central-1", required: true, provider: ProviderAWS,
 			doc:     "AWS region. It contains the zones of the network.",
 			want:    "the name of an AWS region, for example eu-central-1",
@@ -296,6 +307,10 @@ func cloudKeys() []key {
 			want:    "the ID of a hosted zone, for example Z0123456789ABCDEFGHIJ",
 			pattern: `^Z[A-Z0-9]{1,31}$`,
 			field:   func(s *Spec) any { return &s.AWS.HostedZone }},
+		{path: "devctl:aws.rulesPerGroup", example: 120, provider: ProviderAWS, min: 1, max: 1000,
+			doc:   "Your account's quota of inbound or outbound rules per security group. The preview refuses more rules. Default: 60.",
+			want:  "a number from 1 to 1000",
+			field: func(s *Spec) any { return &s.AWS.RulesPerGroup }},
 
 		{path: "devctl:digitalocean", doc: "Settings for the provider digitalocean.", required: true, provider: ProviderDigitalOcean,
 			want: "a mapping with the keys region, coreos, bucket, project and hostedZone"},

@@ -182,7 +182,7 @@ func (l *loader) key(path string, name, n *yaml.Node) {
 	})
 }
 
-// value reads a scalar or a list into its field.
+// value reads a value into its field.
 func (l *loader) value(k key, n *yaml.Node) {
 	n = resolve(n)
 	switch field := k.field(l.spec).(type) {
@@ -190,6 +190,8 @@ func (l *loader) value(k key, n *yaml.Node) {
 		l.number(k, n, field)
 	case *string:
 		l.text(k, n, k.path, field)
+	case *PortCIDRs:
+		*field = l.portCIDRs(k, n)
 	case *Size:
 		var size Size
 		if n.Kind != yaml.ScalarNode || size.UnmarshalText([]byte(n.Value)) != nil || size < Size(k.min) || k.wholeGiB && size%GiB != 0 {

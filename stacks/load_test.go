@@ -60,7 +60,7 @@ func badSpecs() []badSpec {
 		// Names of keys.
 		{"misspelt key", local + "  devctl:rediss: {}\n", "3:3: devctl:rediss: unknown devctl key: did you mean devctl:redis?", true},
 		{"unlike any key", local + "  devctl:flavour: x\n", "3:3: devctl:flavour: unknown devctl key; valid: devctl:provider, devctl:domain, " +
-			"devctl:network, devctl:nodes, devctl:redis, devctl:endpoint, devctl:backups, devctl:page, devctl:mrRedis, devctl:volumeBackups, devctl:adminCidrs, devctl:sshKeys, devctl:services, devctl:state, devctl:aws, devctl:digitalocean, devctl:format", true},
+			"devctl:network, devctl:nodes, devctl:redis, devctl:endpoint, devctl:backups, devctl:page, devctl:mrRedis, devctl:volumeBackups, devctl:adminCidrs, devctl:sshKeys, devctl:services, devctl:egress, devctl:state, devctl:aws, devctl:digitalocean, devctl:format", true},
 		{"misspelt namespace", local + "  devclt:domain: a.test\n", "3:3: devclt:domain: unknown devctl key: did you mean devctl:domain?", false},
 		{"no namespace", local + "  domain: a.test\n", "3:3: domain: has no namespace: did you mean devctl:domain?", true},
 		{"misspelt key inside", local + "  devctl:redis:\n    maxMemry: 64MiB\n", "4:5: devctl:redis.maxMemry: unknown key in devctl:redis: did you mean maxmemory?", true},
@@ -188,7 +188,7 @@ func badSpecs() []badSpec {
 			"5:30: devctl:endpoint.address: is given, must be left out with provider aws: it is for provider local only", false},
 		{"nothing about AWS", "config:\n  devctl:provider: aws\n",
 			"1:1: devctl:adminCidrs: is missing, must be a list of at least one IPv4 range on a cloud: devctl must reach the controllers from there\n" +
-				"1:1: devctl:aws: is missing, must be a mapping with the keys region, coreos, bucket, volumes and hostedZone", false},
+				"1:1: devctl:aws: is missing, must be a mapping with the keys region, coreos, bucket, volumes, hostedZone and rulesPerGroup", false},
 		{"no release", "config:\n  devctl:provider: aws\n  devctl:aws: {region: eu-central-1, coreos: {}}\n  devctl:adminCidrs: [192.0.2.0/24]\n",
 			"3:38: devctl:aws.coreos.release: is missing, must be a release of Fedora CoreOS, for example 44.20260802.3.1", true},
 		{"bad region", strings.Replace(awsSpec, "eu-central-1", "Frankfurt", 1),

@@ -85,6 +85,13 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		if len(*field) > 0 {
 			s.Default = *field
 		}
+	case *PortCIDRs:
+		s.Type, s.PropertyNames = "object", &jsonschema.Schema{Pattern: portsPattern.String()}
+		for _, name := range k.names {
+			s.PropertyNames.Pattern += "|^" + name + "$"
+		}
+		s.AdditionalProperties = &jsonschema.Schema{Type: "array", Items: &jsonschema.Schema{Type: "string", Pattern: patternCIDR}}
+		return s
 	case *Size:
 		text.Pattern = patternSize
 		if *field > 0 {

@@ -39,6 +39,8 @@ type Spec struct {
 	SSHKeys    []string `json:"sshKeys,omitempty"`    // authorized_keys lines
 	Services   []string `json:"services,omitempty"`   // Compose files, see ComposeFiles
 	State      State    `json:"state,omitzero"`
+	// Egress is where containers can connect outside the stack. Empty is not the same as nil, see destinations.
+	Egress PortCIDRs `json:"egress,omitzero"`
 	// Settings point to the values of the kinds of services that have no field here, by their keys.
 	Settings map[string]any `json:"settings,omitempty"`
 
@@ -84,6 +86,8 @@ type AWS struct {
 	Bucket     string     `json:"bucket"` // default: components.Bucket
 	Volumes    AWSVolumes `json:"volumes"`
 	HostedZone string     `json:"hostedZone,omitempty"` // ID; empty means that the endpoint gets no DNS name
+	// RulesPerGroup is the account's quota of rules in a security group. 0 means that of a new account.
+	RulesPerGroup int `json:"rulesPerGroup,omitempty"`
 }
 
 // AWSCoreOS is the pinned version of the machines' operating system.
@@ -169,6 +173,8 @@ type Endpoint struct {
 	Address   string `json:"address,omitempty"` // empty means the one of the address plan, see EndpointAddress
 	// ClientCIDRs are the networks of the clients that may connect, on clouds only.
 	ClientCIDRs []string `json:"clientCidrs,omitempty"`
+	// PortCIDRs replace ClientCIDRs for single ports.
+	PortCIDRs PortCIDRs `json:"portCidrs,omitempty"`
 	// TrustedProxies are as in api.EndpointSpec.
 	TrustedProxies []string `json:"trustedProxies,omitempty"`
 }

@@ -34,6 +34,8 @@ func (l *loader) validate() {
 	l.validatePlan()
 	l.validateDataMax()
 	l.validatePorts()
+	l.validateClients()
+	l.validateEgress()
 }
 
 func (l *loader) validateGroups() {

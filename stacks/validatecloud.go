@@ -198,7 +198,7 @@ func (l *loader) validateVPC() {
 		return
 	}
 	network := netip.MustParsePrefix(l.spec.Network.CIDR)
-	inside := func(p netip.Prefix) bool { return p.Bits() <= network.Bits() && p.Contains(network.Addr()) }
+	inside := func(p netip.Prefix) bool { return within(network, p) }
 	if !slices.ContainsFunc(private, inside) {
 		l.invalid(cidr, strconv.Quote(l.spec.Network.CIDR), "must be in 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16 on DigitalOcean")
 		return

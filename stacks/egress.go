@@ -1,0 +1,65 @@
+package stacks
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"devctl/api"
+)
+
+const egressKey = "devctl:egress"
+
+// destinations returns where containers can connect outside the stack, or nil if the spec does not say.
+func (s *Spec) destinations() (out []api.Destination) {
+	if s.Egress == nil {
+		return nil
+	}
+	anywhere := []string{"0.0.0.0/0"}
+	all := PortCIDRs{"443": anywhere, "53": anywhere, "53/udp": anywhere}
+	maps.Copy(all, s.Egress)
+	for _, key := range all.keys() {
+		var d api.Destination
+		d.Ports, _ = parsePorts(key) // the spec is valid
+		for _, cidr := range distinct(all[key]) {
+			d.To = append(d.To, netip.MustParsePrefix(cidr))
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+func within(inner, outer netip.Prefix) bool {
+	return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
+}
+
+func (l *loader) validateEgress() {
+	controllers := api.PortRange{First: api.ControllerPort, Last: api.ControllerPort}
+	for key, cidrs := range l.spec.Egress {
+		ports, _ := parsePorts(key)
+		for i, cidr := range cidrs {
+			to, err := netip.ParsePrefix(cidr)
+			contains := func(outer netip.Prefix) bool { return within(to, outer) }
+			switch path := fmt.Sprintf("%s[%d]", child(egressKey, key), i); {
+			case err != nil: // it was reported
+			case slices.ContainsFunc(notUnicast, contains):
+				l.invalid(path, cidr, "must be a range of other machines, or 0.0.0.0/0 for all: containers never reach reserved addresses, such as the metadata service")
+			case l.sound("devctl:network.cidr") && contains(l.spec.plan().Prefix):
+				l.invalid(path, cidr, "must be outside devctl:network.cidr: egress opens no port inside the stack")
+			// Nodes only know the private addresses of the controllers.
+			case ports.Overlaps(controllers) && !to.IsSingleIP() && !slices.ContainsFunc(private, contains):
+				l.invalid(path, cidr, "must be one address (/32) or a private range, because on clouds the controllers have port %d at public addresses; or leave out this port",
+					api.ControllerPort)
+			}
+		}
+	}
+}
+
+// Notes returns what may surprise users who have run the stack's services on a laptop.
+func (s *Spec) Notes() []Problem {
+	if !s.cloud() || len(s.Services) == 0 || s.Egress != nil {
+		return nil
+	}
+	return []Problem{s.source.problem("devctl:services", "", "without devctl:egress, containers reach at most HTTPS and DNS outside the stack")}
+}
