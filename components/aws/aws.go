@@ -9,8 +9,8 @@
 // replaces a machine if it dies, but never because of a change: devctl does that. The workers are one elastic group.
 //
 // To keep the network simple and cheap:
-//   - Data nodes have no public address, and there is no NAT gateway. They reach the bucket through the VPC's endpoint
-//     for S3. You reach them through a main node.
+//   - There is no NAT gateway. Data nodes only have a public address if their containers need one. They reach the bucket
+//     through the VPC's endpoint for S3. You reach them through a main node.
 //   - The endpoint's address belongs to the stack, but the program does not assign it to a machine. The load balancers
 //     move it.
 //   - There is no network ACL, because the security groups contain all rules.
@@ -35,6 +35,8 @@ type Options struct {
 	Backups    string // existing bucket for backups, or ""
 	RootGiB    int    // disk of main nodes and workers
 	DataGiB    int    // disk of data nodes
+	// RulesPerGroup is the account's quota of rules in a security group. 0 means that of a new account.
+	RulesPerGroup int
 
 	Daemon components.Daemon
 	Images []string // references of the services' images
@@ -47,6 +49,7 @@ type Cloud struct {
 	options  Options
 	provider pulumi.ResourceOrInvokeOption
 	id       pulumi.StringInput // of the stack
+	egress   bool               // the spec says where containers can connect
 
 	vpc     pulumi.IDOutput
 	subnets map[string]pulumi.IDOutput // by zone

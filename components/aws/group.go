@@ -125,7 +125,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 	if err != nil {
 		return address, err
 	}
-	if g.Role == api.RoleMain {
+	if g.Role == api.RoleMain || g.DiskGiB > 0 && c.egress {
 		ip, err := ec2.NewEip(ctx, node.Name, &ec2.EipArgs{
 			Domain: pulumi.String("vpc"),
 			Tags:   c.tags(node.Name, owned),

@@ -18,6 +18,10 @@ const SlotRange = facts.SlotRange
 func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
 	args = args.WithDefaults()
 	c.id, c.current, c.ready = args.ID, nil, nil // the program runs twice with one Cloud: for the preview, and for the update
+	c.egress = len(args.Egress) > 0
+	if err := c.checkRules(args); err != nil {
+		return components.Network{}, err
+	}
 	if err := c.openProvider(ctx); err != nil {
 		return components.Network{}, err
 	}
@@ -78,12 +82,16 @@ func (c *Cloud) routes(ctx *pulumi.Context, stack string) (table pulumi.IDOutput
 	if err != nil {
 		return table, err
 	}
+	buckets := endpointPolicy(c.options)
+	if c.egress {
+		buckets = allBuckets()
+	}
 	endpoint, err := ec2.NewVpcEndpoint(ctx, "s3", &ec2.VpcEndpointArgs{
 		VpcId:           c.vpc,
 		ServiceName:     pulumi.String("com.amazonaws." + c.options.Region + ".s3"),
 		VpcEndpointType: pulumi.String("Gateway"),
 		RouteTableIds:   pulumi.StringArray{table},
-		Policy:          pulumi.String(endpointPolicy(c.options)),
+		Policy:          pulumi.String(buckets),
 		Tags:            c.tags("s3", components.NewTags(stack, "s3")),
 	}, c.child(ctx))
 	if err != nil {
@@ -139,6 +147,9 @@ func (c *Cloud) firewall(ctx *pulumi.Context, args components.NetworkArgs) error
 	}
 	for _, role := range api.Roles() {
 		if err := c.outbound(ctx, role, args.CIDR); err != nil {
+			return err
+		}
+		if err := c.openEgress(ctx, role, args); err != nil {
 			return err
 		}
 	}

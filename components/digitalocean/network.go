@@ -62,8 +62,9 @@ func (c *Cloud) firewalls(ctx *pulumi.Context, args components.NetworkArgs, vpc 
 	}
 	for _, role := range api.Roles() {
 		in, out := inbound(args.Stack, role, args.Rules), outbound(args.CIDR, args.Rules)
+		out = append(out, egress(args, role)...)
 		if over := len(in) + len(out) - maxRules; over > 0 {
-			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports", role, maxRules+over, maxRules, over)
+			return fmt.Errorf("the firewall of the %s nodes needs %d rules, but DigitalOcean allows %d: publish %d fewer ports, or list fewer in devctl:egress", role, maxRules+over, maxRules, over)
 		}
 		firewall, err := do.NewFirewall(ctx, string(role), &do.FirewallArgs{
 			Name:          pulumi.String(api.ResourceName(args.Stack, string(role))),
@@ -144,6 +145,17 @@ func outbound(cidr string, incoming []components.Rule) do.FirewallOutboundRuleAr
 	}
 	if slices.ContainsFunc(incoming, func(r components.Rule) bool { return r.Protocol == components.UDP }) {
 		out = append(out, rule("udp", "1-65535", []string{cidr}))
+	}
+	return out
+}
+
+// egress returns the outgoing rules that a role needs for its containers, in addition to outbound.
+func egress(args components.NetworkArgs, role api.Role) (out do.FirewallOutboundRuleArray) {
+	port := func(n int, udp bool) api.PortRange { return api.PortRange{First: n, Last: n, UDP: udp} }
+	for _, d := range args.EgressOf(role, port(443, false), port(53, false), port(53, true), port(67, true), port(123, true)) {
+		out = append(out, do.FirewallOutboundRuleArgs{
+			Protocol: pulumi.String(d.Ports.Protocol()), PortRange: pulumi.String(d.Ports.Numbers()), DestinationAddresses: sorted(d.CIDRs()),
+		})
 	}
 	return out
 }

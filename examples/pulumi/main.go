@@ -38,7 +38,7 @@ func run(ctx *pulumi.Context) error {
 	cloud := devctlaws.New(devctlaws.Options{
 		Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release,
 		HostedZone: spec.AWS.HostedZone, Backups: spec.Backups.Bucket,
-		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
+		RulesPerGroup: spec.AWS.RulesPerGroup, RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
 		Daemon: components.Daemon{Path: filepath.Join(bin, set.Daemon.Name), SHA256: fmt.Sprintf("%x", sha256.Sum256(set.Daemon.Data))},
 		Images: set.Refs(), RoleImages: spec.RoleImages(),
 	})

@@ -59,7 +59,7 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.In
 	if len(services) == 0 {
 		return nil
 	}
-	m := mesh.Map{Stack: StackNetwork(d)}
+	m := mesh.Map{Stack: StackNetwork(d), Egress: d.Egress}
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		m.Services = append(m.Services, *services[name])
 	}

@@ -87,6 +87,14 @@ func (m Map) rules(node netip.Addr, containers []container, down map[netip.Addr]
 	if own := m.Nodes[node]; own.IsValid() {
 		add("rule", fill("source ip saddr $bridged ip daddr $instances snat to %s"), own)
 	}
+	if len(m.Egress) > 0 { // what this table accepts must still pass that of units.Firewall
+		for _, d := range m.Egress {
+			for _, to := range d.To {
+				add("rule", "forward ip daddr %s %s dport %s accept", to, d.Ports.Protocol(), d.Ports.Numbers())
+			}
+		}
+		add("rule", fill("forward iifname $bridge ip daddr != { %s, $instances, $bridged } goto refuse"), m.Stack)
+	}
 	for n, s := range m.Services {
 		if len(s.Instances) == 0 {
 			continue

@@ -51,6 +51,8 @@ const deleteUnsaved = "if an interrupted update has left this resource behind, d
 
 var remedies = map[string]string{
 	"VolumeInUse": driver.DetachDisk,
+	"AddressLimitExceeded": "raise \"EC2-VPC Elastic IPs\" in AWS's Service Quotas: the endpoint and each main node need one, " +
+		"and with devctl:egress each data node with a disk",
 	// devctl does not continue with these if you created them, or if it cannot delete them.
 	"InvalidPermission.Duplicate": deleteUnsaved + "under VPC, Security groups, the rule that the error names",
 	"RouteAlreadyExists":          deleteUnsaved + "under VPC, Route tables, the route to 0.0.0.0/0 in the stack's new table",
