@@ -175,5 +175,10 @@ func ago(d time.Duration) string {
 	return fmt.Sprintf("%ds ago", max(0, int(d.Round(time.Second).Seconds())))
 }
 
-// shortID shortens an ID like Docker does.
-func shortID(id string) string { return id[:min(12, len(id))] }
+// shortID shortens an ID like Docker does. An ID with a prefix, such as i-, stays whole, because a cloud accepts no short form.
+func shortID(id string) string {
+	if strings.Contains(id, "-") {
+		return id
+	}
+	return id[:min(12, len(id))]
+}
