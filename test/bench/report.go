@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"devctl/internal/base/version"
 )
 
 // section is the report on one part.
@@ -26,6 +28,7 @@ func (s section) markdown() string {
 	for _, row := range s.rows {
 		line(row)
 	}
+	fmt.Fprintf(&b, "\nMeasured with devctl %s.\n", version.Version)
 	return b.String()
 }
 
