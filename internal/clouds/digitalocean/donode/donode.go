@@ -71,6 +71,8 @@ func (Cloud) Attach(context.Context, string) error { return nil }
 
 // Equip gives a controller no store and no machines.
 func (Cloud) Equip(config *controller.Config) error {
+	// devctl connects to the public address, which DigitalOcean does not translate to the private one.
+	config.Listen = fmt.Sprint(":", api.ControllerPort)
 	config.Backups = func(api.BackupSpec) backup.Place { return nil }
 	return nil
 }
