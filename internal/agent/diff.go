@@ -12,6 +12,7 @@ type wanted struct {
 	// Broken means that the files cannot be created now, for example because a secret is missing. The unit stays as it is.
 	Broken  bool
 	Volumes []string
+	Image   string // the unit that downloads its image, if there is one
 }
 
 // applied is what the agent created for an assignment. The agent removes only what it owns.
@@ -94,6 +95,8 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 		state := live[unit]
 		switch {
 		case !ok && slices.ContainsFunc(w.Volumes, func(name string) bool { return slices.Contains(inUse, name) }):
+		// A new machine gets all units of its predecessor at once. Their failed starts would slow down the downloads.
+		case !ok && want[w.Image].Hash != "" && live[w.Image].Active != "active":
 		case !ok:
 			tasks = append(tasks, task{install, unit, "it is new on this node"})
 		case o.Hash == "":

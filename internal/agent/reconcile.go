@@ -202,6 +202,9 @@ func (r *reconciler) render(ctx context.Context) {
 		if a.Instance != nil {
 			w.Volumes = a.Instance.Volumes
 		}
+		if units.IsImage(a.Needs) {
+			w.Image = a.Needs
+		}
 		r.want[unit], r.files[unit] = w, files
 	}
 }

@@ -172,6 +172,23 @@ func (b *bench) read(path ...string) string {
 	return string(text)
 }
 
+func TestNewMachineLoadsImagesFirst(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	image, redis := api.Assignment{Unit: "devctl-image-redis.service", Text: "[Unit]\n", Hash: "i1"}, b.redis("h1", "[Unit]\n")
+	redis.Needs = image.Unit
+	b.assign(image, redis)
+	b.expect("new", "enable "+image.Unit, "restart "+image.Unit)
+	b.systemd.state[image.Unit] = unitState{Active: "activating", Sub: "start"}
+	b.expect("during the download")
+	b.systemd.state[image.Unit] = unitState{Active: "active", Sub: "exited"}
+	b.expect("after the download", "enable redis-1.service", "restart redis-1.service")
+
+	b.systemd.state[image.Unit] = unitState{Active: "activating", Sub: "start"}
+	b.systemd.state[redis.Unit] = unitState{Active: "failed", Sub: "failed"}
+	b.expect("a crash during the next download", "start redis-1.service")
+}
+
 // TestReload checks that a unit that can reload its files only restarts if its unit file changes.
 func TestReload(t *testing.T) {
 	t.Parallel()
