@@ -320,6 +320,15 @@ func TestPreviewWithDisks(t *testing.T) {
 	}
 }
 
+func TestPreviewNamesAddressesForEgress(t *testing.T) {
+	size.Long(t, "it runs the engine twice")
+	t.Parallel()
+	text := strings.Replace(clitest.ExampleSpecs[stacks.ProviderAWS], "data: {", "data: {disk: 20GiB, ", 1)
+	w := paperWorld(t, stacks.ProviderAWS, text+"  devctl:egress: {}\n", upOnPaper(t, stacks.ProviderAWS, text))
+	out := w.Run("-s", stacks.ProviderAWS, "preview", "--offline").Want(t, 0).Out
+	clitest.WantWords(t, out, "create 4 addresses", "each data node gets a public address, which costs money", "data-to-tcp-443: tcp 443 to 0.0.0.0/0")
+}
+
 // newWorld returns devctl with the real programs of the clouds.
 func newWorld(t *testing.T) *clitest.World {
 	t.Helper()

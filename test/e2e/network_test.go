@@ -122,6 +122,19 @@ func TestNetwork(t *testing.T) {
 		gets(t, "gate", "front", " blue")
 		gets(t, "shop-gate", "door", "no such host")
 	})
+	s.step(t, "the spec limits connections to the outside", func(t *testing.T, s *stack) {
+		for _, worker := range []string{"worker-1", "worker-2"} { // the outside is an empty network at each node
+			docker(t, "exec", node(t, s.status(t), worker).ID, "sh", "-ec",
+				"ip link add outside up type veth peer name nowhere; ip link set nowhere up; ip address add 203.0.113.1/24 dev outside")
+		}
+		s.write(t, "stacks/shop.yaml", "services: {gate: {build: ./web}, front: {build: ./web, ports: [81:8080]}}")
+		s.editSpec(t, "config:\n", "config:\n  devctl:egress: {8080: [203.0.113.7/32]}\n")
+		s.must(t, "up", "--yes")
+		gets(t, "shop-gate", "203.0.113.8", "connection refused")
+		gets(t, "shop-gate", "203.0.113.7", "no route to host") // the node has tried
+		gets(t, "shop-gate", "front", "shop-front-1")
+		waitForPage(t, "http://"+s.endpoint()+":81/", "shop-front-1 \n")
+	})
 }
 
 // TestZooKeeper runs the example, whose instances find each other by their names.

@@ -203,6 +203,9 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 	case name == driver.GroupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:
 		g.Notice, g.Why = NoticeOutage, "clients need the endpoint's new address"
 	}
+	if name == string(api.RoleData) && slices.ContainsFunc(changes, newDataAddress) {
+		g.Why = strings.TrimPrefix(g.Why+"; for devctl:egress, each data node gets a public address, which costs money and counts against your account's quota", "; ")
+	}
 	return g, found
 }
 
@@ -218,6 +221,11 @@ func firstFew(names []string) string {
 // lostDisk reports whether the change deletes or replaces a disk for volumes.
 func lostDisk(c Change) bool {
 	return resources.TypeOf(c.Type).Part == driver.PartDisk && (c.Op == engine.OpDelete || c.Op == engine.OpReplace)
+}
+
+// newDataAddress reports whether the change gives a data node a public address.
+func newDataAddress(c Change) bool {
+	return c.Op == engine.OpCreate && c.Role == api.RoleData && resources.TypeOf(c.Type).One == "address"
 }
 
 // replacedNetwork reports whether the change replaces the network of the machines.

@@ -69,7 +69,8 @@ the server waits until the machine is back.
 With --replicas, other nodes have copies of the data. If the machine is lost, one of them takes over within seconds.
 With --durable, each confirmed write is on the disk. With replicas, it refuses writes while none is connected.
 
-On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl:endpoint.clientCidrs.`,
+On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl:endpoint.clientCidrs
+or portCidrs.redisServers.`,
 		Example: `  devctl redis create cache
   devctl redis create sessions --memory 256MiB --replicas 2
   export REDIS_URL=$(devctl redis create queue -o json | jq -r .url)`,

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"fmt"
+
 	"devctl/internal/base/textfile"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -14,9 +16,17 @@ func ReadText(d *Session, file string) ([]byte, error) {
 	return textfile.HeadOf(file)
 }
 
-// SayNotes says which keys of the stack's Compose files devctl adapts.
+// SayNotes says which keys of the stack's Compose files devctl adapts, and warns of ports that may be open by mistake.
 func (d *Session) SayNotes(spec *stacks.Spec) {
-	for _, line := range stacks.Summarize(compose.Notes(spec, d.Environ())) {
+	for _, line := range stacks.Summarize(append(compose.Notes(spec, d.Environ()), spec.Notes()...)) {
 		d.Say("%s%s", d.ErrStyle().Faint("note: "), line)
+	}
+	d.Warn(append(spec.OpenToAll(), compose.UnusedPorts(*spec, d.Environ())...))
+}
+
+// Warn prints warnings about a file, even with --quiet.
+func (d *Session) Warn(problems []stacks.Problem) {
+	for _, line := range stacks.Summarize(problems) {
+		fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+line)
 	}
 }

@@ -53,3 +53,13 @@ func TestDataNodesAreInTheMap(t *testing.T) {
 		t.Errorf("db is %+v, and the nodes are %v", db, m.Nodes)
 	}
 }
+
+func TestEgressIsInTheMap(t *testing.T) {
+	t.Parallel()
+	d := running(2, web(1))
+	current := apply(nil, Assignments(d, nil))
+	d.Egress = []api.Destination{{Ports: api.PortRange{First: 443, Last: 443}}}
+	if got := mapOf(t, apply(current, Assignments(d, current))).Egress; !reflect.DeepEqual(got, d.Egress) {
+		t.Errorf("the nodes get %v", got)
+	}
+}

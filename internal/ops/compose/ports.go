@@ -254,6 +254,19 @@ func WithPorts(spec stacks.Spec, env []string) *stacks.Spec {
 	return &spec
 }
 
+// UnusedPorts returns the result of Spec.UnusedPorts, if this machine can read the files of the services.
+func UnusedPorts(spec stacks.Spec, env []string) []stacks.Problem {
+	if len(spec.Endpoint.PortCIDRs) == 0 {
+		return nil
+	}
+	all, err := Load(&spec, env, &Vault{Offline: true, StackUnknown: true})
+	if err != nil {
+		return nil
+	}
+	publish(&spec, all)
+	return spec.UnusedPorts()
+}
+
 func publish(spec *stacks.Spec, all []Service) {
 	var plain []api.Service
 	for _, s := range all {
