@@ -27,9 +27,10 @@ const (
 
 // Cloud is an account.
 type Cloud struct {
-	lab   *lab.Lab
-	dir   string // for disks
-	tasks sync.WaitGroup
+	lab     *lab.Lab
+	dir     string // for disks
+	tasks   sync.WaitGroup
+	refused func(role string, err error)
 
 	mu        sync.Mutex
 	groups    map[string]*group
@@ -47,6 +48,7 @@ func New(l *lab.Lab) *Cloud {
 	c := &Cloud{
 		lab: l, dir: l.T.TempDir(), groups: map[string]*group{}, templates: map[templateVersion]inputs{},
 		disks: map[string]*machine.Disk{}, public: map[string]string{}, holders: map[string]string{},
+		refused: func(role string, err error) { l.T.Errorf("AWS refuses a call of %s: %v", role, err) },
 	}
 	l.Env = append(l.Env, "AWS_ACCESS_KEY_ID="+userKey, "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true")
 	l.World.Watch(c.watch)

@@ -114,7 +114,7 @@ func (c *Cloud) authorize(r *http.Request, accesses ...access) error {
 	}
 	for _, a := range accesses {
 		if err := a.check(c.resources().where("RolePolicy", "role", i.role).policies()...); err != nil {
-			c.lab.T.Errorf("AWS refuses a call of %s: %v", i.role, err)
+			c.refused(i.role, err)
 			return refusal{http.StatusForbidden, "AccessDenied", err.Error()}
 		}
 	}

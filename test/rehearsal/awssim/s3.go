@@ -65,7 +65,7 @@ func (c *Cloud) allowS3(r *http.Request, bucket, key string) error {
 		wanted = listing
 	}
 	if err := check(wanted); err != nil {
-		c.lab.T.Errorf("AWS refuses a call of %s: %v", i.role, err)
+		c.refused(i.role, err)
 		return err
 	}
 	if wanted.action == "s3:GetObject" && !c.lab.Store.Has(bucket, key) { // S3 only tells those who may list the bucket
