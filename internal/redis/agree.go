@@ -24,9 +24,10 @@ type news struct {
 }
 
 // agree lets members tell each other the news. It does nothing while a primary is missing, because its shard may be
-// about to elect a new one. Where there is no connection, Redis opens one as soon as it can.
+// about to elect a new one. Where there is no connection, Redis opens one as soon as it can. The target of moving slots
+// tells all others by itself.
 func (p *picture) agree() []step {
-	if p.missed() {
+	if b, open := p.openBatch(); p.missed() || open && p.whole(b.from) && p.whole(b.to) {
 		return nil
 	}
 	var steps []step

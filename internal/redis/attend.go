@@ -163,7 +163,7 @@ func (l *Local) Attend(ctx context.Context, creds Credentials) (api.RedisInstanc
 	}
 	l.flush(log, time.Now())
 	instance := api.RedisInstance{
-		Port: port, NodeID: o.self.id, Role: "primary", State: o.state, Offset: o.offset, Used: o.used, Slots: countSlots(o.self.slots), Copy: api.CopyUnknown,
+		Port: port, NodeID: o.self.id, Role: "primary", State: o.state, Offset: o.offset, Used: o.used, Data: o.data, Slots: countSlots(o.self.slots), Copy: api.CopyUnknown,
 		Direct: l.hosts != setting{o.run, true},
 	}
 	if !o.self.primary {

@@ -28,12 +28,13 @@ type Credentials struct{ User, Password string }
 type client struct {
 	address string // host:port
 	creds   Credentials
+	timeout time.Duration // for each call of do
 	conn    net.Conn
 	reader  *bufio.Reader
 }
 
 func newClient(address string, creds Credentials) *client {
-	return &client{address: address, creds: creds}
+	return &client{address: address, creds: creds, timeout: answerTimeout}
 }
 
 // Close closes the connection, if there is one.
@@ -50,7 +51,7 @@ type command []string
 // do sends the commands together and returns the replies, integers as text. If Redis rejects commands, do returns the
 // first error as a ReplyError. After any other error the next call opens a new connection.
 func (c *client) do(ctx context.Context, commands ...command) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	if c.conn == nil {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)

@@ -172,7 +172,7 @@ func TestAttend(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := api.RedisInstance{Port: 7101, NodeID: got.NodeID, Role: "primary", State: "fail", Used: max(got.Used, 1), Direct: true, Copy: api.CopyNone}
+	want := api.RedisInstance{Port: 7101, NodeID: got.NodeID, Role: "primary", State: "fail", Used: max(got.Used, 1), Data: max(got.Data, 1), Direct: true, Copy: api.CopyNone}
 	if diff := cmp.Diff(want, got); diff != "" || len(got.NodeID) != 40 {
 		t.Errorf("blank member (-want +got):\n%s", diff)
 	}

@@ -218,7 +218,7 @@ func (p *picture) open() []step {
 		if !ok || o.open {
 			continue
 		}
-		if owner.alive && owner.id == o.self.id && (m.Unseen || !p.rivalled(m)) || p.caughtUp(m, owner) {
+		if owner.alive && owner.id == o.self.id && (m.Unseen || !p.rivalled(m) || len(owner.slots) == 0 && p.blank(m.Shard)) || p.caughtUp(m, owner) {
 			steps = append(steps, step{m.Address, openCommand(), "let members that have keys serve copies of them"})
 		}
 	}
@@ -282,7 +282,7 @@ func (p *picture) balance() []step {
 // lopsided finds the primary that balance moves, and the replica that replaces it. It prefers the choice of
 // firstPrimaries. But if one other move is enough, the other shards are left alone.
 func (p *picture) lopsided() (from, to Member, ok bool) {
-	if !p.formed || len(p.blockers()) > 0 || len(p.memberProblems()) > 0 || len(p.shardProblems()) > 0 || len(p.disagreements()) > 0 {
+	if !p.formed || p.resharding() != nil || len(p.blockers()) > 0 || len(p.memberProblems()) > 0 || len(p.shardProblems()) > 0 || len(p.disagreements()) > 0 {
 		return from, to, false
 	}
 	home := firstPrimaries(p.members)

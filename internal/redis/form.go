@@ -58,10 +58,10 @@ func (p *picture) assign() []step {
 	first := p.caretakers()
 	for shard := 1; shard <= p.spec.Shards; shard++ {
 		m, ok := first[shard]
-		if _, owned := p.primaryOf(shard); owned || !ok || !p.blank(shard) {
+		r := shardRange(shard, p.spec.Shards)
+		if !ok || !p.unowned(r) || !p.blank(shard) {
 			continue
 		}
-		r := shardRange(shard, p.spec.Shards)
 		give = append(give, step{
 			m.Address,
 			command{"CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(r.first), strconv.Itoa(r.last)},

@@ -22,6 +22,14 @@ type node struct {
 	unlinked  bool   // the viewer has no connection to it now
 	epoch     uint64 // config epoch; if two primaries claim a slot, the higher one wins
 	slots     []slotRange
+	marks     []mark // only of the viewer itself
+}
+
+// mark is a slot that is moving. It still belongs to its source.
+type mark struct {
+	slot    int
+	leaving bool   // the viewer is the source
+	peer    string // ID of the other side
 }
 
 // parseNodes reads the answer to CLUSTER NODES.
@@ -82,14 +90,18 @@ func parseNode(line string) (node, error) {
 		return node{}, fmt.Errorf("config epoch %q is not a number", fields[6])
 	}
 	for _, field := range fields[8:] {
-		if strings.HasPrefix(field, "[") {
-			continue // a slot that is moving: its owner counts it
+		slots, peer, leaving := strings.Cut(strings.Trim(field, "[]"), "->-")
+		if !leaving {
+			slots, peer, _ = strings.Cut(slots, "-<-")
 		}
-		r, err := parseRange(field)
-		if err != nil {
+		switch r, err := parseRange(slots); {
+		case err != nil:
 			return node{}, err
+		case peer != "":
+			n.marks = append(n.marks, mark{r.first, leaving, peer})
+		default:
+			n.slots = append(n.slots, r)
 		}
-		n.slots = append(n.slots, r)
 	}
 	return n, nil
 }

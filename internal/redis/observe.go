@@ -21,6 +21,8 @@ type observation struct {
 	offset int64  // replication offset
 	keys   int64
 	used   int64 // bytes that count towards maxmemory
+	data   int64 // those of them that its keys take
+	fence  int   // its value of fenceSetting
 	open   bool  // it has a complete copy and may serve it to others
 
 	tookOver bool   // since it started it was a replica, and then took over
@@ -48,6 +50,9 @@ func observe(ctx context.Context, c *client) (observation, error) {
 		tookOver: info["second_repl_offset"] != "-1",
 	}
 	o.used = info.Number("used_memory") - info.Number("mem_not_counted_for_evict")
+	// used_memory_dataset lacks the tables of the keys, which move with them.
+	o.data = max(1, info.Number("used_memory")-info.Number("used_memory_startup")-info.Number("mem_total_replication_buffers")-
+		info.Number("mem_clients_normal")-info.Number("mem_cluster_links")-info.Number("mem_aof_buffer"))
 	o.logs = info["aof_enabled"] == "1"
 	rewriting := info["aof_rewrite_in_progress"] == "1" || info["aof_rewrite_scheduled"] == "1"
 	o.logged, o.open = o.logs && !rewriting, o.logs && o.open
@@ -69,6 +74,15 @@ func observe(ctx context.Context, c *client) (observation, error) {
 	offset := info["master_repl_offset"]
 	if o.offset, err = strconv.ParseInt(offset, 10, 64); err != nil {
 		return observation{}, fmt.Errorf("replication offset %q is not a number", offset)
+	}
+	if info["min_slaves_good_slaves"] != "" {
+		setting, err := c.do(ctx, command{"CONFIG", "GET", fenceSetting})
+		if err != nil {
+			return observation{}, err
+		}
+		if _, err := fmt.Sscan(setting[0], new(string), &o.fence); err != nil {
+			return observation{}, fmt.Errorf("read the setting %q: %w", setting[0], err)
+		}
 	}
 	if info["aof_last_write_status"] == "err" {
 		o.stuck, err = refusal(ctx, c)

@@ -3,7 +3,6 @@ package redis
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +30,8 @@ type picture struct {
 	silent  map[string]error       // by address: why the member did not answer
 	byID    map[string]Member      // answering members
 	owned   map[string][]slotRange // slots by the ID of their primary
+	heads   map[int]string         // by shard: the ID of its primary
+	surplus []Member               // of shards that have left the spec, once these have no slots; they are not among members
 	formed  bool                   // a member owns slots
 	moved   map[string]bool        // by address: its machine was replaced by one with another address
 	past    past
@@ -50,8 +51,15 @@ func draw(spec api.RedisSpec, members []Member, seen map[string]observation, sil
 			nodes = append(nodes, o.nodes...)
 		}
 	}
+	for i, n := range nodes {
+		if !n.self && p.claims(n.id) { // the viewer may have missed that it gave slots away
+			nodes[i].epoch = 0
+		}
+	}
 	p.owned = owners(nodes)
 	p.formed = len(p.owned) > 0
+	p.heads = p.findHeads()
+	p.setAside()
 	return p
 }
 
@@ -160,27 +168,14 @@ type primary struct {
 	id      string
 	address string // as last known; "" when unknown
 	member  Member // zero if it does not answer
-	alive   bool   // it answers, and sees itself as a primary with slots
+	alive   bool   // it answers, and sees itself as a primary; with slots, if its shard has any
 	keys    int64
 	slots   []slotRange // all slots that it owns
 }
 
-// primaryOf returns the primary that owns most of the shard's initial slots. It returns false while no member owns any.
+// primaryOf returns the primary of a shard. It returns false while the shard has none yet.
 func (p *picture) primaryOf(shard int) (primary, bool) {
-	var (
-		id   string
-		most int
-	)
-	want := shardRange(shard, p.shards())
-	for _, candidate := range slices.Sorted(maps.Keys(p.owned)) {
-		count := 0
-		for _, r := range p.owned[candidate] {
-			count += max(0, min(r.last, want.last)-max(r.first, want.first)+1)
-		}
-		if count > most {
-			id, most = candidate, count
-		}
-	}
+	id := p.heads[shard]
 	if id == "" {
 		return primary{}, false
 	}
@@ -188,7 +183,7 @@ func (p *picture) primaryOf(shard int) (primary, bool) {
 	if m, ok := p.byID[id]; ok {
 		o := p.seen[m.Address]
 		out.member, out.address, out.keys = m, m.Address, o.keys
-		out.alive = o.self.primary && len(o.self.slots) > 0
+		out.alive = o.owns() || o.self.primary && len(out.slots) == 0
 	}
 	return out, true
 }

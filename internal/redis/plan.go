@@ -25,7 +25,7 @@ func (p *picture) plan() []step {
 	case !p.formed:
 		return p.form()
 	default:
-		steps := slices.Concat(p.failover(), p.join(), p.assign(), p.open(), p.replicate(), p.handOver(), p.agree(), p.forget())
+		steps := slices.Concat(p.failover(), p.promote(), p.join(), p.assign(), p.open(), p.replicate(), p.handOver(), p.reclaim(), p.agree(), p.forget())
 		if len(steps) == 0 { // an election fails while members meet
 			steps = p.relieve()
 		}
@@ -103,7 +103,7 @@ func (p *picture) replicate() []step {
 	for _, m := range p.joined() {
 		o := p.seen[m.Address]
 		target, ok := p.primaryOf(m.Shard)
-		if !ok || !target.alive || target.member.Shard != m.Shard || target.id == o.self.id || !o.knows(target.id) {
+		if !ok || !target.alive || target.id == o.self.id || !o.knows(target.id) {
 			continue
 		}
 		if _, replaced := p.successor(m.Shard, target); replaced {
@@ -126,6 +126,9 @@ func (p *picture) replicate() []step {
 // forget removes dead IDs whose place was taken from all members that still know them. It keeps IDs that own slots or
 // have replicas, because they may be the only trace of where a shard's keys were.
 func (p *picture) forget() []step {
+	if _, open := p.openBatch(); open { // a source would also forget that its slots are moving there
+		return nil
+	}
 	joined := p.joined()
 	dead := map[string]bool{} // false: it must be kept
 	for _, m := range joined {

@@ -266,16 +266,13 @@ func TestStatus(t *testing.T) {
 			seen[m[1].Address] = o
 			return m
 		}, "ok", []string{"data-2 (198.18.0.102:7101) has 5 keys, but its primary data-1 (198.18.0.101:7101) has none; nothing is changed"}},
-		{"more shards than slots", func(m []Member, seen map[string]observation) []Member {
+		{"a surplus shard without slots", func(m []Member, seen map[string]observation) []Member {
 			self := node{id: "x", address: "198.18.0.101:7103", self: true, primary: true}
 			o := observation{self: self, nodes: append(slices.Clone(seen[m[2].Address].nodes), self), state: "ok"}
 			o.nodes[2].self = false
 			seen[self.address] = o
 			return append(m, Member{Node: "data-1", Address: self.address, Shard: 3, Ready: true})
-		}, "ok", []string{
-			"data-2 (198.18.0.102:7102) waits for the slots of shard 2, which shard 1 still has",
-			"data-1 (198.18.0.101:7103) waits for the slots of shard 3, which shard 2 still has",
-		}},
+		}, "ok", nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package redis manages a Redis Cluster. Files renders the configuration of one member, Attend reports its status, and
-// Keeper forms the cluster and keeps it healthy.
+// Keeper forms the cluster and keeps it healthy. Mover changes the number of its shards.
 //
 // A Redis server on request is not part of it: Server renders its service. If it has replicas, Sentinels watch them (Watch), and each
 // copy joins the others when it starts (Join).

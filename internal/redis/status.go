@@ -22,7 +22,7 @@ func (p *picture) status() api.RedisStatus {
 	if len(p.members) == 0 {
 		return out
 	}
-	lost := false
+	lost := len(p.strayOwners()) > 0
 	for shard := 1; p.formed && shard <= p.shards(); shard++ {
 		s, alive := p.shardStatus(shard)
 		lost = lost || !alive
@@ -33,16 +33,14 @@ func (p *picture) status() api.RedisStatus {
 			}
 		}
 	}
-	for _, ranges := range p.owned {
-		out.SlotsAssigned += countSlots(ranges)
-	}
+	out.SlotsAssigned, out.Resharding = p.assigned(), p.resharding()
 	for _, m := range p.members {
 		if o, ok := p.answers(m); ok && o.self.primary && len(o.self.slots) > 0 {
 			out.Primaries++
 		}
 	}
 	out.State = p.state(out.SlotsAssigned, lost)
-	out.Problems = slices.Concat(p.blockers(), p.memberProblems(), p.shardProblems(), p.disagreements())
+	out.Problems = slices.Concat(p.blockers(), p.memberProblems(), p.shardProblems(), p.disagreements(), p.reshardProblems())
 	if from, to, ok := p.lopsided(); ok {
 		out.Problems = append(out.Problems, fmt.Sprintf("too many primaries are on %s or in its zone; %s takes over shard %d", from.Node, to, to.Shard))
 	}
@@ -95,7 +93,7 @@ func (p *picture) shardStatus(shard int) (s api.ShardStatus, alive bool) {
 		}
 		s.Replicas = append(s.Replicas, api.ShardMember{Node: m.Node, Zone: m.Zone, Address: m.Address, InSync: p.inSync(m, owner)})
 	}
-	return s, !ok || owner.alive
+	return s, len(owner.slots) == 0 || owner.alive
 }
 
 // inSync reports whether the member is a replica that could take over and then serve copies.
@@ -141,8 +139,6 @@ func (p *picture) memberProblems() []string {
 		case owned && target.id == o.self.id && target.alive && !o.open && m.Reduced:
 			out = append(out, p.reduced(m, target))
 		case !owned || !target.alive || target.id == o.self.id:
-		case target.member.Shard != m.Shard:
-			out = append(out, fmt.Sprintf("%s waits for the slots of shard %d, which shard %d still has", m, m.Shard, target.member.Shard))
 		case o.self.primary && o.keys > 0:
 			out = append(out, fmt.Sprintf("%s is a second primary next to %s and has %d keys; devctl does not change it", m, target.member, o.keys))
 		case o.keys > 0 && target.keys == 0 && !p.inSync(m, target):
@@ -184,10 +180,12 @@ func (p *picture) stuck(m Member, o observation) string {
 
 // shardProblems returns the shards without a working primary, and what has to happen.
 func (p *picture) shardProblems() []string {
-	var out []string
+	out := p.strayOwners()
 	for shard := 1; p.formed && shard <= p.shards(); shard++ {
 		owner, ok := p.primaryOf(shard)
 		switch {
+		case len(owner.slots) == 0 && !owner.alive && p.assigned() == slotCount:
+			out = append(out, fmt.Sprintf("shard %d has no slots, and waits until all of its members respond", shard))
 		case !ok:
 			out = append(out, fmt.Sprintf("shard %d (slots %s) has no primary yet; one is chosen when all members respond and those of the shard are empty",
 				shard, shardRange(shard, p.shards())))
