@@ -135,7 +135,7 @@ type NodeRecord struct {
 func (r *NodeRecord) ClearCounters() {
 	r.LastHeartbeat = time.Time{}
 	for i := range r.Redis {
-		r.Redis[i].Offset, r.Redis[i].Used = 0, 0
+		r.Redis[i].Offset, r.Redis[i].Used, r.Redis[i].Data = 0, 0, 0
 	}
 }
 
@@ -173,6 +173,8 @@ type Deployment struct {
 	Silent []string `json:"-"`
 	// ShardData is the result of LargestShard. The controllers add it.
 	ShardData int64 `json:"-"`
+	// ShardUses is the result of the function with this name. The controllers add it.
+	ShardUses map[int]ShardUse `json:"-"`
 	// Drained are the workers that instances should leave. The controllers add them.
 	Drained []string `json:"-"`
 	// Spares are nodes that only run while Redis servers need them. The controllers add these to Nodes, and estimate the Sizes of
@@ -357,8 +359,9 @@ type Assigned struct {
 	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
 	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
 	Drained []string          `json:"drained,omitempty"` // as in a deployment
-	// ShardData is as in a deployment.
-	ShardData int64 `json:"shardData,omitempty"`
+	// ShardData and ShardUses are as in a deployment.
+	ShardData int64            `json:"shardData,omitempty"`
+	ShardUses map[int]ShardUse `json:"shardUses,omitempty"`
 	// Spares are the names of the spares that are part of the stack now.
 	Spares []string `json:"spares,omitempty"`
 	// Passwords are as in a deployment.
