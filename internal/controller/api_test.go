@@ -169,9 +169,9 @@ func TestDeploymentThatWouldLoseData(t *testing.T) {
 	}
 	events := c.events(cli)
 	waitEvent(t, events, "redis-1.service on data-1 starts")
-	d.Redis.Shards = 4
+	d.Redis.Shards = 0
 	_, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: map[string]string{api.SecretStats: "new"}})
-	if err == nil || !strings.Contains(err.Error(), "cannot deploy: the number of Redis shards cannot change from 3 to 4") {
+	if err == nil || !strings.Contains(err.Error(), "cannot deploy: the number of Redis shards cannot change from 3 to 0") {
 		t.Errorf("deploying gives %v", err)
 	}
 	root := c.etcd(c.load("controller"))

@@ -54,6 +54,7 @@ func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req
 	req.Deployment.Volumes = s.volumes
 	if s.deployment != nil {
 		req.Deployment.Sizes, req.Deployment.ShardData = s.target().Sizes, s.deployment.LargestShard(s.nodes)
+		req.Deployment.ShardUses = api.ShardUses(s.nodes)
 	}
 	if obstacles := plan.Obstacles(req.Deployment, s.assignments); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + strings.Join(obstacles, "; "),

@@ -338,7 +338,8 @@ func (s state) holders() []string {
 
 // observed returns the state in the form that the planner needs.
 func (s state) observed() plan.Observed {
-	o := plan.Observed{Live: map[string]bool{}, Records: s.nodes, Units: s.units, Lagging: s.judge().Lagging, Changed: s.changed(), Ended: s.ended()}
+	judged := s.judge()
+	o := plan.Observed{Live: map[string]bool{}, Records: s.nodes, Units: s.units, Lagging: judged.Lagging, Emptied: judged.Emptied, Changed: s.changed(), Ended: s.ended()}
 	for _, n := range s.nodes {
 		o.Live[n.Name] = true
 	}

@@ -277,6 +277,7 @@ func (s state) judge() kind.Status {
 		out.Problems, out.Warnings = append(out.Problems, one.Problems...), append(out.Warnings, one.Warnings...)
 		out.Lagging, out.Rows = append(out.Lagging, one.Lagging...), append(out.Rows, one.Rows...)
 		out.Unsaved, out.Lines = append(out.Unsaved, one.Unsaved...), append(out.Lines, one.Lines...)
+		out.Emptied = append(out.Emptied, one.Emptied...)
 	}
 	return out
 }

@@ -324,6 +324,9 @@ func (r shards) Slots(ctx context.Context) ([]string, error) {
 	if st.Deployed != "" && st.Endpoint.Port == 0 {
 		return nil, nil // it has no Redis Cluster
 	}
+	if r := st.Redis.Resharding; r != nil {
+		return nil, WithNext(fmt.Errorf("the Redis Cluster is %s", r), "try again when %s shows that it is done", "status")
+	}
 	if st.Redis.State != "ok" {
 		return nil, fmt.Errorf("the Redis Cluster is not complete: state %s, %d of 16384 slots served", st.Redis.State, st.Redis.SlotsAssigned)
 	}

@@ -105,6 +105,9 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 			return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl or the stack's packages have changed, so the nodes need new images", d.Spec.Stack),
 				"%s sends them", "up")
 		}
+		if err := checkShardPorts(want, now); err != nil {
+			return last, false, err
+		}
 		for _, n := range want.Nodes {
 			if !slices.ContainsFunc(known, func(k api.Identity) bool { return k.Name == n.Name && k.Address == n.Address }) {
 				return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: the spec has %s at %s, but no such machine runs", d.Spec.Stack, n.Name, n.Address),
@@ -177,9 +180,12 @@ func (d Deploy) Passwords(ctx context.Context, keep time.Duration) error {
 // settle sends a deployment and waits until the stack is settled. For the results see Run.
 func (d Deploy) settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
 	s := settling{Deploy: d, wake: make(chan struct{}, 1)}
-	limited, cancel := context.WithTimeout(ctx, d.Timeout)
-	defer cancel()
-	changed, err = s.run(limited, send)
+	for again := true; again; again = s.advanced && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		limited, cancel := context.WithTimeout(ctx, d.Timeout)
+		s.advanced = false
+		changed, err = s.run(limited, send)
+		cancel()
+	}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return s.last, changed, WithNext(ctx.Err(), "the controllers continue: %s shows their progress", "status --watch")
@@ -198,7 +204,9 @@ type settling struct {
 	// waited is set if the stack was not settled at first. Events alone do not show this, because they may be about the
 	// past.
 	waited bool
-	wake   chan struct{} // something changed in the whole stack: poll now
+	// advanced is set if data has moved. That takes as long as its size needs, so the time limit starts again.
+	advanced bool
+	wake     chan struct{} // something changed in the whole stack: poll now
 }
 
 // errSettled stops the event stream when the stack is settled.
@@ -256,7 +264,7 @@ func (s *settling) poll(ctx context.Context, revision string) error {
 		if err != nil {
 			return err
 		}
-		s.last = st
+		s.last, s.advanced = st, s.advanced || slotsMoved(s.last, st)
 		if st.Deployed == revision && st.Settled && st.Healthy {
 			return nil
 		}

@@ -115,7 +115,7 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 		services = last.Deployment.Services
 	}
 	spec.AddServices(&want, services)
-	last.ShardData = 0 // keys come and go
+	last.ShardData, last.ShardUses = 0, nil // keys come and go
 	r := redeployment(want, last.Assigned)
 	r.Recorded = true
 	r.Unknowns = append(uncompared(unreadable), "Changes on the nodes since the last deployment from this machine, and which nodes are outdated: no controller was asked.")

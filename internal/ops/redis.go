@@ -144,6 +144,49 @@ func (s Stack) Drain(ctx context.Context, losses []Loss) error {
 	return nil
 }
 
+// removeShards empties and removes surplus shards, before the update closes their ports or deletes their machines.
+func (u Update) removeShards(ctx context.Context, d Deploy) error {
+	want := d.Spec.Redis
+	if u.ran == nil || want.Shards == 0 || api.AssignedShards(u.ran.Assignments) <= want.Shards || networkGoes(u.losses) {
+		return nil
+	}
+	if err := u.checkState(ctx); err != nil {
+		return err
+	}
+	return u.up.Last.With(ctx, func(s Stack, _ *stacks.Outputs) error {
+		d.Stack = s
+		now, err := d.running(ctx, s.API.Assignments)
+		if err != nil || now.Deployment == nil {
+			return err
+		}
+		fewer := *now.Deployment
+		fewer.Redis.Shards, fewer.Redis.MaxMemory = want.Shards, int64(want.MaxMemory)
+		fewer.Balancer.Shards = min(fewer.Balancer.Shards, want.Shards)
+		s.Show.Start(fmt.Sprintf("Changing Redis from %d to %d shards", api.AssignedShards(u.ran.Assignments), want.Shards))
+		_, _, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) {
+			return s.API.Deploy(ctx, api.DeployRequest{Deployment: fewer, Base: now.Deployed})
+		})
+		if err != nil {
+			return fmt.Errorf("remove Redis shards, no machine was changed: %w", err)
+		}
+		return nil
+	})
+}
+
+// checkShardPorts refuses new shards on a cloud without an update, because its firewall would block them.
+func checkShardPorts(want api.Deployment, now api.Assigned) error {
+	if want.Endpoint.Platform.Cloud() && want.Redis.Shards > max(now.Deployment.Redis.Shards, api.AssignedShards(now.Assignments)) {
+		return WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: new Redis shards need ports in the firewall", want.Stack), "%s opens them", "up")
+	}
+	return nil
+}
+
+// slotsMoved reports whether a change of the number of shards has got ahead between two statuses.
+func slotsMoved(before, after api.Status) bool {
+	was, is := before.Redis.Resharding, after.Redis.Resharding
+	return was != nil && (is == nil && after.Redis.State == "ok" || is != nil && is.SlotsLeft < was.SlotsLeft)
+}
+
 // checkCopies refuses a rotation that would lose the data of the Redis Cluster.
 func (r Rotation) checkCopies() error {
 	if r.Spec.Redis.Shards > 0 && r.Spec.Redis.Replicas == 0 {

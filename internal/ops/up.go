@@ -142,6 +142,9 @@ type Running struct {
 
 // Run updates the stack and waits until it is settled. The deployment needs no Stack and no Outputs.
 func (u Update) Run(ctx context.Context, operate Operate, d Deploy) (now Running, err error) {
+	if err := u.removeShards(ctx, d); err != nil {
+		return now, err
+	}
 	if err := u.makeWay(ctx, func(s Stack, _ *stacks.Outputs) error {
 		if err := u.checkState(ctx); err != nil {
 			return err

@@ -105,6 +105,12 @@ steps.recover = at_source(function(name, receipt, fenced)
     redis.call('UNLINK', name)
   elseif not note and fenced == 'true' then
     for _, key in listed(receipt) do redis.call('UNLINK', key) end
+  elseif not note and receipt ~= '' then
+    local keys = cmsgpack.unpack(receipt).keys
+    if redis.call('EXISTS', unpack(keys)) > 0 then -- it has crashed in send, and may have taken writes since
+      redis.call('UNLINK', name)
+      redis.call('SET', name, cmsgpack.pack({keys = keys}))
+    end
   end
   return ''
 end)

@@ -332,7 +332,7 @@ func TestReshardFaults(t *testing.T) {
 			return changed
 		}},
 		{"the target fails, and returns as a replica", func(h halfSlot) map[string]string {
-			h.must(h.sendSome)
+			h.must(h.sendSome, h.releaseAll)
 			changed := change(h)
 			h.fail(false, h.target)
 			h.move(true)

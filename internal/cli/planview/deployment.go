@@ -52,6 +52,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if why := cmp.Or(lockout(d.EntranceBefore, d.EntranceAfter), closedPort(d.ServicesBefore, d.ServicesAfter)); why != "" {
 		g.Notice, g.Why = NoticeOutage, why
 	}
+	d.addResharding(&g)
 	return g, len(g.Configs)+len(g.Steps) > 0
 }
 

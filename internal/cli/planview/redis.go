@@ -41,6 +41,30 @@ func (d *Deployment) pinned(role api.Role, nodes []string) (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
+// addResharding adds a change of the number of shards to the deployment's group. Slots move after new units have started.
+func (d *Deployment) addResharding(g *Group) {
+	from, to := api.AssignedShards(d.Before), api.AssignedShards(d.After)
+	if from == to || from == 0 || to == 0 {
+		return
+	}
+	slots := 0
+	for shard := 1; shard <= from; shard++ {
+		slots += max(0, redis.Quota(shard, from)-redis.Quota(shard, to))
+	}
+	at := 0
+	for at < len(g.Steps) && strings.HasPrefix(g.Steps[at], "start") {
+		at++
+	}
+	g.Steps = slices.Insert(g.Steps, at, fmt.Sprintf("change Redis from %d to %d shards: move %d of 16384 slots with their keys", from, to, slots))
+	why := "clients follow redirects while slots move, commands with several keys may need a retry, and backups wait"
+	if g.Why != "" {
+		why += "; " + g.Why
+	}
+	if g.Why = why; NoticePause.worse(g.Notice) {
+		g.Notice = NoticePause
+	}
+}
+
 // paused is the effect on clients of a clean failover.
 const paused = "its keys reject writes for less than a second, and its clients reconnect"
 

@@ -172,8 +172,8 @@ func TestUpAsksIfTheDeploymentIsUnknown(t *testing.T) {
 func TestPreviewOfWhatCannotBeDeployed(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Write("stacks/Pulumi.local.yaml", strings.NewReplacer("shards: 3", "shards: 4", "data: {count: 3}", "data: {count: 4}").Replace(clitest.LocalSpec))
-	w.Run("preview", "--save-plan", filepath.Join(w.Dir, "plan.json")).Want(t, 1, "the number of Redis shards cannot change from 3 to 4")
+	w.Write("stacks/Pulumi.local.yaml", strings.NewReplacer("shards: 3", "shards: 0", "data: {count: 3}", "data: {count: 0}").Replace(clitest.LocalSpec))
+	w.Run("preview", "--save-plan", filepath.Join(w.Dir, "plan.json")).Want(t, 1, "the number of Redis shards cannot change from 3 to 0")
 	w.Write("stacks/Pulumi.local.yaml", strings.Replace(clitest.LocalSpec, "shards", "shrads", 1))
 	w.Run("preview", "--detailed-exitcode").Want(t, 1, "shrads")
 	w.Run("preview", "--ofline", "--detailed-exitcode").Want(t, 1, "--ofline")
@@ -348,8 +348,8 @@ func TestDeployPreview(t *testing.T) {
 	if !strings.Contains(r.Out, "| **deployment** |") {
 		t.Errorf("stdout:\n%s", r.Out)
 	}
-	w.Write("stacks/Pulumi.local.yaml", strings.NewReplacer("shards: 3", "shards: 4", "data: {count: 3}", "data: {count: 4}").Replace(clitest.LocalSpec))
-	w.Run("deploy", "--preview").Want(t, 1, "the controllers would refuse the deployment, nothing was changed: the number of Redis shards cannot change from 3 to 4")
+	w.Write("stacks/Pulumi.local.yaml", strings.NewReplacer("shards: 3", "shards: 0", "data: {count: 3}", "data: {count: 0}").Replace(clitest.LocalSpec))
+	w.Run("deploy", "--preview").Want(t, 1, "the controllers would refuse the deployment, nothing was changed: the number of Redis shards cannot change from 3 to 0")
 	w.Cluster.Deaf = os.ErrDeadlineExceeded
 	w.Run("deploy", "--preview").Want(t, 1, `cannot find out what runs on stack "local": the controllers do not respond`, "next: devctl status")
 	w.Run("deploy", "-o", "json").Want(t, 2, "--output only works with --preview")

@@ -46,8 +46,12 @@ func IntroduceKinds(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, 
 
 // redisText describes the Redis cluster in one line. state is its formatted state.
 func redisText(r api.RedisStatus, state string) string {
-	return fmt.Sprintf("%s, %d of 16384 slots, %s, %s in sync", state, r.SlotsAssigned,
+	text := fmt.Sprintf("%s, %d of 16384 slots, %s, %s in sync", state, r.SlotsAssigned,
 		ops.Count(r.Primaries, "primary", "primaries"), ops.Count(r.Replicas, "replica", "replicas"))
+	if r.Resharding != nil {
+		text += "; " + r.Resharding.String()
+	}
+	return text
 }
 
 func shardGrid(shards []api.ShardStatus, s output.Style) *output.Grid {
@@ -61,7 +65,7 @@ func shardGrid(shards []api.ShardStatus, s output.Style) *output.Grid {
 			}
 			replicas = append(replicas, text)
 		}
-		g.Row("  "+shard.Slots, member(shard.Primary), strings.Join(replicas, ", "))
+		g.Row("  "+OrNone(shard.Slots), member(shard.Primary), strings.Join(replicas, ", "))
 	}
 	return g
 }
@@ -75,16 +79,15 @@ func member(m api.ShardMember) string {
 
 // ShardChanges says what changed in the Redis Cluster.
 func ShardChanges(a, b api.Status, say func(format string, args ...any)) {
-	if a.Redis.State != b.Redis.State || a.Redis.SlotsAssigned != b.Redis.SlotsAssigned ||
-		a.Redis.Primaries != b.Redis.Primaries || a.Redis.Replicas != b.Redis.Replicas {
-		say("redis: %s", redisText(b.Redis, b.Redis.State))
+	if text := redisText(b.Redis, b.Redis.State); text != redisText(a.Redis, a.Redis.State) {
+		say("redis: %s", text)
 	}
 	primaries := map[string]string{}
 	for _, shard := range a.Redis.Shards {
 		primaries[shard.Slots] = shard.Primary.Node
 	}
 	for _, shard := range b.Redis.Shards {
-		if was, known := primaries[shard.Slots]; known && was != shard.Primary.Node {
+		if was, known := primaries[shard.Slots]; known && shard.Slots != "" && was != shard.Primary.Node {
 			say("redis: the primary of slots %s moved from %s to %s", shard.Slots, OrNone(was), OrNone(shard.Primary.Node))
 		}
 	}

@@ -213,12 +213,11 @@ func claimed(nodes []api.NodeRecord) *api.Placement {
 	return p
 }
 
-// servers returns the members that their own nodes report as primaries with slots. A shard without such a report may still have a
+// servers returns the members that their own nodes report as primaries. A shard without such a report may still have a
 // primary. It keeps its known server, and gets another member that may take over. These are also returned as unsure.
 func servers(p api.Placement, nodes []api.NodeRecord, known []netip.AddrPort) (out, unsure []netip.AddrPort) {
 	for _, m := range p.Redis {
-		leads := func(r api.RedisInstance) bool { return r.Shard == m.Shard && r.Role == "primary" && r.Slots > 0 }
-		if slices.ContainsFunc(nodes, func(n api.NodeRecord) bool { return n.Name == m.Node && slices.ContainsFunc(n.Redis, leads) }) {
+		if leads(m, p, nodes) {
 			out = append(out, m.Address)
 		}
 	}

@@ -77,7 +77,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	for _, b := range balancers {
 		unit := haproxy.Unit(d.Images.HAProxy)
-		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: haproxy.Files(d.Balancer, b), Dirs: haproxy.Dirs(), Service: api.ServiceBalancer, Reloads: true}
+		a := api.Assignment{Node: b.Name, Unit: unit.Name, Text: unit.Text, Files: haproxy.Files(Spec(d, current), b), Dirs: haproxy.Dirs(), Service: api.ServiceBalancer, Reloads: true}
 		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: fmt.Sprintf("one of %d load balancers", len(balancers))})
 	}
 	if d.Endpoint.Address == "" {

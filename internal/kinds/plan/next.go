@@ -17,6 +17,8 @@ type Observed struct {
 	Units kind.Units
 	// Lagging are the services that do not serve all their data, or whose copies are not all in sync.
 	Lagging []string
+	// Emptied are the services whose surplus parts hold no data any longer.
+	Emptied []string
 	Records kind.Nodes
 	// Holder is the node that has the endpoint's address, or "".
 	Holder string
@@ -51,7 +53,7 @@ func (o Observed) down(a api.Assignment) bool {
 //   - An instance with a volume has stopped before its successor starts.
 //
 // Units that are known to be down may change at any time. Otherwise a broken change could never be repaired. Nothing
-// changes on nodes that do not respond. A copy of data is only deleted while another one works.
+// changes on nodes that do not respond. A copy of data is only deleted while another one works, or when its part is empty.
 //
 // Images are downloaded at once on all nodes, while services run. Units that need an image wait for it.
 func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
@@ -176,6 +178,12 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 	gone := map[ref]bool{}
 	for _, op := range ops {
 		a := op.Assignment
+		if surplus(a, ops, current) {
+			if slices.Contains(now.Emptied, service) {
+				out = append(out, op)
+			}
+			continue
+		}
 		free := now.down(a)
 		if op.Kind == Delete {
 			if !dataSurvives(a, current, gone, now) {
@@ -192,6 +200,14 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 		out = append(out, op)
 	}
 	return out
+}
+
+// surplus reports whether the operations delete all copies of a's part.
+func surplus(a api.Assignment, ops []Operation, current []api.Assignment) bool {
+	return !slices.ContainsFunc(current, func(b api.Assignment) bool {
+		return kinds.ServiceOf(b) == kinds.ServiceOf(a) && kinds.PartOf(b) == kinds.PartOf(a) &&
+			!slices.ContainsFunc(ops, func(op Operation) bool { return op.Kind == Delete && refOf(op.Assignment) == refOf(b) })
+	})
 }
 
 // dataSurvives reports whether another complete copy of a's data works and stays. A new unit works long before it has one.

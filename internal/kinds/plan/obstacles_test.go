@@ -14,17 +14,30 @@ func TestObstacles(t *testing.T) {
 	t.Parallel()
 	base := deployment(2, 3, 3, 1)
 	current := apply(nil, Assignments(base, nil))
+	shrunk := func(slots ...int) api.Deployment { // with 10 KiB in each slot
+		return with(base, func(d *api.Deployment) {
+			d.Redis.MaxMemory, d.ShardUses = 62<<20, map[int]api.ShardUse{}
+			for i, n := range slots {
+				d.ShardUses[i+1] = api.ShardUse{Slots: n, Data: int64(n) * 10 << 10, Used: int64(n)*10<<10 + 2<<20}
+			}
+		})
+	}
 	cases := map[string]struct {
 		d       api.Deployment
 		current []api.Assignment
 		want    []string
 	}{
-		"the first deployment": {base, nil, nil},
-		"the same again":       {base, current, nil},
-		"nodes and replicas":   {deployment(3, 5, 3, 2), current, nil},
-		"one node less":        {with(base, without("data-2")), current, nil},
-		"more shards": {deployment(2, 3, 4, 1), current, []string{
-			"the number of Redis shards cannot change from 3 to 4: the hash slots are spread over 3",
+		"the first deployment":   {base, nil, nil},
+		"the same again":         {base, current, nil},
+		"nodes and replicas":     {deployment(3, 5, 3, 2), current, nil},
+		"one node less":          {with(base, without("data-2")), current, nil},
+		"more shards":            {deployment(2, 4, 4, 1), current, nil},
+		"no shards":              {deployment(2, 3, 0, 1), current, []string{"the number of Redis shards cannot change from 3 to 0: this would delete all keys"}},
+		"fewer shards and nodes": {base, apply(nil, Assignments(deployment(2, 6, 6, 1), nil)), nil},
+		"fewer shards that fit":  {shrunk(4096, 4096, 4096, 4096), current, nil},
+		"the same, half done":    {shrunk(5461, 4779, 4096, 2048), current, nil},
+		"fewer shards that do not fit": {with(shrunk(4096, 4096, 4096, 4096), func(d *api.Deployment) { d.Redis.MaxMemory = 60 << 20 }), current, []string{
+			"the Redis data does not fit into 3 shards of 60 MiB (raise devctl:redis.maxmemory to 62 MiB, or delete keys first)",
 		}},
 		"memory that is just enough": {with(base, func(d *api.Deployment) { d.Redis.MaxMemory, d.ShardData = 8<<20, 8<<20 }), current, nil},
 		"less memory than data": {with(base, func(d *api.Deployment) { d.Redis.MaxMemory, d.ShardData = 8<<20, 8<<20+1 }), current, []string{

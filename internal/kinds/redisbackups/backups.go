@@ -38,7 +38,7 @@ const (
 func (s state) backupWork(now time.Time) work {
 	b := s.backups
 	switch {
-	case s.Deployment == nil:
+	case s.Deployment == nil, s.redis.Resharding != nil:
 		return nothing
 	case b.Restore.Running():
 		return restoreBackup
@@ -265,6 +265,9 @@ func (s state) wholeShards() ([]api.ShardStatus, error) {
 	}
 	if s.Deployment.Redis.Shards == 0 {
 		return nil, nil
+	}
+	if r.Resharding != nil { // a key could leave one shard before its copy, and reach another one after its copy
+		return nil, fmt.Errorf("the Redis Cluster is %s", r.Resharding)
 	}
 	if r.State != "ok" || len(r.Shards) != s.Deployment.Redis.Shards || r.SlotsAssigned != rediscluster.Slots {
 		return nil, fmt.Errorf("the Redis Cluster is incomplete: state %s, %d of %d slots served", r.State, r.SlotsAssigned, rediscluster.Slots)

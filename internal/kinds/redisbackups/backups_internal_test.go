@@ -86,7 +86,10 @@ func TestBackupWork(t *testing.T) {
 		"nothing is deployed":     {func(s *state) { s.Deployment = nil }, nothing},
 		"a shard is missing":      {func(s *state) { s.redis.Shards = s.redis.Shards[1:] }, nothing},
 		"asked for":               {func(s *state) { s.backups.Backup = &api.BackupTask{Begun: ended} }, takeBackup},
-		"a restore is asked for":  {func(s *state) { s.backups.Backup, s.backups.Restore = &api.BackupTask{}, &api.BackupTask{} }, restoreBackup},
+		"asked for, slots move": {func(s *state) {
+			s.backups.Backup, s.redis.Resharding = &api.BackupTask{Begun: ended}, &api.Resharding{}
+		}, nothing},
+		"a restore is asked for": {func(s *state) { s.backups.Backup, s.backups.Restore = &api.BackupTask{}, &api.BackupTask{} }, restoreBackup},
 		"half restored": {func(s *state) {
 			s.backups.Restore = &api.BackupTask{Ended: ended, Writing: true, Problem: "the disk is gone"}
 		}, nothing},
@@ -105,6 +108,16 @@ func TestBackupWork(t *testing.T) {
 		if got := s.backupWork(noon); got != tc.want {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
 		}
+	}
+}
+
+// TestNoCopyWhileSlotsMove has a slot that is half moved, so the shards and their slots are still the same.
+func TestNoCopyWhileSlotsMove(t *testing.T) {
+	t.Parallel()
+	s := wholeState()
+	s.redis.Shards, s.redis.Resharding = make([]api.ShardStatus, 3), &api.Resharding{Shards: 3, SlotsLeft: 1}
+	if _, err := s.wholeShards(); err == nil || err.Error() != "the Redis Cluster is changing to 3 shards, slots left to move: 1" {
+		t.Errorf("error %v", err)
 	}
 }
 

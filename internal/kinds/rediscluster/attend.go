@@ -109,7 +109,7 @@ func report(before, now []api.RedisInstance) kind.Report {
 
 // sameRole compares two instances without their offsets and memory, which change with every write.
 func sameRole(a, b api.RedisInstance) bool {
-	a.Offset, a.Used, b.Offset, b.Used = 0, 0, 0, 0
+	a.Offset, a.Used, a.Data = b.Offset, b.Used, b.Data
 	return a == b
 }
 

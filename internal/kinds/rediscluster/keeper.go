@@ -42,10 +42,18 @@ func (s Sighting) AddTo(st *api.Status) { st.Redis = s.Status() }
 type Reconcile func(context.Context, api.RedisSpec, []redis.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error)
 
 // Keeper returns the keeper that forms the cluster and keeps it healthy.
-func Keeper(reconcile Reconcile) kind.Keeper { return kind.Keeper{Key: Key, Pass: reconcile.pass} }
+func Keeper(reconcile Reconcile) kind.Keeper {
+	k := keeper{reconcile, make(chan struct{}, 1)}
+	return kind.Keeper{Key: Key, Pass: k.pass, Work: k.work}
+}
+
+type keeper struct {
+	reconcile Reconcile
+	due       chan struct{} // slots have to move
+}
 
 // pass takes the next step, and stores the new status for all controllers.
-func (reconcile Reconcile) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
+func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
 	members := Members(s)
 	if len(members) == 0 {
 		Key.Set(s.Values, Sighting{})
@@ -65,7 +73,7 @@ func (reconcile Reconcile) pass(ctx context.Context, l kind.Leader, s kind.State
 	}
 	workCtx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	status, done, err := reconcile(workCtx, s.Deployment.Redis, members, admin, l.Confirm)
+	status, done, err := k.reconcile(workCtx, s.Deployment.Redis, members, admin, l.Confirm)
 	var news []api.Event
 	for _, what := range done {
 		news = append(news, api.Event{Level: kind.Info, Message: "Redis: " + what})
@@ -81,6 +89,12 @@ func (reconcile Reconcile) pass(ctx context.Context, l kind.Leader, s kind.State
 	Key.Set(s.Values, seen)
 	if writeErr := l.Publish(ctx, Key.String(), seen); writeErr != nil {
 		err = errors.Join(err, fmt.Errorf("store the Redis status: %w", writeErr))
+	}
+	if status.Resharding != nil {
+		select {
+		case k.due <- struct{}{}:
+		default:
+		}
 	}
 	return news, err
 }

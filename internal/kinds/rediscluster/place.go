@@ -12,7 +12,7 @@ import (
 	"devctl/internal/redis"
 )
 
-// place returns the unit of each member.
+// place returns the unit of each member. Those of surplus shards stay as they are, until the status says that they are empty.
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
@@ -40,9 +40,9 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 			holders[a.Shard] = append(holders[a.Shard], a.Node)
 		}
 	}
-	var out []string
-	if have := len(holders); have > 0 && d.Redis.Shards != have {
-		out = append(out, fmt.Sprintf("the number of Redis shards cannot change from %d to %d: the hash slots are spread over %d", have, d.Redis.Shards, have))
+	out := overflow(d)
+	if have := len(holders); have > 0 && d.Redis.Shards == 0 {
+		out = append(out, fmt.Sprintf("the number of Redis shards cannot change from %d to 0: this would delete all keys", have))
 	}
 	if d.Redis.Shards > 0 && d.Redis.MaxMemory < d.ShardData {
 		out = append(out, fmt.Sprintf("a Redis shard uses %d MiB, which does not fit into a maxmemory of %d MiB (delete keys first)", (d.ShardData-1)>>20+1, d.Redis.MaxMemory>>20))
@@ -51,7 +51,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 		stays := slices.ContainsFunc(holders[shard], func(node string) bool {
 			return slices.ContainsFunc(d.Regular(d.Nodes), func(n api.Identity) bool { return n.Name == node })
 		})
-		if !stays {
+		if !stays && shard <= d.Redis.Shards { // a surplus shard is emptied before its machines go
 			out = append(out, fmt.Sprintf("Redis shard %d would lose all of its members (on %s)", shard, strings.Join(holders[shard], ", ")))
 		}
 	}

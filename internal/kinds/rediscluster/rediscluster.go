@@ -1,5 +1,5 @@
 // Package rediscluster places the members of the Redis Cluster on the data nodes, and looks after them there. Its keeper
-// forms the cluster.
+// forms the cluster, and changes the number of its shards.
 package rediscluster
 
 import (

@@ -18,8 +18,9 @@ func status(v kind.View) kind.Status {
 	if v.Deployment.Redis.Shards == 0 {
 		return kind.Status{}
 	}
-	lags := lagging(v)
+	lags, change := lagging(v), Key.In(v.Values).Resharding
 	return kind.Status{
+		Emptied:  slices.Repeat([]string{api.ServiceRedis}, kind.Bit(change != nil && change.Emptied && change.Shards == v.Deployment.Redis.Shards)),
 		Problems: slices.Concat(fullDisks(v), lags, bypassing(v)), Warnings: smallNodes(v),
 		Lagging: slices.Repeat([]string{api.ServiceRedis}, kind.Bit(len(lags) > 0)), Unsaved: unsavedNodes(v), Lines: []kind.Line{line(v, len(lags) > 0)},
 	}
@@ -118,6 +119,8 @@ func lagging(v kind.View) []string {
 	}
 	shards := v.Deployment.Redis.Shards
 	switch r := Key.In(v.Values).Status(); {
+	case r.Resharding != nil:
+		return append([]string{"Redis is " + progress(*r.Resharding)}, r.Problems...)
 	case len(r.Problems) > 0:
 		return r.Problems
 	case r.State == "none" && members == 0:
@@ -143,6 +146,8 @@ func line(v kind.View, lags bool) kind.Line {
 	switch r := Key.In(v.Values).Status(); {
 	case r.State == "none":
 		text = "waiting for its members"
+	case r.State == "ok" && r.Resharding != nil:
+		text = progress(*r.Resharding)
 	case r.State == "ok" && !lags:
 		text = fmt.Sprintf("complete, %d primaries and %d replicas in sync", r.Primaries, r.Replicas)
 	case r.State == "ok":
@@ -165,6 +170,9 @@ func correct(n *api.NodeRecord, current []api.Assignment) {
 }
 
 func lacks(st api.Status) string {
+	if r := st.Redis.Resharding; r != nil {
+		return strings.Join(append([]string{"Redis: " + r.String()}, st.Redis.Problems...), "; ")
+	}
 	if st.Endpoint.Port == 0 || st.Redis.State == "ok" {
 		return ""
 	}

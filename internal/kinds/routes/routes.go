@@ -193,7 +193,7 @@ func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
 		return nil
 	}
 	ports := []int{d.Balancer.Port}
-	for shard := range d.Balancer.Shards {
+	for shard := range balancer.Spec(d, current).Shards {
 		ports = append(ports, api.RedisPort(shard+1))
 	}
 	return toBalancers(d, current, ports)
