@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"reflect"
 	"slices"
 
@@ -34,46 +33,59 @@ func (c *controller) readAssignments(ctx context.Context, keys []*mvccpb.KeyValu
 	if last := c.assignments.Load(); last != nil {
 		known = *last
 	}
-	now := make(map[string]*storedAssignment, len(keys))
-	oldest := int64(math.MaxInt64) // of the unknown changes
+	now, contents := make(map[string]*storedAssignment, len(keys)), api.Contents{}
+	defer c.assignments.Store(&now) // also after an error: thousands of assignments may need several attempts
+	var unknown []clientv3.Op
 	for _, kv := range keys {
-		if a := known[string(kv.Key)]; a != nil && a.changed == kv.ModRevision {
-			now[string(kv.Key)] = a
-		} else {
-			oldest = min(oldest, kv.ModRevision)
+		key := string(kv.Key)
+		a := known[key]
+		if a != nil {
+			now[key] = a
+			contents.Take(a.Assignment)
+		}
+		if a == nil || a.changed != kv.ModRevision {
+			unknown = append(unknown, clientv3.OpGet(key, clientv3.WithRev(revision)))
 		}
 	}
-	if oldest <= revision {
-		resp, err := c.etcd.Get(ctx, discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithRev(revision), clientv3.WithMinModRev(oldest))
+	for some := range slices.Chunk(unknown, etcdDefaultChanges) {
+		resp, err := c.etcd.Txn(ctx).Then(some...).Commit()
 		if err != nil {
 			return nil, fmt.Errorf("read the assignments: %w", err)
 		}
-		contents := api.Contents{}
-		for _, a := range known {
-			contents.Take(a.Assignment)
-		}
-		for _, kv := range resp.Kvs {
-			a := storedAssignment{created: kv.CreateRevision, changed: kv.ModRevision}
-			if err := json.Unmarshal(kv.Value, &a.Assignment); err != nil {
-				return nil, fmt.Errorf("decode %s: %w", kv.Key, err)
+		for _, answer := range resp.Responses {
+			for _, kv := range answer.GetResponseRange().Kvs {
+				if now[string(kv.Key)], err = c.decodeAssignment(ctx, kv, contents, revision); err != nil {
+					return nil, err
+				}
 			}
-			if discovery.AssignmentKey(a.Node, a.Unit) != string(kv.Key) {
-				return nil, fmt.Errorf("%s contains the assignment of %s on %s", kv.Key, a.Unit, a.Node)
-			}
-			if a.Assignment, err = discovery.Complete(ctx, c.etcd, a.Assignment, contents, revision); errors.Is(err, discovery.ErrNoContent) {
-				a.Hash = lostHash
-			} else if err != nil {
-				return nil, err
-			}
-			now[string(kv.Key)] = &a
 		}
 	}
 	out := make([]storedAssignment, len(keys))
 	for i, kv := range keys {
-		out[i] = *now[string(kv.Key)]
+		a := now[string(kv.Key)]
+		if a == nil {
+			return nil, fmt.Errorf("%s is missing at revision %d", kv.Key, revision)
+		}
+		out[i] = *a
 	}
-	c.assignments.Store(&now)
 	return out, nil
+}
+
+func (c *controller) decodeAssignment(ctx context.Context, kv *mvccpb.KeyValue, contents api.Contents, revision int64) (*storedAssignment, error) {
+	var a api.Assignment
+	if err := json.Unmarshal(kv.Value, &a); err != nil {
+		return nil, fmt.Errorf("decode %s: %w", kv.Key, err)
+	}
+	if discovery.AssignmentKey(a.Node, a.Unit) != string(kv.Key) {
+		return nil, fmt.Errorf("%s contains the assignment of %s on %s", kv.Key, a.Unit, a.Node)
+	}
+	a, err := discovery.Complete(ctx, c.etcd, a, contents, revision)
+	if errors.Is(err, discovery.ErrNoContent) {
+		a.Hash = lostHash
+	} else if err != nil {
+		return nil, err
+	}
+	return &storedAssignment{a, kv.CreateRevision, kv.ModRevision}, nil
 }
 
 // lastPlan is a plan with its inputs.
@@ -97,10 +109,11 @@ func (s state) operations() []plan.Operation {
 	return slices.Clone(last.ops)
 }
 
-// sameVersion reports whether two assignments are known to be the same. The hash leaves out the instance, but each version that
-// readAssignments decodes has its own.
+// sameVersion reports whether two assignments lead to the same plan. It compares their hashes, and what can change without these.
 func sameVersion(a, b api.Assignment) bool {
-	return a.Node == b.Node && a.Unit == b.Unit && a.Hash == b.Hash && a.Service == b.Service && a.Instance == b.Instance
+	i, j := a.Instance, b.Instance
+	return a.Node == b.Node && a.Unit == b.Unit && a.Hash == b.Hash &&
+		(i == j || i != nil && j != nil && i.Address == j.Address && slices.Equal(i.Listens, j.Listens))
 }
 
 // unitsOf returns the state of the units by node and unit, including those that the records only summarize.

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -77,6 +78,7 @@ type controller struct {
 	keepers   []kind.Keeper
 	leading   atomic.Bool
 	seen      lastLook
+	joining   sync.Mutex // lets workers take turns at JoinedKey; otherwise, all but one would have to try again
 
 	planned     atomic.Pointer[lastPlan]
 	assignments atomic.Pointer[map[string]*storedAssignment] // by key, as last read

@@ -78,6 +78,8 @@ var errManyNames = &api.Error{Status: http.StatusTooManyRequests, Message: "too 
 // noteAddress stores the address from which an elastic worker has joined. No deployment has it, and the worker's record may be
 // false or missing. An empty address forgets the worker.
 func (c *controller) noteAddress(ctx context.Context, name, address string) error {
+	c.joining.Lock()
+	defer c.joining.Unlock()
 	return update(ctx, c.etcd, discovery.JoinedKey, func(all *map[string]string) error {
 		if *all == nil {
 			*all = map[string]string{}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -211,8 +212,13 @@ func (l *leader) keepVolumes(ctx context.Context, s *state, due []plan.Operation
 	return nil
 }
 
-// apply updates the state with operations that were written to etcd.
-func (s *state) apply(ops ...plan.Operation) { s.assignments = plan.Apply(s.assignments, ops) }
+// apply updates the state with operations that were written to etcd. It keeps etcd's order, so that the next pass reuses the plan.
+func (s *state) apply(ops ...plan.Operation) {
+	s.assignments = plan.Apply(s.assignments, ops)
+	slices.SortFunc(s.assignments, func(a, b api.Assignment) int {
+		return cmp.Or(strings.Compare(a.Node, b.Node), strings.Compare(a.Unit, b.Unit))
+	})
+}
 
 // watch wakes the loop when something changes that may need action. It is only a trigger: the loop reads everything
 // again, and also runs without it. If a watch misses something, the loop finds it a little later.

@@ -68,7 +68,7 @@ func (l *leader) keepUsers(ctx context.Context) error {
 
 // keepUsersOnce checks once. absences counts in how many earlier checks each user's node was gone.
 func (l *leader) keepUsersOnce(ctx context.Context, absences map[string]int) error {
-	ctx, cancel := context.WithTimeout(ctx, authTimeout)
+	ctx, cancel := context.WithTimeout(ctx, usersLook) // each node takes two requests
 	defer cancel()
 	users, err := l.etcd.UserList(ctx)
 	if err != nil {

@@ -34,11 +34,11 @@ func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assig
 		return d
 	}
 	workers := elastic(d, live)
+	lacking := max(0, d.Balancer.Instances-len(workers))
 	holders := slices.DeleteFunc(elastic(d, silent), func(id api.Identity) bool {
-		return !holdsBalancer(id.Name, current) ||
+		return lacking == 0 || !holdsBalancer(id.Name, current) ||
 			slices.ContainsFunc(workers, func(w api.Identity) bool { return w.Name == id.Name })
 	})
-	lacking := max(0, d.Balancer.Instances-len(workers))
 	workers = slices.Concat(workers, holders[:min(lacking, len(holders))])
 	d.Nodes = slices.Concat(d.Nodes, workers)
 	d.Services = OnEachWorker(d.Services, d.Nodes)
