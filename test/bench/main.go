@@ -42,6 +42,7 @@ var parts = []part{
 	{"crowd", (*bench).crowd},
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},
+	{"fleet", (*bench).fleet},
 	{"compile", (*bench).compile},
 }
 

@@ -12,8 +12,8 @@ const (
 	previewTurns = 7
 	manyStacks   = 30
 	manyTurns    = 3
-	fewSlots     = 30
-	manySlots    = 300
+	fewSlots     = 19
+	manySlots    = 190 // a Redis Cluster has at most 192 members
 
 	maxPreview = 1.1
 )

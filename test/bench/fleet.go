@@ -1,0 +1,85 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+const fewWorkers, manyWorkers = 30, 300
+
+// fleetUsage is a line that the program in the folder fleet prints.
+type fleetUsage struct {
+	Step                                                                    string
+	Time, Controllers, Etcd, ControllerMemory, EtcdMemory, ToEtcd, FromEtcd float64
+}
+
+// fleet measures how the cost of the controllers grows with the size of a stack.
+func (b *bench) fleet() (section, error) {
+	s := section{
+		title: "The controllers of a large stack",
+		text: "Three real controllers and etcd members, with simulated agents whose units are ready at once. For each worker, there is one HTTP service\n" +
+			"with 10 instances. Each tenth service uses `start-first`. Processor time is that of all three processes, and memory the peak of one.\n" +
+			"Each size runs once. [A decision](../dev/decisions/etcd.md#large-files-are-stored-once) says what grows faster than the stack, and why.",
+		head: []string{"what", fmt.Sprint(manyWorkers, " workers"), fmt.Sprint(fewWorkers, " workers"), "ratio", "bound", ""},
+	}
+	if err := b.destroy(); err != nil {
+		return s, err
+	}
+	few, err := b.runFleet(fewWorkers)
+	if err != nil {
+		return s, err
+	}
+	many, err := b.runFleet(manyWorkers)
+	if err != nil {
+		return s, err
+	}
+	row := func(what, format string, many, few float64) {
+		cells := []string{what, fmt.Sprintf(format, many), fmt.Sprintf(format, few), fmt.Sprintf("%.1f", many/few)}
+		s.rows = append(s.rows, append(cells, atMost(many/few, manyWorkers/fewWorkers)...))
+	}
+	for i, m := range many {
+		f := few[i]
+		if !strings.HasPrefix(m.Step, "idle") {
+			row(m.Step+": time", "%.1f s", m.Time, f.Time)
+		}
+		row(m.Step+": controllers' processor time", "%.2f s", m.Controllers, f.Controllers)
+		row(m.Step+": etcd's processor time", "%.2f s", m.Etcd, f.Etcd)
+	}
+	m, f := totalOf(many), totalOf(few)
+	row("memory of a controller", "%.0f MB", m.ControllerMemory, f.ControllerMemory)
+	row("memory of an etcd member", "%.0f MB", m.EtcdMemory, f.EtcdMemory)
+	row("sent to etcd", "%.1f MB", m.ToEtcd, f.ToEtcd)
+	row("sent by etcd", "%.1f MB", m.FromEtcd, f.FromEtcd)
+	return s, nil
+}
+
+// totalOf returns the memory and the traffic of all steps.
+func totalOf(steps []fleetUsage) (all fleetUsage) {
+	for _, u := range steps {
+		all.ControllerMemory, all.EtcdMemory = u.ControllerMemory, u.EtcdMemory
+		all.ToEtcd, all.FromEtcd = all.ToEtcd+u.ToEtcd, all.FromEtcd+u.FromEtcd
+	}
+	return all
+}
+
+// runFleet runs another program, because the providers' SDKs in this one would count as the controllers' memory.
+func (b *bench) runFleet(workers int) (steps []fleetUsage, err error) {
+	progress("%d simulated workers", workers)
+	root, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	checkout, program := &bench{ctx: b.ctx, dir: root}, filepath.Join(b.dir, "fleet")
+	if _, err := checkout.command("go", "build", "-o", program, "./test/bench/fleet"); err != nil {
+		return nil, err
+	}
+	out, err := checkout.command(program, "-workers", fmt.Sprint(workers))
+	if err != nil {
+		return nil, err
+	}
+	err = json.Unmarshal([]byte("["+strings.ReplaceAll(out, "\n", ",")+"]"), &steps)
+	return steps, err
+}
