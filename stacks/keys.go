@@ -41,7 +41,7 @@ const formatKey = namespace + "format"
 // Limits of the address plan in derive.go, of etcd and of Redis Cluster.
 const (
 	minMains, maxMains   = 1, 9
-	maxWorkers           = 500
+	maxWorkers           = api.MaxWorkers
 	maxLocalWorkers      = dataOffset - workerOffset - 1
 	minShards            = 3
 	minPort, maxPort     = 1024, 65535

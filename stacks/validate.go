@@ -34,6 +34,7 @@ func (l *loader) validate() {
 	l.validatePlan()
 	l.validateDataMax()
 	l.validatePorts()
+	l.validateSize()
 	l.validateClients()
 	l.validateEgress()
 }

@@ -3,6 +3,7 @@
 package containers
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,10 +63,10 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
 func obstacles(d api.Deployment, current []api.Assignment) []string {
-	out := tooLarge(d, current)
-	if err := CheckLimits(d.Services); err != nil {
-		out = append(out, err.Error())
+	if err := CheckLimits(d.Services, cmp.Or(d.Workers, &api.ElasticWorkers{}).Min); err != nil {
+		return []string{err.Error()} // the other checks look at each instance
 	}
+	out := tooLarge(d, current)
 	for _, s := range d.Servers {
 		if volume := redishost.Borrowed(d.Services, s); volume != "" {
 			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))

@@ -15,8 +15,12 @@ const (
 	maxInstancesSize = 8 << 20
 )
 
-// CheckLimits returns an error if services need more of etcd than it has: space, or connections.
-func CheckLimits(services []api.Service) error {
+// CheckLimits returns an error if services need more of etcd than it has: space, or connections. A global service has at least
+// one instance for each of the workers.
+func CheckLimits(services []api.Service, workers int) error {
+	if err := checkCounts(services, workers); err != nil {
+		return err
+	}
 	var once, copies, most, singletons int
 	var largest string
 	for _, s := range services {
@@ -35,6 +39,22 @@ func CheckLimits(services []api.Service) error {
 		return fmt.Errorf(text, "all instances together", copies>>10, maxInstancesSize>>10, largest)
 	case singletons > api.MaxSingletons:
 		return fmt.Errorf("%d services are singletons, must be at most %d", singletons, api.MaxSingletons)
+	}
+	return nil
+}
+
+// checkCounts limits the routes, which each node gets.
+func checkCounts(services []api.Service, workers int) error {
+	var instances, ports float64 // requests can have any number
+	for _, s := range services {
+		count := float64(max(0, s.Instances, workers*kind.Bit(s.Global)))
+		instances, ports = instances+count, ports+count*float64(len(s.Ports)+len(s.UDP))
+	}
+	switch {
+	case instances > api.MaxInstances:
+		return fmt.Errorf("the services have %.0f instances, must be at most %d: lower their replicas, or use several stacks", instances, api.MaxInstances)
+	case ports > maxInstances:
+		return fmt.Errorf("all instances together have %.0f ports, must be at most %d: services also reach each other without expose", ports, maxInstances)
 	}
 	return nil
 }

@@ -66,10 +66,13 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 	if d.Endpoint.Platform.Cloud() { // workers come and go, and the firewall only lets Sentinels run on data nodes
 		nodes = d.VolumeNodes()
 	}
+	runs := map[string]bool{}
+	for _, a := range current {
+		runs[a.Node] = runs[a.Node] || a.Service == api.ServiceSentinel
+	}
 	rank := func(n api.Identity) []int {
-		runs := slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && a.Service == api.ServiceSentinel })
 		near := slices.ContainsFunc(out, func(o api.Identity) bool { return o.Zone == n.Zone })
-		return []int{kind.Bit(!runs), kind.Bit(slices.Contains(d.Silent, n.Name)), kind.Bit(near)}
+		return []int{kind.Bit(!runs[n.Name]), kind.Bit(slices.Contains(d.Silent, n.Name)), kind.Bit(near)}
 	}
 	for len(nodes) > 0 && len(out) < api.Sentinels {
 		best := slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
