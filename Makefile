@@ -127,10 +127,11 @@ test-all: ## Run all tests; RUN=redis picks an area, and RUN=TestDrain a test
 	@scripts/test '$(or $(RUN),all)'
 
 soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repeats the faults of a seed
-	@scripts/prerequisites test
+	@scripts/prerequisites soak
 	@$(MAKE) --silent build test-tools
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcd/etcdmember -flood 10m)
 	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
+	$(if $(SEED),,go test -count 1 -timeout 0 -run TestWorkerInQEMU ./test/rehearsal -qemu)
 	$(SOAK) $(if $(SEED),-run TestFaults/several,-skip 'TestUpgrade|TestDrain|TestRedisServers')
 	@# These need the whole machine.
 	$(if $(SEED),,$(SOAK) -run 'TestUpgrade|TestDrain')
