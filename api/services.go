@@ -26,6 +26,8 @@ type Service struct {
 	Name      string   `json:"name"`
 	Aliases   []string `json:"aliases,omitempty"` // other names, for other services
 	Instances int      `json:"instances"`
+	// Autoscale is set if the number of instances follows the load. Instances is then its minimum.
+	Autoscale *Autoscale `json:"autoscale,omitempty"`
 	// Global means that every worker runs one instance.
 	Global bool `json:"global,omitempty"`
 	// Image is the reference of an image that the nodes have. It names the content, so another image has another

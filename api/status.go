@@ -18,6 +18,7 @@ type Status struct {
 	Rollback *Rollback       `json:"rollback,omitempty"` // nil if the last deployment's own services worked, or may still do
 	Backups  BackupStatus    `json:"backups,omitzero"`
 	Kinds    []KindStatus    `json:"kinds,omitempty"`
+	Scaling  []Scaling       `json:"scaling,omitempty"`
 	// Certificate is the one that expires next.
 	Certificate CertificateStatus `json:"certificate,omitzero"`
 }
@@ -64,7 +65,7 @@ type NodeStatus struct {
 	// Outdated is set if the stack has a newer machine configuration. Only devctl knows this, so the controllers do not
 	// set it.
 	Outdated bool `json:"outdated,omitempty"`
-	// Spare is set if the node only runs while Redis servers need it.
+	// Spare is set if the node only runs while Redis servers or the load need it.
 	Spare bool `json:"spare,omitempty"`
 }
 

@@ -177,11 +177,15 @@ type Deployment struct {
 	ShardUses map[int]ShardUse `json:"-"`
 	// Drained are the workers that instances should leave. The controllers add them.
 	Drained []string `json:"-"`
-	// Spares are nodes that only run while Redis servers need them. The controllers add these to Nodes, and estimate the Sizes of
+	// Spares are nodes that only run while they are needed. The controllers add these to Nodes, and estimate the Sizes of
 	// the others.
 	Spares []Identity `json:"spares,omitempty"`
 	// Workers is set if the number of workers varies. In this case Nodes contains no workers.
 	Workers *ElasticWorkers `json:"workers,omitempty"`
+	// Autoscale is set if the number of workers follows the load. Spare workers then also run services.
+	Autoscale *Autoscale `json:"autoscale,omitempty"`
+	// Scaled is what the load has changed. The controllers add it.
+	Scaled Scaled `json:"-"`
 }
 
 // Service returns the service with the given name, or nil.
@@ -359,6 +363,7 @@ type Assigned struct {
 	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
 	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
 	Drained []string          `json:"drained,omitempty"` // as in a deployment
+	Scaled  Scaled            `json:"scaled,omitzero"`   // as in a deployment
 	// ShardData and ShardUses are as in a deployment.
 	ShardData int64            `json:"shardData,omitempty"`
 	ShardUses map[int]ShardUse `json:"shardUses,omitempty"`
@@ -413,6 +418,8 @@ type WorkersRequest struct {
 type WorkersResponse struct {
 	Before int      `json:"before"` // the previous number of workers
 	Ended  []string `json:"ended"`  // IDs of the removed machines
+	// Minimum is set if the workers follow the load. The count is then their new minimum.
+	Minimum bool `json:"minimum,omitempty"`
 }
 
 // JoinRequest is the body of POST /v1/join. A new node uses its role's bootstrap certificate to request its own

@@ -239,6 +239,7 @@ func (s *Spec) Deployment(images api.ServiceImages, out *Outputs) api.Deployment
 	d := s.wanted()
 	d.Endpoint, d.Nodes, d.Spares, d.Workers, d.Disks, d.Images = endpoint, nodes, s.Spares(), workers, s.disks(out), images
 	d.Egress = s.destinations()
+	d.Autoscale = s.Nodes.Worker.autoscale()
 	if d.Balancer.Shards > 0 {
 		d.Redis.Endpoint = endpoint.Address
 	}
@@ -310,6 +311,9 @@ func ControllerSettings(d api.Deployment) map[string]string {
 	out := map[string]string{
 		"backups.every": "never", "backups.keep": fmt.Sprint(d.Backups.Keep),
 		"redis.failover.maxLag": seconds(redis.MaxLag), "redis.failover.maxWait": seconds(redis.MaxWait),
+	}
+	if a := d.Autoscale; a != nil {
+		out["nodes.worker.autoscale"] = fmt.Sprintf("%d to %d workers, cpu %d, upAfter %s, downAfter %s", a.Min, a.Max, a.CPU, seconds(a.UpAfter), seconds(a.DownAfter))
 	}
 	if d.Backups.Minutes > 0 {
 		out["backups.every"] = Duration(d.Backups.Every()).String()

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/base/atomicfile"
 )
 
-// Spares returns the nodes that only run while Redis servers need them, in slot order. They are the workers beyond min on a local
+// Spares returns the nodes that only run while they are needed, in slot order. They are the workers beyond min on a local
 // stack, and the data nodes beyond count on AWS.
 func (s *Spec) Spares() []api.Identity {
 	switch worker, data := s.Nodes.Worker, s.Nodes.Data; {

@@ -138,9 +138,10 @@ type MainNodes struct {
 
 // WorkerNodes run the load balancers and services.
 type WorkerNodes struct {
-	Min         int    `json:"min"`
-	Max         int    `json:"max"`
-	MachineType string `json:"machineType,omitempty"`
+	Min         int       `json:"min"`
+	Max         int       `json:"max"`
+	MachineType string    `json:"machineType,omitempty"`
+	Autoscale   Autoscale `json:"autoscale,omitzero"`
 }
 
 // DataNodes run Redis, and on clouds the services with volumes.
@@ -296,6 +297,9 @@ func (s *Spec) fillIn() {
 	s.fillInKinds()
 	if s.Domain == "" {
 		s.Domain = s.Stack + ".devctl.test"
+	}
+	if s.source.has(autoscaleKey) {
+		setDefault(&s.Nodes.Worker.Autoscale.CPU, 70)
 	}
 	if s.Nodes.Worker.Max == 0 {
 		s.Nodes.Worker.Max = s.Nodes.Worker.Min

@@ -38,8 +38,8 @@ func InstanceFile(i int) string { return fmt.Sprintf("file-%d", i+1) }
 func InstanceName(s api.Service, number int) string {
 	version := ""
 	if s.StartFirst {
-		s.Instances, s.DependsOn, s.Patience, s.Origin = 0, nil, 0, nil // they change no instance
-		text, _ := json.Marshal(s)                                      // it is plain data
+		s.Instances, s.DependsOn, s.Patience, s.Origin, s.Autoscale = 0, nil, 0, nil, nil // they change no instance
+		text, _ := json.Marshal(s)                                                        // it is plain data
 		// A new devctl may start the same service in another way.
 		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance, sharedRules)
 		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))
@@ -55,7 +55,7 @@ func Patterns(s api.Service) []string {
 	}
 	// An instance may have a higher number: a global service keeps its numbers, and s may differ from the deployment.
 	numbers := []string{"[1-9]", "[1-9][0-9]"}
-	for n := range max(1, s.Instances) { // a pattern does not follow instances that start later
+	for n := range max(1, s.MaxInstances()) { // a pattern does not follow instances that start later
 		numbers = append(numbers, strconv.Itoa(n+1))
 	}
 	for _, number := range numbers {

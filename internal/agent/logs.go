@@ -28,13 +28,14 @@ const orgController = "devctl:controller"
 // maxReaders is how many clients can read the node's journal at once.
 const maxReaders = 16
 
-// serve lets the controllers read the node's journal and connect to its containers, until ctx ends.
+// serve lets the controllers read the node's journal and use, and connect to its containers, until ctx ends.
 func serve(ctx context.Context, c Config, ca string, assigned func() []api.Assignment) error {
 	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
 	if err != nil {
 		return err
 	}
 	routes := http.NewServeMux()
+	routes.HandleFunc(api.PathUsage, serveUsage)
 	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
 	routes.Handle(api.PathLogs, newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
 		return exec.CommandContext(ctx, argv[0], argv[1:]...)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,7 +27,8 @@ type testAgent struct {
 	// broken units fail when they are started.
 	broken map[string]string
 	// ahead is how far the node's clock is ahead.
-	ahead time.Duration
+	ahead  time.Duration
+	memory atomic.Uint64
 }
 
 // startAgents lets nodes join, and starts their agents.
@@ -93,12 +95,12 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 func (a *testAgent) keys(now time.Time) (map[string][]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	r := api.NodeRecord{Identity: a.id, ID: "machine-of-" + a.id.Name, LastHeartbeat: now.Add(a.ahead),
+	r := api.NodeRecord{Identity: a.id, ID: "machine-of-" + a.id.Name, LastHeartbeat: now.Add(a.ahead), Memory: a.memory.Load(),
 		Units: []api.UnitStatus{{Name: "devctl-agent.service", Active: "active", Sub: "running"}}}
 	if a.runs["haproxy.service"].Ready() {
 		r.LoadBalancer = &api.LoadBalancer{Backends: 3, Up: 3}
 	}
-	r.HoldsEndpoint = a.runs["keepalived.service"].Ready() && a.id.Name == "worker-1"
+	r.HoldsEndpoint = a.runs["keepalived.service"].Ready() && (a.id.Name == "worker-1" || a.id.Name == "worker-00001")
 	for _, name := range slices.Sorted(maps.Keys(a.runs)) {
 		r.Units = append(r.Units, a.runs[name])
 	}

@@ -176,7 +176,7 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 		ended <- run(ctx, Config{
 			Identity: api.Identity{Stack: testStack, Name: fmt.Sprintf("main-%d", main), Role: api.RoleMain, Zone: "a", Address: "127.0.0.1"},
 			Mains:    c.mains, EtcdEndpoints: c.endpoints, CADir: c.dir, CertDir: c.dir, Snapshots: kept, Backups: backups, Workers: c.workers,
-			Log: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("main", main),
+			Log: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("main", main), scaleInterval: 300 * time.Millisecond,
 		}, l, listen, func(con kind.Controller) []kind.Keeper {
 			all := keepersOf(con)
 			all[slices.IndexFunc(all, func(k kind.Keeper) bool { return k.Key == rediscluster.Key })] = rediscluster.Keeper(reconcile)

@@ -58,6 +58,8 @@ type Config struct {
 	// Ready is called once the API is served; may be nil.
 	Ready func()
 	Log   *slog.Logger
+
+	scaleInterval time.Duration // zero means the usual one
 }
 
 // controller is what the API and the leader share. Except for seen, its fields do not change after the start.
@@ -79,6 +81,8 @@ type controller struct {
 	leading   atomic.Bool
 	seen      lastLook
 	joining   sync.Mutex // lets workers take turns at JoinedKey; otherwise, all but one would have to try again
+
+	scaleInterval time.Duration
 
 	planned     atomic.Pointer[lastPlan]
 	assignments atomic.Pointer[map[string]*storedAssignment] // by key, as last read
@@ -127,7 +131,7 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	defer etcd.Close()
 	con := &controller{
 		self: c.Identity, mains: c.Mains, authority: authority, lifetime: c.Lifetime, etcd: etcd, clientTLS: clientTLS, snapshots: c.Snapshots,
-		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, log: c.Log,
+		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, log: c.Log, scaleInterval: c.scaleInterval,
 		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
 	}
 	defer con.probes.Close()

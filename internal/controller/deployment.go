@@ -139,6 +139,9 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 			return bad("invalid network of elastic workers %q", e.Network)
 		}
 	}
+	if a := req.Deployment.Autoscale; a != nil && !a.Valid() {
+		return bad("invalid limits for the number of workers: %+v", *a)
+	}
 	for name := range req.Secrets {
 		if name == "" || strings.Contains(name, "/") {
 			return bad("invalid secret name %q", name)

@@ -16,10 +16,14 @@ import (
 
 // drained returns the workers that instances should leave. The next machine of the same name takes instances again.
 func (s state) drained() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.drains)), func(name string) bool {
+	out := slices.DeleteFunc(slices.Sorted(maps.Keys(s.drains)), func(name string) bool {
 		n, live := s.node(name)
 		return live && n.ID != s.drains[name]
 	})
+	if idle := s.scaling.Progress.Leaving; idle != "" && !slices.Contains(out, idle) {
+		out = append(out, idle)
+	}
+	return out
 }
 
 // putDrain starts or ends the drain of a worker.

@@ -28,6 +28,7 @@ type leader struct {
 	beats   map[string]time.Time // the last heartbeat of every node seen
 	lastRun pass
 	settled atomic.Bool  // of the last pass
+	scales  atomic.Bool  // likewise
 	ahead   atomic.Int64 // how wrong this machine's clock is, in nanoseconds
 	writes  *meter
 	hurried time.Time         // when a keeper last asked for short pauses
@@ -94,6 +95,7 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	g.Go(func() error { return l.watch(ctx) })
 	g.Go(func() error { return l.reconcileLoop(ctx) })
 	g.Go(func() error { return l.keepSnapshots(ctx) })
+	g.Go(func() error { return l.followLoad(ctx) })
 	g.Go(func() error { return l.keepUsers(ctx) })
 	g.Go(func() error { return l.reapMembers(ctx) })
 	for _, k := range l.keepers {

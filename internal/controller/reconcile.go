@@ -101,6 +101,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 		return false, err
 	}
 	s.leading = true
+	l.scales.Store(s.scales())
 	s.floods = l.writes.floods(s.told.Floods, time.Now())
 	s.clocks = l.clocks.wrong(s.nodes, s.told.Clocks)
 	l.ahead.Store(int64(s.clocks[l.self.Name]))
@@ -223,7 +224,7 @@ func (s *state) apply(ops ...plan.Operation) {
 // watch wakes the loop when something changes that may need action. It is only a trigger: the loop reads everything
 // again, and also runs without it. If a watch misses something, the loop finds it a little later.
 func (l *leader) watch(ctx context.Context) error {
-	prefixes := []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.RunsKey, discovery.DrainedKey, discovery.ChangesPrefix}
+	prefixes := []string{discovery.DeploymentKey, discovery.NodesPrefix, discovery.AssignmentsPrefix, discovery.RunsKey, discovery.DrainedKey, discovery.ScalingKey, discovery.SparesKey, discovery.ChangesPrefix}
 	for _, k := range l.keepers {
 		if k.Wakes {
 			prefixes = append(prefixes, k.Key.String())

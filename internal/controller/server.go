@@ -54,6 +54,7 @@ func (c *controller) routes() []kind.Route {
 		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Handle: c.putMark},
 		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: c.getAssignments},
 		{Method: http.MethodGet, Path: api.PathStatus, Role: api.Viewer, Handle: c.getStatus},
+		{Method: http.MethodGet, Path: api.PathUsage, Role: api.Viewer, Handle: c.getUsage},
 		{Method: http.MethodGet, Path: api.PathEvents, Role: api.Viewer, Handle: c.getEvents},
 		{Method: http.MethodGet, Path: api.PathSnapshot, Role: api.Admin, Handle: c.getSnapshot},
 		{Method: http.MethodPost, Path: api.PathAccess, Role: api.Admin, Handle: c.postAccess},
@@ -214,7 +215,7 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 	out := api.Assigned{
 		Deployed: s.deployed, Deployment: s.deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.volumes, Servers: kind.Complete(api.Deployment{}, s.values).Servers,
-		Passwords: s.passwords.valid(), Spares: s.expectedSpares(),
+		Passwords: s.passwords.valid(), Spares: s.expectedSpares(), Scaled: s.scaled(),
 	}
 	if s.deployment != nil {
 		out.Sizes, out.Drained, out.ShardData = s.target().Sizes, s.drained(), s.deployment.LargestShard(s.nodes)
@@ -246,7 +247,7 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	certificates := s.certificates(expires, r.TLS.VerifiedChains[0][0])
-	st.Certificate = certificates[0]
+	st.Certificate, st.Scaling = certificates[0], s.scalingStatus()
 	// Add these last, because they do not make the stack unhealthy. No roll waits for somebody's service, for a backup, for
 	// more memory, or for a certificate.
 	st.Problems = slices.Concat(st.Problems, s.serviceProblems(), s.judge().Warnings, c.warnings(s, now), certificateProblems(certificates, now))

@@ -2,12 +2,11 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
@@ -75,7 +74,15 @@ func (s state) nextSpares(needed map[string]time.Time, now time.Time) []string {
 	needs := schedule.NeededSpares(d, current, s.spares)
 	var out []string
 	for _, n := range d.Spares {
-		if _, live := s.node(n.Name); live && !slices.Contains(d.Nodes, n) {
+		_, live := s.node(n.Name)
+		if schedule.SparesFollowLoad(&d) {
+			// Only the scaler stops it, after a drain. A worker with instances becomes a spare when the minimum is lowered.
+			if delete(needed, n.Name); slices.Contains(s.spares, n.Name) || live && s.hasInstances(n.Name) {
+				out = append(out, n.Name)
+				continue
+			}
+		}
+		if live && !slices.Contains(d.Nodes, n) {
 			continue // its machine is about to stop, so it must not get a server
 		}
 		if slices.Contains(needs, n.Name) || slices.Contains(s.spares, n.Name) && needed[n.Name].IsZero() {
@@ -103,12 +110,12 @@ func (s state) spareMachines(mayStop bool) map[string]bool {
 // keepSpares stores which spares should be on, updates s, and passes the decision to runSpares.
 func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, err error) {
 	if next := s.nextSpares(l.needed, time.Now()); !slices.Equal(next, s.spares) {
-		if err := l.write(ctx, clientv3.OpPut(discovery.SparesKey, encode(next))); err != nil {
-			return nil, fmt.Errorf("store which spare nodes run: %w", err)
+		if err := l.storeSpares(ctx, *s, next); err != nil {
+			return nil, err
 		}
 		for _, n := range s.deployment.Spares {
 			switch was, is := slices.Contains(s.spares, n.Name), slices.Contains(next, n.Name); {
-			case is && !was:
+			case is && !was && !s.hasInstances(n.Name):
 				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: " + schedule.SpareReason})
 			case was && !is:
 				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
@@ -121,6 +128,55 @@ func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, er
 	default: // runSpares is busy, and gets the decision of a later pass
 	}
 	return news, nil
+}
+
+// storeSpares stores which spares should be on, unless that has changed since s.
+func (l *leader) storeSpares(ctx context.Context, s state, on []string) error {
+	err := update(ctx, l.etcd, discovery.SparesKey, func(stored *[]string) error {
+		if !slices.Equal(*stored, s.spares) {
+			return errors.New("they have just changed")
+		}
+		*stored = on
+		return nil
+	}, l.elected)
+	if err != nil {
+		return fmt.Errorf("store which spare nodes run: %w", err)
+	}
+	return nil
+}
+
+// spareWorkers are the Workers of a local stack, as of a state. Their number changes with the spares that are on.
+type spareWorkers struct {
+	l *leader
+	s state
+}
+
+func (g spareWorkers) Machines(context.Context) (ids []string, wanted int, err error) {
+	workers := new(g.s.deployment.WithSpares(g.s.spares)).ServiceWorkers()
+	for _, w := range workers {
+		if n, live := g.s.node(w.Name); live {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids, len(workers), nil
+}
+
+// Resize only adds spares. It skips those whose machines are about to stop.
+func (g spareWorkers) Resize(ctx context.Context, count int) error {
+	on, regular := slices.Clone(g.s.spares), len(g.s.deployment.ServiceWorkers())
+	for _, n := range g.s.deployment.Spares {
+		if _, live := g.s.node(n.Name); !live && !slices.Contains(on, n.Name) && regular+len(on) < count {
+			on = append(on, n.Name)
+		}
+	}
+	return g.l.storeSpares(ctx, g.s, on)
+}
+
+func (g spareWorkers) End(ctx context.Context, id string) error {
+	return g.l.storeSpares(ctx, g.s, slices.DeleteFunc(slices.Clone(g.s.spares), func(name string) bool {
+		n, live := g.s.node(name)
+		return live && n.ID == id
+	}))
 }
 
 // runSpares starts and stops machines until ctx ends. It runs on its own, because a slow cloud must not delay failovers.

@@ -52,6 +52,7 @@ type state struct {
 	drains      map[string]string         // IDs of drained machines by node
 	spares      []string                  // names of those that should be on
 	planned     *atomic.Pointer[lastPlan] // the controller's; may be nil
+	scaling     scaling
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
@@ -70,7 +71,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 	documents := map[string]any{ // the keys with JSON, and where it goes
 		discovery.DeploymentKey: &s.deployment, discovery.ToldKey: &s.told, discovery.ServicesKey: &s.worked, discovery.RunsKey: &s.runs,
 		discovery.PlacementKey: &s.placement, discovery.PasswordsKey: &s.passwords, discovery.RevokedKey: &s.revoked, discovery.ToldSeqKey: &seq,
-		discovery.DrainedKey: &s.drains, discovery.SparesKey: &s.spares, discovery.JoinedKey: &s.joined,
+		discovery.DrainedKey: &s.drains, discovery.SparesKey: &s.spares, discovery.ScalingKey: &s.scaling, discovery.JoinedKey: &s.joined,
 	}
 	endpointKey := discovery.SecretKey(api.SecretEndpoint)
 	own := []clientv3.Op{
@@ -250,7 +251,9 @@ const missedBeat = 4 * time.Second
 // target returns what should run, with every expected node. The stored deployment does not name elastic workers.
 func (s state) target() api.Deployment {
 	live, silent := s.around()
-	d := kind.Complete(plan.Expected(s.deployment.WithSpares(s.expectedSpares()), live, silent, s.assignments), s.values)
+	d := s.deployment.WithSpares(s.expectedSpares())
+	d.Scaled = s.scaled()
+	d = kind.Complete(plan.Expected(d, live, silent, s.assignments), s.values)
 	d.Volumes, d.Runs, d.Passwords = s.volumes, s.runs.Due, s.passwords.valid()
 	d.Sizes, d.Drained = map[string]int64{}, s.drained()
 	records := s.records()

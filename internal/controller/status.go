@@ -117,7 +117,7 @@ func (s state) serviceProblems() []string {
 		out = append(out, undone(*s.worked.Undone))
 	}
 	for _, name := range s.drained() {
-		if _, live := s.node(name); live {
+		if _, live := s.node(name); live && name != s.scaling.Progress.Leaving {
 			out = append(out, fmt.Sprintf("%s is drained and gets no instances; `devctl drain %[1]s --undo` ends this", name))
 		}
 	}
@@ -267,6 +267,7 @@ func (s state) judge() kind.Status {
 	if s.deployment == nil {
 		return out
 	}
+	out = s.judgeScaling()
 	v := kind.View{Nodes: s.nodes, Holders: s.holders(), Values: s.values}
 	v.Deployment, v.Assignments = plan.Sorted(*s.deployment, s.assignments)
 	for _, k := range kinds.All {

@@ -36,6 +36,9 @@ func (c *controller) putWorkers(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if s.deployment != nil && s.deployment.Autoscale != nil {
+		return c.putFloor(w, r, s, req.Count)
+	}
 	if err := c.scalable(s, req.Count); err != nil {
 		return err
 	}

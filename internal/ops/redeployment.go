@@ -225,6 +225,7 @@ func uncompared(err error) []string {
 func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	// Runs of services that end by themselves come and go without a deployment.
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
+	want.Scaled = now.Scaled
 	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
 	want.Volumes, want.Servers, want.Passwords = now.Volumes, now.Servers, now.Passwords
 	want.Sizes, want.Drained, want.ShardData, want.ShardUses = now.Sizes, now.Drained, now.ShardData, now.ShardUses

@@ -24,7 +24,7 @@ func CheckScale(spec *stacks.Spec, role api.Role, count int) error {
 	switch group := spec.Nodes.Worker; {
 	case role != api.RoleWorker:
 		err = fmt.Errorf("the number of %s nodes is in the spec: devctl:nodes.%[1]s.count", role)
-	case clouds.Driver(spec.Provider).FixedWorkers || facts.Of(spec.Provider).Anonymous:
+	case clouds.Driver(spec.Provider).FixedWorkers && group.Autoscale.CPU == 0, facts.Of(spec.Provider).Anonymous:
 		err = fmt.Errorf("the number of workers of stack %q is in the spec: devctl:nodes.worker.min", spec.Stack)
 	case count < group.Min || count > group.Max:
 		return inputf("stack %q may have %d to %d workers, not %d (devctl:nodes.worker.min and max)", spec.Stack, group.Min, group.Max, count)
@@ -48,7 +48,12 @@ func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout 
 	if count == 1 {
 		workers = "1 worker"
 	}
-	if answer.Before == count && len(answer.Ended) == 0 {
+	if answer.Minimum {
+		workers = "at least " + workers
+		s.Say("The workers follow the load, so this number is their minimum until you scale again.")
+	}
+	enough := func(n int) bool { return n == count || answer.Minimum && n > count }
+	if enough(answer.Before) && len(answer.Ended) == 0 {
 		s.Show.Start(fmt.Sprintf("Stack %s already has %s", s.Name, workers))
 	} else {
 		s.Show.Start(fmt.Sprintf("Scaling stack %s from %d to %s", s.Name, answer.Before, workers))
@@ -61,12 +66,14 @@ func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout 
 		who: "workers", until: fmt.Sprintf("there are %d and the stack is healthy", count), timeout: timeout,
 		fits: func(st api.Status) bool {
 			live := namesOf(st.Nodes, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker && n.State == api.NodeReady })
-			return len(live) == count && st.Healthy
+			return enough(len(live)) && st.Healthy
 		},
 	})
 	switch {
 	case errors.Is(err, context.Canceled):
 		return WithNext(err, "%s shows the workers", "status --watch")
+	case err != nil && answer.Minimum:
+		return WithNext(fmt.Errorf("scale to %s: %w", workers, err), "the controllers continue: %s shows their last decision", "status")
 	case err != nil:
 		return WithNext(fmt.Errorf("scale to %s: %w", workers, err), "%s shows the workers; the group's activity in the "+cloud.Title+" console shows why a machine did not start", "status")
 	}

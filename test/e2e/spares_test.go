@@ -9,7 +9,7 @@ import (
 )
 
 // TestSpareWorkers fills the only worker of a stack. A spare starts before the next server needs it, keeps its data through a loss
-// and an update, and stops when it is empty.
+// and an update, and stops when it is empty. Then it comes and goes with the load.
 func TestSpareWorkers(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2espare", "198.18.57.0/24")
@@ -55,6 +55,7 @@ func TestSpareWorkers(t *testing.T) {
 		}
 		return nil
 	})
+	s.step(t, "follow the load", func(t *testing.T, s *stack) { followLoad(t, s, kib) })
 	s.must(t, "destroy", "--yes")
 	if left := s.labelled(t); len(left) > 0 {
 		t.Errorf("destroy left %v", left)

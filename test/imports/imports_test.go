@@ -102,6 +102,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/containers/check.go", "the same state is the same plan"},
 	{"internal/kinds/containers/containers.go", "the same state is the same plan"},
 	{"internal/kinds/containers/disks.go", "the same state is the same plan"},
+	{"internal/controller/autoscale", "seeded tests repeat its decisions"},
 	{"internal/kinds/schedule", "the same state is the same plan"},
 	{"internal/kinds/containers/runs.go", "the same state is the same plan"},
 	{"internal/kinds/redishost/units.go", "the same state is the same plan"},

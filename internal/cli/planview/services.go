@@ -137,6 +137,10 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 			}
 			set("depends_on."+other.Service, condition)
 		}
+		if a := s.Autoscale; a != nil {
+			set("x-devctl.autoscale", fmt.Sprintf("min %d, max %d, cpu %d, down_after %ds", a.Min, a.Max, a.CPU, a.DownAfter))
+			s.Autoscale = nil
+		}
 		if s.Global {
 			set("deploy.mode", "global")
 			s.Global = false

@@ -160,6 +160,9 @@ func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	if c := st.Certificate; c.Owner != "" { // older controllers do not say
 		lines = append(lines, fmt.Sprintf("tls       next certificate expires on %s (%s)", c.Expires.Format(time.DateOnly), c.Owner))
 	}
+	for _, one := range st.Scaling {
+		lines = append(lines, "scaling   "+view.ScalingText(one, now))
+	}
 	for _, k := range st.Kinds {
 		lines = append(lines, fmt.Sprintf("%-9s %s", k.Name, k.Text))
 	}

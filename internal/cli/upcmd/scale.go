@@ -26,16 +26,20 @@ func NewScaleCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "scale ROLE COUNT",
-		Short: "Change the number of workers on AWS, or of data nodes on DigitalOcean",
-		Long: `Changes the number of workers on AWS, between devctl:nodes.worker.min and max. It waits until the
+		Short: "Change the number of workers, or of data nodes on DigitalOcean",
+		Long: `Changes the number of workers on a cloud, between devctl:nodes.worker.min and max. It waits until the
 workers have joined and the stack is healthy. From then on, "up" does not change their number.
+On DigitalOcean, this needs devctl:digitalocean.manageDroplets.
+
+With devctl:nodes.worker.autoscale, COUNT is the number that the workers do not fall below, also on a local stack.
+Others only go when the load allows it. Scale to min to undo this.
 
 When there are too many workers, the controllers first remove machines that have not joined yet. Then they remove
-workers without a load balancer, from the zone with the most workers. AWS does not know which workers the endpoint
-needs.
+workers without a load balancer, from the zone with the most workers. The cloud does not know which workers the
+endpoint needs.
 
 Instances leave a worker before it is removed. If you interrupt devctl during this time, run the command again.
-Once they have left, AWS continues without devctl.
+Once they have left, the cloud continues without devctl.
 
 On DigitalOcean, "scale data" adds or removes room for Redis servers. It writes devctl:nodes.data.count to the spec
 and runs "up", which shows the plan and asks. It does not remove a node that has volumes. If it stops early, the spec
@@ -48,7 +52,7 @@ To change other numbers of nodes, edit the spec.`,
 		Args: session.Exactly("ROLE", "COUNT"),
 		ValidArgsFunction: session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
 			if facts.Of(spec.Provider).Anonymous {
-				return []string{string(api.RoleData)}[min(1, len(args)):]
+				return []string{string(api.RoleData), string(api.RoleWorker)}[2*min(1, len(args)):]
 			}
 			return []string{string(api.RoleWorker)}[min(1, len(args)):]
 		}),
@@ -83,7 +87,7 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 	defer show.Close()
 	err = d.Stack(c).Scale(ctx, cloud, count, cmp.Or(timeout, scaleTimeout))
 	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
-		next.Err = &session.CancelledError{What: cloud.Title + " continues"}
+		next.Err = &session.CancelledError{What: cmp.Or(cloud.Title, "the stack") + " continues"}
 	}
 	return err
 }

@@ -24,6 +24,15 @@ func RunText(service api.ServiceStatus, now time.Time, s output.Style) string {
 	}
 }
 
+// ScalingText describes a number that follows the load, and the last decision about it.
+func ScalingText(s api.Scaling, now time.Time) string {
+	text := fmt.Sprintf("%s: %d (%d to %d)", cmp.Or(s.Service, "workers"), s.Count, s.Min, s.Max)
+	if s.Last == "" {
+		return text
+	}
+	return fmt.Sprintf("%s; %s ago: %s", text, Age(now.Sub(s.Time)), s.Last)
+}
+
 // ServiceGrid lists the stack's own services and where clients reach them.
 func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 	g := output.NewGrid("SERVICE", "READY", "ENDPOINT")

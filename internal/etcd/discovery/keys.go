@@ -25,6 +25,7 @@ const (
 	PasswordsKey      = root + "passwords"    // passwords that are being replaced; only for controllers
 	RevokedKey        = root + "revoked"      // nodes whose certificates were revoked; only for main nodes
 	DrainedKey        = root + "drained"      // IDs of drained machines by node; only for controllers
+	ScalingKey        = root + "scaling"      // what follows the load; only for controllers
 	SparesKey         = root + "spares"       // names of the spare nodes that should run; only for controllers
 	BootsKey          = root + "boots"        // which machines have joined; only for controllers
 	JoinedKey         = root + "joined"       // checked addresses of elastic workers by name; only for controllers

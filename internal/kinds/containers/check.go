@@ -110,7 +110,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 		if d.Endpoint.Platform.Cloud() && len(s.UDP) > 0 && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return len(now.UDP) > 0 }) {
 			no("has the stack's first UDP port: an admin must run `devctl up`, which allows UDP in the firewall")
 		}
-		ports += min(max(s.Instances, 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(schedule.ChecksFirst(s)))
+		ports += min(max(s.MaxInstances(), 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(schedule.ChecksFirst(s)))
 	}
 	if ports > maxInstances {
 		out = append(out, fmt.Sprintf("the instances need %d ports of the nodes, must be at most %d", ports, maxInstances))
@@ -120,6 +120,11 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 
 // Capability returns the short name of a capability of Linux.
 func Capability(name string) string { return strings.TrimPrefix(strings.ToUpper(name), "CAP_") }
+
+// Scalable reports whether instances of a service can come and go with the load.
+func Scalable(s api.Service) bool {
+	return s.Trigger == nil && len(s.Volumes) == 0 && !s.Global && !s.Singleton
+}
 
 // maxInstances is how many instances a stack has ports for.
 const maxInstances = api.LastInstancePort - api.FirstInstancePort + 1
@@ -148,6 +153,9 @@ func unsafe(s api.Service) []string {
 	}
 	for name, value := range s.Environment {
 		bad["variable"] = bad["variable"] || !VariableName.MatchString(name) || strings.ContainsAny(value, "\r\n") || !ownSecrets(value)
+	}
+	if a := s.Autoscale; a != nil {
+		bad["autoscale"] = !a.Valid() || a.Max > maxInstances || a.Min != s.Instances || !Scalable(s)
 	}
 	if h := s.Health; h != nil {
 		bad["health check"] = h.Interval < time.Second || h.Timeout < time.Second || h.Retries < 1

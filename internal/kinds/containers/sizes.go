@@ -26,7 +26,7 @@ func CheckLimits(services []api.Service, workers int) error {
 	for _, s := range services {
 		singletons += kind.Bit(s.Singleton)
 		text, _ := json.Marshal(s) // it is plain data
-		size := len(text) * max(s.Instances, 1)
+		size := len(text) * max(s.MaxInstances(), 1)
 		if once, copies = once+len(text), copies+size; size > most {
 			most, largest = size, s.Name
 		}
@@ -47,7 +47,7 @@ func CheckLimits(services []api.Service, workers int) error {
 func checkCounts(services []api.Service, workers int) error {
 	var instances, ports float64 // requests can have any number
 	for _, s := range services {
-		count := float64(max(0, s.Instances, workers*kind.Bit(s.Global)))
+		count := float64(max(0, s.MaxInstances(), workers*kind.Bit(s.Global)))
 		instances, ports = instances+count, ports+count*float64(len(s.Ports)+len(s.UDP))
 	}
 	switch {

@@ -29,7 +29,11 @@ func IsElastic(d api.Deployment, id api.Identity) bool {
 // balancer no live worker could take over. A silent worker may return in a moment. Its load balancer therefore only
 // moves if another worker can run it. Global services get one instance for each of these workers, and stopped ones get none.
 func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assignment) api.Deployment {
+	d.Services = withScaled(d, current)
 	if d.Workers == nil {
+		if d.Autoscale != nil { // also on spares
+			d.Services = OnEachWorker(d.Services, d.Nodes)
+		}
 		d.Services = withStops(d)
 		return d
 	}
@@ -53,6 +57,25 @@ func ControlOf(s api.Service, running []api.Service) api.Control {
 		return api.Control{}
 	}
 	return running[at].Control
+}
+
+// withScaled returns the services with the numbers of instances that the load needs. Until the first decision, a service keeps
+// those that it has.
+func withScaled(d api.Deployment, current []api.Assignment) []api.Service {
+	services := slices.Clone(d.Services)
+	for i, s := range services {
+		if s.Autoscale == nil {
+			continue
+		}
+		count, decided := d.Scaled.Instances[s.Name]
+		for n := 0; !decided && n < len(current); n++ {
+			if a := &current[n]; a.Service == s.Name && a.Instance != nil {
+				count = max(count, a.Instance.Number)
+			}
+		}
+		services[i].Instances = s.Autoscale.Clamp(count)
+	}
+	return services
 }
 
 // withStops returns the services without instances of the stopped ones. No other service waits for these.

@@ -30,7 +30,7 @@ func address(text string) netip.Addr {
 // networkMap returns the file with the map of the wanted instances, and of those that still run. Without services, there is none.
 func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.Instance, proxied []haproxy.Listener) []api.File {
 	older, services, nodes := currentMaps(current), map[string]*mesh.Service{}, map[string]netip.Addr{}
-	for _, n := range slices.Concat(kind.Group(d.Regular(d.Nodes), api.RoleWorker), kind.Group(d.Regular(d.VolumeNodes()), api.RoleData)) {
+	for _, n := range slices.Concat(d.ServiceWorkers(), kind.Group(d.Regular(d.VolumeNodes()), api.RoleData)) {
 		nodes[n.Name] = address(n.Address)
 	}
 	for _, s := range d.Services {

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 	"devctl/units"
 )
@@ -59,8 +58,8 @@ func (i Instance) Address() netip.AddrPort {
 	return netip.AddrPortFrom(node, uint16(i.Reach.Ports[redis.ServerPort]))
 }
 
-// reserved returns how much memory an instance may need for its data, in bytes.
-func (i Instance) reserved() int64 {
+// Reserved returns how much memory an instance may need for its data, in bytes.
+func (i Instance) Reserved() int64 {
 	if i.Server != nil {
 		return i.Server.Memory
 	}
@@ -89,13 +88,13 @@ func CopyOf(s api.Service, number int) api.Service {
 
 // NodesFor returns the nodes that can run a service.
 func NodesFor(d api.Deployment, s api.Service) []api.Identity {
-	if !api.IsRedisServer(s.Name) {
-		d.Nodes = d.Regular(d.Nodes)
-	}
-	if len(s.Volumes) > 0 {
+	switch {
+	case api.IsRedisServer(s.Name):
 		return d.VolumeNodes()
+	case len(s.Volumes) > 0:
+		return d.Regular(d.VolumeNodes())
 	}
-	return kind.Group(d.Nodes, api.RoleWorker)
+	return d.ServiceWorkers()
 }
 
 // setDisk sets the disk without which an instance does not start. If one of its volumes is on a lost disk, it waits for that one.

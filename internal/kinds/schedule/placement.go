@@ -28,8 +28,9 @@ func New(d api.Deployment, current []api.Assignment) *Schedule {
 		p.nodes[service.Name] = nodes
 		for _, number := range numbers(service, nodes, current) {
 			i := Instance{Service: CopyOf(service, number), Number: number, Server: requested[service.Name]}
-			if p.keep(&i); i.Node.Name != "" {
-				if p.shared(&i, i.Node) {
+			p.keep(&i)
+			if moves := p.move(&i); i.Node.Name != "" {
+				if !moves && p.shared(&i, i.Node) {
 					crowded = append(crowded, len(all))
 				}
 				p.count(&i, 1)
@@ -151,9 +152,28 @@ func (p *Schedule) keep(i *Instance) {
 	}
 }
 
+// move gives an instance the worker that was chosen for it because of the load. It reports whether there is one that takes it.
+func (p *Schedule) move(i *Instance) bool {
+	if len(p.d.Scaled.Moves) == 0 || len(i.Service.Volumes) > 0 || i.Service.Global {
+		return false
+	}
+	nodes, to := p.nodes[i.Service.Name], p.d.Scaled.Moves[i.Name()]
+	at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == to })
+	if at < 0 || !p.open(nodes[at]) {
+		return false
+	}
+	i.Node, i.Reach = nodes[at], api.Instance{}
+	for _, a := range p.before[i.Unit()] {
+		if a.Node == to {
+			i.Reach = *a.Instance
+		}
+	}
+	return true
+}
+
 // follow gives a version that starts before the old one stops the old one's node, if it can stay there.
 func (p *Schedule) follow(i *Instance) {
-	if !i.Service.StartFirst || len(p.before[i.Unit()]) > 0 {
+	if !i.Service.StartFirst || i.Node.Name != "" || len(p.before[i.Unit()]) > 0 {
 		return
 	}
 	nodes, last := p.nodes[i.Service.Name], p.last[i.Name()]
@@ -184,7 +204,7 @@ func (p *Schedule) spread(i *Instance) {
 // lacksRoom reports whether a node is known to have too little memory for an instance.
 func (p *Schedule) lacksRoom(i *Instance, n api.Identity) bool {
 	size, known := p.d.Sizes[n.Name]
-	return known && i.reserved() > 0 && size-p.reserved[n.Name] < i.reserved() && !i.Service.Global
+	return known && i.Reserved() > 0 && size-p.reserved[n.Name] < i.Reserved() && !i.Service.Global
 }
 
 // choose gives an instance the node with its volumes, or else the best one. It returns false if there is none. On another node than
@@ -262,7 +282,7 @@ func (p *Schedule) best(i *Instance, nodes []api.Identity) api.Identity {
 			inZone = 0
 		}
 		if i.Server != nil && len(p.d.Sizes) > 0 {
-			lacks, last = free < i.reserved(), int(free)
+			lacks, last = free < i.Reserved(), int(free)
 		}
 		avoided, onNode := p.avoids(i, n), p.instances[spot{service: i.Service.Name, node: n.Name}]
 		drained, together := avoided && slices.Contains(p.d.Drained, n.Name), i.Server != nil && i.Number == 2 && onNode > 0
@@ -282,7 +302,7 @@ func (p *Schedule) count(i *Instance, by int) {
 	p.instances[spot{service: i.Service.Name, zone: i.Node.Zone}] += by
 	p.instances[spot{service: i.Service.Name, node: i.Node.Name}] += by
 	p.instances[spot{node: i.Node.Name}] += by
-	p.reserved[i.Node.Name] += int64(by) * i.reserved()
+	p.reserved[i.Node.Name] += int64(by) * i.Reserved()
 }
 
 // connect gives an instance its volumes, its address and its ports.

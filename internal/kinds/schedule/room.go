@@ -15,7 +15,7 @@ func room(d api.Deployment, all []Instance, worker string) int64 {
 	free := d.Sizes[worker]
 	for n := range all {
 		if all[n].Node.Name == worker {
-			free -= all[n].reserved()
+			free -= all[n].Reserved()
 		}
 	}
 	return free

@@ -18,12 +18,12 @@ const (
 // needsSpare reports whether a new copy of a Redis server should wait for another spare. It does if its node is too full or has
 // another copy, unless its data is already there.
 func (p *Schedule) needsSpare(i *Instance) bool {
-	helps := func(n api.Identity) bool { return !slices.Contains(p.d.Nodes, n) && p.d.Sizes[n.Name] >= i.reserved() }
+	helps := func(n api.Identity) bool { return !slices.Contains(p.d.Nodes, n) && p.d.Sizes[n.Name] >= i.Reserved() }
 	if i.Server == nil || p.volumes[i.Service.Volumes[0].Name] != "" || !slices.ContainsFunc(p.d.Spares, helps) {
 		return false
 	}
 	node := i.Node.Name
-	return p.d.Sizes[node]-p.reserved[node] < i.reserved() || i.Number <= copiesApart && p.instances[spot{service: i.Service.Name, node: node}] > 0
+	return p.d.Sizes[node]-p.reserved[node] < i.Reserved() || i.Number <= copiesApart && p.instances[spot{service: i.Service.Name, node: node}] > 0
 }
 
 // UsedSpares returns the names of the spares that have a volume or a copy of a Redis server.
@@ -42,6 +42,9 @@ func UsedSpares(spares []api.Identity, volumes map[string]string, current []api.
 	return out
 }
 
+// SparesFollowLoad reports whether the spares are workers that also come and go with the load.
+func SparesFollowLoad(d *api.Deployment) bool { return d.Autoscale != nil && d.Workers == nil }
+
 // NeededSpares returns the names of the spares that must run. They leave room for all Redis servers, and for one more of the
 // largest size. It prefers the spares that are on. While a node does not respond, its room is unknown: then all of these stay, and
 // only real requests add more.
@@ -56,10 +59,11 @@ func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []str
 			next.Memory = max(next.Memory, s.Memory)
 		}
 	}
-	if len(d.Silent) == 0 {
-		d.Servers = append(slices.Clone(d.Servers), next)
-	} else {
+	switch {
+	case len(d.Silent) > 0:
 		needed = append(needed, on...)
+	case len(d.Servers) > 0 || !SparesFollowLoad(&d): // otherwise only services lack room, and they get their own workers
+		d.Servers = append(slices.Clone(d.Servers), next)
 	}
 	for _, name := range candidates {
 		if slices.Contains(needed, name) {

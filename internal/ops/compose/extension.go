@@ -26,6 +26,7 @@ const extensionKey = "x-devctl"
 
 // extension is its value.
 type extension struct {
+	Autoscale *autoscale  `json:"autoscale"`
 	Check     *check      `json:"check"`
 	Schedule  *string     `json:"schedule"`
 	Watch     []string    `json:"watch"`
@@ -42,6 +43,7 @@ type extension struct {
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"timeout": "5m", "watch": "[SERVICE]",
+	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
 
@@ -95,6 +97,10 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		if l.ends(s.Name) || out.Health != nil {
 			l.report(path+".check", "only works for a service that runs all the time and has no healthcheck")
 		}
+	}
+	if e.Autoscale != nil && out.Instances > 0 { // replicas: 0 turns a service off
+		out.Autoscale = l.autoscale(path+".autoscale", *out, *e.Autoscale)
+		out.Instances = out.Autoscale.Min
 	}
 	out.Singleton = e.Singleton.value
 	if e.Certificate != "" {

@@ -58,5 +58,5 @@ func (l *reader) projectConflicts(own []Service) {
 func (s Service) hasInstance(name string) bool {
 	number, found := strings.CutPrefix(name, s.Name+"-")
 	n, err := strconv.Atoi(number)
-	return found && err == nil && n <= s.Instances
+	return found && err == nil && n <= s.MaxInstances()
 }

@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/kinds/containers"
 )
 
 const (
@@ -65,6 +66,9 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		l.policies(path, &out, s)
 	}
 	l.checkVolumes(path, out)
+	if out.Autoscale != nil && !containers.Scalable(out.Service) {
+		l.report(path+"."+extensionKey+".autoscale", "only works for a service that runs all the time, has no volumes, and is neither global nor a singleton")
+	}
 	if out.Singleton && (out.Trigger != nil || out.Instances > 1 || out.Global || out.StartFirst) {
 		l.report(path+"."+extensionKey+".singleton", "only works for a service that runs all the time, in one instance, and without start-first")
 	}

@@ -71,6 +71,10 @@ func main() {
 		fmt.Fprintln(w, name, os.Getenv("COLOUR"))
 	})
 	http.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { time.Sleep(10 * time.Millisecond) })
+	http.HandleFunc("/work", func(http.ResponseWriter, *http.Request) {
+		for begun := time.Now(); time.Since(begun) < 300*time.Millisecond; {
+		}
+	})
 	http.HandleFunc("/report", func(http.ResponseWriter, *http.Request) { time.Sleep(5 * time.Second) })
 	http.HandleFunc("/password", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/run/secrets/password") })
 	http.HandleFunc("/note", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "/data/note") })
