@@ -49,6 +49,7 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
+	r.Pack()
 	text, _ := json.Marshal(r) // it is plain data
 	return atomicfile.Write(file, text, 0o600)
 }
@@ -62,6 +63,7 @@ func (own Services) readRecord(stack string) (r record, err error) {
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
+	r.Unpack()
 	return r, err
 }
 

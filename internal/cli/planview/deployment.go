@@ -34,9 +34,17 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	names := slices.Collect(maps.Keys(before))
 	names = slices.AppendSeq(names, maps.Keys(after))
 	slices.SortFunc(names, resources.ByNumber)
+	listed := map[[4]string]int{} // in g.Configs; all proxies have the same large files, which are compared once
 	for _, node := range slices.Compact(names) {
-		changes := diff.Compare(before[node], after[node])
-		g.Configs = append(g.Configs, newConfig([]string{node}, changes, false))
+		for _, change := range diff.Compare(before[node], after[node]) {
+			key := [4]string{change.Name, fmt.Sprint(change.Op, change.Kind, change.Attributes), change.Before, change.After}
+			at, found := listed[key]
+			if !found {
+				at, listed[key] = len(g.Configs), len(g.Configs)
+				g.Configs = append(g.Configs, newConfig(nil, []diff.Change{change}, false))
+			}
+			g.Configs[at].Nodes = append(g.Configs[at].Nodes, node)
+		}
 	}
 	g.Configs = append(once(g.Configs), once(d.serviceConfigs())...)
 	if changes := diff.Compare(asSettings(d.SettingsBefore), asSettings(d.SettingsAfter)); len(changes) > 0 {
