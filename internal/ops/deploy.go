@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/clouds"
 	"devctl/stacks"
 )
 
@@ -93,7 +95,7 @@ func (d Deploy) checkPasswords(ctx context.Context) error {
 	return WithNext(fmt.Errorf("deploy on stack %q, nothing was deployed: somebody has replaced its passwords in the meantime", d.Spec.Stack), "%s uses the new ones", "deploy")
 }
 
-// RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines or images.
+// RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines, images or egress.
 func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, err error) {
 	now, err := d.running(ctx, d.Stack.API.Assignments)
 	if err != nil {
@@ -107,6 +109,10 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 		}
 		if err := checkShardPorts(want, now); err != nil {
 			return last, false, err
+		}
+		if !clouds.Driver(d.Spec.Provider).OpenPorts && !reflect.DeepEqual(want.Egress, now.Deployment.Egress) {
+			return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl:egress has changed, so the cloud's firewall needs other rules", d.Spec.Stack),
+				"%s changes them", "up")
 		}
 		for _, n := range want.Nodes {
 			if !slices.ContainsFunc(known, func(k api.Identity) bool { return k.Name == n.Name && k.Address == n.Address }) {

@@ -71,7 +71,7 @@ func (s Stack) ApplyServer(ctx context.Context, action string, change ServerChan
 				err = errors.Join(ctx.Err(), err)
 			}
 			if now.State == api.ServerRunning && len(out.Disks) > 0 {
-				return now, WithNext(err, "it runs, but only addresses in devctl:endpoint.clientCidrs reach it: %s prints its URL", "redis show "+wanted.Name+" --show-secrets")
+				return now, WithNext(err, "it runs, but only addresses in devctl:endpoint.clientCidrs reach it, or those in portCidrs.redisServers if it is set: %s prints its URL", "redis show "+wanted.Name+" --show-secrets")
 			}
 			return now, WithNext(err, "it starts as soon as it can: %s", "redis show "+wanted.Name)
 		case <-s.After(pollEvery):

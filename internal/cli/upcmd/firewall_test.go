@@ -19,6 +19,10 @@ func TestDeployEgress(t *testing.T) {
 		t.Errorf("the service changes:\n%s", out)
 	}
 	w.Run("deploy").Want(t, 0)
+
+	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
+	w.Cluster.Desired.Images = w.Spec("local").Deployment(w.Cluster.Desired.Images, nil).Images
+	w.Run("deploy").Want(t, 1, "devctl:egress has changed", "next: devctl up")
 }
 
 func TestWarningsAboutPorts(t *testing.T) {
