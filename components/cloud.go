@@ -93,6 +93,9 @@ type NodeGroupArgs struct {
 	Spares []api.Identity
 	// StartsSpares is set if the machines may start and stop the spares of other groups.
 	StartsSpares bool
+	// Delegated is set if the controllers replace lost machines, see Delegator. An Elastic group then has no machines until devctl or
+	// the controllers create them.
+	Delegated bool
 	// Elastic is set for a group whose size changes without the program. Its machines choose their own names.
 	Elastic     *Elastic
 	MachineType string // of the cloud; empty for local stacks

@@ -8,6 +8,7 @@ config:
     coreos:                    # pinned, because a new release replaces machines
       url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/44.20260802.3.1/x86_64/fedora-coreos-44.20260802.3.1-digitalocean.x86_64.qcow2.gz
     # hostedZone: example.com  # a domain in your account; without it the endpoint only has an address
+    # manageDroplets: true     # the controllers replace lost droplets; they need a token for that
   devctl:network:
     cidr: 10.20.0.0/20         # the VPC; DigitalOcean has no zones
   devctl:nodes:

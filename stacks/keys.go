@@ -13,7 +13,7 @@ type key struct {
 	path string // path in `config`, for example devctl:nodes.main.count
 	doc  string // description for the schema
 	want string // completes the sentence "must be …"
-	// field returns the destination of the value: *int, *string, *[]string, *PortCIDRs, *Size or *Duration. If it is nil, the key
+	// field returns the destination of the value: *bool, *int, *string, *[]string, *PortCIDRs, *Size or *Duration. If it is nil, the key
 	// is a mapping of other keys.
 	field    func(*Spec) any
 	min, max int      // limits of a number, a size or the length of a list; max 0 means no limit
@@ -327,7 +327,7 @@ func cloudKeys() []key {
 			field: func(s *Spec) any { return &s.AWS.RulesPerGroup }},
 
 		{path: "devctl:digitalocean", doc: "Settings for the provider digitalocean.", required: true, provider: ProviderDigitalOcean,
-			want: "a mapping with the keys region, coreos, bucket, project and hostedZone"},
+			want: "a mapping with the keys region, coreos, bucket, project, hostedZone and manageDroplets"},
 		{path: "devctl:digitalocean.region", example: "fra1", required: true, provider: ProviderDigitalOcean,
 			doc:     "DigitalOcean region. It has no zones, so all machines are in one zone with the name of the region.",
 			want:    "the name of a DigitalOcean region, for example fra1",
@@ -361,6 +361,10 @@ func cloudKeys() []key {
 			want:    "a lower-case DNS name, for example example.com",
 			pattern: patternDomain,
 			field:   func(s *Spec) any { return &s.DigitalOcean.HostedZone }},
+		{path: "devctl:digitalocean.manageDroplets", example: true, provider: ProviderDigitalOcean,
+			doc:   "Lets the controllers replace lost droplets and change the number of workers. They need the secret digitalocean-controller-token. Default: false.",
+			want:  "true or false",
+			field: func(s *Spec) any { return &s.DigitalOcean.ManageDroplets }},
 	}
 }
 

@@ -186,6 +186,10 @@ func (l *loader) key(path string, name, n *yaml.Node) {
 func (l *loader) value(k key, n *yaml.Node) {
 	n = resolve(n)
 	switch field := k.field(l.spec).(type) {
+	case *bool:
+		if n.Tag != "!!bool" || n.Decode(field) != nil {
+			l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
+		}
 	case *int:
 		l.number(k, n, field)
 	case *string:

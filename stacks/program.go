@@ -7,6 +7,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/components"
 	"devctl/ignition"
 )
@@ -98,6 +99,8 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 	group := components.NodeGroupArgs{
 		Stack: s.Stack, Network: c.Network.Network, Artifacts: artifacts, Endpoint: c.Endpoint.Endpoint, DependsOn: append(passwords, serviceKey),
 	}
+	delegator, canDelegate := cloud.(components.Delegator)
+	group.Delegated = canDelegate && s.ManagesMachines()
 	configs := pulumi.StringMap{}
 	for _, role := range api.Roles() {
 		if role == api.RoleData && s.Nodes.Data.Count == 0 {
@@ -111,6 +114,11 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 			return fmt.Errorf("%s nodes of stack %q: %w", role, s.Stack, err)
 		}
 		configs[string(role)] = pulumi.String(config.Hash)
+	}
+	if group.Delegated {
+		if secrets[facts.FleetSecret], err = delegator.Delegate(ctx, s.Stack); err != nil {
+			return fmt.Errorf("machine templates of stack %q: %w", s.Stack, err)
+		}
 	}
 	c.Outputs = c.outputs(s, exported{authority, secrets, serviceKey.Result, artifacts, configs})
 	return nil

@@ -63,6 +63,8 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 	s := &jsonschema.Schema{Description: k.doc, Examples: []any{k.example}}
 	text := s
 	switch field := k.field(initial).(type) {
+	case *bool:
+		s.Type = "boolean"
 	case *int:
 		s.Type, s.Minimum = "integer", number(k.min)
 		if k.max > 0 {

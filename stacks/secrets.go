@@ -69,7 +69,10 @@ func Secrets() []Secret {
 		digitalocean("SPACES_ACCESS_KEY_ID", "digitalocean:spacesAccessId", "Access key of Spaces, which stores the files that machines download.", "SPACES_ACCESS_KEY_ID"),
 		digitalocean("SPACES_SECRET_ACCESS_KEY", "digitalocean:spacesSecretKey", "Secret key for SPACES_ACCESS_KEY_ID.", "SPACES_SECRET_ACCESS_KEY"),
 		digitalocean(facts.DigitalOceanToken, SecretNamespace+":"+facts.DigitalOceanToken,
-			"API token with which the load balancers move the reserved IP. Give it only the scope reserved_ip:update."),
+			"API token with which the load balancers move the reserved IP. Give it only the scope reserved_ip:update. "+
+				"DigitalOcean adds droplet:read, which shows the workers' keys of every stack in the team that does not set manageDroplets."),
+		digitalocean(facts.FleetToken, SecretNamespace+":"+facts.FleetToken,
+			"Only with manageDroplets: API token with which the controllers create and delete droplets. It works for all droplets of the team."),
 	}
 }
 
@@ -98,7 +101,9 @@ func secretNames() []string {
 
 // Secrets returns the secrets of this stack.
 func (s *Spec) Secrets() []Secret {
-	return slices.DeleteFunc(Secrets(), func(secret Secret) bool { return !secret.on(s.Provider) })
+	return slices.DeleteFunc(Secrets(), func(secret Secret) bool {
+		return !secret.on(s.Provider) || secret.Key == facts.FleetToken && !s.ManagesMachines()
+	})
 }
 
 func (s Secret) on(provider string) bool {
@@ -136,6 +141,9 @@ func (s *Spec) FindSecret(key string) (Secret, error) {
 		keys = append(keys, secret.Key)
 	}
 	for _, secret := range Secrets() {
+		if secret.Key == key && secret.on(s.Provider) { // the spec may need it later
+			return secret, nil
+		}
 		if secret.Key == key {
 			return Secret{}, fmt.Errorf("%s is for stacks on %s; %q is on %s", key, strings.Join(secret.Providers, ", "), s.Stack, s.Provider)
 		}

@@ -109,6 +109,13 @@ type DigitalOcean struct {
 	Project string             `json:"project,omitempty"` // name; default: components.Name
 
 	HostedZone string `json:"hostedZone,omitempty"` // a domain of the account; empty means that the endpoint gets no DNS name
+
+	ManageDroplets bool `json:"manageDroplets,omitempty"` // see Spec.ManagesMachines
+}
+
+// ManagesMachines reports whether the controllers get a token with which they create and delete machines.
+func (s *Spec) ManagesMachines() bool {
+	return s.Provider == ProviderDigitalOcean && s.DigitalOcean.ManageDroplets
 }
 
 // DigitalOceanCoreOS is the pinned image of the machines' operating system. Exactly one field is set.

@@ -4,7 +4,7 @@ package facts
 const AWS = "aws"
 
 var aws = Cloud{
-	Name: AWS, Title: "AWS", Machines: "instances", Console: "AWS's console", Replacer: "AWS's instance refresh",
+	Name: AWS, Title: "AWS", Machines: "instances", Console: "AWS's console", Replacer: "devctl",
 
 	Zones:      true,
 	Slots:      true,

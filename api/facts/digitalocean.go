@@ -9,7 +9,7 @@ const DigitalOcean = "digitalocean"
 const DigitalOceanToken = "digitalocean-token"
 
 var digitalOcean = Cloud{
-	Name: DigitalOcean, Title: "DigitalOcean", Machines: "droplets", Console: "DigitalOcean's control panel", Replacer: "DigitalOcean's pool",
+	Name: DigitalOcean, Title: "DigitalOcean", Machines: "droplets", Console: "DigitalOcean's control panel", Replacer: "devctl",
 
 	Anonymous:     true,
 	BlocksVRRP:    true, // firewalls support only TCP, UDP and ICMP

@@ -51,6 +51,7 @@ type Cloud struct {
 	id       pulumi.StringInput // of the stack
 	egress   bool               // the spec says where containers can connect
 
+	network pulumi.Resource // the VPC
 	vpc     pulumi.IDOutput
 	subnets map[string]pulumi.IDOutput // by zone
 	current pulumi.StringArray         // subnets of the zones in the spec, for workers

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/autoscaling"
@@ -209,6 +208,8 @@ func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pul
 }
 
 // elastic registers a group. After it is created, the program no longer sets its size.
+//
+// It has no instance refresh, because AWS cannot tell whether a new worker works. devctl replaces outdated ones.
 func (c *Cloud) elastic(ctx *pulumi.Context, g *group) error {
 	name := string(g.Role)
 	owned := components.NewTags(g.Stack, name).OfRole(g.Role)
@@ -225,32 +226,22 @@ func (c *Cloud) elastic(ctx *pulumi.Context, g *group) error {
 	_, err = autoscaling.NewGroup(ctx, name, &autoscaling.GroupArgs{
 		Name:               pulumi.String(api.ResourceName(g.Stack, name)),
 		MinSize:            pulumi.Int(g.Elastic.Min),
-		MaxSize:            pulumi.Int(g.Elastic.Max),
+		MaxSize:            pulumi.Int(g.Elastic.Max + 1), // room for the successor of a worker
 		DesiredCapacity:    pulumi.Int(g.Elastic.Min),
 		VpcZoneIdentifiers: c.current,
 		LaunchTemplate:     template,
 		// Otherwise, the provider waits ten minutes for exactly the number in the state. The controllers may have changed
 		// it. devctl itself waits until the workers have joined.
 		WaitForCapacityTimeout: pulumi.String("0"),
-		// A change of the template replaces the workers. Each is only removed after its replacement has started.
-		InstanceRefresh: autoscaling.GroupInstanceRefreshArgs{
-			Strategy: pulumi.String("Rolling"),
-			Preferences: autoscaling.GroupInstanceRefreshPreferencesArgs{
-				MinHealthyPercentage: pulumi.Int(100),
-				MaxHealthyPercentage: pulumi.Int(110),
-				InstanceWarmup:       pulumi.String(strconv.Itoa(warmup)),
-			},
-		},
-		Tags: c.groupTags(name, owned),
-	}, c.child(ctx), pulumi.DependsOn(g.ready), pulumi.IgnoreChanges([]string{"desiredCapacity"}))
+		Tags:                   c.groupTags(name, owned),
+	}, c.child(ctx), pulumi.DependsOn(g.ready), pulumi.IgnoreChanges([]string{"desiredCapacity"}),
+		// Its machines would keep an old network from being deleted. The trigger is for a run that continues an interrupted one.
+		pulumi.ReplaceWith([]pulumi.Resource{c.network}), pulumi.ReplacementTrigger(pulumi.String(c.options.CIDR)), pulumi.DeleteBeforeReplace(true))
 	return err
 }
 
-// warmup is how many seconds a worker needs from its launch until it serves. AWS cannot find this out itself.
-const warmup = 120
-
 // template registers the launch template of machines. Each change creates a new version. The returned value names the
-// version, because AWS does not start a refresh if the version is "latest".
+// version, so that devctl can compare it with those of the machines.
 func (c *Cloud) template(ctx *pulumi.Context, g *group, id api.Identity, owned components.Tags,
 	nic ec2.LaunchTemplateNetworkInterfaceArgs) (*autoscaling.GroupLaunchTemplateArgs, error) {
 	name := id.Name

@@ -34,7 +34,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err != nil {
 		return components.Network{}, err
 	}
-	c.vpc = vpc.ID()
+	c.network, c.vpc = vpc, vpc.ID()
 	table, err := c.routes(ctx, args.Stack)
 	if err != nil {
 		return components.Network{}, err

@@ -1,6 +1,6 @@
 // Package digitalocean creates stacks on DigitalOcean. A stack has:
 //   - a VPC
-//   - droplets for main and data nodes, and a pool with a fixed size for workers
+//   - droplets for main and data nodes, and a pool with a fixed size for workers, unless the controllers create them
 //   - a reserved IP, with an optional DNS name
 //   - a Spaces bucket with the files that machines need to boot
 //
@@ -50,12 +50,16 @@ type Cloud struct {
 	reader      *do.SpacesKey // access key that signs URLs for machines
 	// ready must exist before the first machine boots.
 	ready []pulumi.Resource
+
+	// For Delegate.
+	templates pulumi.Map              // see facts.DropletTemplates
+	described []pulumi.ResourceOption // their dependencies
 }
 
 var _ components.Cloud = (*Cloud)(nil)
 
 // New returns the cloud for one run.
-func New(o Options) *Cloud { return &Cloud{options: o} }
+func New(o Options) *Cloud { return &Cloud{options: o, templates: pulumi.Map{}} }
 
 // Boot returns what machines download from the bucket.
 func (c *Cloud) Boot() components.Boot {

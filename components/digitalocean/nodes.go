@@ -31,10 +31,14 @@ func (c *Cloud) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArgs) (c
 		NodeGroupArgs: args, keys: keys, secrets: secrets,
 		after: pulumi.DependsOn(append(append(ready, c.ready...), args.DependsOn...)),
 	}
-	if args.Elastic != nil {
-		return components.NodeGroup{}, c.pool(ctx, m)
+	switch {
+	case args.Elastic == nil:
+		return c.droplets(ctx, m)
+	case args.Delegated:
+		c.describe(m, api.Identity{Stack: m.Stack, Role: m.Role, Zone: c.options.Region}, pulumi.StringArray{}, m.after)
+		return components.NodeGroup{}, nil
 	}
-	return c.droplets(ctx, m)
+	return components.NodeGroup{}, c.pool(ctx, m)
 }
 
 // machines contains what all machines of a group have in common.
@@ -95,18 +99,23 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 			// A member of a cluster must shut down cleanly.
 			GracefulShutdown: pulumi.Bool(true),
 		}
+		volumes := pulumi.StringArray{}
 		if m.DiskGiB > 0 {
 			volume, err := c.volume(ctx, m, node)
 			if err != nil {
 				return components.NodeGroup{}, err
 			}
 			// A separate attachment would be deleted before the droplet has shut down.
-			inputs.VolumeIds, urns = pulumi.StringArray{volume.ID()}, append(urns, volume.VolumeUrn)
+			volumes = append(volumes, volume.ID())
+			inputs.VolumeIds, urns = volumes, append(urns, volume.VolumeUrn)
 			group.Disks[node.Name] = components.Disk(volume.ID(), pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name), m.DiskGiB)
 		}
 		droplet, err := do.NewDroplet(ctx, node.Name, inputs, opts...)
 		if err != nil {
 			return components.NodeGroup{}, err
+		}
+		if m.Delegated {
+			c.describe(m, node, volumes, pulumi.DependsOn([]pulumi.Resource{droplet}))
 		}
 		droplets, urns = append(droplets, droplet), append(urns, droplet.DropletUrn)
 		group.Addresses = append(group.Addresses, droplet.Ipv4Address)
@@ -135,6 +144,8 @@ func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.
 
 // pool registers an elastic group. Pools that scale by load need an agent that does not support custom images, and the
 // controllers cannot resize a pool. The program therefore sets its size to Elastic.Min and ignores Elastic.Max.
+//
+// With a new template, a pool deletes its droplets even if the new ones do not work. So devctl first deletes the pool without them.
 func (c *Cloud) pool(ctx *pulumi.Context, m machines) error {
 	_, err := do.NewDropletAutoscale(ctx, string(m.Role), &do.DropletAutoscaleArgs{
 		Name:   pulumi.String(api.ResourceName(m.Stack, string(m.Role))),

@@ -53,6 +53,8 @@ type Config struct {
 	Workers Workers
 	// Machines are all machines of the stack; nil if the controllers cannot replace them.
 	Machines Machines
+	// Fleet takes the place of Workers where the controllers need a token for machines; nil elsewhere.
+	Fleet OpenFleet
 	// Spares starts and stops spare nodes; nil if the controllers cannot.
 	Spares Spares
 	// Ready is called once the API is served; may be nil.
@@ -76,6 +78,7 @@ type controller struct {
 	backups   func(api.BackupSpec) backup.Place
 	workers   Workers
 	machines  Machines
+	fleet     OpenFleet
 	spares    Spares
 	keepers   []kind.Keeper
 	leading   atomic.Bool
@@ -135,6 +138,9 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
 	}
 	defer con.probes.Close()
+	if c.Fleet != nil {
+		con.fleet, con.workers = c.Fleet, fleetWorkers{con}
+	}
 	con.keepers = keepers(con.forKeepers())
 	pages := map[net.Listener]http.Handler{}
 	for _, k := range con.keepers {

@@ -41,6 +41,9 @@ func (c *controller) putDeployment(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return c.unavailable(r.Context(), err)
 	}
+	if c.fleet != nil {
+		forgetFleet(req.Secrets)
+	}
 	req.Base = r.URL.Query().Get("base")
 	return c.deploy(w, r, s, req)
 }

@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/plan"
 )
 
@@ -74,6 +75,8 @@ func (s state) left(node string) (out api.DrainResponse) {
 			return op.Kind == plan.Delete && op.Assignment.Node == node && op.Assignment.Unit == a.Unit
 		}
 		switch {
+		case a.Node == node && balancer.Runs(a) && slices.ContainsFunc(ops, ends):
+			out.Moving = append(out.Moving, "the load balancer")
 		case a.Node != node || a.Instance == nil || a.Once():
 		case slices.ContainsFunc(ops, ends):
 			out.Moving = append(out.Moving, a.Service)

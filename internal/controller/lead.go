@@ -106,6 +106,9 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	if l.spares != nil {
 		g.Go(func() error { return l.runSpares(ctx) })
 	}
+	if l.fleet != nil {
+		g.Go(func() error { return l.replaceLost(ctx) })
+	}
 	if l.machines != nil {
 		g.Go(func() error { return l.reportHung(ctx) })
 	}

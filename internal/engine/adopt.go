@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
 	"github.com/pulumi/pulumi/sdk/v3/go/auto/events"
@@ -18,7 +19,10 @@ import (
 )
 
 // Existing is a resource that exists but is not in the stack's state. ID has the form that its provider imports.
-type Existing struct{ Type, Name, ID string }
+type Existing struct {
+	Type, Name, ID string
+	Deletion       time.Duration // time limit until the program sets one; 0 for that of the provider
+}
 
 // extra is in the names of extras only. Names of stacks, nodes and secrets cannot contain it.
 const extra = "@"
@@ -37,6 +41,8 @@ func (s *Stack) DeleteExtras(ctx context.Context, each func(Event)) (Summary, er
 
 // Adopt adds resources to the state as they are. The next Up changes them to match the program, or deletes them if the
 // program does not contain them. A resource that no longer exists is left out. Parts must follow the resource that they belong to.
+//
+// If the state has a resource with this type and name, it gets the ID. It keeps the inputs that its provider cannot read.
 //
 // `pulumi import` would do the same, but it needs a plugin for the program's language.
 func (s *Stack) Adopt(ctx context.Context, found []Existing) error {
@@ -86,6 +92,13 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 		pkg, _, _ := strings.Cut(r.Type, ":")
 		// The next Up moves the resource into its component.
 		urn, parent := string(resource.NewURN(stack.Stack(), stack.Project(), "", tokens.Type(r.Type), r.Name)), string(stack)
+		if i := slices.IndexFunc(known, func(old stateResource) bool { return !old.PendingReplacement && !old.Delete && flat(old.URN) == urn }); i >= 0 {
+			if resources[i], err = withID(resources[i], r.ID); err != nil {
+				return nil, nil, err
+			}
+			urns = append(urns, known[i].URN)
+			continue
+		}
 		// Nothing in the state depends on a new resource, so it can be deleted first. Only extras may depend on extras.
 		needs := slices.DeleteFunc(slices.Clone(all), func(other string) bool { return IsExtra(urnName(other)) && !IsExtra(r.Name) })
 		i := slices.IndexFunc(known, func(old stateResource) bool { return old.PendingReplacement && flat(old.URN) == urn })
@@ -96,6 +109,7 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 		}
 		resources[i], err = json.Marshal(map[string]any{
 			"urn": urn, "custom": true, "id": r.ID, "type": r.Type, "parent": parent, "provider": providers[pkg], "dependencies": needs,
+			"customTimeouts": resource.CustomTimeouts{Delete: r.Deletion.Seconds()},
 		})
 		if err != nil {
 			return nil, nil, err
@@ -110,4 +124,17 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 	}
 	state, err = json.Marshal(file)
 	return state, urns, err
+}
+
+// withID returns a resource of the state with another ID. Providers may also have it among the outputs.
+func withID(saved json.RawMessage, id string) (json.RawMessage, error) {
+	var r map[string]any
+	if err := json.Unmarshal(saved, &r); err != nil {
+		return nil, err
+	}
+	r["id"] = id
+	if outputs, _ := r["outputs"].(map[string]any); outputs["id"] != nil {
+		outputs["id"] = id
+	}
+	return json.Marshal(r)
 }

@@ -101,7 +101,7 @@ func (r Rotation) spread(ctx context.Context) (trusted pki.Bundle, checked bool,
 	return trusted, assigned.Certified(), err
 }
 
-// replace replaces the main and data nodes that an update has left outdated. Clouds replace workers by themselves.
+// replace replaces the main and data nodes that an update has left outdated. It has replaced the workers.
 func (r Rotation) replace(ctx context.Context, out *stacks.Outputs, nodes []api.Identity) error {
 	if len(nodes) > 0 && CheckRoll(r.Spec, nil) == nil {
 		return r.Roll(ctx, out, nodes)

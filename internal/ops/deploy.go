@@ -101,6 +101,9 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 	if err != nil {
 		return last, false, err
 	}
+	if now.Deployment != nil && d.Spec.ManagesMachines() {
+		d.Outputs = withAddresses(*d.Outputs, now.Deployment)
+	}
 	if now.Deployment != nil && len(d.Services.Only) == 0 {
 		want, known := d.Spec.Deployment(d.Images.Deployed(), d.Outputs), slices.Concat(now.Deployment.Nodes, now.Live)
 		if want.Images != now.Deployment.Images {

@@ -89,8 +89,14 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, ope
 // resources destroys the resources in the stack's state, and those on a cloud that are missing there.
 func (x Destroy) resources(ctx context.Context, state Destroyable, left Leftovers, operate Operate) (done Destroyed, err error) {
 	done.Found, done.Unsearched = true, left.unsearchable(ctx)
+	if _, err := left.AdoptSuccessors(ctx); err != nil {
+		return done, err
+	}
 	if done.Unmarked, err = left.Adopt(ctx, true); err != nil {
 		return done, err
+	}
+	if err := left.removeWorkers(ctx); err != nil {
+		return done, WithNext(err, "%s tries again", "destroy")
 	}
 	op, _, err := left.Sweeping(ctx, state.Destroy, nil)
 	if err != nil {

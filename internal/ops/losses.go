@@ -235,8 +235,8 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 	}
 	role, _, _ := strings.Cut(losses[i].Name, "-")
 	node := api.Identity{Stack: spec.Stack, Name: losses[i].Name, Role: api.Role(role)}
-	if cloud := facts.Of(spec.Provider); cloud.FixedMains && node.Role == api.RoleMain {
-		if err := s.checkAddressesKnown(ctx, cloud, configs, node); err != nil {
+	if facts.Of(spec.Provider).FixedMains && node.Role == api.RoleMain {
+		if err := s.checkAddressesKnown(ctx, configs, node); err != nil {
 			return fmt.Errorf("move %s, nothing was changed: %w", node.Name, err)
 		}
 	}
@@ -311,7 +311,7 @@ func (s Stack) checkDisksUnused(ctx context.Context, losses []Loss) error {
 
 // checkAddressesKnown refuses to move a main node while others may not know where the last one went. With FixedMains, nodes
 // know the main nodes' addresses from their machine configuration.
-func (s Stack) checkAddressesKnown(ctx context.Context, cloud facts.Cloud, configs map[api.Role]string, node api.Identity) error {
+func (s Stack) checkAddressesKnown(ctx context.Context, configs map[api.Role]string, node api.Identity) error {
 	st, err := s.Status(ctx)
 	if err != nil {
 		return err
@@ -321,7 +321,7 @@ func (s Stack) checkAddressesKnown(ctx context.Context, cloud facts.Cloud, confi
 	if len(names) == 0 {
 		return nil
 	}
-	return WithNext(fmt.Errorf("%s; it may contain old addresses of main nodes", OutdatedText(names)), "%s replaces main and data nodes, and "+cloud.Title+" replaces workers", "roll")
+	return WithNext(fmt.Errorf("%s; it may contain old addresses of main nodes", OutdatedText(names)), "%s replaces main and data nodes, and %s the workers", "roll", "roll workers")
 }
 
 // networkGoes reports whether the network will be deleted, and everything in it. Then no other nodes are left to protect.

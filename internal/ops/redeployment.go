@@ -93,6 +93,9 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 			return Redeployment{Unknown: err.Error()}
 		}
 		_ = sign(services, spec, out, vault) // without an access key, up creates it
+		if out != nil && now.Deployment != nil && spec.ManagesMachines() {
+			want = spec.Deployment(refs, withAddresses(*out, now.Deployment))
+		}
 		if len(own.Only) > 0 && now.Deployment != nil {
 			want = *now.Deployment
 		}

@@ -205,6 +205,9 @@ func replaceable(st api.Status, node api.Identity) bool {
 	case api.RoleData:
 		return true
 	default:
+		if takesLastBalancer(st, node.Name) {
+			return false
+		}
 		other := func(n api.NodeStatus) bool { return n.Role == node.Role && n.Name != node.Name && !n.Spare }
 		return st.Deployed == "" || !slices.ContainsFunc(slices.Concat(st.Nodes, st.Missing), other) ||
 			slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return other(n) && n.State == api.NodeReady })

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/clouds/driver"
@@ -22,6 +23,8 @@ type Up struct {
 	Leftovers Leftovers
 	Last      Last
 	Hard      context.Context // ends what continues after an interrupt
+	// WorkerTimeout limits the replacement of each worker on a cloud.
+	WorkerTimeout time.Duration
 	// WorkersWithData returns the workers of a local stack whose disks have files in volumes. It needs no controller.
 	WorkersWithData func(ctx context.Context, stack string) ([]string, error)
 }
@@ -63,6 +66,7 @@ func (l Last) With(ctx context.Context, use func(Stack, *stacks.Outputs) error) 
 type Update struct {
 	up     Up
 	op     Operation
+	events []engine.Event // of the preview
 	losses []Loss
 	basis  engine.Basis  // the state that the approval is for
 	ran    *api.Assigned // the deployment that the approval is for, if it is known
@@ -73,6 +77,9 @@ type Update struct {
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
 func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
 	update = Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
+	if _, err := u.Leftovers.AdoptSuccessors(ctx); err != nil {
+		return Update{}, err
+	}
 	if _, err := u.Leftovers.Adopt(ctx, false); err != nil {
 		return Update{}, err
 	}
@@ -90,7 +97,7 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 		return Update{}, err
 	}
 	update.op, update.losses, update.idle = op, Losses(found.Events), found.Idle && !strays
-	update.ran = found.Deployment.Running
+	update.events, update.ran = found.Events, found.Deployment.Running
 	return update, update.makeWay(ctx, func(s Stack, last *stacks.Outputs) error {
 		err := s.Spare(ctx, u.Previewer.Spec, last.Configs, update.losses)
 		if errors.Is(err, errVolumesUnknown) {
@@ -160,6 +167,9 @@ func (u Update) Run(ctx context.Context, operate Operate, d Deploy) (now Running
 		if err := u.checkState(ctx); err != nil {
 			return now, err
 		}
+		if err := u.up.Leftovers.Prepare(ctx, u.events); err != nil {
+			return now, WithNext(err, "%s tries again", again(u.losses))
+		}
 		if now.Changed, now.Outputs, err = u.provision(ctx, operate, d); err != nil {
 			return now, err
 		}
@@ -181,8 +191,24 @@ func (u Update) deploy(ctx context.Context, d Deploy, now *Running, started func
 	}
 	defer d.Stack.API.Close()
 	d.Outputs, d.Started, d.previewed = now.Outputs, started, u.ran
-	now.Status, changed, err = d.Run(ctx)
-	return changed, err
+	workers, err := u.up.Leftovers.Workers(ctx)
+	if err != nil {
+		return false, err
+	}
+	if workers == nil {
+		now.Status, changed, err = d.Run(ctx)
+		return changed, err
+	}
+	// Deploy first: a roll needs a healthy stack, and the deployment may be the repair.
+	roll := WorkerRoll{Stack: d.Stack, Spec: d.Spec, Workers: workers, Config: now.Outputs.Configs[api.RoleWorker], Timeout: u.up.WorkerTimeout}
+	if err := roll.Prepare(ctx); err != nil {
+		return false, err
+	}
+	_, deployed, err := d.Run(ctx)
+	if err == nil {
+		now.Status, changed, err = roll.Run(ctx)
+	}
+	return deployed || changed, err
 }
 
 // upToDate returns the outputs if they are the same as after the last update. Otherwise it returns nil.

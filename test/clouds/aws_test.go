@@ -96,7 +96,7 @@ func TestAWS(t *testing.T) {
 	if diff := cmp.Diff(map[string]int{
 		"replace InternetGateway": 1, "replace NetworkInterface": 6, "replace Route": 1, "replace RouteTable": 1, "replace RouteTableAssociation": 3,
 		"replace SecurityGroup": 4, "replace SecurityGroupRule": 34, "replace Subnet": 3, "replace SubnetCidrReservation": 3, "replace Vpc": 1,
-		"replace VpcEndpoint": 2, "replace Group": 6, "replace EipAssociation": 3, "update Group": 1, "update LaunchTemplate": 7, "update RolePolicy": 1,
+		"replace VpcEndpoint": 2, "replace Group": 7, "replace EipAssociation": 3, "update LaunchTemplate": 7, "update RolePolicy": 1,
 	}, perType(ops)); diff != "" {
 		t.Errorf("up in another network (-want +got):\n%s", diff)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -60,7 +61,7 @@ func newReleasedStack(t *testing.T, pkg string) (*stack, setting) {
 	return s, v
 }
 
-// TestReleasedState checks that the program changes no resource of a released stack.
+// TestReleasedState checks that the program changes no resource of a released stack, except for two settings on AWS.
 func TestReleasedState(t *testing.T) {
 	t.Parallel()
 	for _, pkg := range []string{stacks.ProviderAWS, stacks.ProviderDigitalOcean} {
@@ -76,6 +77,13 @@ func TestReleasedState(t *testing.T) {
 			before := unzip(t, filepath.Join(released, pkg+".json.gz"))
 			if err := s.open(v).Import(t.Context(), before, false); err != nil {
 				t.Fatal(err)
+			}
+			if pkg == stacks.ProviderAWS {
+				s.plans("the released group of workers", v, "update Group worker: instanceRefresh maxSize")
+				before = withUpdatedWorkers(t, before, s.spec(v))
+				if err := s.open(v).Import(t.Context(), before, false); err != nil {
+					t.Fatal(err)
+				}
 			}
 			s.plans("the released stack", v)
 			s.does("up of the released stack", up, v)
@@ -95,6 +103,32 @@ func TestReleasedState(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withUpdatedWorkers returns a state after the update of the workers' group, which the stand-in cannot make without a world.
+func withUpdatedWorkers(t *testing.T, exported []byte, spec *stacks.Spec) []byte {
+	t.Helper()
+	type object = map[string]any
+	var state object
+	if err := json.Unmarshal(exported, &state); err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range state["deployment"].(object)["resources"].([]any) {
+		r := r.(object)
+		if prefix, found := strings.CutSuffix(r["urn"].(string), awsGroup+"::worker"); found {
+			r["replaceWith"], r["replacementTrigger"] = []string{prefix + "aws:ec2/vpc:Vpc::network"}, spec.Network.CIDR
+			delete(r["propertyDependencies"].(object), "instanceRefresh")
+			for _, properties := range []object{r["inputs"].(object), r["outputs"].(object)} {
+				delete(properties, "instanceRefresh")
+				properties["maxSize"] = spec.Nodes.Worker.Max + 1
+			}
+		}
+	}
+	updated, err := json.Marshal(state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return updated
 }
 
 // savedResource is the part of a resource's state that decides what later runs do with it.

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/ignition/diff"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
@@ -31,8 +32,8 @@ type builder struct {
 	in Input
 	// before and after are the contents of the objects that machines can download, by key.
 	before, after map[string]string
-	// refreshed are the roles whose machines the cloud replaces when their configuration changes.
-	refreshed map[api.Role]bool
+	// delegated is set if the controllers create machines from templates.
+	delegated bool
 	// kept are the main and data droplets that are not replaced, by role.
 	kept map[api.Role][]string
 	// mains are the existing main nodes.
@@ -47,7 +48,7 @@ type builder struct {
 
 func newBuilder(in Input) *builder {
 	b := &builder{
-		in: in, before: map[string]string{}, after: map[string]string{}, refreshed: map[api.Role]bool{}, kept: map[api.Role][]string{}, mains: map[string]bool{},
+		in: in, before: map[string]string{}, after: map[string]string{}, kept: map[api.Role][]string{}, mains: map[string]bool{},
 		fates: map[string][]Machines{}, configs: map[string][]Config{}, secrets: map[string][]string{}, opens: map[string]bool{},
 	}
 	for _, e := range in.Events {
@@ -66,10 +67,7 @@ func newBuilder(in Input) *builder {
 			b.mains[node] = true
 		}
 		b.disks = b.disks || resources.TypeOf(e.Type).Part == driver.PartDisk && e.Op != engine.OpCreate
-		if _, refreshes := e.New["instanceRefresh"]; refreshes {
-			role, _ := resources.Owner(e)
-			b.refreshed[role] = true
-		}
+		b.delegated = b.delegated || e.Name == facts.FleetObject && e.Op != engine.OpDelete
 	}
 	return b
 }

@@ -74,14 +74,20 @@ func (b *builder) machines(e engine.Event, c Change) []Machines {
 	case driver.PartLocalNodes:
 		return localMachines(e)
 	case driver.PartTemplate:
-		return b.templateMachines(e, c)
+		return templateMachines(e, c)
 	case driver.PartScalingGroup:
 		return scaledMachines(e, c)
 	case driver.PartPool:
+		if b.delegated && e.Op == engine.OpDelete { // its machines stay
+			return nil
+		}
 		return append(poolMachines(e, c), scaledMachines(e, c)...)
 	case driver.PartMachine:
 		return singleMachine(e, c)
 	case driver.PartConfig:
+		if b.delegated && c.Role == api.RoleWorker {
+			return delegatedWorkers(e, c)
+		}
 		return b.keptMachines(e, c)
 	case driver.PartInterface:
 		if e.Op == engine.OpReplace { // a machine is replaced together with its network interface
@@ -149,7 +155,7 @@ func movedNodes(e engine.Event) []string {
 var replacingTemplate = map[string]string{"userData": "configuration", "imageId": "machine image", "image": "machine image", "instanceType": "machine type", "size": "machine type"}
 
 // templateMachines returns the machines with an older version of a launch template.
-func (b *builder) templateMachines(e engine.Event, c Change) []Machines {
+func templateMachines(e engine.Event, c Change) []Machines {
 	if e.Op != engine.OpUpdate && e.Op != engine.OpReplace {
 		return nil
 	}
@@ -164,8 +170,8 @@ func (b *builder) templateMachines(e engine.Event, c Change) []Machines {
 		return nil
 	}
 	m := Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: oneByOne, By: byRoll, Why: why}
-	if b.refreshed[c.Role] {
-		m.Order, m.By = newFirst, resources.TypeOf(e.Type).By
+	if c.Role == api.RoleWorker {
+		m.Order, m.By = newFirst, byDevctl
 	}
 	return some(m)
 }
@@ -187,6 +193,9 @@ func scaledMachines(e engine.Event, c Change) []Machines {
 			if p.Replaces {
 				m.Why = append(m.Why, p.Path)
 			}
+		}
+		if len(m.Why) == 0 && c.Role == api.RoleWorker {
+			m.Why = []string{"network"}
 		}
 		if len(m.Why) == 0 { // its network interface already says why
 			return nil
@@ -243,6 +252,17 @@ func (b *builder) keptMachines(e engine.Event, c Change) []Machines {
 	return some(Machines{Action: ActionReplace, Nodes: b.kept[c.Role], Order: oneByOne, By: byAllowed, Why: []string{"configuration"}})
 }
 
+// delegatedWorkers returns the action for workers that have no resource except for their configuration.
+func delegatedWorkers(e engine.Event, c Change) []Machines {
+	switch {
+	case !holdsConfig(e):
+		return nil
+	case e.Op == engine.OpCreate:
+		return some(Machines{Action: ActionCreate, Nodes: nodesOr(c), Order: together, By: byDevctl})
+	}
+	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: byDevctl, Why: []string{"configuration"}})
+}
+
 // poolMachines returns the action for a pool of droplets with a changed template.
 func poolMachines(e engine.Event, c Change) []Machines {
 	if e.Op != engine.OpUpdate {
@@ -260,7 +280,7 @@ func poolMachines(e engine.Event, c Change) []Machines {
 	if len(why) == 0 {
 		return nil
 	}
-	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: resources.TypeOf(e.Type).By, Why: why})
+	return some(Machines{Action: ActionReplace, Nodes: nodesOr(c), Order: newFirst, By: byDevctl, Why: why})
 }
 
 // singleMachine returns the action for a machine that is a resource.

@@ -18,10 +18,10 @@ func NewDrainCommand(d *session.Session) *cobra.Command {
 		Use:   "drain WORKER",
 		Short: "Move your services away from a worker",
 		Long: `Starts each instance on another worker, and stops the old one when the new one is healthy. Services with volumes,
-global services and Redis servers stay.
+global services and Redis servers stay. On clouds, its load balancer moves too if another worker has none.
 
-The worker gets no new instances until you use --undo, or until its machine is replaced. "up" on local stacks and
-"scale" on AWS drain workers by themselves.`,
+The worker gets no new instances until you use --undo, or until its machine is replaced. "up" and "scale"
+drain workers by themselves.`,
 		Example: `  devctl drain worker-2
   devctl drain worker-2 --undo`,
 		Args:              session.Exactly("WORKER"),

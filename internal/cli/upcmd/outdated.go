@@ -24,14 +24,14 @@ func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []stri
 	switch cloud := facts.Of(provider); {
 	case cloud.Slots:
 		if len(workers) > 0 {
-			lines = append(lines, strings.Join(workers, ", ")+": "+cloud.Replacer+" replaces them now, new ones first")
+			lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
 		}
 		if len(slots) > 0 {
 			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
 		}
 	case api.Platform(provider).Cloud():
 		if len(workers) > 0 {
-			lines = append(lines, strings.Join(workers, ", ")+": "+cloud.Replacer+" replaces them now")
+			lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
 		}
 		if len(slots) > 0 {
 			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("up --allow-replace "+slots[0])+" replaces one; continue with the next when "+d.Command("status")+" says healthy")

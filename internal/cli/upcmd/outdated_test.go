@@ -157,11 +157,11 @@ func TestRenewal(t *testing.T) {
 	for provider, want := range map[string][]string{
 		stacks.ProviderLocal: {"devctl up replaces them one by one"},
 		stacks.ProviderAWS: {
-			"worker-2: AWS's instance refresh replaces them now, new ones first",
+			"worker-2: devctl up replaces them, new ones first",
 			"main-2, data-2: devctl roll replaces them one by one; AWS never does by itself",
 		},
 		stacks.ProviderDigitalOcean: {
-			"worker-2: DigitalOcean's pool replaces them now",
+			"worker-2: devctl up replaces them, new ones first",
 			"main-2, data-2: devctl up --allow-replace main-2 replaces one; continue with the next when devctl status says healthy",
 		},
 	} {

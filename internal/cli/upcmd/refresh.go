@@ -48,6 +48,10 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Update the state of stack %s from its real resources?", spec.Stack)); err != nil {
 		return err
 	}
+	adopted, err := d.LeftoversOf(spec.Stack, spec, env).AdoptSuccessors(ctx)
+	if err != nil {
+		return err
+	}
 	show := d.Display()
 	defer show.Close()
 	var drift []engine.Event
@@ -67,6 +71,10 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 	for _, e := range drift {
 		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
 		d.Say("%s: %s", resources.Noun(e.Type, e.Name), found)
+	}
+	if len(drift) == 0 && adopted {
+		d.Say("%s updates the addresses in the outputs.", d.Command("up"))
+		return nil
 	}
 	if len(drift) == 0 {
 		d.Say("No changes: the state of stack %s is up to date.", spec.Stack)

@@ -1,6 +1,7 @@
 package upcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,10 +48,11 @@ joined with the stack's configuration and the stack is healthy. If that takes to
 
 The first Ctrl-C finishes the current node. The second stops at once, but AWS still replaces a terminated machine.
 
-AWS replaces workers by itself. On local, "up" replaces outdated nodes. On DigitalOcean, use "up --allow-replace
-NODE".`,
+"up" replaces outdated workers after its deployment. On both clouds, "roll workers" does that without one.
+On local, "up" replaces all outdated nodes. On DigitalOcean, use "up --allow-replace NODE" for main and data nodes.`,
 		Example: `  devctl roll
   devctl roll main-2            # even if it is not outdated
+  devctl roll workers
   devctl -s prod roll --yes --timeout 30m`,
 		ValidArgsFunction: completeSlots(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
@@ -81,6 +83,9 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	spec, err := d.Spec()
 	if err != nil {
 		return err
+	}
+	if slices.Equal(opts.nodes, []string{"workers"}) {
+		return rollWorkers(ctx, d, spec, opts.timeout)
 	}
 	if err := rollable(spec, opts.nodes); err != nil {
 		return err
@@ -116,6 +121,46 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 		return err
 	}
 	return RollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
+}
+
+// rollWorkers replaces the workers that the last update has left outdated.
+func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, timeout time.Duration) error {
+	if d.Driver(spec.Provider).Rolls {
+		return ops.CheckRoll(spec, nil)
+	}
+	release, err := d.Hold(spec.Stack, "roll")
+	if err != nil {
+		return err
+	}
+	defer release()
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	env, err := d.Open(ctx, spec.Stack, nil, nil)
+	if err != nil {
+		return err
+	}
+	defer env.Close()
+	workers, err := d.LeftoversOf(spec.Stack, spec, env).Workers(ctx)
+	if workers == nil {
+		return cmp.Or(err, ops.WithNext(fmt.Errorf("stack %q is not up", spec.Stack), d.Command("up")))
+	}
+	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace the outdated workers of stack %s, new ones first?", spec.Stack)); err != nil {
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	roll := ops.WorkerRoll{Stack: d.Stack(c), Spec: spec, Workers: workers, Config: out.Configs[api.RoleWorker], Timeout: timeout}
+	if err := roll.Prepare(ctx); err != nil {
+		return err
+	}
+	_, changed, err := roll.Run(ctx)
+	if err == nil && !changed {
+		d.Say("No worker of stack %s is outdated.", spec.Stack)
+	}
+	return err
 }
 
 // RollNodes replaces the machines of nodes, and shows the progress.
@@ -156,11 +201,7 @@ func rollable(spec *stacks.Spec, names []string) error {
 		switch {
 		case slices.Contains(known, name):
 		case strings.HasPrefix(name, string(api.RoleWorker)+"-"):
-			how := "up replaces it when its configuration changes"
-			if by := facts.Of(spec.Provider).Replacer; by != "" {
-				how = by + " replaces workers by itself"
-			}
-			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: %s", name, how)}
+			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("%s is a worker: up replaces it when its configuration changes", name)}
 		default:
 			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
 		}

@@ -177,8 +177,8 @@ func TestRollElsewhere(t *testing.T) {
 		"-s do roll main-3":       {session.ExitFailed, []string{`the nodes of stack "do" are droplets: use up to replace one`, "next: devctl -s do up --allow-replace main-3\n"}},
 		"-s do roll":              {session.ExitFailed, []string{"next: devctl -s do up --allow-replace NODE\n"}},
 		"roll dta-2":              {session.ExitUsage, []string{`stack "prod" has no main or data node "dta-2"; did you mean "data-2"?`, "next: devctl roll --help"}},
-		"roll worker-0a1b2c3d":    {session.ExitUsage, []string{"worker-0a1b2c3d is a worker: AWS's instance refresh replaces workers by itself"}},
-		"-s do roll worker-1":     {session.ExitUsage, []string{"worker-1 is a worker: DigitalOcean's pool replaces workers by itself"}},
+		"roll worker-0a1b2c3d":    {session.ExitUsage, []string{"worker-0a1b2c3d is a worker: up replaces it when its configuration changes"}},
+		"-s do roll worker-1":     {session.ExitUsage, []string{"worker-1 is a worker: up replaces it when its configuration changes"}},
 		"roll --timeout 0s":       {session.ExitUsage, []string{`--timeout does not take "0s"`}},
 		"-s local roll worker-12": {session.ExitUsage, []string{"worker-12 is a worker: up replaces it when its configuration changes"}},
 	} {

@@ -2,6 +2,7 @@
 package upcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,9 @@ If the configuration of machines changes, main and data nodes are replaced one a
 - On local, up replaces each node when the others can take over.
 - On AWS, run "devctl roll" after up.
 - On DigitalOcean, up replaces the node that --allow-replace names.
+
+On clouds, up replaces outdated workers last. An old one goes when its successor is healthy and has taken over its
+work. If that takes more than 20 minutes, or --timeout, up stops and the old workers keep running.
 
 At the end, up lists the nodes that are still outdated.
 
@@ -180,6 +184,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 		return now, err
 	}
 	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.Host.WithData}
+	up.WorkerTimeout = cmp.Or(opts.Timeout, RollTimeout)
 	update, err := up.Approve(ctx, approval)
 	if err != nil {
 		return now, view.WithCopies(d, err)

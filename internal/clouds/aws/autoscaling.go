@@ -22,6 +22,7 @@ type Group struct {
 type Instance struct {
 	ID    string
 	State string // Pending, InService, Terminating …
+	Old   bool   // its launch template, or the version of it, is not the group's
 }
 
 func (c Client) scaling() *autoscaling.Client {
@@ -65,12 +66,19 @@ func (c Client) groups(ctx context.Context, input *autoscaling.DescribeAutoScali
 				g.Tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 			}
 			for _, i := range found.Instances {
-				g.Instances = append(g.Instances, Instance{aws.ToString(i.InstanceId), string(i.LifecycleState)})
+				g.Instances = append(g.Instances, Instance{aws.ToString(i.InstanceId), string(i.LifecycleState), version(i.LaunchTemplate) != version(found.LaunchTemplate)})
 			}
 			all = append(all, g)
 		}
 	}
 	return all, nil
+}
+
+func version(template *types.LaunchTemplateSpecification) string {
+	if template == nil {
+		return ""
+	}
+	return aws.ToString(template.LaunchTemplateId) + " " + aws.ToString(template.Version)
 }
 
 // Unhealthy reports a machine to its group, which replaces it.

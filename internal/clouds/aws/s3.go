@@ -97,6 +97,18 @@ func (c Client) Put(ctx context.Context, object string, header http.Header, body
 	return fmt.Errorf("write %s: %w", object, Cause(err))
 }
 
+// Delete deletes an object (s3://bucket/key). It succeeds if the object or its bucket does not exist.
+func (c Client) Delete(ctx context.Context, object string) error {
+	bucket, key, err := split(object)
+	if err == nil {
+		_, err = c.s3().DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
+	}
+	if err != nil && !refusedWith(err, http.StatusNotFound) {
+		return fmt.Errorf("delete %s: %w", object, Cause(err))
+	}
+	return nil
+}
+
 // signHash makes S3 refuse a body with another SHA-256. Over TLS, the SDK would not sign the body.
 func signHash(hash string) func(*middleware.Stack) error {
 	set := func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {

@@ -1,5 +1,5 @@
 // Package digitalocean makes the few calls that Pulumi does not make. A droplet reads what the Pulumi program has left
-// for it in a Space, and requests the stack's reserved IP. devctl finds and deletes droplets that are in no state.
+// for it in a Space, and requests the stack's reserved IP. devctl and the controllers look after droplets that are in no state.
 package digitalocean
 
 import (
@@ -17,6 +17,9 @@ import (
 // DefaultAPI is the URL of DigitalOcean's API.
 const DefaultAPI = "https://api.digitalocean.com"
 
+// SpacesURL returns the URL of Spaces in a region.
+func SpacesURL(region string) string { return "https://" + region + ".digitaloceanspaces.com" }
+
 const (
 	requestTimeout = 10 * time.Second
 	retries        = 3
@@ -28,7 +31,7 @@ const (
 // Client calls the API.
 type Client struct {
 	API   string // without a slash at the end
-	Token string // on a droplet, it needs only reserved_ip:update
+	Token string // on a worker, it needs only reserved_ip:update
 }
 
 // statusError is the status of a response that is not a success.
@@ -37,7 +40,9 @@ type statusError int
 func (s statusError) Error() string { return fmt.Sprintf("%d %s", int(s), http.StatusText(int(s))) }
 
 // call runs requests with godo, and shortens their error.
-func (c Client) call(requests func(*godo.Client) error) error {
+func (c Client) call(requests func(*godo.Client) error) error { return c.callWith(retries, requests) }
+
+func (c Client) callWith(retries int, requests func(*godo.Client) error) error {
 	signed := &http.Client{Timeout: requestTimeout, Transport: &oauth2.Transport{Source: oauth2.StaticTokenSource(&oauth2.Token{AccessToken: c.Token})}}
 	api, err := godo.New(signed, godo.SetBaseURL(c.API+"/"), godo.WithRetryAndBackoffs(godo.RetryConfig{
 		RetryMax: retries, RetryWaitMin: new(firstPause.Seconds()), RetryWaitMax: new(longestPause.Seconds()),

@@ -34,12 +34,15 @@ type Droplet struct {
 	ID      int64
 	Name    string
 	Network string
+	Address string // private; empty while it is new
+	Created time.Time
 }
 
 // Pool creates droplets and keeps their number.
 type Pool struct {
 	ID       string
 	Name     string
+	Created  time.Time
 	Template struct {
 		Network string
 	}
@@ -51,7 +54,9 @@ func (c Client) Droplets(ctx context.Context, tag string) (all []Droplet, err er
 		return api.Droplets.ListByTag(ctx, tag, page)
 	})
 	for _, r := range found {
-		all = append(all, Droplet{int64(r.ID), r.Name, r.VPCUUID})
+		address, _ := r.PrivateIPv4()
+		created, _ := time.Parse(time.RFC3339, r.Created)
+		all = append(all, Droplet{int64(r.ID), r.Name, r.VPCUUID, address, created})
 	}
 	return all, err
 }
@@ -62,7 +67,7 @@ func (c Client) Pools(ctx context.Context) (all []Pool, err error) {
 		return api.DropletAutoscale.List(ctx, page)
 	})
 	for _, r := range found {
-		pool := Pool{ID: r.ID, Name: r.Name}
+		pool := Pool{ID: r.ID, Name: r.Name, Created: r.CreatedAt}
 		if r.DropletTemplate != nil {
 			pool.Template.Network = r.DropletTemplate.VpcUUID
 		}

@@ -71,6 +71,11 @@ var unitName = haproxy.Unit("").Name
 // Runs reports whether an assignment makes its node a load balancer.
 func Runs(a api.Assignment) bool { return a.Unit == unitName }
 
+// RunsOn reports whether a load balancer is active on a node.
+func RunsOn(n api.NodeStatus) bool {
+	return slices.ContainsFunc(n.Units, func(u api.UnitStatus) bool { return u.Name == unitName && u.Ready() })
+}
+
 // place returns the units of the load balancers.
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	balancers := Nodes(d, current)
@@ -86,9 +91,23 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	return append(out, movers(d, balancers)...)
 }
 
-// Nodes returns the load balancers.
+// Nodes returns the load balancers. A drained elastic worker is about to end, so it only is one if there are too few others.
 func Nodes(d api.Deployment, current []api.Assignment) []api.Identity {
-	return choose(d.Balancer.Instances, kind.Group(d.Regular(d.Nodes), api.RoleWorker), current)
+	workers := kind.Group(d.Regular(d.Nodes), api.RoleWorker)
+	if d.Workers == nil {
+		return choose(d.Balancer.Instances, workers, current)
+	}
+	var open, drained []api.Identity
+	for _, w := range workers {
+		if slices.Contains(d.Drained, w.Name) {
+			drained = append(drained, w)
+		} else {
+			open = append(open, w)
+		}
+	}
+	chosen := choose(d.Balancer.Instances, open, current)
+	chosen = append(chosen, choose(d.Balancer.Instances-len(chosen), drained, current)...)
+	return slices.DeleteFunc(workers, func(w api.Identity) bool { return !slices.Contains(chosen, w) })
 }
 
 // Placement returns what the load balancers must know about other nodes. addresses are those of the nodes, by name.

@@ -13,7 +13,7 @@ var types = map[string]driver.Type{
 	"RouteTableAssociation": {One: "route table association", Many: "route table associations", Group: driver.GroupNetwork},
 	"SecurityGroup":         {One: "security group", Many: "security groups", Group: driver.GroupNetwork, Opens: true},
 	"SecurityGroupRule":     {One: "rule", Many: "rules", Group: driver.GroupNetwork, Opens: true},
-	"LaunchTemplate":        {One: "launch template", Many: "launch templates", Follows: []string{"latestVersion", "defaultVersion"}, Part: driver.PartTemplate, By: about.Replacer},
+	"LaunchTemplate":        {One: "launch template", Many: "launch templates", Follows: []string{"latestVersion", "defaultVersion"}, Part: driver.PartTemplate},
 	"Group": {One: "autoscaling group", Many: "autoscaling groups", Follows: []string{"launchTemplate.version", "launchTemplate"}, Part: driver.PartScalingGroup, By: about.Title,
 		Sizes: []string{"minSize", "maxSize", "desiredCapacity"}},
 	"NetworkInterface":        {One: "network interface", Many: "network interfaces", Part: driver.PartInterface, By: about.Title},

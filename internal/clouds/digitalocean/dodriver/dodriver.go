@@ -45,7 +45,7 @@ var spacesKey = driver.Key{
 func spaces(region string, keys driver.Keys) aws.Client {
 	return aws.Client{
 		Region:   region,
-		Endpoint: func(string) string { return "https://" + region + ".digitaloceanspaces.com" },
+		Endpoint: func(string) string { return digitalocean.SpacesURL(region) },
 		Credentials: sdk.CredentialsProviderFunc(func(ctx context.Context) (sdk.Credentials, error) {
 			id, secret, err := keys(ctx, spacesKey)
 			return sdk.Credentials{AccessKeyID: id, SecretAccessKey: secret}, err

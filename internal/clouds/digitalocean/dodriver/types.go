@@ -7,7 +7,7 @@ var types = map[string]driver.Type{
 	"Firewall": {One: "firewall", Many: "firewalls", Group: driver.GroupNetwork, Opens: true},
 	"Volume":   {One: "disk", Many: "disks", Part: driver.PartDisk},
 	"Droplet":  {One: "droplet", Many: "droplets", Part: driver.PartMachine},
-	"DropletAutoscale": {One: "droplet pool", Many: "droplet pools", Part: driver.PartPool, By: about.Replacer, Template: "dropletTemplate",
+	"DropletAutoscale": {One: "droplet pool", Many: "droplet pools", Part: driver.PartPool, By: about.Title + "'s pool", Template: "dropletTemplate",
 		Sizes: []string{"config.minInstances", "config.maxInstances", "config.targetNumberInstances"}},
 	"ReservedIp":         {One: "reserved address", Many: "reserved addresses", Group: driver.GroupEndpoint},
 	"DnsRecord":          {One: "DNS record", Many: "DNS records", Group: driver.GroupEndpoint},

@@ -1,0 +1,219 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/base/backoff"
+	"devctl/internal/etcd/discovery"
+)
+
+// Fleet are the machines of a stack on a cloud where no group looks after them. Nothing stores a number of workers there: as many
+// are wanted as exist, and Resize only adds some.
+type Fleet interface {
+	Workers
+	// Addresses returns the private addresses of the machines of each main and data node that the controllers may create. A new
+	// machine may have an empty one.
+	Addresses(ctx context.Context) (map[string][]string, error)
+	// Gone reports whether the cloud says that a machine no longer exists.
+	Gone(ctx context.Context, id string) (bool, error)
+	// Create creates the machine of a main or data node, with the node's disk.
+	Create(ctx context.Context, node string) error
+	// Register tells all machines the address of a main node.
+	Register(ctx context.Context, main api.Peer) error
+}
+
+// OpenFleet returns the fleet as the last update has described it. It gets the values of facts.FleetToken and facts.FleetSecret.
+type OpenFleet func(ctx context.Context, token, secret string) (Fleet, error)
+
+// ErrNoFleet means that the user has not given the controllers a token for machines.
+var ErrNoFleet error = &api.Error{Status: http.StatusConflict, Message: "the controllers have no token with which they can change machines",
+	Hint: "Change nodes.worker in the spec, then `devctl up`."}
+
+const (
+	fleetLook    = 10 * time.Second
+	fleetTimeout = 2 * time.Minute // for one check
+	// lossGrace is how long a node must be without a machine. `up` deletes a machine before it creates the next one.
+	lossGrace = time.Minute
+)
+
+// withFleet calls use with the current fleet.
+func (c *controller) withFleet(ctx context.Context, use func(Fleet) error) error {
+	limited, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	var values []string
+	for _, name := range []string{facts.FleetToken, facts.FleetSecret} {
+		resp, err := c.etcd.Get(limited, discovery.SecretKey(name))
+		if err != nil {
+			return fmt.Errorf("read the secret %s: %w", name, err)
+		}
+		if len(resp.Kvs) == 0 || len(resp.Kvs[0].Value) == 0 {
+			return ErrNoFleet
+		}
+		values = append(values, string(resp.Kvs[0].Value))
+	}
+	f, err := c.fleet(ctx, values[0], values[1])
+	if err != nil {
+		return err
+	}
+	return use(f)
+}
+
+// forgetFleet makes a deployment erase the token and the key, if it has the stack's other secrets but no longer these.
+func forgetFleet(secrets map[string]string) {
+	if secrets[api.SecretStats] != "" && secrets[facts.FleetSecret] == "" {
+		secrets[facts.FleetToken], secrets[facts.FleetSecret] = "", ""
+	}
+}
+
+// fleetWorkers are the Workers of the current fleet.
+type fleetWorkers struct{ c *controller }
+
+func (w fleetWorkers) Machines(ctx context.Context) (ids []string, wanted int, err error) {
+	err = w.c.withFleet(ctx, func(f Fleet) error {
+		ids, wanted, err = f.Machines(ctx)
+		return err
+	})
+	return ids, wanted, err
+}
+
+func (w fleetWorkers) Resize(ctx context.Context, count int) error {
+	return w.c.withFleet(ctx, func(f Fleet) error { return f.Resize(ctx, count) })
+}
+
+func (w fleetWorkers) End(ctx context.Context, id string) error {
+	return w.c.withFleet(ctx, func(f Fleet) error { return f.End(ctx, id) })
+}
+
+// replaceLost creates the machines that the cloud has lost, until ctx ends. It never deletes one.
+func (l *leader) replaceLost(ctx context.Context) error {
+	r := &repair{leader: l}
+	for range backoff.Ticks(ctx, fleetLook) {
+		if err := r.check(ctx, time.Now()); err != nil && !errors.Is(err, ErrNoFleet) && ctx.Err() == nil {
+			l.log.Warn("cannot replace lost machines, retrying", "error", err)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// repair is what replaceLost remembers.
+type repair struct {
+	*leader
+	// Since when each check has found a node without a machine, or too few workers: up to the last check, and up to this one.
+	before, lost map[string]time.Time
+	at           time.Time // of this check
+}
+
+// due notes a loss, and reports whether it has lasted for lossGrace. The time then starts again.
+func (r *repair) due(name string) bool {
+	since, known := r.before[name]
+	if !known {
+		since = r.at
+	}
+	if r.at.Sub(since) >= lossGrace {
+		return true
+	}
+	r.lost[name] = since
+	return false
+}
+
+// check only asks the cloud if a node is missing.
+func (r *repair) check(ctx context.Context, now time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, fleetTimeout)
+	defer cancel()
+	r.before, r.lost, r.at = r.lost, map[string]time.Time{}, now
+	s, err := r.read(ctx)
+	if err != nil || s.deployment == nil || len(s.nodeProblems(s.missing(), now))+len(s.elsewhere) == 0 {
+		return err
+	}
+	return r.withFleet(ctx, func(f Fleet) error {
+		addresses, err := f.Addresses(ctx)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(addresses[r.self.Name], r.self.Address) {
+			return errors.New("the cloud does not list this machine: its answer is incomplete, or the token is for another account")
+		}
+		for _, n := range s.deployment.Nodes {
+			if found, described := addresses[n.Name]; described {
+				err = errors.Join(err, r.node(ctx, f, s, n, found))
+			}
+		}
+		return errors.Join(err, r.refill(ctx, f, s))
+	})
+}
+
+// node creates the machine of a main or data node, or deploys the address of its new one. found are the addresses of its machines.
+func (r *repair) node(ctx context.Context, f Fleet, s state, n api.Identity, found []string) error {
+	if len(found) == 1 && found[0] != "" && found[0] != n.Address {
+		return r.move(ctx, f, n, found[0])
+	}
+	if _, live := s.node(n.Name); live || len(found) > 0 {
+		return nil
+	}
+	if id := s.told.Nodes[n.Name].ID; id != "" { // a user may only have changed its name or its tags
+		if gone, err := f.Gone(ctx, id); !gone {
+			return err
+		}
+	}
+	if !r.due(n.Name) {
+		return nil
+	}
+	if err := r.announce(ctx, "the machine of "+n.Name+" no longer exists, creating another one"); err != nil {
+		return err
+	}
+	return f.Create(ctx, n.Name)
+}
+
+// move changes the deployment last, so that the next check repeats what has failed.
+func (r *repair) move(ctx context.Context, f Fleet, n api.Identity, address string) error {
+	if err := r.confirm(ctx); err != nil {
+		return err
+	}
+	if n.Role == api.RoleMain {
+		if err := f.Register(ctx, api.Peer{Name: n.Name, Address: address}); err != nil {
+			return err
+		}
+	}
+	r.log.Info("a node has a new machine", "node", n.Name, "address", address)
+	return update(ctx, r.etcd, discovery.DeploymentKey, func(d *api.Deployment) error {
+		if i := slices.Index(d.Nodes, n); i >= 0 {
+			d.Nodes[i].Address = address
+		}
+		return nil
+	}, r.elected)
+}
+
+// refill creates workers up to their minimum number.
+func (r *repair) refill(ctx context.Context, f Fleet, s state) error {
+	machines, _, err := f.Machines(ctx)
+	if err != nil || s.deployment.Workers == nil {
+		return err
+	}
+	for _, n := range s.nodes {
+		if n.Role == api.RoleWorker && !slices.Contains(machines, n.ID) {
+			return nil // it is about to stop, or the answer is incomplete
+		}
+	}
+	least := s.deployment.Workers.Min
+	if len(machines) >= least || !r.due(string(api.RoleWorker)) {
+		return nil
+	}
+	if err := r.announce(ctx, fmt.Sprintf("%d of at least %d workers exist, creating the others", len(machines), least)); err != nil {
+		return err
+	}
+	return f.Resize(ctx, least)
+}
+
+// announce writes an event. It fails unless a quorum confirms that this controller still leads.
+func (r *repair) announce(ctx context.Context, message string) error {
+	return r.write(ctx, clientv3.OpPut(fmt.Sprintf("%s%020d", discovery.ChangesPrefix, time.Now().UnixNano()), message))
+}
