@@ -24,7 +24,7 @@ func CheckScale(spec *stacks.Spec, role api.Role, count int) error {
 	switch group := spec.Nodes.Worker; {
 	case role != api.RoleWorker:
 		err = fmt.Errorf("the number of %s nodes is in the spec: devctl:nodes.%[1]s.count", role)
-	case clouds.Driver(spec.Provider).FixedWorkers && group.Autoscale.CPU == 0, facts.Of(spec.Provider).Anonymous:
+	case clouds.Driver(spec.Provider).FixedWorkers && group.Autoscale.CPU == 0, facts.Of(spec.Provider).Anonymous && !spec.ManagesMachines():
 		err = fmt.Errorf("the number of workers of stack %q is in the spec: devctl:nodes.worker.min", spec.Stack)
 	case count < group.Min || count > group.Max:
 		return inputf("stack %q may have %d to %d workers, not %d (devctl:nodes.worker.min and max)", spec.Stack, group.Min, group.Max, count)
