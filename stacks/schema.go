@@ -65,6 +65,7 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 	switch field := k.field(initial).(type) {
 	case *bool:
 		s.Type = "boolean"
+		return s
 	case *int:
 		s.Type, s.Minimum = "integer", number(k.min)
 		if k.max > 0 {
