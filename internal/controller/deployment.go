@@ -63,6 +63,10 @@ func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + strings.Join(obstacles, "; "),
 			Hint: "Undo the change in the stack's file, or destroy the stack and create it again."}
 	}
+	if err := kinds.CheckSupported(s.deployment, req.Deployment, s.nodes); err != nil {
+		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
+			Hint: "Undo the change in the stack's file until all nodes are upgraded. `devctl outdated` lists the old ones."}
+	}
 	text, err := json.Marshal(req.Deployment)
 	if err != nil {
 		return fmt.Errorf("encode deployment: %w", err)

@@ -117,6 +117,19 @@ func CheckSettings(d api.Deployment) error {
 	return nil
 }
 
+// CheckSupported refuses a change of the deployment for which a node is too old. before is nil for a new stack.
+func CheckSupported(before *api.Deployment, after api.Deployment, nodes kind.Nodes) error {
+	for _, k := range All {
+		if before == nil || k.Supports == nil {
+			continue
+		}
+		if err := k.Supports(*before, after, nodes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Rights returns what the kinds let a node do in etcd. It may contain a right twice.
 func Rights(node string, role api.Role, assignments []api.Assignment) (out []kind.Right) {
 	var assigned []api.Assignment

@@ -35,6 +35,8 @@ type Kind struct {
 	Units func(d api.Deployment, current []api.Assignment) []Unit
 	// Obstacles returns why d cannot be deployed without losing data, one sentence each.
 	Obstacles func(d api.Deployment, current []api.Assignment) []string
+	// Supports refuses a change of the deployment for which a node is too old.
+	Supports func(before, after api.Deployment, nodes Nodes) error
 	// Rollout returns how a service changes. It returns the zero value for the services of other kinds.
 	Rollout func(service string) Rollout
 	// Part returns of which part of its service's data a unit is a copy, from 1. It returns 0 for other units, and for those of other kinds.

@@ -31,6 +31,7 @@ var Kind = kind.Kind{
 	Saved:     func(n api.NodeRecord, a api.Assignment) bool { return slices.Contains(n.Copies(), a.Shard) },
 	Units:     place,
 	Obstacles: obstacles,
+	Supports:  supports,
 	Status:    status,
 	Lacks:     lacks,
 	Needs:     needs,
