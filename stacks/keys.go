@@ -322,7 +322,7 @@ func cloudKeys() []key {
 			pattern: `^Z[A-Z0-9]{1,31}$`,
 			field:   func(s *Spec) any { return &s.AWS.HostedZone }},
 		{path: "devctl:aws.rulesPerGroup", example: 120, provider: ProviderAWS, min: 1, max: 1000,
-			doc:   "Your account's quota of inbound or outbound rules per security group. The preview refuses more rules. Default: 60.",
+			doc:   "Your account's quota of inbound or outbound rules per security group. The preview refuses more rules. Default: 60 with devctl:egress, otherwise no limit.",
 			want:  "a number from 1 to 1000",
 			field: func(s *Spec) any { return &s.AWS.RulesPerGroup }},
 

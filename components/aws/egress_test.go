@@ -68,3 +68,21 @@ func TestRulesPerGroup(t *testing.T) {
 		}
 	}
 }
+
+// TestUnknownQuota has a spec of devctl 0.1.0 for an account with a raised quota.
+func TestUnknownQuota(t *testing.T) {
+	t.Parallel()
+	spec := loadSpec(t, func(s *stacks.Spec) {
+		for n := range rulesPerGroup {
+			s.Endpoint.ClientCIDRs = append(s.Endpoint.ClientCIDRs, fmt.Sprintf("198.51.100.%d/32", n))
+		}
+	})
+	for quota, refused := range map[int]bool{0: false, rulesPerGroup: true} {
+		r, options := &recorder{resources: map[string]registered{}}, optionsOf(spec, daemonFile(t))
+		options.RulesPerGroup = quota
+		err := pulumi.RunErr(stacks.Program(spec, New(options), "localhost/devctl/etcd:1", nil), pulumi.WithMocks("devctl", spec.Stack, r))
+		if (err != nil) != refused {
+			t.Errorf("quota %d: got %v, want a refusal: %t", quota, err, refused)
+		}
+	}
+}
