@@ -18,6 +18,9 @@ import (
 // workerPoll is the pause between two steps. Each asks the cloud, which limits the rate of requests.
 const workerPoll = 3 * time.Second
 
+// joinGrace is how long workers may take to report to controllers that were away.
+const joinGrace = 2 * time.Minute
+
 // WorkerRoll replaces the outdated workers of a cloud stack. An old worker only goes when its successor is ready, and has taken over
 // its load balancer and its instances.
 //
@@ -37,7 +40,7 @@ type WorkerRoll struct {
 
 // Prepare lets a deployment become healthy. It creates missing workers, and deletes those that an earlier bad release has left.
 func (r *WorkerRoll) Prepare(ctx context.Context) (err error) {
-	if c, unknown := r.look(ctx); unknown == nil { // the main nodes may still boot
+	if c, unknown := r.lookPatiently(ctx); unknown == nil { // the main nodes may still boot
 		err = r.discard(ctx, c)
 	}
 	if err == nil {
@@ -187,6 +190,24 @@ func (r *WorkerRoll) stop(ctx context.Context, cause error) error {
 	}
 	return WithNext(fmt.Errorf("replace the workers of stack %q: %w", r.Spec.Stack, cause),
 		"%s shows more. Then correct the release or go back to the last one, and run %s", more, "up")
+}
+
+// lookPatiently is look, but gives unknown workers time to report. After an outage of the main nodes, they may serve all clients.
+func (r *WorkerRoll) lookPatiently(ctx context.Context) (crew, error) {
+	for waited := time.Duration(0); ; waited += workerPoll {
+		c, err := r.look(ctx)
+		if err != nil || c.status.Healthy || waited >= joinGrace || c.count(func(w worker) bool { return w.outdated && w.State == "" }) == 0 {
+			return c, err
+		}
+		if waited == 0 {
+			r.Stack.Say("Waiting up to %s for old workers that the controllers do not know.", joinGrace)
+		}
+		select {
+		case <-ctx.Done():
+			return c, ctx.Err()
+		case <-r.Stack.After(workerPoll):
+		}
+	}
 }
 
 // look asks the controllers and the cloud.

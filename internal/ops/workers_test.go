@@ -100,7 +100,7 @@ func (f *farm) Status(context.Context) (api.Status, error) {
 		}
 		st.Nodes = append(st.Nodes, n)
 	}
-	st.Healthy = len(st.Problems) == 0
+	st.Healthy = len(st.Problems) == 0 && len(st.Nodes) > 0
 	return st, f.asked()
 }
 
@@ -235,6 +235,16 @@ func TestBadReleaseWithOlderControllers(t *testing.T) {
 		}
 	}
 	f.reaches("fixed", 2, 2)
+}
+
+// The controllers have just come back, and the workers have not reported yet. The farm fails if one ends without a successor.
+func TestWorkerRollAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	f := newFarm(t, 2, false)
+	for _, m := range f.machines {
+		m.age = -10
+	}
+	f.reaches("two", 2, 2)
 }
 
 // The controllers stop answering at each step in turn.

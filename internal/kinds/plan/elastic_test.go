@@ -114,6 +114,33 @@ func TestElasticBalancers(t *testing.T) {
 	}
 }
 
+// TestOnlyBalancerMoves drains the worker with the only load balancer, while its successor downloads the image.
+func TestOnlyBalancerMoves(t *testing.T) {
+	t.Parallel()
+	d := with(running(2, web(1)), fromBucket)
+	d.Workers, d.Balancer.Instances, d.Endpoint.Platform = &api.ElasticWorkers{Min: 1}, 1, facts.DigitalOcean
+	current := apply(nil, Assignments(d, nil))
+	d.Drained = []string{"worker-1"}
+	for _, image := range []string{"activating", "active"} {
+		for range 10 {
+			now := healthy(current)
+			const unit = "devctl-image-haproxy.service"
+			set(now, "worker-2", unit, image, now.Units["worker-2"][unit].Hash)
+			current = apply(current, Next(Assignments(d, current), current, now))
+		}
+		var runs, routed bool
+		for _, a := range current {
+			runs = runs || a.Node == "worker-1" && a.Unit == "haproxy.service"
+			if a.Node == "worker-1" && a.Service == api.ServiceProxy {
+				routed = routed || slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.Contains(f.Content, "server worker-1 ") })
+			}
+		}
+		if want := image != "active"; runs != want || routed != want {
+			t.Errorf("the image is %s: the old load balancer runs: %v, and services reach it: %v", image, runs, routed)
+		}
+	}
+}
+
 // TestExpectedLeavesFixedWorkersAlone checks that fixed workers do not depend on which nodes are live.
 func TestExpectedLeavesFixedWorkersAlone(t *testing.T) {
 	t.Parallel()

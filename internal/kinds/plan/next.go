@@ -231,6 +231,12 @@ func (r *round) nextNodes(ops, started []Operation) []Operation {
 		return slices.ContainsFunc(started, func(op Operation) bool { return op.Assignment.Node != node }) ||
 			service.anyCurrent(func(a api.Assignment) bool { return !units.IsImage(a.Unit) && a.Node != node && !now.Done(a) })
 	}
+	// The successor of a unit that moves may still wait for its image.
+	moves := func(op Operation) bool {
+		return op.Kind == Delete && service.anyOperation(func(o Operation) bool {
+			return o.Creates() && !units.IsImage(o.Assignment.Unit) && o.Assignment.Node != op.Assignment.Node && now.Live[o.Assignment.Node]
+		})
+	}
 	holds := func(op Operation) bool { return op.Assignment.Node == now.Holder }
 	rest := slices.DeleteFunc(slices.Clone(ops), holds)
 	holders := slices.DeleteFunc(slices.Clone(ops), func(op Operation) bool { return !holds(op) })
@@ -240,7 +246,7 @@ func (r *round) nextNodes(ops, started []Operation) []Operation {
 		a := op.Assignment
 		switch {
 		case now.down(a), op.Kind == Delete && !now.Live[a.Node]:
-		case !now.Live[a.Node], turn != "" && turn != a.Node, busy(a.Node):
+		case !now.Live[a.Node], turn != "" && turn != a.Node, busy(a.Node), moves(op):
 			continue
 		default:
 			turn = a.Node

@@ -203,6 +203,12 @@ func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
 func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []haproxy.Listener {
 	var out []haproxy.Listener
 	balancers := balancer.Nodes(d, current)
+	for _, n := range d.Nodes { // that of a drained worker serves until its successor works
+		if slices.Contains(d.Drained, n.Name) && !slices.Contains(balancers, n) &&
+			slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && balancer.Runs(a) }) {
+			balancers = append(balancers, n)
+		}
+	}
 	for _, port := range ports {
 		l := haproxy.Listener{Service: "_endpoint", Address: d.Endpoint.Address, Port: port}
 		for _, b := range balancers {
