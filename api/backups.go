@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,8 +15,37 @@ import (
 type BackupSpec struct {
 	Minutes int `json:"minutes"` // between two backups; 0 means only on request
 	Keep    int `json:"keep"`
-	// Folder is the location of the backups, as s3://bucket/folder. It is only set on AWS.
+	// Folder is the location of the backups, as s3://bucket/folder. It is only set on clouds.
 	Folder string `json:"folder,omitempty"`
+	// Recovering names the backup whose data a new stack still waits for. Until then it has no services, and takes no backups.
+	Recovering string `json:"recovering,omitempty"`
+}
+
+// SecretBackupKey encrypts the volumes and the secrets in backups. As with the next two, no node needs it, and no user sets it.
+const SecretBackupKey = "backup-key"
+
+// SecretBackupBucket gives access to BackupSpec.Folder where machines have no permissions of their own: REGION:ID:SECRET.
+const SecretBackupBucket = "backup-bucket"
+
+// SecretSavedServers has the passwords that the Redis servers had in a backup, as a JSON object.
+const SecretSavedServers = "saved-servers"
+
+// PathBackupSecrets answers GET with SealedSecrets.
+const PathBackupSecrets = "/v1/backup/secrets"
+
+// SealedSecrets are the generated secrets that data and clients depend on, encrypted with a SecretBackupKey.
+type SealedSecrets struct {
+	KeyID string `json:"keyId"`
+	Data  []byte `json:"data"`
+}
+
+// BackupSecrets returns the secrets that belong into a backup. It returns nil if the controllers are too old for that.
+func (c *Client) BackupSecrets(ctx context.Context) (out *SealedSecrets, err error) {
+	err = c.call(ctx, http.MethodGet, PathBackupSecrets, nil, &out)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Status == http.StatusNotFound {
+		return nil, nil
+	}
+	return out, wrap("get the secrets for a backup", err)
 }
 
 // Every returns the time between two backups, or 0 for never.

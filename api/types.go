@@ -391,6 +391,8 @@ type DeployRequest struct {
 	Secrets    map[string]string `json:"secrets"`
 	// Keep is for how many seconds replaced passwords stay valid; nil means KeepPasswords.
 	Keep *int `json:"keep,omitempty"`
+	// Recovered confirms that the stack has the data of BackupSpec.Recovering.
+	Recovered bool `json:"recovered,omitempty"`
 	// Base is the revision of the deployment that the sender has seen. If there is another one by now, the controllers refuse the
 	// request. Empty means that they do not check this. It is in the URL, where older controllers ignore it.
 	Base string `json:"-"`

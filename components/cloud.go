@@ -69,6 +69,8 @@ type Artifacts struct {
 	// Reader is the access key that signs URLs of private files in Store, as id and secret. It is nil if machines have
 	// permissions of their own.
 	Reader pulumi.StringMap
+	// BackupKey is the value of api.SecretBackupBucket, or nil.
+	BackupKey pulumi.StringInput
 	// Lookups are the cloud's answers to image lookups. They are part of the outputs, for offline previews. Nil if
 	// there were no lookups.
 	Lookups pulumi.StringMap

@@ -340,14 +340,21 @@ func (s *Spec) BackupSchedule() api.BackupSpec {
 	return api.BackupSpec{Minutes: int(every / time.Minute), Keep: s.Backups.Keep, Folder: s.BackupFolder()}
 }
 
-// SnapshotFolder returns the URL where the controllers of a cloud stack store snapshots, if they can.
-func (s *Spec) SnapshotFolder() string { return s.BucketURL() + "/" + api.BucketSnapshots }
+// SnapshotFolder returns where the controllers of a cloud stack store snapshots, as s3://bucket/folder. It is empty if they cannot.
+func (s *Spec) SnapshotFolder() string {
+	switch {
+	case !facts.Of(s.Provider).Anonymous:
+		return s.BucketURL() + "/" + api.BucketSnapshots
+	case s.Backups.Bucket != "":
+		return s.BackupFolder() + "/" + api.BucketSnapshots
+	}
+	return ""
+}
 
-// BackupFolder returns the location of backups on AWS, as s3://bucket/folder. It is empty if there are none, and for
-// other providers.
+// BackupFolder returns the location of a cloud stack's backups, as s3://bucket/folder. It is empty if there are none.
 func (s *Spec) BackupFolder() string {
 	if s.Backups.Bucket == "" {
 		return ""
 	}
-	return facts.Of(facts.AWS).BucketURL(s.AWS.Region, s.Backups.Bucket) + "/" + s.Stack
+	return "s3://" + s.Backups.Bucket + "/" + s.Stack
 }

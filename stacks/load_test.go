@@ -163,9 +163,9 @@ func badSpecs() []badSpec {
 			"5:3: devctl:backups.bucket: is missing, must be the name of a bucket that you have created, for example example-backups", false},
 		{"backups in the stack's own bucket", awsSpec + "  devctl:backups: {bucket: devctl-local-local-devctl-test}\n",
 			`5:28: devctl:backups.bucket: is "devctl-local-local-devctl-test", must be another bucket than the stack's own, which is removed with the stack`, false},
-		{"a bucket for a local stack", local + "  devctl:backups: {bucket: mine}\n", "3:28: devctl:backups.bucket: is given, must be left out with provider local: it is for provider aws only", false},
-		{"backups on DigitalOcean", digitaloceanSpec + "  devctl:backups: {every: 1h}\n",
-			"6:3: devctl:backups: is given, must be left out on DigitalOcean, where nodes cannot store backups: use `devctl backup save`", false},
+		{"a bucket for a local stack", local + "  devctl:backups: {bucket: mine}\n", "3:28: devctl:backups.bucket: is given, must be left out with provider local: it is for clouds only", false},
+		{"backups on DigitalOcean without a bucket", digitaloceanSpec + "  devctl:backups: {every: 1h}\n",
+			"6:3: devctl:backups.bucket: is missing, must be the name of a bucket that you have created, for example example-backups", false},
 
 		// Access.
 		{"bad admin CIDR", local + "  devctl:adminCidrs: [192.0.2.1]\n", `3:23: devctl:adminCidrs[0]: is "192.0.2.1", must be an IPv4 range, for example 192.0.2.0/24`, true},

@@ -67,7 +67,7 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 		if !secret.InDeployment() {
 			continue
 		}
-		password, err := components.NewPassword(ctx, secret.Key, imported(ctx, secret.Key))
+		password, err := components.NewPassword(ctx, secret.Key, cmp.Or(imported(ctx, secret.Key), s.recovered(secret.Key)))
 		if err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 	}
 	// The generated secrets of services depend on it, and databases keep them. So it never changes. Older versions of devctl
 	// gave it a value, which stays.
-	serviceKey, err := components.NewPassword(ctx, "service-secrets", nil, pulumi.IgnoreChanges([]string{"value"}))
+	serviceKey, err := components.NewPassword(ctx, "service-secrets", s.recovered(api.SecretServiceKey), pulumi.IgnoreChanges([]string{"value"}))
 	if err != nil {
 		return err
 	}
@@ -90,6 +90,9 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 	artifacts, err := cloud.Artifacts(ctx, components.ArtifactsArgs{Stack: s.Stack})
 	if err != nil {
 		return fmt.Errorf("artifacts of stack %q: %w", s.Stack, err)
+	}
+	if artifacts.BackupKey != nil {
+		secrets[api.SecretBackupBucket] = artifacts.BackupKey
 	}
 	c.Endpoint, err = components.NewEndpoint(ctx, "endpoint", cloud, components.EndpointArgs{Stack: s.Stack, Domain: s.Domain, Address: s.EndpointAddress()})
 	if err != nil {
@@ -189,4 +192,12 @@ func (s *Spec) RoleConfig(role api.Role, etcdImage string, boot components.Boot)
 		Stack: s.Stack, Role: role, Platform: boot.Platform, Mains: s.Mains(), EtcdImage: etcdImage, SSHKeys: s.SSHKeys,
 		Images: boot.Images, Downloads: boot.Downloads, Registry: boot.Registry, Machine: machine,
 	}
+}
+
+// recovered returns a secret of the lost stack, or nil.
+func (s *Spec) recovered(name string) pulumi.StringInput {
+	if s.Recovered[name] == "" {
+		return nil
+	}
+	return pulumi.String(s.Recovered[name])
 }

@@ -59,6 +59,8 @@ type Spec struct {
 	Packages images.Packages `json:"-"`
 	// Authority is not in the stack file either.
 	Authority Authority `json:"-"`
+	// Recovered are the secrets of a lost stack, by their names in a deployment. The program uses them instead of random ones.
+	Recovered map[string]string `json:"-"`
 
 	format int
 	places places // see Keep
@@ -191,7 +193,7 @@ type Endpoint struct {
 type Backups struct {
 	Every string `json:"every"`          // never, or the interval, for example 6h
 	Keep  int    `json:"keep,omitempty"` // maximum number of backups; local only
-	// Bucket contains the backups on AWS. It is not part of the stack, so it is kept when the stack is destroyed.
+	// Bucket contains the backups on a cloud. It is not part of the stack, so it is kept when the stack is destroyed.
 	Bucket string `json:"bucket,omitempty"`
 }
 
@@ -319,9 +321,6 @@ func (s *Spec) fillIn() {
 		setDefault(&s.Backups.Every, "6h")
 		setDefault(&s.Backups.Keep, 28)
 	case ProviderAWS:
-		if s.Backups.Bucket != "" {
-			setDefault(&s.Backups.Every, "6h")
-		}
 		s.fillInCloud([]string{s.AWS.Region + "a", s.AWS.Region + "b", s.AWS.Region + "c"}, "t3.small", "t3.medium")
 		setDefault(&s.AWS.Bucket, components.Bucket(s.Stack, s.Domain))
 		setDefault(&s.AWS.Volumes.Root, 16*GiB)
@@ -330,6 +329,9 @@ func (s *Spec) fillIn() {
 		s.fillInCloud([]string{s.DigitalOcean.Region}, "s-1vcpu-2gb", "s-2vcpu-4gb")
 		setDefault(&s.DigitalOcean.Bucket, components.Bucket(s.Stack, s.Domain))
 		setDefault(&s.DigitalOcean.Project, api.ResourceName(s.Stack))
+	}
+	if s.Backups.Bucket != "" {
+		setDefault(&s.Backups.Every, "6h")
 	}
 	if s.Endpoint.TLS == tlsNone {
 		s.Endpoint.TLS = ""

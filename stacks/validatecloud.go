@@ -52,6 +52,9 @@ func (l *loader) missing(path, want string) {
 }
 
 func (l *loader) validateLocal() {
+	if l.spec.Backups.Bucket != "" {
+		l.invalid("devctl:backups.bucket", "given", "must be left out with provider local: it is for clouds only")
+	}
 	for _, group := range l.machineTypes() {
 		if group.machineType != "" {
 			l.invalid(group.path, strconv.Quote(group.machineType),
@@ -82,6 +85,12 @@ func (l *loader) machineTypes() []machineTypeOf {
 }
 
 func (l *loader) validateCloud() {
+	_, own := l.spec.Bucket()
+	if bucket := l.spec.Backups.Bucket; bucket == "" && l.spec.source.has("devctl:backups") && l.sound("devctl:backups.bucket") {
+		l.missing("devctl:backups.bucket", "the name of a bucket that you have created, for example example-backups")
+	} else if bucket != "" && bucket == own {
+		l.invalid("devctl:backups.bucket", strconv.Quote(bucket), "must be another bucket than the stack's own, which is removed with the stack")
+	}
 	if l.spec.Nodes.Main.Count == 1 {
 		l.invalid("devctl:nodes.main.count", 1, "must be 3 or more on a cloud: etcd's data would be lost with the only machine")
 	}
@@ -122,11 +131,6 @@ func (l *loader) validateAWS() {
 				"devctl's daemon and images are built for them")
 		}
 	}
-	if bucket := l.spec.Backups.Bucket; bucket == "" && l.spec.source.has("devctl:backups") && l.sound("devctl:backups.bucket") {
-		l.missing("devctl:backups.bucket", "the name of a bucket that you have created, for example example-backups")
-	} else if bucket != "" && bucket == l.spec.AWS.Bucket {
-		l.invalid("devctl:backups.bucket", strconv.Quote(bucket), "must be another bucket than the stack's own, which is removed with the stack")
-	}
 	if l.sound("devctl:network.cidr") && l.spec.plan().Bits() > maxPrefix-zoneBits {
 		l.unsound["devctl:network.cidr"] = true
 		l.invalid("devctl:network.cidr", strconv.Quote(l.spec.Network.CIDR), "must be /%d or larger on AWS, where each zone gets an eighth of it",
@@ -148,9 +152,6 @@ func (l *loader) validateAWS() {
 }
 
 func (l *loader) validateDigitalOcean() {
-	if l.spec.source.has("devctl:backups") {
-		l.invalid("devctl:backups", "given", "must be left out on DigitalOcean, where nodes cannot store backups: use `devctl backup save`")
-	}
 	for _, group := range l.machineTypes() {
 		if l.sound(group.path) && !strings.Contains(group.machineType, "-") {
 			l.invalid(group.path, strconv.Quote(group.machineType), "must be a droplet size, for example s-1vcpu-2gb")

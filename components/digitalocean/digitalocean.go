@@ -23,6 +23,7 @@ type Options struct {
 	Region  string
 	CIDR    string   // of the network
 	Bucket  string   // of Spaces, in the same region
+	Backups string   // the user's bucket for backups, or empty
 	Project string   // name of the project that contains all resources
 	SSHKeys []string // authorized_keys lines; at least one, and the account must contain all of them
 

@@ -98,7 +98,12 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 	if err != nil {
 		return components.Artifacts{}, err
 	}
+	backupKey, err := c.backupKey(ctx, args.Stack)
+	if err != nil {
+		return components.Artifacts{}, err
+	}
 	return components.Artifacts{
+		BackupKey: backupKey,
 		NodeImage: image, Store: c.bucket.Name, Reader: pulumi.StringMap{"id": c.reader.AccessKey, "secret": c.reader.SecretKey},
 	}, nil
 }

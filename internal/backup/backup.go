@@ -33,6 +33,8 @@ type Info struct {
 	Archives []Archive `json:"archives,omitempty"`
 	// Volumes are those of services. Their files come last.
 	Volumes []Volume `json:"volumes,omitempty"`
+	// Secrets are nil before version 0.2.
+	Secrets *api.SealedSecrets `json:"secrets,omitempty"`
 	// Missing says why other servers, archives or volumes could not be copied, by their names.
 	Missing map[string]string `json:"missing,omitempty"`
 }

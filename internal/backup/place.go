@@ -12,6 +12,11 @@ import (
 // removes old backups.
 type Place interface {
 	Store
+	Reader
+}
+
+// Reader reads backups.
+type Reader interface {
 	// Find describes a backup. The error is fs.ErrNotExist if there is no backup of that name.
 	Find(ctx context.Context, name string) (Info, error)
 	// Open opens one file.

@@ -30,7 +30,7 @@ func (i Info) Volume(name string) (v Volume, file int) {
 }
 
 // CopyVolume writes all files that a restore of a volume needs, one after the other. restic checks their content.
-func CopyVolume(ctx context.Context, w io.Writer, from Place, name, volume string) error {
+func CopyVolume(ctx context.Context, w io.Writer, from Reader, name, volume string) error {
 	last, err := from.Find(ctx, name)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func CopyVolume(ctx context.Context, w io.Writer, from Place, name, volume strin
 	return nil
 }
 
-func copyPart(ctx context.Context, w io.Writer, from Place, name, volume string) error {
+func copyPart(ctx context.Context, w io.Writer, from Reader, name, volume string) error {
 	info, err := from.Find(ctx, name)
 	if err != nil {
 		return err

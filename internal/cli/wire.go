@@ -61,6 +61,9 @@ func realDeps(s session.Streams) *session.Session {
 		return openStack(ctx, d, stack, spec, allowed, "", nil)
 	}
 	d.Revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (session.Environment, error) {
+		if data == nil { // on clouds, the names of their machines and files start with the role
+			return openStack(ctx, d, spec.Stack, spec, nil, "**::"+string(api.RoleMain)+"*", nil)
+		}
 		return openStack(ctx, d, spec.Stack, spec, nil, "**NodeGroup::"+string(api.RoleMain), data)
 	}
 	d.Rotate = func(ctx context.Context, spec *stacks.Spec, resourceType string) (session.Environment, error) {

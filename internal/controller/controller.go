@@ -49,6 +49,8 @@ type Config struct {
 	Snapshots Snapshots
 	// Backups returns where the leader stores backups. If Backups or its result is nil, there are none.
 	Backups func(api.BackupSpec) backup.Place
+	// Bucket replaces both where machines have no permissions of their own, if the deployment has a folder for backups.
+	Bucket KeyedBucket
 	// Workers is the group of elastic workers; nil if the controllers do not manage their number.
 	Workers Workers
 	// Machines are all machines of the stack; nil if the controllers cannot replace them.
@@ -75,6 +77,7 @@ type controller struct {
 	clientTLS *tls.Config // for etcd
 	agents    http.RoundTripper
 	snapshots Snapshots
+	bucket    KeyedBucket
 	backups   func(api.BackupSpec) backup.Place
 	workers   Workers
 	machines  Machines
@@ -134,7 +137,7 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	defer etcd.Close()
 	con := &controller{
 		self: c.Identity, mains: c.Mains, authority: authority, lifetime: c.Lifetime, etcd: etcd, clientTLS: clientTLS, snapshots: c.Snapshots,
-		backups: c.Backups, workers: c.Workers, machines: c.Machines, spares: c.Spares, log: c.Log, scaleInterval: c.scaleInterval,
+		backups: c.Backups, bucket: c.Bucket, workers: c.Workers, machines: c.Machines, spares: c.Spares, log: c.Log, scaleInterval: c.scaleInterval,
 		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
 	}
 	defer con.probes.Close()

@@ -50,6 +50,9 @@ func (c *controller) putDeployment(w http.ResponseWriter, r *http.Request) error
 
 // deploy stores a deployment that was checked. s is the state before it.
 func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req api.DeployRequest) error {
+	if err := checkRecovery(req, s.deployment); err != nil {
+		return err
+	}
 	if err := checkCertificates(req, s.deployment); err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (l *leader) publish(ctx context.Context, key string, value any) error {
 func (c *controller) secret(ctx context.Context, name string) (string, error) {
 	text, _, found, err := discovery.GetRaw(ctx, c.etcd, discovery.SecretKey(name))
 	if err == nil && !found {
-		err = fmt.Errorf("the deployment has no secret %q", name)
+		err = fmt.Errorf("%w %q", kind.ErrNoSecret, name)
 	}
 	return string(text), err
 }
@@ -134,8 +134,6 @@ func (c *controller) createSecret(ctx context.Context, name string) error {
 
 // place returns where the stack stores backups, or nil for nowhere.
 func (c *controller) place(d *api.Deployment) backup.Place {
-	if c.backups == nil || d == nil {
-		return nil
-	}
-	return c.backups(d.Backups)
+	place, _ := c.places(d)
+	return place
 }

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
 )
@@ -33,6 +34,8 @@ type leader struct {
 	writes  *meter
 	hurried time.Time         // when a keeper last asked for short pauses
 	saved   map[string]string // what saveLatest has last seen
+	outbox  outbox
+	wanted  atomic.Pointer[api.Deployment] // as saveLatest has last seen it
 
 	// Since when instances of changed services have failed at times, have not been healthy, and have run without a check.
 	failing, starting, running timers

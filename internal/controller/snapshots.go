@@ -42,7 +42,7 @@ const (
 
 // keepSnapshots takes a snapshot whenever one is due, until ctx ends.
 func (l *leader) keepSnapshots(ctx context.Context) error {
-	if l.snapshots == nil {
+	if l.snapshots == nil && l.bucket == nil {
 		return nil // no place outlives this machine
 	}
 	// Snapshots are named by time, and the latest one counts. So first find out whether this clock is right.
@@ -79,7 +79,7 @@ func (l *leader) keepSnapshots(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// restorable is a place for snapshots from which devctl can restore etcd.
+// restorable is a place for snapshots that takes the latest keys at once.
 type restorable interface {
 	SetLatest(snapshot.Latest) error
 }
@@ -101,9 +101,14 @@ func (l *leader) saveLatest(s state) error {
 	keepers := slices.DeleteFunc(slices.Clone(l.keepers), func(k kind.Keeper) bool {
 		return k.Latest == nil || slices.ContainsFunc(k.Secrets, func(name string) bool { return s.secrets[name] == "" })
 	})
-	place, is := l.snapshots.(restorable)
-	if !is || len(keepers) == 0 {
+	l.wanted.Store(s.deployment)
+	_, snapshots := l.places(s.deployment)
+	if snapshots == nil || len(keepers) == 0 {
 		return nil
+	}
+	place, local := snapshots.(restorable)
+	if !local {
+		place = &l.outbox
 	}
 	version := map[string]string{}
 	for _, k := range keepers {
@@ -145,6 +150,13 @@ func (l *leader) saveLatest(s state) error {
 // snapshotIfDue takes a snapshot if one is due. It returns its revision, or 0 if it took none. taken is the revision of
 // the last one, or 0.
 func (l *leader) snapshotIfDue(ctx context.Context, taken int64, last time.Time) (int64, error) {
+	_, place := l.places(l.wanted.Load())
+	if place == nil {
+		return 0, nil
+	}
+	if err := l.outbox.send(ctx, place); err != nil { // first: a restore prefers these keys to those in a snapshot
+		return 0, err
+	}
 	changed, urgent, err := l.changedAt(ctx, taken)
 	if err != nil || changed == 0 {
 		return 0, err // before the first deployment there is nothing to lose
@@ -157,7 +169,7 @@ func (l *leader) snapshotIfDue(ctx context.Context, taken int64, last time.Time)
 	defer cancel()
 	var at int64
 	err = l.snapshot(ctx, func(revision int64, r io.Reader) error {
-		info, err := l.snapshots.Add(ctx, begun, revision, r)
+		info, err := place.Add(ctx, begun, revision, r)
 		if err == nil {
 			at = revision
 			l.log.Info("took a snapshot of etcd", "name", info.Name, "revision", revision, "bytes", info.Size)

@@ -28,7 +28,7 @@ func TestEquip(t *testing.T) {
 	const local = "snapshot.Dir backup.Socket <nil> <nil> daemon.sparesFile"
 	for platform, want := range map[string]string{
 		"": local, "local": local,
-		"aws":          "awsnode.bucketSnapshots <nil> awsnode.scalingGroup awsnode.scalingGroups awsnode.scalingGroups",
+		"aws":          "s3store.Snapshots <nil> awsnode.scalingGroup awsnode.scalingGroups awsnode.scalingGroups",
 		"digitalocean": "<nil> <nil> <nil> <nil> <nil>",
 	} {
 		var c controller.Config

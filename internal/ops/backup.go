@@ -25,6 +25,21 @@ type Catalog struct {
 	Spec  *stacks.Spec
 	Home  string // devctl's data folder
 	Cloud driver.Driver
+
+	only []Stored // replaces the stack's places
+}
+
+// CatalogOf returns a catalog with the backups of one place, the latest first.
+func CatalogOf(stack, where string, files backup.Reader, all []backup.Info) Catalog {
+	return Catalog{Spec: &stacks.Spec{Stack: stack}, only: storedIn(where, files, all)}
+}
+
+func storedIn(where string, files backup.Reader, found []backup.Info) []Stored {
+	all := []Stored{}
+	for _, b := range found {
+		all = append(all, Stored{Info: b, Keys: b.Keys(), Size: b.Size(), Where: where, files: files})
+	}
+	return all
 }
 
 // Stored is a backup and its place.
@@ -34,7 +49,8 @@ type Stored struct {
 	Size  int64  `json:"size"`  // bytes
 	Where string `json:"where"` // a Docker volume, or a folder
 
-	dir backup.Dir // "" if the controllers have it
+	files    backup.Reader // nil if the controllers read it
+	verified bool          // all files were just read
 }
 
 // Dir returns the folder with the backups on this machine.
@@ -50,22 +66,18 @@ func (c Catalog) KeptIn() string {
 
 // List returns the backups from all places, the latest first.
 func (c Catalog) List(ctx context.Context) ([]Stored, error) {
-	all := []Stored{}
-	add := func(found []backup.Info, where string, dir backup.Dir) {
-		for _, b := range found {
-			all = append(all, Stored{Info: b, Keys: b.Keys(), Size: b.Size(), Where: where, dir: dir})
-		}
+	if c.only != nil {
+		return c.only, nil
 	}
 	saved, err := c.Dir().List()
 	if err != nil {
 		return nil, err
 	}
-	add(saved, string(c.Dir()), c.Dir())
 	var kept []backup.Info
 	if list := c.Cloud.Backups; list != nil {
 		kept, err = list(ctx, c.Spec)
 	}
-	add(kept, c.KeptIn(), "")
+	all := append(storedIn(string(c.Dir()), c.Dir(), saved), storedIn(c.KeptIn(), nil, kept)...)
 	slices.SortStableFunc(all, func(a, b Stored) int { return strings.Compare(b.Name, a.Name) })
 	return all, err
 }
@@ -122,6 +134,9 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 	info, err := redisbackups.Take(ctx, shards{API: s.API}, dir, backup.Name(now), func(keys int64) error {
 		progress(keys)
 		return nil
+	}, func(ctx context.Context, info *backup.Info) (err error) {
+		info.Secrets, err = s.API.BackupSecrets(ctx)
+		return err
 	}, s.addVolumes(dir))
 	if err == nil {
 		err = dir.Prune(backup.Rule{Keep: savedKeep}, info.Name)
@@ -135,7 +150,7 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 
 // Restore restores a backup, and returns the number of keys. If servers are named, it only restores these.
 func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeout time.Duration) (keys int64, err error) {
-	info, dir := from.Info, from.dir
+	info, dir := from.Info, from.files
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	whole := len(servers) == 0
@@ -146,7 +161,7 @@ func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeo
 		servers = s.restoreOrder(limited, info.Servers)
 		switch keys = info.Cluster().Keys(); {
 		case keys == 0:
-		case dir == "":
+		case dir == nil:
 			err = s.restoreStored(ctx, info.Name, timeout)
 		default:
 			err = s.send(limited, dir, info.Cluster())
@@ -176,8 +191,30 @@ func (s Stack) Restore(ctx context.Context, from Stored, servers []string, timeo
 	return keys, WithNext(errors.Join(errs...), "%s continues", again)
 }
 
+// fillKeys is Restore for a Rebuild, which may be repeated after the cluster is complete. last is the stack's last restore, or nil.
+func (s Stack) fillKeys(ctx context.Context, from Stored, last *api.BackupTask, timeout time.Duration) error {
+	if last != nil && last.Backup == from.Name && !last.Running() && last.Problem == "" {
+		from.Shards = make([]backup.File, len(from.Shards)) // without keys; the other files keep their numbers
+	}
+	_, err := s.Restore(ctx, from, nil, timeout)
+	return err
+}
+
+// lockClientsOut replaces the clients' password with one that they do not know. Their first write would block the restore.
+func lockClientsOut(secrets map[string]string) {
+	secrets[api.SecretRedisApp] = api.HashOf("recovering " + secrets[api.SecretRedisAdmin])
+}
+
+// clusterSetting returns the key that a spec needs for the shards of a backup, or "" if it needs none.
+func clusterSetting(spec *stacks.Spec, b backup.Info) string {
+	if spec.Redis.Shards == 0 && b.Cluster().Keys() > 0 {
+		return "devctl:redis.shards"
+	}
+	return ""
+}
+
 // restoreArchives restores the data of other kinds of services. It skips those that have some, so it can be repeated.
-func (s Stack) restoreArchives(ctx context.Context, dir backup.Dir, info backup.Info) error {
+func (s Stack) restoreArchives(ctx context.Context, dir backup.Reader, info backup.Info) error {
 	for _, a := range info.Archives {
 		if a.Empty {
 			continue
@@ -200,8 +237,8 @@ func (s Stack) restoreArchives(ctx context.Context, dir backup.Dir, info backup.
 }
 
 // checked checks a file of a backup on this machine, and returns how to open it. It returns nil if the controllers have the backup.
-func checked(ctx context.Context, dir backup.Dir, info backup.Info, file int, what string) (func() (io.ReadCloser, error), error) {
-	if dir == "" {
+func checked(ctx context.Context, dir backup.Reader, info backup.Info, file int, what string) (func() (io.ReadCloser, error), error) {
+	if dir == nil {
 		return nil, nil
 	}
 	if file < 0 {
@@ -225,7 +262,7 @@ func (s Stack) restoreOrder(ctx context.Context, saved []backup.Server) []string
 	return append(first, last...)
 }
 
-func (s Stack) restoreServer(ctx context.Context, dir backup.Dir, info backup.Info, one backup.Server, file int) error {
+func (s Stack) restoreServer(ctx context.Context, dir backup.Reader, info backup.Info, one backup.Server, file int) error {
 	s.Show.Start("Restoring Redis server " + one.Name)
 	open, err := checked(ctx, dir, info, file, "Redis server "+one.Name)
 	if err != nil {
@@ -290,8 +327,8 @@ func (s Stack) follow(ctx context.Context, title, done string, timeout time.Dura
 	return task, nil
 }
 
-// send restores the shards from a folder on this machine.
-func (s Stack) send(ctx context.Context, dir backup.Dir, info backup.Info) error {
+// send restores the shards from a backup that this machine reads.
+func (s Stack) send(ctx context.Context, dir backup.Reader, info backup.Info) error {
 	open := func(shard int) (io.ReadCloser, error) { return dir.Open(ctx, info, shard) }
 	if err := backup.Check(info, open); err != nil {
 		return WithNext(err, "%s shows other backups", "backup list")

@@ -28,6 +28,7 @@ type Deploy struct {
 	Images   *images.Set
 	Services Services
 	Timeout  time.Duration
+	Rebuild  *Rebuild // nil unless the stack was lost
 
 	Event   func(api.Event)  // shows what happens on the stack
 	Status  func(api.Status) // shows the status while the stack is not settled
@@ -76,6 +77,11 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
 		return last, false, err
 	}
+	if d.Rebuild != nil {
+		if req, err = d.rebuild(ctx, req); err != nil {
+			return last, false, err
+		}
+	}
 	last, changed, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, req) })
 	if err != nil {
 		return last, changed, err
@@ -97,6 +103,9 @@ func (d Deploy) checkPasswords(ctx context.Context) error {
 
 // RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines, images or egress.
 func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, err error) {
+	if err := d.Services.CheckRebuilt(d.Spec.Stack); err != nil {
+		return last, false, err
+	}
 	now, err := d.running(ctx, d.Stack.API.Assignments)
 	if err != nil {
 		return last, false, err

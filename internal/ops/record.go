@@ -82,7 +82,7 @@ func (own Services) forget(stack string) error {
 	if err != nil {
 		return err
 	}
-	return os.RemoveAll(file)
+	return errors.Join(os.RemoveAll(file), own.NoteRebuild(stack, ""))
 }
 
 // RedeployRecorded is Redeploy without the controllers and without Docker. It compares with the last deployment from this machine.

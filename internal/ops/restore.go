@@ -23,15 +23,16 @@ import (
 const (
 	saveTimeout = 5 * time.Minute // for the transfer of a snapshot to this machine
 	// recoverTimeout is how long all nodes have to report again.
-	recoverTimeout = 3 * time.Minute
+	recoverTimeout = 5 * time.Minute
 	pollEvery      = 100 * time.Millisecond
 )
 
-// CheckRestore refuses to restore a stack on a cloud. force is the stack whose running main nodes may be deleted, or empty.
+// CheckRestore refuses a restore that cannot work. force is the stack whose running main nodes may be deleted, or empty.
 func (s Snapshots) CheckRestore(force string) error {
 	switch {
-	case s.Cloud.Restorer == nil:
-		return fmt.Errorf("stack %q is on %s: only main nodes on local can be restored from a snapshot", s.Spec.Stack, s.Spec.Provider)
+	case s.Cloud.Restorer == nil && len(s.Spec.SSHKeys) == 0:
+		return WithNext(fmt.Errorf("nothing was restored: this needs SSH, and stack %q has no devctl:sshKeys", s.Spec.Stack),
+			"add your key, and run %s until it waits for a controller; then end the main nodes in the cloud's console, and try again", "up")
 	case force != "" && force != s.Spec.Stack:
 		return inputf("--force names stack %q, and this is stack %q: nothing was changed", force, s.Spec.Stack)
 	}
@@ -41,9 +42,12 @@ func (s Snapshots) CheckRestore(force string) error {
 // CheckLost refuses to restore etcd while a quorum of main nodes runs or answers.
 func (s Snapshots) CheckLost(ctx context.Context, connect func() (Stack, error)) error {
 	spec := s.Spec
-	names, running, err := s.Cloud.Restorer.MainNodes(ctx, spec.Stack)
-	if err != nil || len(names) == 0 {
-		return err
+	running := 0 // on clouds, CloudRecovery counts them
+	if s.Cloud.Restorer != nil {
+		names, count, err := s.Cloud.Restorer.MainNodes(ctx, spec.Stack)
+		if running = count; err != nil || len(names) == 0 {
+			return err
+		}
 	}
 	why := "a quorum of its main nodes answers"
 	if running > len(spec.Mains())/2 {
@@ -58,8 +62,12 @@ func (s Snapshots) CheckLost(ctx context.Context, connect func() (Stack, error))
 			return nil
 		}
 	}
-	return WithNext(fmt.Errorf("nothing was restored, because stack %q is not lost: %s, and its data is newer than any snapshot", spec.Stack, why),
-		"%s replaces missing main nodes; --force "+spec.Stack+" deletes the running ones", "up")
+	return errNotLost(spec.Stack, why)
+}
+
+func errNotLost(stack, why string) error {
+	return WithNext(fmt.Errorf("nothing was restored, because stack %q is not lost: %s, and its data is newer than any snapshot", stack, why),
+		"%s replaces missing main nodes; --force "+stack+" deletes the running ones", "up")
 }
 
 // Recovery replaces all main nodes of a local stack, and starts etcd on them from a snapshot. The caller has locked the stack.
@@ -85,9 +93,12 @@ type Revived interface {
 // Run returns the status when all nodes report again. If it stops early, run it again.
 func (r Recovery) Run(ctx context.Context, chosen Snapshot) (st api.Status, err error) {
 	spec := r.Snapshots.Spec
-	dir := filepath.Join(r.Snapshots.Home, "restore-"+spec.Stack) // for secrets
-	defer func() { _ = os.RemoveAll(dir) }()
-	packed, err := r.pack(ctx, chosen, dir) // everything that can fail comes before the first change
+	defer func() { _ = os.RemoveAll(r.dir()) }()
+	file, err := r.fetch(ctx, chosen)
+	if err != nil {
+		return st, err
+	}
+	packed, err := r.pack(ctx, file, spec.Mains()) // everything that can fail comes before the first change
 	if err != nil {
 		return st, err
 	}
@@ -105,6 +116,17 @@ func (r Recovery) Run(ctx context.Context, chosen Snapshot) (st api.Status, err 
 	if _, err := r.Operate(ctx, replace, "Restoring main nodes of stack "+spec.Stack, "Restored main nodes of stack "+spec.Stack); err != nil {
 		return st, err
 	}
+	return r.finish(ctx)
+}
+
+// dir returns the folder for the files of a restore, which contain secrets.
+func (r Recovery) dir() string {
+	return filepath.Join(r.Snapshots.Home, "restore-"+r.Snapshots.Spec.Stack)
+}
+
+// finish waits until the other nodes have found the restored ones.
+func (r Recovery) finish(ctx context.Context) (st api.Status, err error) {
+	spec := r.Snapshots.Spec
 	stack, err := r.Connect()
 	if err != nil {
 		return st, err
@@ -130,15 +152,23 @@ func checkKeysFormat(file string) error {
 	return version.CheckFormat("the snapshot", found, version.KeysFormat)
 }
 
-// checkOwner refuses the snapshot of another stack. The nodes would obey its assignments.
-func checkOwner(file, stack string) error {
+// deploymentIn returns the deployment in a snapshot, or nil.
+func deploymentIn(file string) (d *api.Deployment, err error) {
 	text, err := amend.Value(file, api.DeploymentKey)
 	if err != nil || text == nil {
-		return err
+		return nil, err
 	}
-	var d api.Deployment
 	if err := json.Unmarshal(text, &d); err != nil {
-		return fmt.Errorf("read the deployment in the snapshot: %w", err)
+		return nil, fmt.Errorf("read the deployment in the snapshot: %w", err)
+	}
+	return d, nil
+}
+
+// checkOwner refuses the snapshot of another stack. The nodes would obey its assignments.
+func checkOwner(file, stack string) error {
+	d, err := deploymentIn(file)
+	if err != nil || d == nil {
+		return err
 	}
 	if d.Stack != stack {
 		return WithNext(fmt.Errorf("restore etcd of stack %q: the snapshot is of stack %q", stack, d.Stack), "%s shows this stack's snapshots", "etcd snapshot list")
@@ -146,16 +176,15 @@ func checkOwner(file, stack string) error {
 	return nil
 }
 
-// pack creates the etcd data of each main node from a snapshot and the latest keys. It packs each into an archive in the new folder
-// dir, and returns the files by node.
-func (r Recovery) pack(ctx context.Context, chosen Snapshot, dir string) (map[string]string, error) {
-	spec := r.Snapshots.Spec
-	latest, err := r.Snapshots.Cloud.Restorer.Latest(ctx, spec.Stack)
+// fetch checks a snapshot, and returns a copy with the latest keys.
+func (r Recovery) fetch(ctx context.Context, chosen Snapshot) (string, error) {
+	spec, dir := r.Snapshots.Spec, r.dir()
+	latest, err := r.Snapshots.latest(ctx)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil { // the folder of a killed run
-		return nil, fmt.Errorf("prepare to restore: %w", err)
+		return "", fmt.Errorf("prepare to restore: %w", err)
 	}
 	file := filepath.Join(dir, "snapshot.db")
 	err = r.Snapshots.read(ctx, chosen, func(content io.Reader) error {
@@ -174,14 +203,17 @@ func (r Recovery) pack(ctx context.Context, chosen Snapshot, dir string) (map[st
 	if err == nil && latest != nil {
 		err = amend.Replace(file, latest.Pattern, latest.Values)
 	}
-	if err != nil {
-		return nil, err
-	}
+	return file, err
+}
+
+// pack creates the etcd data of each main node from a snapshot. It packs each into an archive, and returns the files by node.
+func (r Recovery) pack(ctx context.Context, file string, mains []api.Peer) (map[string]string, error) {
+	spec, dir := r.Snapshots.Spec, r.dir()
 	cluster := snapshot.Restoration{
 		Etcdutl: r.Etcdutl, File: file,
 		Token: fmt.Sprintf("devctl-%s-%s", spec.Stack, time.Now().UTC().Format(time.RFC3339Nano)),
 	}
-	for _, m := range spec.Mains() {
+	for _, m := range mains {
 		cluster.Members = append(cluster.Members, snapshot.Member{Name: m.Name, Peer: "https://" + net.JoinHostPort(m.Address, strconv.Itoa(api.EtcdPeerPort))})
 	}
 	packed := map[string]string{}

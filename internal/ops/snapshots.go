@@ -75,7 +75,7 @@ func (s Snapshots) Choose(ctx context.Context, wanted string) (Snapshot, error) 
 	if wanted == "" {
 		if len(all) == 0 {
 			return Snapshot{}, WithNext(fmt.Errorf("there is no snapshot of stack %q", s.Spec.Stack),
-				"use a snapshot file if you have one; otherwise %s and %s create the stack again, without its data", "destroy", "up")
+				"use a snapshot file if you have one; otherwise %s and %s create the stack again from a backup", "destroy", "recover")
 		}
 		return all[0], checkDate("snapshot "+all[0].Name, all[0].Time, "etcd snapshot")
 	}
@@ -109,15 +109,42 @@ func checkDate(what string, taken time.Time, group string) error {
 
 // read calls use with the content of a snapshot.
 func (s Snapshots) read(ctx context.Context, chosen Snapshot, use func(io.Reader) error) error {
-	if chosen.file == "" {
+	if chosen.file == "" && s.Cloud.Restorer != nil {
 		return s.Cloud.Restorer.Read(ctx, s.Spec.Stack, chosen.Name, use)
 	}
-	f, err := os.Open(chosen.file)
+	f, err := s.open(ctx, chosen)
 	if err != nil {
 		return fmt.Errorf("read snapshot: %w", err)
 	}
 	defer f.Close()
 	return use(f)
+}
+
+// open opens a snapshot in a file or in a bucket.
+func (s Snapshots) open(ctx context.Context, chosen Snapshot) (io.ReadCloser, error) {
+	if chosen.file != "" {
+		return os.Open(chosen.file)
+	}
+	kept, err := s.Cloud.Folder.SnapshotsOf(ctx, s.Spec)
+	if err != nil {
+		return nil, err
+	}
+	return kept.Open(ctx, chosen.Info)
+}
+
+// latest returns the keys that are newer than the snapshots, or nil.
+func (s Snapshots) latest(ctx context.Context) (*snapshot.Latest, error) {
+	switch {
+	case s.Cloud.Restorer != nil:
+		return s.Cloud.Restorer.Latest(ctx, s.Spec.Stack)
+	case s.Spec.SnapshotFolder() == "":
+		return nil, nil
+	}
+	kept, err := s.Cloud.Folder.SnapshotsOf(ctx, s.Spec)
+	if err != nil {
+		return nil, err
+	}
+	return kept.Latest(ctx)
 }
 
 // SaveSnapshot takes a snapshot of etcd and saves it in a file, which only appears when it is complete. Without a file, it

@@ -33,6 +33,7 @@ type Controllers interface {
 	Volume(ctx context.Context, req api.VolumeRequest) error
 	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
 	MoveVolumes(ctx context.Context, req api.MoveRequest) error
+	BackupSecrets(ctx context.Context) (*api.SealedSecrets, error)
 	BackupKey(ctx context.Context) (string, error)
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
 	Backup(ctx context.Context) (api.BackupTask, error)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/textfile"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/volumebackups"
 	"devctl/stacks"
@@ -23,7 +25,7 @@ import (
 // BacksUpVolumes reports whether the backups of a stack have its volumes.
 func BacksUpVolumes(spec *stacks.Spec) bool { return spec.Settings[volumebackups.Setting] != nil }
 
-// BackupKeys is a folder with the keys for the backups of volumes. It outlives the stack, and is apart from the backups.
+// BackupKeys is a folder with the keys for the volumes and secrets in backups. It outlives the stack, and is apart from the backups.
 type BackupKeys string
 
 // BackupKeysOf returns that of a stack in devctl's data folder.
@@ -36,7 +38,7 @@ func (k BackupKeys) file(id string) string { return filepath.Join(string(k), fil
 func (k BackupKeys) read(id string) (string, error) {
 	text, err := os.ReadFile(k.file(id))
 	key := strings.TrimSpace(string(text))
-	if err == nil && volumebackups.KeyID(key) != id {
+	if err == nil && backup.KeyID(key) != id {
 		err = fmt.Errorf("%s contains another key", k.file(id))
 	}
 	return key, err
@@ -48,14 +50,36 @@ func (s Stack) KeepBackupKey(ctx context.Context, keys BackupKeys) (file string,
 	if err != nil {
 		return "", err
 	}
-	id := volumebackups.KeyID(key)
-	if _, err := keys.read(id); err == nil {
+	return keys.add(key)
+}
+
+// add stores a key. It returns the file if it is new.
+func (k BackupKeys) add(key string) (file string, err error) {
+	id := backup.KeyID(key)
+	if _, err := k.read(id); err == nil {
 		return "", nil
 	}
-	if err := os.MkdirAll(string(keys), 0o700); err != nil {
+	if err := os.MkdirAll(string(k), 0o700); err != nil {
 		return "", err
 	}
-	return keys.file(id), atomicfile.Write(keys.file(id), []byte(key+"\n"), 0o600)
+	return k.file(id), atomicfile.Write(k.file(id), []byte(key+"\n"), 0o600)
+}
+
+// keyText matches a key, as the controllers create it.
+var keyText = regexp.MustCompile(`^[A-Z2-7]{26,64}$`)
+
+// Import adds the key in a file.
+func (k BackupKeys) Import(file string) error {
+	text, err := textfile.HeadOf(file)
+	if err != nil {
+		return fmt.Errorf("read the key of the backups: %w", err)
+	}
+	key := strings.TrimSpace(string(text))
+	if !keyText.MatchString(key) {
+		return inputf("%s is not a key for backups: these are in backup-keys/STACK in devctl's data folder", file)
+	}
+	_, err = k.add(key)
+	return err
 }
 
 // UnsavedVolumes returns the volumes of services if backups leave them out. Without an answer it returns none.
@@ -161,10 +185,12 @@ func (s Stack) stageVolume(ctx context.Context, from Stored, keys BackupKeys, no
 	if err != nil {
 		return fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
 	}
-	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: from.Name, Saved: from.dir != "", Key: key}
+	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: from.Name, Saved: from.files != nil, Key: key}
 	var data func(io.Writer) error
 	if job.Saved {
-		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, from.dir, from.Name, v.Name) }
+		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, from.files, from.Name, v.Name) }
+	}
+	if job.Saved && !from.verified {
 		if err := data(io.Discard); err != nil { // the client would take it for an error of the network, and try again
 			return err
 		}

@@ -30,6 +30,7 @@ func TestBackups(t *testing.T) {
 			t.Fatalf("backups: %v, %v", all, err)
 		}
 		info := all[0]
+		check(t, backup.Verify(t.Context(), store, info))
 		var keys []string
 		for n, file := range info.Files() {
 			open := func() (io.ReadCloser, error) { return store.Open(t.Context(), info, n) }

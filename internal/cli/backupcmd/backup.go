@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,8 +36,9 @@ The controllers take backups as devctl:backups says:
 
 - On local, they are in a Docker volume that outlives the stack. "destroy" prints its name, and a new stack of the
   same name finds it.
-- On AWS, they are in your own bucket.
-- On DigitalOcean, nodes keep none. Run "devctl backup save" regularly, for example in CI.`,
+- On clouds, they are in your own bucket.
+
+"devctl recover" creates a lost stack again from a backup.`,
 		Example: `  devctl backup create
   devctl backup list
   devctl backup restore --latest`,
@@ -49,7 +51,7 @@ func newBackupCreateCommand(d *session.Session) *cobra.Command {
 		Use:   "create",
 		Short: "Create a backup now",
 		Long: `Takes a backup and waits until it is complete. Old backups go by the rule in devctl:backups.
-If you interrupt devctl, the controllers continue. It does not work on DigitalOcean.`,
+If you interrupt devctl, the controllers continue. On clouds, it needs devctl:backups.bucket.`,
 		Example: `  devctl backup create
   devctl backup create --timeout 1h`,
 		Args: session.Exactly(),
@@ -267,4 +269,31 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, serve
 		d.Say("Note: %s. %s finds an older one.", info.Lacks(), d.Command("backup restore --latest --server NAME"))
 	}
 	return nil
+}
+
+// describeRebuild says what a lost stack gets back. empty are the volumes that the backup does not have.
+func describeRebuild(d *session.Session, r ops.Rebuild, empty []string) string {
+	b, g := r.From, output.NewGrid()
+	if keys := b.Cluster().Keys(); keys > 0 {
+		g.Row("  Redis Cluster", view.KeyCount(keys))
+	}
+	if len(b.Servers) > 0 {
+		g.Row("  Redis servers", fmt.Sprintf("%d, with %s", len(b.Servers), view.KeyCount(b.Keys-b.Cluster().Keys())))
+	}
+	if len(b.Volumes) > 0 {
+		g.Row("  Volumes", strings.Join(volumeNames(b), ", "))
+	}
+	if len(empty) > 0 {
+		g.Row("  Empty volumes", strings.Join(empty, ", "))
+	}
+	if lacks := b.Lacks(); lacks != "" {
+		g.Row("  Missing", lacks)
+	}
+	if r.Secrets != nil {
+		g.Row("  Generated secrets", "as in the lost stack")
+	} else {
+		g.Row("  Generated secrets", d.ErrStyle().Warn("new: clients and databases do not know them"))
+	}
+	return fmt.Sprintf("Stack %s gets backup %s (%s old) from %s:\n%s",
+		d.Global.Stack, b.Name, view.Age(d.Now().Sub(b.Time)), b.Where, strings.Join(g.Lines(), "\n"))
 }

@@ -30,11 +30,11 @@ Redis and the endpoint keep running, and you can restore the main nodes from a s
 		Use:   "snapshot",
 		Short: "Create, list and restore snapshots of etcd",
 		Long: `The leading controller takes a snapshot a few seconds after each change, and every 15 minutes. Snapshots survive
-the loss of all main nodes, but are removed with the stack:
+the loss of all main nodes:
 
 - On local, the last 24 are in a Docker volume of the stack.
 - On AWS, those of the last week are in the stack's bucket.
-- On DigitalOcean, none are kept, because droplets have no access to Spaces. Run "devctl etcd snapshot save".
+- On DigitalOcean, they are in the bucket of devctl:backups, if there is one. Only these outlive the stack.
 
 Snapshots contain passwords, so only their owner can read the files.`,
 		Example: `  devctl etcd snapshot list -o json | jq -r '.[0].name'

@@ -5,16 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
+	"devctl/stacks"
 )
 
 type restoreOptions struct {
@@ -27,14 +30,14 @@ func newSnapshotRestoreCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore [NAME|FILE]",
 		Short: "Restore all main nodes from a snapshot of etcd",
-		Long: `Replaces all main nodes, and starts a new etcd cluster from the snapshot. Use it when all main nodes are lost, or
-too many of them for a quorum. It only works on local.
+		Long: `Starts a new etcd cluster from the snapshot. Use it when all main nodes are lost, or too many of them for a quorum.
+On local, it replaces all main nodes. On clouds, it replaces the lost ones, and sends the data to all over SSH.
 
 The other nodes keep running and are found again. The controllers forget all changes after the snapshot. "devctl
 up" applies them again. Redis servers stay as they are now, also those that are newer than the snapshot.
 
 While a quorum of main nodes runs or answers, devctl refuses to restore. "devctl up" then replaces missing main
-nodes without losing data. --force STACK deletes the running main nodes anyway.
+nodes without losing data. --force STACK replaces the data of the running main nodes anyway.
 
 Give the NAME of a snapshot from "devctl etcd snapshot list", a FILE, or --latest. If the restore is interrupted,
 run it again: it starts from scratch.`,
@@ -91,19 +94,37 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	}
 	question := fmt.Sprintf("This replaces the %d main nodes of stack %s and restores etcd from snapshot %s (%s old). Continue?",
 		len(spec.Mains()), spec.Stack, chosen.Name, d.Now().Sub(chosen.Time).Round(time.Second))
+	onCloud := snapshots.Cloud.Restorer == nil
+	if onCloud {
+		question = strings.Replace(question, "replaces the", "replaces the data of the", 1)
+	}
 	if err := session.Confirm(ctx, d, question); err != nil { // ask first: the latest keys may change while the question is open
 		return err
 	}
 	show := d.Display()
 	defer show.Close()
-	st, err := ops.Recovery{
+	recovery := ops.Recovery{
 		Snapshots: snapshots, Etcdutl: filepath.Join(host.BinDir(d.Getenv), "etcdutl"), Connect: connect,
 		Revive: func(ctx context.Context, data ops.EtcdData) (ops.Revived, error) { return d.Revive(ctx, spec, data) },
 		Operate: func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
 			return session.RunOperation(ctx, d, show, renamed(op, restoreOp, restoreOp+" "+session.Quoted(chosen.Name)), title, done)
 		},
 		Status: func(st api.Status) { view.ShowNodes(d, show, spec, st) },
-	}.Run(ctx, chosen)
+	}
+	run := recovery.Run
+	if onCloud {
+		run = ops.CloudRecovery{
+			Recovery: recovery, SSH: d.SSH, Forced: opts.force != "", Show: show, After: d.After,
+			Mains: func(ctx context.Context) (mains ops.CloudMains, err error) {
+				if mains.Machine, err = mainMachines(ctx, d, spec, recovery.Operate); err == nil {
+					out, err = d.Outputs(ctx, spec.Stack) // new machines may have new addresses
+				}
+				mains.Outputs = out
+				return mains, err
+			},
+		}.Run
+	}
+	st, err := run(ctx, chosen)
 	if err != nil {
 		return err
 	}
@@ -111,6 +132,30 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	d.Say("Restored the main nodes of stack %s from snapshot %s: %d nodes, %s, deployment %s.",
 		spec.Stack, chosen.Name, len(st.Nodes), view.ShardCount(st), st.Deployed)
 	return nil
+}
+
+// mainMachines returns ops.CloudMains.Machine. It creates the lost main nodes, unless the cloud does.
+func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, operate ops.Operate) (func(context.Context, api.Identity) (string, error), error) {
+	if facts.Of(spec.Provider).Slots {
+		slots, err := d.Slots(ctx, spec)
+		return ops.MachineInSlot(slots), err
+	}
+	env, err := d.Revive(ctx, spec, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer env.Close()
+	left := d.LeftoversOf(spec.Stack, spec, env)
+	if _, err := left.AdoptSuccessors(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := left.Adopt(ctx, false); err != nil {
+		return nil, err
+	}
+	if _, err := operate(ctx, env.Up, "Creating the lost main nodes of stack "+spec.Stack, "Created the lost main nodes of stack "+spec.Stack); err != nil {
+		return nil, err
+	}
+	return ops.MachineInState(ctx, env)
 }
 
 // renamed gives an operation another name in its error, and another command that continues it.

@@ -17,3 +17,5 @@ func (c *fakeCluster) VolumeJob(context.Context, func() (io.ReadCloser, error)) 
 func (c *fakeCluster) MoveVolumes(context.Context, api.MoveRequest) error { return errNoDisks }
 
 func (c *fakeCluster) BackupKey(context.Context) (string, error) { return "simulated", nil }
+
+func (c *fakeCluster) BackupSecrets(context.Context) (*api.SealedSecrets, error) { return nil, nil }

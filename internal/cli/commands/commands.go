@@ -142,7 +142,7 @@ func commands(d *session.Session) []*cobra.Command {
 			stackcmd.NewInitCommand(d),
 			upcmd.NewUpCommand(d), upcmd.NewPreviewCommand(d), upcmd.NewDeployCommand(d), upcmd.NewHistoryCommand(d), upcmd.NewRollbackCommand(d),
 			upcmd.NewRollCommand(d), upcmd.NewScaleCommand(d), upcmd.NewDrainCommand(d), upcmd.NewOutdatedCommand(d), upcmd.NewRefreshCommand(d), upcmd.NewDestroyCommand(d),
-			backupcmd.NewBackupCommand(d), backupcmd.NewEtcdCommand(d),
+			backupcmd.NewBackupCommand(d), backupcmd.NewRecoverCommand(d), backupcmd.NewEtcdCommand(d),
 		}},
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
 			statuscmd.NewVerifyCommand(d), secretcmd.NewAccessCommand(d)}},

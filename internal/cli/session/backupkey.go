@@ -8,11 +8,8 @@ import (
 	"devctl/stacks"
 )
 
-// KeepBackupKey copies the key for the backups of volumes to this machine, if the stack is up and has such backups.
+// KeepBackupKey copies the key for backups to this machine, if the stack is up.
 func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
-	if spec == nil || !ops.BacksUpVolumes(spec) {
-		return
-	}
 	c, _, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
 		return
@@ -23,9 +20,10 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	if err == nil {
 		file, err = d.Stack(c).KeepBackupKey(ctx, ops.BackupKeysOf(home, spec.Stack))
 	}
-	if err != nil {
+	switch {
+	case err != nil && ops.BacksUpVolumes(spec): // without that setting, the controllers may be too old to have a key
 		d.Say("%sthis machine may lack the key for the backups of volumes: %s.", d.ErrStyle().Warn("warning: "), err)
-	} else if file != "" {
-		d.Say("The key for the backups of volumes is in %s. Keep a copy elsewhere: a new stack needs it to restore them.", file)
+	case err == nil && file != "" && (ops.BacksUpVolumes(spec) || spec.BackupFolder() != ""):
+		d.Say("The key for the backups is in %s. Keep a copy elsewhere: a new stack needs it for their volumes and secrets.", file)
 	}
 }

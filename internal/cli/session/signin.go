@@ -13,9 +13,9 @@ import (
 // NewSignIns returns what keeps a command's sign-ins. Its questions end with ctx.
 func (d *Session) NewSignIns(ctx context.Context) *driver.Session {
 	if !d.Streams.InTerminal || !d.Streams.ErrTerminal {
-		return &driver.Session{}
+		return &driver.Session{Keys: d.AccessKey}
 	}
-	return &driver.Session{Ask: func(question string) (string, error) {
+	return &driver.Session{Keys: d.AccessKey, Ask: func(question string) (string, error) {
 		if d.shown != nil {
 			defer d.shown.Pause()()
 		}

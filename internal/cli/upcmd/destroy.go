@@ -57,7 +57,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if spec != nil {
 		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 	}
-	d.KeepBackupKey(ctx, spec)
+	if spec != nil && ops.BacksUpVolumes(spec) { // other data needs no key, and a broken stack takes long to ask
+		d.KeepBackupKey(ctx, spec)
+	}
 	if spec != nil && len(spec.Services) > 0 && !ops.BacksUpVolumes(spec) {
 		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume backup") + " saves one"
 	}

@@ -31,6 +31,7 @@ type Options struct {
 	shrinks      bool          // see ops.Approval
 	Confirmed    bool          // do not ask
 	brief        bool          // show steps, but not their events
+	rebuild      *ops.Rebuild  // nil unless the stack was lost
 }
 
 // Limit returns the time limit for the deployment on a provider.
@@ -161,6 +162,9 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 
 // BringUp updates a stack that the caller has locked. saved is an approved plan, or nil.
 func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *planfile.File, opts Options) (now ops.Running, err error) {
+	if err := d.Services().CheckRebuilt(spec.Stack); err != nil && opts.rebuild == nil {
+		return now, err
+	}
 	approval := ops.Approval{
 		Saved: saved, Confirmed: opts.Confirmed, Allowed: opts.AllowReplace, Shrinks: opts.shrinks,
 		Show: func(found ops.Preview) (bool, error) {
@@ -197,6 +201,11 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	work, err := deployment(d, show, spec, opts.Limit(spec.Provider))
 	if err != nil {
 		return now, err
+	}
+	if work.Rebuild = opts.rebuild; work.Rebuild != nil {
+		if err := work.Services.NoteRebuild(spec.Stack, work.Rebuild.From.Name); err != nil {
+			return now, err
+		}
 	}
 	if now, err = update.Run(ctx, d.Operate(show), work); err != nil {
 		return now, err

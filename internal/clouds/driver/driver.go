@@ -42,11 +42,13 @@ type Driver struct {
 	// Snapshots and Backups list what controllers have stored, the latest first.
 	Snapshots func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error)
 	Backups   func(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error)
+	// Folder reads them on a cloud.
+	Folder Folder
 	// Sweeper is for clouds whose Account does not find machines.
 	Sweeper func(token string) Sweeper
 	// SnapshotPlace and BackupPlace say where controllers store these, unless it is a bucket of the spec.
 	SnapshotPlace, BackupPlace func(stack string) string
-	// Restorer lets commands restore etcd from a snapshot.
+	// Restorer lets commands restore etcd by replacing the main nodes. Without it, they use Folder and SSH.
 	Restorer Restorer
 	// Exec runs a command on a node. Without it, commands use SSH, and read logs through the controllers.
 	Exec func(ctx context.Context, stack, node string, o process.Options) (exit int, err error)

@@ -29,6 +29,7 @@ type Host struct {
 	// Backups stay after their stack, in the volume that BackupVolume names.
 	Backups      Backups
 	BackupVolume func(stack string) string
+	ReadBackups  func(stack string) backup.Reader
 }
 
 // Backups are a stack's backups on this machine. The stack may be deleted.

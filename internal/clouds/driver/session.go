@@ -9,6 +9,8 @@ import (
 type Session struct {
 	// Ask reads a secret from the user. It is nil without a terminal.
 	Ask func(question string) (string, error)
+	// Keys finds the key for a Folder.
+	Keys Keys
 
 	mu      sync.Mutex
 	signIns []any

@@ -49,7 +49,7 @@ func newDigitalOcean(spec *stacks.Spec, daemon components.Daemon, set *images.Se
 	do := spec.DigitalOcean
 	return digitalocean.New(digitalocean.Options{
 		Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
-		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID, HostedZone: do.HostedZone,
+		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID, HostedZone: do.HostedZone, Backups: spec.Backups.Bucket,
 		Daemon: daemon,
 		Images: set.On(facts.Of(spec.Provider)).Refs(),
 		Keep:   keep,

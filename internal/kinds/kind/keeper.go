@@ -2,6 +2,7 @@ package kind
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"time"
@@ -63,6 +64,9 @@ type Controller struct {
 	// Unavailable turns an error of etcd into the answer for a client.
 	Unavailable func(ctx context.Context, cause error) error
 }
+
+// ErrNoSecret is in the error of Controller.Secret for a secret that does not exist.
+var ErrNoSecret = errors.New("the deployment has no secret")
 
 // Leader is what a keeper can use on the leading controller. Store, Publish and ForgetVolume fail once another one leads.
 type Leader struct {

@@ -42,6 +42,8 @@ func (s state) backupWork(now time.Time) work {
 		return nothing
 	case b.Restore.Running():
 		return restoreBackup
+	case s.Deployment.Backups.Recovering != "":
+		return nothing
 	case b.Backup.Running() && !halfRestored(b.Restore):
 		return takeBackup
 	case s.backupDue(now):
@@ -88,6 +90,9 @@ func (s state) backupProblems(now time.Time) []string {
 	b := s.backups
 	if s.Deployment == nil {
 		return nil
+	}
+	if name := s.Deployment.Backups.Recovering; name != "" {
+		return []string{"services and backups wait for the data of backup " + name + "; `devctl recover` continues if it was interrupted"}
 	}
 	every := s.Deployment.Backups.Every()
 	switch {
@@ -320,6 +325,9 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 				b.Backup.Keys, b.Backup.Of = done, keys
 			}
 		})
+	}, func(ctx context.Context, info *backup.Info) (err error) {
+		info.Secrets, err = sealSecrets(ctx, l.Controller)
+		return err
 	}, volumes.Add)
 	if errors.Is(err, ErrEmpty) {
 		return backup.Info{}, nil

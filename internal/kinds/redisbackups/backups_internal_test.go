@@ -184,3 +184,13 @@ func TestBackupProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestNoBackupDuringARecovery(t *testing.T) {
+	t.Parallel()
+	for recovering, want := range map[string]work{"": scheduleBackup, backup.Name(noon): nothing} {
+		s := state{State: kind.State{Deployment: &api.Deployment{Backups: api.BackupSpec{Minutes: 1, Recovering: recovering}}}}
+		if got := s.backupWork(noon); got != want {
+			t.Errorf("while recovering from %q: %v, want %v", recovering, got, want)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/kinds/kind"
 )
 
 // postBackup creates a task for the leader to take a backup. It responds with the task. It replaces an older task that still
@@ -21,6 +22,9 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 	}
 	if k.Backups(s.Deployment) == nil {
 		return backup.ErrNoPlace
+	}
+	if err := kind.CheckRecovered(s.Deployment); err != nil {
+		return err
 	}
 	emptied := false
 	if halfRestored(s.backups.Restore) {

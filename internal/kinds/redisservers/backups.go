@@ -112,6 +112,11 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	case err != nil:
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
 		one = newServer(req, s.Time)
+		if s.Deployment != nil && s.Deployment.Backups.Recovering == name {
+			if err := k.recoverPassword(ctx, &one); err != nil {
+				return k.Unavailable(ctx, err)
+			}
+		}
 		one.Port, one.Restoring, one.PerNode = saved.Port, name, saved.PerNode
 		if _, taken := s.servers.instance(saved.Instance); saved.Instance != "" && !taken && s.Deployment != nil && s.Deployment.MrRedis > 0 {
 			one.Instance, one.Open = saved.Instance, true
@@ -128,6 +133,34 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 		return err
 	}
 	return k.setRestoring(ctx, one, name)
+}
+
+// SavedPasswords returns the value of api.SecretSavedServers.
+func (all List) SavedPasswords() string {
+	passwords := map[string]string{}
+	for _, one := range all.All {
+		if !one.Deleted && !one.FromPage() {
+			passwords[one.Name] = one.Password
+		}
+	}
+	text, _ := json.Marshal(passwords) // it is plain data
+	return string(text)
+}
+
+// recoverPassword gives a new server the password that it had in the lost stack, if that is known.
+func (k *keeper) recoverPassword(ctx context.Context, one *server) error {
+	text, err := k.Secret(ctx, api.SecretSavedServers)
+	if errors.Is(err, kind.ErrNoSecret) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var passwords map[string]string
+	err = json.Unmarshal([]byte(text), &passwords)
+	if old := passwords[one.Name]; old != "" {
+		one.Password, one.Hash = old, api.HashOf(old)
+	}
+	return err
 }
 
 // checkEmpty refuses a server that has keys, or may have some. The restore of a whole backup only skips the former.

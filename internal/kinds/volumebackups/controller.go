@@ -17,11 +17,8 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-const (
-	keySecret = "backup-key"
-	// commandLabel is the label of a service whose command makes its files consistent.
-	commandLabel = "devctl.backup.command"
-)
+// commandLabel is the label of a service whose command makes its files consistent.
+const commandLabel = "devctl.backup.command"
 
 // Relay is a controller that passes jobs on to nodes.
 type Relay struct{ kind.Controller }
@@ -34,15 +31,16 @@ func (c Relay) Routes() []kind.Route {
 	}
 }
 
-func (c Relay) key(ctx context.Context) (string, error) {
-	if err := c.CreateSecret(ctx, keySecret); err != nil {
+// Key returns the stack's key for backups. The first call creates it.
+func (c Relay) Key(ctx context.Context) (string, error) {
+	if err := c.CreateSecret(ctx, api.SecretBackupKey); err != nil {
 		return "", err
 	}
-	return c.Secret(ctx, keySecret)
+	return c.Secret(ctx, api.SecretBackupKey)
 }
 
 func (c Relay) getKey(w http.ResponseWriter, r *http.Request) error {
-	key, err := c.key(r.Context())
+	key, err := c.Key(r.Context())
 	if err != nil {
 		return c.Unavailable(r.Context(), err)
 	}
@@ -81,7 +79,7 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 	}
 	address, err := job.complete(s)
 	if err == nil && job.Key == "" {
-		job.Key, err = c.key(ctx)
+		job.Key, err = c.Key(ctx)
 	}
 	if err != nil {
 		return nil, err

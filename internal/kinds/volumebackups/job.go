@@ -8,19 +8,19 @@ import (
 	"fmt"
 	"io"
 
-	"devctl/api"
 	"devctl/internal/backup"
 )
 
-// Step is what a job does. Only Swap changes a volume.
+// Step is what a job does. Only Swap and Fill change a volume.
 type Step string
 
-// A backup is Snapshot and then Fetch. A restore is Stage and then Swap.
+// A backup is Snapshot and then Fetch. A restore is Stage and then Swap or Fill.
 const (
 	Snapshot Step = "snapshot" // copies volumes into their repositories, all as of one moment
 	Fetch    Step = "fetch"    // answers with the new files of one repository
 	Stage    Step = "stage"    // restores one volume into another folder
 	Swap     Step = "swap"     // exchanges volumes with these folders, and restarts their services
+	Fill     Step = "fill"     // makes such a folder the volume, unless that has files
 )
 
 // Job is one step on one node.
@@ -58,9 +58,6 @@ type taken struct {
 	KeyID       string `json:"keyId"`
 	Incremental bool   `json:"incremental,omitempty"`
 }
-
-// KeyID names a random key, and does not reveal it.
-func KeyID(key string) string { return api.HashOf("backup key " + key)[:12] }
 
 // Sender brings a job to its node, and returns the answer. api.Client.VolumeJob is one.
 type Sender func(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)

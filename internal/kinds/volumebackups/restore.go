@@ -118,3 +118,20 @@ func (n *node) swap(ctx context.Context, job Job) error {
 		return n.flush(context.WithoutCancel(ctx))
 	})
 }
+
+// fill turns staged data into a volume that no service uses yet. A volume with files stays as it is, so fill can be repeated.
+func (n *node) fill(ctx context.Context, v backup.Volume) error {
+	staged, now := filepath.Join(n.staged(v), top), filepath.Join(n.dir, v.Name, top)
+	switch filled, err := hasFiles(now); {
+	case err != nil:
+		return err
+	case filled:
+	case !usable(v.Name, staged):
+		return fmt.Errorf("volume %s has no complete copy with files", v.Name)
+	default:
+		if err := errors.Join(os.MkdirAll(now, 0o700), exchange(now, staged)); err != nil {
+			return fmt.Errorf("create volume %s: %w", v.Name, err)
+		}
+	}
+	return errors.Join(os.RemoveAll(n.staged(v)), n.flush(ctx))
+}

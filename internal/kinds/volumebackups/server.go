@@ -113,6 +113,8 @@ func (n *node) do(ctx context.Context, job Job, received string) (out result, er
 		err = n.stage(ctx, job.Key, v, received)
 	case Swap:
 		err = n.swap(ctx, job)
+	case Fill:
+		err = n.fill(ctx, v)
 	default:
 		err = fmt.Errorf("unknown step %q: `devctl up` updates the node", job.Step)
 	}

@@ -11,6 +11,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"devctl/internal/backup"
 )
 
 // repository is a folder with restic's repository and cache.
@@ -52,7 +54,7 @@ func (n *node) snapshot(ctx context.Context, job Job) (_ map[string]taken, err e
 	for _, v := range job.Volumes {
 		filled, err := hasFiles(filepath.Join(n.dir, v.Name, top))
 		if r := n.repository(job, v.Name); filled {
-			out[v.Name] = taken{KeyID: KeyID(job.Key), Incremental: v.KeyID == KeyID(job.Key) && r.is(sentFile, v.Snapshot)}
+			out[v.Name] = taken{KeyID: backup.KeyID(job.Key), Incremental: v.KeyID == backup.KeyID(job.Key) && r.is(sentFile, v.Snapshot)}
 			err = n.begin(ctx, job.Key, r, out[v.Name].Incremental)
 		}
 		if err != nil {

@@ -28,8 +28,9 @@ var Driver = driver.Driver{
 	Schemes:          []string{"s3", "awskms"},
 	Places:           places,
 	Slots:            openSlots,
-	Snapshots:        listSnapshots,
-	Backups:          listBackups,
+	Snapshots:        driver.Folder(openFolder).Snapshots,
+	Backups:          driver.Folder(openFolder).Backups,
+	Folder:           openFolder,
 }
 
 func places(saved []driver.Resource) (ranges, addresses map[string]string) {

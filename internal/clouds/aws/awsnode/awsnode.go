@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/clouds/metadata"
 	"devctl/internal/controller"
 	"devctl/internal/proxy/endpoint"
@@ -83,17 +84,22 @@ func (c Cloud) Equip(config *controller.Config) error {
 	if !ok || bucket == "" {
 		return fmt.Errorf("DEVCTL_REGISTRY is %q, which is not in a bucket", c.Registry)
 	}
-	config.Snapshots = bucketSnapshots{c.Client, "s3://" + bucket + "/" + api.BucketSnapshots}
+	config.Snapshots = s3store.Snapshots{Connect: c.Client.Here, Folder: "s3://" + bucket + "/" + api.BucketSnapshots}
 	config.Backups = func(spec api.BackupSpec) backup.Place {
 		if spec.Folder == "" {
 			return nil
 		}
-		return bucketBackups{c.Client, spec.Folder, pieceSize}
+		return c.backups(spec.Folder)
 	}
 	groups := scalingGroups{c.Client, config.Identity.Stack}
 	config.Machines, config.Spares = groups, groups
 	config.Workers = scalingGroup{c.Client, api.ResourceName(groups.stack, string(api.RoleWorker))}
 	return nil
+}
+
+// backups returns the backups in a folder. The machine's rights demand the header, so it cannot overwrite one.
+func (c Cloud) backups(folder string) s3store.Backups {
+	return s3store.Backups{Connect: c.Client.Here, Folder: folder, Header: http.Header{"If-None-Match": {"*"}}}
 }
 
 // Endpoint returns the stack's Elastic IP.

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/controller"
 )
 
@@ -103,8 +104,8 @@ func TestEquip(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, got := range map[string]string{
-		"s3://machines/snapshots": config.Snapshots.(bucketSnapshots).folder,
-		"s3://kept/prod":          config.Backups(api.BackupSpec{Folder: "s3://kept/prod"}).(bucketBackups).folder,
+		"s3://machines/snapshots": config.Snapshots.(s3store.Snapshots).Folder,
+		"s3://kept/prod":          config.Backups(api.BackupSpec{Folder: "s3://kept/prod"}).(s3store.Backups).Folder,
 		"devctl-prod-worker":      config.Workers.(scalingGroup).name,
 		"prod":                    config.Spares.(scalingGroups).stack,
 	} {

@@ -48,7 +48,8 @@ func TestBackupsInABucket(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	kept := bucketBackups{aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://kept/prod", 8}
+	kept := Cloud{Client: aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}}.backups("s3://kept/prod")
+	kept.Piece = 8
 
 	const noKeys = "REDIS0010\xff\xa9\xfd7\xfe\x89\xa7~\xeb" // 18 bytes
 	begun := time.Date(2026, 11, 21, 7, 56, 0, 0, time.UTC)

@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/s3store"
 )
 
 // mainOnAWS is what AWS's metadata service returns to a main node, by path.
@@ -45,8 +46,8 @@ func TestSnapshotIntoABucket(t *testing.T) {
 		objects[r.URL.Path] = body
 	}))
 	defer server.Close()
-	kept := bucketSnapshots{
-		aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}, "s3://machines/" + api.BucketSnapshots,
+	kept := s3store.Snapshots{
+		Connect: aws.Client{Metadata: aws.Metadata{Base: server.URL}, Endpoint: func(string) string { return server.URL }}.Here, Folder: "s3://machines/" + api.BucketSnapshots,
 	}
 	database := bytes.Repeat([]byte{7}, 1024)
 	trailer := sha256.Sum256(database)

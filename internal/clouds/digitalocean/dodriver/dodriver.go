@@ -28,6 +28,9 @@ var Driver = driver.Driver{
 	Remedies:  remedies,
 	Token:     driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
 	SignedURL: facts.SignedURL,
+	Snapshots: driver.Folder(openFolder).Snapshots,
+	Backups:   driver.Folder(openFolder).Backups,
+	Folder:    openFolder,
 	Sweeper:   func(token string) driver.Sweeper { return Sweeper{newClient(token)} },
 }
 

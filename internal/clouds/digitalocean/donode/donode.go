@@ -69,12 +69,13 @@ func (Cloud) Open(ctx context.Context, url string) (*http.Response, error) {
 // Attach does nothing, because a droplet is created with its disk.
 func (Cloud) Attach(context.Context, string) error { return nil }
 
-// Equip gives a controller no store, and machines only if the stack has a token for them.
+// Equip gives a controller the bucket for backups, and machines only if the stack has a token for them.
 func (c Cloud) Equip(config *controller.Config) error {
 	// devctl connects to the public address, which DigitalOcean does not translate to the private one.
 	config.Listen = fmt.Sprint(":", api.ControllerPort)
 	config.Fleet = fleetAt(c.API, digitalocean.SpacesURL)
 	config.Backups = func(api.BackupSpec) backup.Place { return nil }
+	config.Bucket = backupSpace
 	return nil
 }
 

@@ -23,6 +23,7 @@ func New() *driver.Driver {
 		Supervised: localcloud.Supervised, ErrNoSupervisor: localcloud.ErrNoSocket,
 		Leftovers: localcloud.Leftovers, Sweep: localcloud.RemoveStack, WithData: localcloud.WorkersWithData,
 		Backups: backups{}, BackupVolume: localcloud.BackupVolume,
+		ReadBackups: func(stack string) backup.Reader { return localcloud.BackupsOf(stack) },
 	}
 	d.Snapshots = func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
 		return localcloud.Snapshots(ctx, spec.Stack)

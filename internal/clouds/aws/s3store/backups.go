@@ -1,65 +1,78 @@
-package awsnode
+package s3store
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"strings"
-	"time"
 
 	"devctl/internal/backup"
-	"devctl/internal/clouds/aws"
 )
 
-// bucketBackups stores backups in S3. A main node can add objects there, but neither change nor delete them. The bucket's own
-// rules remove old backups.
+// Backups are the backups in a folder.
 //
 // S3 needs the size and the hash of an object before its content. A shard may be larger than a main node's memory, so
 // its file is split into objects of one size: shard-1.rdb.TRY.0, shard-1.rdb.TRY.1 and so on. An interrupted backup is tried
 // again, with other objects.
-type bucketBackups struct {
-	aws.Client
-	folder string // s3://bucket/folder
-	piece  int    // bytes
+type Backups struct {
+	Connect Connect
+	Folder  string      // s3://bucket/folder
+	Piece   int         // bytes; 0 means pieceSize
+	Header  http.Header // of each new object
 }
 
-const (
-	pieceSize    = 16 << 20
-	pieceTimeout = time.Minute // for one piece
-)
+const pieceSize = 16 << 20
 
-func (b bucketBackups) object(name string, shard int, try string, piece int) string {
+func (b Backups) object(name string, shard int, try string, piece int) string {
 	file := backup.FileName(shard)
 	if try != "" { // an older devctl did not name it
 		file += "." + try
 	}
-	return fmt.Sprintf("%s/%s/%s.%d", b.folder, name, file, piece)
+	return fmt.Sprintf("%s/%s/%s.%d", b.Folder, name, file, piece)
 }
 
-func (b bucketBackups) put(ctx context.Context, object string, content []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, pieceTimeout)
-	defer cancel()
-	sum := sha256.Sum256(content)
-	// The machine's rights demand this header.
-	return b.Put(ctx, object, http.Header{"If-None-Match": {"*"}}, bytes.NewReader(content), int64(len(content)), hex.EncodeToString(sum[:]))
+// List describes all backups, the latest first.
+func (b Backups) List(ctx context.Context) ([]backup.Info, error) {
+	client, err := b.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := client.List(ctx, b.Folder+"/"+backup.InfoDir+"/")
+	if err != nil {
+		return nil, err
+	}
+	var all []backup.Info
+	for _, o := range objects {
+		name := strings.TrimSuffix(path.Base(o.Key), path.Ext(o.Key))
+		if _, err := backup.Begun(name); err != nil {
+			continue // ignore other objects
+		}
+		info, err := backup.ReadInfo(ctx, client, b.Folder, name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, info)
+	}
+	backup.Sort(all)
+	return all, nil
 }
 
 // Write stores the file of one shard in the bucket.
-func (b bucketBackups) Write(ctx context.Context, name string, shard int, file io.Reader) (backup.File, error) {
-	client, err := b.Here(ctx)
+func (b Backups) Write(ctx context.Context, name string, shard int, file io.Reader) (backup.File, error) {
+	client, err := b.Connect(ctx)
 	if err != nil {
 		return backup.File{}, err
 	}
-	b.Client = client
 	try := strings.ToLower(rand.Text()[:8])
-	w := &pieceWriter{size: b.piece, put: func(piece int, content []byte) error { return b.put(ctx, b.object(name, shard, try, piece), content) }}
+	w := &pieceWriter{size: cmp.Or(b.Piece, pieceSize), put: func(piece int, content []byte) error {
+		return put(ctx, client, b.object(name, shard, try, piece), b.Header, content)
+	}}
 	kept, err := backup.Copy(w, file)
 	kept.Try = try
 	if err != nil {
@@ -99,42 +112,40 @@ func (w *pieceWriter) flush() error {
 }
 
 // Finish writes the description. The bucket's rules define how long backups stay.
-func (b bucketBackups) Finish(ctx context.Context, info backup.Info) error {
-	client, err := b.Here(ctx)
+func (b Backups) Finish(ctx context.Context, info backup.Info) error {
+	client, err := b.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	b.Client = client
 	text, err := json.Marshal(info)
 	if err != nil {
 		return fmt.Errorf("describe backup %s: %w", info.Name, err)
 	}
-	return b.put(ctx, backup.InfoObject(b.folder, info.Name), text)
+	return put(ctx, client, backup.InfoObject(b.Folder, info.Name), b.Header, text)
 }
 
 // Find reads the description of a backup.
-func (b bucketBackups) Find(ctx context.Context, name string) (backup.Info, error) {
+func (b Backups) Find(ctx context.Context, name string) (backup.Info, error) {
 	if _, err := backup.Begun(name); err != nil { // the name comes from a request
 		return backup.Info{}, err
 	}
-	client, err := b.Here(ctx)
+	client, err := b.Connect(ctx)
 	if err != nil {
 		return backup.Info{}, err
 	}
-	return backup.ReadInfo(ctx, client, b.folder, name)
+	return backup.ReadInfo(ctx, client, b.Folder, name)
 }
 
 // Open opens the file of one shard. It reads one piece after the other.
-func (b bucketBackups) Open(ctx context.Context, info backup.Info, shard int) (io.ReadCloser, error) {
-	client, err := b.Here(ctx)
+func (b Backups) Open(ctx context.Context, info backup.Info, shard int) (io.ReadCloser, error) {
+	client, err := b.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	b.Client = client
 	next, file := 0, info.Files()[shard]
 	return &pieceReader{left: file.Size, open: func() (io.ReadCloser, error) {
 		object := b.object(info.Name, shard, file.Try, next)
-		resp, err := b.Client.Open(ctx, object)
+		resp, err := client.Open(ctx, object)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", object, err)
 		}

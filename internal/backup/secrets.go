@@ -1,0 +1,51 @@
+package backup
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+
+	"devctl/api"
+)
+
+// KeyID names a random key, and does not reveal it.
+func KeyID(key string) string { return api.HashOf("backup key " + key)[:12] }
+
+// Seal encrypts secrets with a stack's random key for backups.
+func Seal(key string, secrets map[string]string) (*api.SealedSecrets, error) {
+	box, err := newBox(key)
+	if err != nil {
+		return nil, err
+	}
+	text, _ := json.Marshal(secrets) // it is plain data
+	return &api.SealedSecrets{KeyID: KeyID(key), Data: box.Seal(nil, nil, text, nil)}, nil
+}
+
+// Unseal decrypts them.
+func Unseal(key string, sealed api.SealedSecrets) (secrets map[string]string, err error) {
+	box, err := newBox(key)
+	if err != nil {
+		return nil, err
+	}
+	text, err := box.Open(nil, nil, sealed.Data, nil)
+	if err != nil {
+		return nil, fmt.Errorf("the secrets in the backup are damaged: %w", err)
+	}
+	err = json.Unmarshal(text, &secrets)
+	return secrets, err
+}
+
+func newBox(key string) (cipher.AEAD, error) {
+	derived, err := hkdf.Key(sha256.New, []byte(key), nil, "devctl backup secrets", 32)
+	if err != nil {
+		return nil, err
+	}
+	block, err := aes.NewCipher(derived)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}

@@ -1,0 +1,145 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api/facts"
+	"devctl/internal/backup"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/upcmd"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+type recoverOptions struct {
+	from, key           string
+	partial, newSecrets bool
+	timeout             time.Duration
+}
+
+func NewRecoverCommand(d *session.Session) *cobra.Command {
+	var opts recoverOptions
+	cmd := &cobra.Command{
+		Use:   "recover [BACKUP]",
+		Short: "Create a lost stack again from its spec and a backup",
+		Long: `Creates the stack as "up" does, with the data and the generated secrets of its latest backup, or of the named one.
+It needs no state. It first checks the whole backup, shows a plan and asks for confirmation. Services only start
+when Redis, the Redis servers and the volumes have their data. Until then, the stack takes no backups.
+
+It refuses a stack that still exists, and never replaces data. If it fails or is interrupted, run it again.
+
+With --from, it uses the backups of another stack, which may have been on another cloud. Give one of these:
+
+- the name of that stack
+- its folder in a bucket: aws://REGION/BUCKET/STACK or digitalocean://REGION/BUCKET/STACK
+- a folder that "backup save" has written, with a slash in its path
+
+Volumes and secrets need the lost stack's key. If this machine does not have it, give your copy with --key.`,
+		Example: `  devctl recover
+  devctl recover 20261121T075600.123Z --key prod.key
+  devctl recover -s laptop --from prod
+  devctl recover --from aws://eu-central-1/example-backups/prod`,
+		Args: session.AtMostOne("BACKUP"),
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+			return runRecover(cmd.Context(), d, append(args, "")[0], opts)
+		}),
+	}
+	cmd.Flags().StringVar(&opts.from, "from", "", "use the backups of this `SOURCE`: a stack, a bucket or a folder")
+	cmd.Flags().StringVar(&opts.key, "key", "", "read the key of the backups from `FILE`")
+	cmd.Flags().BoolVar(&opts.partial, "partial", false, "start without the volumes and servers that the backup lacks")
+	cmd.Flags().BoolVar(&opts.newSecrets, "new-secrets", false, "generate new passwords instead of using those in the backup")
+	session.AddTimeout(cmd, &opts.timeout, restoreTimeout, "time limit for restoring the data")
+	return cmd
+}
+
+func runRecover(ctx context.Context, d *session.Session, name string, opts recoverOptions) error {
+	spec, err := session.Preflight(ctx, d)
+	if err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, "recover")
+	if err != nil {
+		return err
+	}
+	defer release()
+	lost, err := lostStack(ctx, d, spec, opts)
+	if err != nil {
+		return err
+	}
+	show := d.Display()
+	lost.Show = show
+	rebuild, empty, err := lost.Plan(ctx, name)
+	if show.Close(); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	d.Say("%s\n", describeRebuild(d, rebuild, empty))
+	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
+	err = upcmd.Recover(ctx, d, spec, &rebuild)
+	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
+		again := strings.NewReplacer(d.Command("up"), "the same command", d.Command("deploy"), "the same command")
+		return &ops.NextError{Err: err, Next: again.Replace(next.Text(d.Command))}
+	}
+	return err
+}
+
+func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts recoverOptions) (ops.Lost, error) {
+	lost := ops.Lost{Spec: spec, Services: d.Services(), Last: d.Last(spec.Stack), Partial: opts.partial, NewSecrets: opts.newSecrets}
+	if nodes := d.Driver(spec.Provider).Host; nodes != nil {
+		lost.Leftovers = nodes.Leftovers
+	}
+	home, err := host.DataDir(d.Getenv)
+	if err != nil {
+		return lost, err
+	}
+	if lost.State, err = d.State(ctx, spec.Stack, false); err != nil {
+		return lost, err
+	}
+	if lost.Backups, err = source(ctx, d, spec, home, opts.from); err != nil {
+		return lost, err
+	}
+	if lost.Keys = ops.BackupKeysOf(home, lost.Backups.Spec.Stack); opts.key != "" {
+		err = lost.Keys.Import(opts.key)
+	}
+	return lost, err
+}
+
+// source returns the backups that --from names.
+func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, from string) (ops.Catalog, error) {
+	switch cloud, rest, isURL := strings.Cut(from, "://"); {
+	case from == "" || from == spec.Stack:
+	case isURL:
+		region, folder, _ := strings.Cut(strings.TrimSuffix(rest, "/"), "/")
+		open := d.Driver(cloud).Folder
+		if open == nil || region == "" || !strings.Contains(folder, "/") {
+			return ops.Catalog{}, &ops.InputError{Err: fmt.Errorf("--from is %q, must be CLOUD://REGION/BUCKET/STACK (clouds: %s)", from, strings.Join(facts.Names(), ", "))}
+		}
+		kept, _, err := open(ctx, region, "s3://"+folder)
+		if err != nil {
+			return ops.Catalog{}, err
+		}
+		all, err := kept.List(ctx)
+		return ops.CatalogOf(path.Base(folder), from, kept, all), err
+	case strings.ContainsAny(from, "/."):
+		all, err := backup.Dir(from).List()
+		return ops.CatalogOf(filepath.Base(from), from, backup.Dir(from), all), err
+	default:
+		other := *d
+		other.Global.Stack = from
+		var err error
+		if spec, err = other.Spec(); err != nil {
+			return ops.Catalog{}, err
+		}
+		driver.SessionOf(ctx).Keys = other.AccessKey
+	}
+	return ops.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, nil
+}

@@ -1,0 +1,59 @@
+package driver
+
+import (
+	"context"
+	"io"
+
+	"devctl/internal/backup"
+	"devctl/internal/etcd/snapshot"
+	"devctl/stacks"
+)
+
+// Folder opens what controllers have stored in s3://bucket/folder, with the user's credentials.
+type Folder func(ctx context.Context, region, folder string) (BucketBackups, BucketSnapshots, error)
+
+// BucketBackups are the backups in a Folder.
+type BucketBackups interface {
+	backup.Reader
+	List(ctx context.Context) ([]backup.Info, error)
+}
+
+// BucketSnapshots are the snapshots in a Folder.
+type BucketSnapshots interface {
+	List(ctx context.Context) ([]snapshot.Info, error)
+	Open(ctx context.Context, info snapshot.Info) (io.ReadCloser, error)
+	// Latest is as in a Restorer.
+	Latest(ctx context.Context) (*snapshot.Latest, error)
+}
+
+// Backups implements Driver.Backups.
+func (open Folder) Backups(ctx context.Context, spec *stacks.Spec) ([]backup.Info, error) {
+	if spec.BackupFolder() == "" {
+		return nil, nil
+	}
+	region, _ := spec.Bucket()
+	kept, _, err := open(ctx, region, spec.BackupFolder())
+	if err != nil {
+		return nil, err
+	}
+	return kept.List(ctx)
+}
+
+// Snapshots implements Driver.Snapshots.
+func (open Folder) Snapshots(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
+	if spec.SnapshotFolder() == "" {
+		return nil, nil
+	}
+	kept, err := open.SnapshotsOf(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return kept.List(ctx)
+}
+
+// SnapshotsOf opens the snapshots of a stack that has a folder for them.
+func (open Folder) SnapshotsOf(ctx context.Context, spec *stacks.Spec) (BucketSnapshots, error) {
+	region, _ := spec.Bucket()
+	_, kept, err := open(ctx, region, spec.SnapshotFolder())
+	return kept, err
+}

@@ -1,0 +1,81 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// Like a database, db sets its password when it finds an empty volume.
+const recoveredFile = `services:
+  db:
+    image: %s
+    entrypoint: [sh, -c, 'cd /db; [ -e password ] || { cp /run/secrets/db password; date +%%N >created; }; exec sleep infinity']
+    user: root
+    stop_signal: SIGKILL
+    volumes: ['db:/db']
+    secrets: [db]
+volumes: {db: {}}
+secrets: {db: {external: true}}
+`
+
+// TestRecoverFromBackup loses a stack together with its state.
+func TestRecoverFromBackup(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2erecover", "198.18.177.0/24")
+	s.editSpec(t, "count: 3", "count: 1")
+	s.editSpec(t, "min: 2", "min: 1")
+	s.editSpec(t, "max: 2", "max: 1")
+	s.editSpec(t, "replicas: 1", "replicas: 0")
+	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n")
+	key := regexp.MustCompile(`\S+\.key`).FindString(s.must(t, "up", "--yes").stderr)
+	s.write(t, "stacks/team.yaml", fmt.Sprintf(recoveredFile, newestImage(t, "localhost/devctl/restic")))
+	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
+	s.must(t, "deploy")
+	s.must(t, "redis", "create", "cache")
+	s.must(t, "redis", "send", "SET", "greeting", "cluster")
+	s.must(t, "redis", "send", "--to", "cache", "SET", "greeting", "server")
+	describe := func() string {
+		var server struct{ URL string }
+		if err := json.Unmarshal([]byte(s.must(t, "redis", "show", "cache", "-o", "json", "--show-secrets").stdout), &server); err != nil || server.URL == "" {
+			t.Fatalf("the server has no URL: %v", err)
+		}
+		s.redis = nil
+		return fmt.Sprintln(server.URL, s.outputs(t).Redis.Password,
+			s.must(t, "redis", "send", "GET", "greeting").stdout, s.must(t, "redis", "send", "--to", "cache", "GET", "greeting").stdout,
+			s.must(t, "exec", "db", "--", "cat", "/db/created", "/db/password", "/run/secrets/db").stdout)
+	}
+	fails := func(want string, args ...string) {
+		t.Helper()
+		if r := s.run(t, args...); r.code == 0 || !strings.Contains(r.stderr, want) {
+			t.Fatalf("%v: got %+v, want an error with %q", args, r, want)
+		}
+	}
+	want := describe()
+	s.must(t, "backup", "create")
+	fails("is not lost", "recover", "--yes")
+	s.must(t, "destroy", "--yes")
+	s.home = t.TempDir()
+	fails("--key", "recover", "--yes")
+
+	p := s.start(t, "recover", "--yes", "--key", key)
+	p.saysOrEnds("Unpacking volume db")
+	p.signal(syscall.SIGINT)
+	p.end(130, "next: ")
+	fails("is unfinished", "up", "--yes")
+	fails("still waits for the data", "backup", "create")
+	fails("still waits for the data", "backup", "save")
+	fails("runs no services", "run", "db", "--", "true")
+
+	t.Log(s.must(t, "recover", "--yes").stderr)
+	if r := s.must(t, "up", "--yes"); !strings.Contains(r.stdout, "No changes") {
+		t.Errorf("up has changed the recovered stack: %+v", r)
+	}
+	if got := describe(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	s.must(t, "backup", "create")
+}
