@@ -40,6 +40,7 @@ var parts = []part{
 	{"busy", (*bench).busy},
 	{"ports", (*bench).ports},
 	{"crowd", (*bench).crowd},
+	{"reshard", (*bench).reshard},
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},
 	{"fleet", (*bench).fleet},
