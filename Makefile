@@ -131,11 +131,11 @@ soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repe
 	@$(MAKE) --silent build test-tools
 	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcd/etcdmember -flood 10m)
 	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
-	$(if $(SEED),,go test -count 1 -timeout 0 -run TestWorkerInQEMU ./test/rehearsal -qemu)
 	$(SOAK) $(if $(SEED),-run TestFaults/several,-skip 'TestUpgrade|TestDrain|TestRedisServers')
 	@# These need the whole machine.
 	$(if $(SEED),,$(SOAK) -run 'TestUpgrade|TestDrain')
 	$(SOAK) -run TestRedisServers/several
+	$(if $(SEED),,go test -count 1 -timeout 0 -run TestWorkerInQEMU ./test/rehearsal -qemu)
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \

@@ -24,10 +24,20 @@ func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
 }
 
 // The rehearsals do not run in parallel, because each needs the whole machine.
+func TestDigitalOcean(t *testing.T) {
+	lab.Run(t, "digitalocean", func(l *lab.Lab) {
+		cloud := dosim.New(l)
+		p := digitalOcean(l, cloud, "manageDroplets: true")
+		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
+		rehearse(l, p)
+	})
+}
+
+// TestDigitalOceanWithPool has the steps that differ if the controllers have no token.
 func TestDigitalOceanWithPool(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		p := digitalOcean(l, dosim.New(l), "")
-		p.needsUp = true
+		p.needsUp, p.skip = true, []string{"firewall", "verify", "backup", "restore", "etcd", "recover"}
 		rehearse(l, p)
 	})
 }

@@ -3,6 +3,7 @@ package rehearsal
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -43,12 +44,13 @@ const spec = `config:
   devctl:nodes:
     main: {count: 3, machineType: %[2]s}
     worker: {min: 2, machineType: %[3]s}
-    data: {count: 3, machineType: %[3]s, disk: 1GiB}
+    data: {count: 3, machineType: %[4]s, disk: 1GiB}
   devctl:redis: {shards: 3, replicas: 1, maxmemory: 64MiB}
   devctl:endpoint: {port: 7010, statsPort: 7020, tls: required, clientCidrs: [` + network.Client + `/32, ` + network.Admin + `/32]}
   devctl:adminCidrs: [` + network.Admin + `/32]
-  devctl:sshKeys: [%[4]s]
+  devctl:sshKeys: [%[5]s]
   devctl:services: [compose.yaml]
+  devctl:backups: {bucket: ` + backups + `}
   devctl:volumeBackups: {}
 `
 
@@ -77,16 +79,19 @@ type step struct {
 	run  func(*scenario)
 }
 
-// Each step leaves the stack healthy. Only those that restore need another one, the backup.
+// Each step leaves the stack healthy. Only restore and recover need another one, the backup.
 var steps = []step{
 	{"firewall", (*scenario).checkFirewall},
 	{"verify", func(s *scenario) { s.T.Log(s.Devctl("verify")) }},
 	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
 	{"lose-data", func(s *scenario) { s.loseNode(s.volumeNode()) }},
 	{"lose-main", func(s *scenario) { s.loseNode(s.waitHealthy().Etcd.Leader) }},
+	{"bad-release", (*scenario).badRelease},
 	{"roll", (*scenario).rollNodes},
-	{"backup", func(s *scenario) { s.Devctl("backup", "save") }},
+	{"backup", func(s *scenario) { s.Devctl("backup", "create") }},
 	{"restore", (*scenario).restore},
+	{"etcd", (*scenario).restoreEtcd},
+	{"recover", (*scenario).recoverStack},
 	{"destroy", (*scenario).destroy},
 }
 
@@ -117,8 +122,9 @@ func (s *scenario) run(one step) {
 	s.T.Logf("step %s took %v", one.name, time.Since(begun).Round(time.Second))
 }
 
-func (s *scenario) writeSpec(machineType string) {
-	s.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(spec, s.spec, s.small, machineType, s.SSHKey))
+// writeSpec writes the spec with these machine types.
+func (s *scenario) writeSpec(worker, data string) {
+	s.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey))
 }
 
 // writeApp writes the sources of an image. It does not run as root, so it needs a volume that keeps its owner.
@@ -138,7 +144,7 @@ func importSecrets(l *lab.Lab, secrets string) {
 
 func (s *scenario) up() {
 	s.Check(s.Store.Create(backups))
-	s.writeSpec(s.small)
+	s.writeSpec(s.small, s.small)
 	s.Write("stacks/compose.yaml", services)
 	writeApp(s.Lab)
 	importSecrets(s.Lab, s.secrets)
@@ -210,10 +216,30 @@ func (s *scenario) loseNode(name string) {
 	s.waitHealthy()
 }
 
+// badRelease updates to workers that never join, and goes back.
+func (s *scenario) badRelease() {
+	before := s.waitHealthy()
+	s.Hang.Store(true)
+	s.writeSpec(s.larger, s.small)
+	if _, err := s.Try("up", "--timeout", "90s"); err == nil || !strings.Contains(err.Error(), "these old workers keep running") {
+		s.T.Fatalf("up with a bad release: %v", err)
+	}
+	after := s.waitHealthy()
+	for _, n := range before.Nodes {
+		if !hasMachine(after, n.ID) {
+			s.T.Errorf("the bad release has removed %s", n.Name)
+		}
+	}
+	s.Hang.Store(false)
+	s.writeSpec(s.small, s.small)
+	s.Devctl("up")
+	s.waitHealthy()
+}
+
 // rollNodes gives another machine type to the workers, and to the node with the volume.
 func (s *scenario) rollNodes() {
 	before, name := s.waitHealthy(), s.volumeNode()
-	s.writeSpec(s.larger)
+	s.writeSpec(s.larger, s.larger)
 	s.roll(name)
 	for _, n := range s.waitHealthy().Nodes {
 		replace := n.Name == name || n.Role == api.RoleWorker
@@ -226,6 +252,33 @@ func (s *scenario) rollNodes() {
 func (s *scenario) restore() {
 	s.spoilData()
 	s.Devctl("backup", "restore", "--latest")
+}
+
+// restoreEtcd loses all main nodes.
+func (s *scenario) restoreEtcd() {
+	st := s.waitHealthy()
+	poll.Until(s.T, "a snapshot", func() error {
+		all, err := ask[[]any](s.Lab, "etcd", "snapshot", "list")
+		if err == nil && len(all) == 0 {
+			err = errors.New("there is none")
+		}
+		return err
+	})
+	for _, n := range st.Nodes {
+		if n.Role == api.RoleMain {
+			s.Check(s.lose(n.ID))
+		}
+	}
+	poll.Until(s.T, "the Redis Cluster without main nodes", s.checkCluster)
+	s.Devctl("etcd", "snapshot", "restore", "--latest")
+	s.waitHealthy()
+}
+
+// recoverStack keeps only the spec, the secrets and the backups.
+func (s *scenario) recoverStack() {
+	s.Devctl("destroy")
+	s.Devctl("recover")
+	s.waitHealthy()
 }
 
 func (s *scenario) destroy() {

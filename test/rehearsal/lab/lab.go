@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,8 @@ type Lab struct {
 	Env       []string // all variables of devctl
 	SSHKey    string   // the user's public key
 	BaseImage string   // Debian, for the images of services
+
+	Hang atomic.Bool // while it is set, new machines ignore their user data, and so never join
 
 	mu       sync.Mutex
 	machines []*machine.Machine
@@ -123,6 +126,9 @@ func (l *Lab) Devctl(args ...string) string {
 
 // Boot starts a machine whose log is shown if the test fails. Any goroutine may call it.
 func (l *Lab) Boot(c machine.Config) (*machine.Machine, error) {
+	if l.Hang.Load() {
+		c.UserData = []byte(`{"ignition": {"version": "3.3.0"}}`)
+	}
 	m, err := machine.Boot(l.Net, c)
 	if err != nil {
 		return nil, fmt.Errorf("boot %s: %w", c.Name, err)
