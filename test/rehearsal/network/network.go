@@ -40,8 +40,9 @@ type Network struct {
 	authority pki.Pair
 
 	mu       sync.Mutex
-	names    map[string]string // addresses by pattern
-	forwards map[string]string // private addresses by public ones
+	servers  map[string]net.Listener // by address
+	names    map[string]string       // addresses by pattern
+	forwards map[string]string       // private addresses by public ones
 }
 
 // setup makes the namespace a router. Like a cloud, it drops packets with a forged source, and does not answer for a machine that
@@ -75,7 +76,7 @@ func New(t *testing.T) *Network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Network{CA: authority.Cert, authority: authority, names: map[string]string{}, forwards: map[string]string{}}
+	n := &Network{CA: authority.Cert, authority: authority, servers: map[string]net.Listener{}, names: map[string]string{}, forwards: map[string]string{}}
 	if err := n.serveDNS(); err != nil {
 		t.Fatal(err)
 	}

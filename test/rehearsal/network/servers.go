@@ -15,14 +15,19 @@ import (
 )
 
 // Serve serves HTTPS at an address, and lets names lead there. A * in a name stands for any text. The longest name that matches wins.
+// It replaces an earlier server at the address.
 func (n *Network) Serve(address string, handler http.Handler, names ...string) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if old := n.servers[address]; old != nil {
+		_ = old.Close()
+	}
 	listener, err := listen(address, "443")
 	if err != nil {
 		return err
 	}
 	go func() { _ = http.Serve(tls.NewListener(listener, &tls.Config{GetCertificate: n.certificate}), handler) }()
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.servers[address] = listener
 	for _, name := range names {
 		n.names[name] = address
 	}
