@@ -132,7 +132,11 @@ func (c *looseCluster) stop() error {
 // settle waits until all members are in their places.
 func (c *looseCluster) settle() (err error) {
 	for range backoff.Ticks(c.ctx, 200*time.Millisecond) {
-		if c.status, _, err = c.keeper.Reconcile(c.ctx, c.Spec, c.Members, c.Admin, c.Confirm); c.status.State == "ok" && len(c.status.Problems) == 0 {
+		if c.status, _, err = c.keeper.Reconcile(c.ctx, c.Spec, c.Members, c.Admin, c.Confirm); c.status.State != "ok" || len(c.status.Problems) > 0 {
+			continue
+		}
+		newest := c.status.Shards[len(c.status.Shards)-1].Primary.Address // refuses keys for a moment
+		if info, _ := redis.Ask(c.ctx, newest, c.Admin, nil, "CLUSTER", "INFO"); strings.Contains(fmt.Sprint(info), "cluster_state:ok") {
 			return nil
 		}
 	}
