@@ -45,6 +45,14 @@ func (s Stack) Route(ctx context.Context, out *stacks.Outputs, node string) (to,
 	for i, controller := range out.Controllers {
 		public[stacks.NodeName(api.RoleMain, i)], _, _ = net.SplitHostPort(controller) // the spec may have fewer now
 	}
+	for _, n := range st.Nodes {
+		// The controllers have replaced this machine. Its old public address may belong to a stranger now.
+		if saved := out.Nodes[n.Name]; n.Role == api.RoleMain && saved != "" && saved != n.Address {
+			if delete(public, n.Name); n.Name == node {
+				return to, via, WithNext(fmt.Errorf("%s has a new machine, whose public address is not in the state yet", node), "%s adds it", "up")
+			}
+		}
+	}
 	var names []string
 	for _, n := range slices.Concat(st.Nodes, st.Missing) { // the agent may fail on a machine that runs
 		names = append(names, n.Name)
