@@ -235,7 +235,7 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	for _, n := range now.Silent {
 		want.Silent = append(want.Silent, n.Name)
 	}
-	r := Redeployment{Before: before, After: slices.Clone(before), Obstacles: plan.Obstacles(want, before)}
+	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before)}
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.Services
 	if now.Deployment != nil {
@@ -243,14 +243,7 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 		r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
 		r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
 	}
-	for _, op := range r.Operations {
-		r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool {
-			return a.Node == op.Assignment.Node && a.Unit == op.Assignment.Unit
-		})
-		if op.Kind == plan.Put {
-			r.After = append(r.After, op.Assignment)
-		}
-	}
+	r.After = plan.Apply(before, r.Operations)
 	return r
 }
 
