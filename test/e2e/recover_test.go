@@ -26,7 +26,7 @@ secrets: {db: {external: true}}
 func TestRecoverFromBackup(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2erecover", "198.18.177.0/24")
-	s.editSpec(t, "count: 3", "count: 1")
+	s.editSpec(t, "main:\n      count: 3", "main:\n      count: 1")
 	s.editSpec(t, "min: 2", "min: 1")
 	s.editSpec(t, "max: 2", "max: 1")
 	s.editSpec(t, "replicas: 1", "replicas: 0")

@@ -54,7 +54,7 @@ func TestReshard(t *testing.T) {
 		}
 		return slots
 	}
-	up := s.start(t, "up", "--yes")
+	up := s.start(t, "up", "--yes", "--verbose") // otherwise only a long wait shows its progress
 	up.until("slots move", func() bool { return moved() > 0 })
 	var leader api.NodeStatus
 	poll.Until(t, "a controller leads", func() error {
@@ -77,7 +77,7 @@ func TestReshard(t *testing.T) {
 	s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 16MiB")
 	s.start(t, "preview").end(1, "the Redis data does not fit into 3 shards")
 	s.editSpec(t, "maxmemory: 16MiB", "maxmemory: 64MiB")
-	s.start(t, "up", "--yes", "--allow-replace", "data-4").end(0, "changing to 3 shards")
+	s.start(t, "up", "--yes", "--verbose", "--allow-replace", "data-4").end(0, "changing to 3 shards")
 	s.healthy(t, 8)
 
 	writer.more(t, 20)

@@ -5,6 +5,7 @@ package progress
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -183,9 +184,15 @@ func (d *Display) Wait(what string) {
 	if what == d.wait {
 		return
 	}
-	d.wait, d.waiting, d.noticed = what, d.opts.Now(), time.Time{}
+	if counter.ReplaceAllString(what, "") != counter.ReplaceAllString(d.wait, "") {
+		d.waiting, d.noticed = d.opts.Now(), time.Time{}
+	}
+	d.wait = what
 	d.update("")
 }
+
+// counter matches a number that is not part of a name. A wait goes on when it changes, or a plain log would never show it.
+var counter = regexp.MustCompile(`(^| )\d+`)
 
 // Rows shows the watched items. A terminal shows all rows, a plain log only the changed ones.
 func (d *Display) Rows(header []string, rows []Row) {

@@ -73,6 +73,22 @@ func TestPlain(t *testing.T) {
 	}
 }
 
+func TestPlainLogShowsACountdown(t *testing.T) {
+	t.Parallel()
+	var b bytes.Buffer
+	c := newClock()
+	d := New(&b, Options{Now: c.Now, Every: never})
+	for _, what := range []string{"main-1", "main-2", "main-3", "slots: 100", "slots: 90", "slots: 80", "slots: 70"} {
+		d.Wait(what)
+		c.add(time.Second)
+		d.tick()
+	}
+	d.Close()
+	if got, want := b.String(), "15:04:11 still waiting for slots: 80 (3.0s)\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestQuietKeepsWarnings(t *testing.T) {
 	t.Parallel()
 	for _, live := range []bool{false, true} {
