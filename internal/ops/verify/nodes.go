@@ -67,14 +67,22 @@ func (t Trial) ports(ctx context.Context) (string, error) {
 	for _, s := range t.status.Services {
 		for _, p := range s.Ports {
 			if p.Published != 0 && s.Instances > 0 {
-				errs = append(errs, t.reach(ctx, p.Published))
+				errs = append(errs, t.reach(ctx, t.keyOf(p.Published), p.Published))
 			}
 		}
 	}
 	if len(errs) == 0 {
 		return "", skipped("no service publishes a TCP port")
 	}
-	return "the endpoint takes connections at " + ops.Count(len(errs), "published port", "published ports"), errors.Join(errs...)
+	all := len(errs)
+	if errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, errClosed) }); len(errs) == 0 {
+		return "", errClosed
+	}
+	detail := "the endpoint takes connections at " + ops.Count(len(errs), "published port", "published ports")
+	if len(errs) < all {
+		detail += fmt.Sprintf("; %d more %s", all-len(errs), errClosed)
+	}
+	return detail, errors.Join(errs...)
 }
 
 // firewall checks that etcd is closed at the address where this machine reaches a controller.
@@ -91,9 +99,12 @@ func (t Trial) firewall(ctx context.Context) (string, error) {
 	return "this machine cannot reach etcd", ctx.Err()
 }
 
-// reach connects to a port of the endpoint.
-func (t Trial) reach(ctx context.Context, port int) error {
+// reach connects to a port of the endpoint, which has this key in portCidrs.
+func (t Trial) reach(ctx context.Context, key string, port int) error {
 	err := dial(ctx, t.Outputs.Endpoint.Address, port)
+	if ctx.Err() == nil && t.closed(key, err) {
+		return errClosed
+	}
 	if t.Cloud.OpenPorts {
 		return ops.WithNext(err, "%s shows the endpoint", "status")
 	}

@@ -66,7 +66,7 @@ func (t Trial) cluster(ctx context.Context) (string, error) {
 	if e.Port == 0 {
 		return "", skipped("the stack has no Redis Cluster")
 	}
-	if err := t.reach(ctx, e.Port); err != nil {
+	if err := t.reach(ctx, clusterKey, e.Port); err != nil {
 		return "", err
 	}
 	c := t.client(e.Port, e.Username, t.Outputs.Secrets[api.SecretRedisApp], e.TLS)
@@ -93,6 +93,9 @@ func (t Trial) cluster(ctx context.Context) (string, error) {
 func (t Trial) server(ctx context.Context) (_ string, err error) {
 	if !t.Cloud.WorkerVolumes && len(t.Outputs.Disks) == 0 {
 		return "", skipped("Redis servers and volumes need devctl:nodes.data.disk")
+	}
+	if t.serversClosed(ctx) {
+		return "", errClosed
 	}
 	req := api.RedisServerRequest{Name: newName(), Memory: serverMemory}
 	defer func() { err = errors.Join(t.deleteServer(req.Name), err) }()
