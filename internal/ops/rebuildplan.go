@@ -103,7 +103,9 @@ func (l Lost) unfinished(ctx context.Context) (name string, err error) {
 		return "", ctx.Err()
 	case err != nil || now == nil:
 		return "", WithNext(fmt.Errorf("stack %q does not answer, but what is left of it may have newer data than its backups", stack),
-			"if only its main nodes are lost, run %s; otherwise recover it under another name with --from, or run %s first", "etcd snapshot restore --latest", "destroy")
+			"if only its main nodes are lost, run %s; to keep what is left, recover under another name with --from; "+
+				"if all its machines are gone, run %s, which keeps the backups, and then this command again",
+			"etcd snapshot restore --latest", "destroy")
 	case now.Deployment == nil:
 		return "", nil
 	case now.Deployment.Backups.Recovering == "":

@@ -109,6 +109,14 @@ func TestRecoverIsRefused(t *testing.T) {
 	}
 }
 
+func TestRecoverNamesTheNextCommand(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	w, command := lostWorld(t, backup.Dir(dir), nil)
+	w.Env.Leftover, w.Cluster.Deaf = []string{"volume worker-1"}, os.ErrDeadlineExceeded
+	w.Run(append(command, "--from", dir)...).Want(t, 1, "if all its machines are gone", "devctl destroy", "then this command again")
+}
+
 func TestRecoverAsks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
