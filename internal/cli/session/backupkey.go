@@ -2,7 +2,10 @@ package session
 
 import (
 	"context"
+	"errors"
+	"net/http"
 
+	"devctl/api"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -20,10 +23,12 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	if err == nil {
 		file, err = d.Stack(c).KeepBackupKey(ctx, ops.BackupKeysOf(home, spec.Stack))
 	}
+	refusal, _ := errors.AsType[*api.Error](err)
 	switch {
-	case err != nil && ops.BacksUpVolumes(spec): // without that setting, the controllers may be too old to have a key
-		d.Say("%sthis machine may lack the key for the backups of volumes: %s.", d.ErrStyle().Warn("warning: "), err)
-	case err == nil && file != "" && (ops.BacksUpVolumes(spec) || spec.BackupFolder() != ""):
+	case !ops.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || refusal != nil && refusal.Status == http.StatusNotFound): // old controllers have no key
+	case err != nil:
+		d.Say("%sthis machine may lack the key for the backups: %s.", d.ErrStyle().Warn("warning: "), err)
+	case file != "":
 		d.Say("The key for the backups is in %s. Keep a copy elsewhere: a new stack needs it for their volumes and secrets.", file)
 	}
 }

@@ -57,7 +57,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if spec != nil {
 		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 	}
-	if spec != nil && ops.BacksUpVolumes(spec) { // other data needs no key, and a broken stack takes long to ask
+	if spec != nil { // recover needs it for the secrets in every backup
 		d.KeepBackupKey(ctx, spec)
 	}
 	if spec != nil && len(spec.Services) > 0 && !ops.BacksUpVolumes(spec) {
