@@ -11,18 +11,27 @@ import (
 	"devctl/internal/etcd/snapshot"
 )
 
-// KeyedBucket returns the places in a folder of a bucket. key reads api.SecretBackupBucket.
-type KeyedBucket func(folder string, key func(context.Context) (string, error)) (backup.Place, Snapshots)
+// KeyedBucket returns the places in a folder of a bucket. key reads api.SecretBackupBucket, and seal the key that encrypts
+// the snapshots.
+type KeyedBucket func(folder string, key, seal func(context.Context) (string, error)) (backup.Place, Snapshots)
 
 // places returns where a deployment stores backups and snapshots. Each is nil for nowhere.
 func (c *controller) places(d *api.Deployment) (backup.Place, Snapshots) {
 	switch {
 	case d != nil && c.bucket != nil && d.Backups.Folder != "":
-		return c.bucket(d.Backups.Folder, func(ctx context.Context) (string, error) { return c.secret(ctx, api.SecretBackupBucket) })
+		return c.bucket(d.Backups.Folder, func(ctx context.Context) (string, error) { return c.secret(ctx, api.SecretBackupBucket) }, c.backupKey)
 	case d != nil && c.backups != nil:
 		return c.backups(d.Backups), c.snapshots
 	}
 	return nil, c.snapshots
+}
+
+// backupKey returns the stack's key for backups. The first call creates it.
+func (c *controller) backupKey(ctx context.Context) (string, error) {
+	if err := c.createSecret(ctx, api.SecretBackupKey); err != nil {
+		return "", err
+	}
+	return c.secret(ctx, api.SecretBackupKey)
 }
 
 // remoteSnapshots is a place for snapshots behind a network.

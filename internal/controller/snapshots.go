@@ -164,6 +164,11 @@ func (l *leader) snapshotIfDue(ctx context.Context, taken int64, last time.Time)
 	if !snapshotDue(time.Since(last), taken > 0, urgent > taken || changed > taken && l.settled.Load()) {
 		return 0, nil
 	}
+	if l.bucket != nil { // without its key in the snapshot, a restored stack would create another one
+		if _, err := l.backupKey(ctx); err != nil {
+			return 0, err
+		}
+	}
 	begun := l.now()
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()

@@ -129,7 +129,16 @@ func (s Snapshots) open(ctx context.Context, chosen Snapshot) (io.ReadCloser, er
 	if err != nil {
 		return nil, err
 	}
-	return kept.Open(ctx, chosen.Info)
+	return kept.Open(ctx, chosen.Info, s.key)
+}
+
+// key returns the key of an encrypted snapshot.
+func (s Snapshots) key(id string) (string, error) {
+	key, err := BackupKeysOf(s.Home, s.Spec.Stack).read(id)
+	if err != nil {
+		return "", WithNext(fmt.Errorf("find its key: %w", err), "put your copy of the key for backups there; each machine that has run %s has one", "up")
+	}
+	return key, nil
 }
 
 // latest returns the keys that are newer than the snapshots, or nil.
@@ -144,7 +153,7 @@ func (s Snapshots) latest(ctx context.Context) (*snapshot.Latest, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kept.Latest(ctx)
+	return kept.Latest(ctx, s.key)
 }
 
 // SaveSnapshot takes a snapshot of etcd and saves it in a file, which only appears when it is complete. Without a file, it

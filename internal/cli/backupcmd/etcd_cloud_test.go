@@ -57,11 +57,17 @@ func (filledSlots) Machine(_ context.Context, node api.Identity) (id, state stri
 // TestRestoreOnACloud runs the scripts of a restore in a folder for each main node. Only main-1 still has data.
 func TestRestoreOnACloud(t *testing.T) {
 	t.Parallel()
+	t.Run("plain", func(t *testing.T) { restoreOnACloud(t, nil) })
+	t.Run("encrypted", func(t *testing.T) { restoreOnACloud(t, func(context.Context) (string, error) { return lostKey, nil }) })
+}
+
+func restoreOnACloud(t *testing.T, key func(context.Context) (string, error)) {
 	w, f, _ := restoreWorld(t)
 	w.Write("stacks/Pulumi.local.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
 	_, kept, serve := bucket(t, w.Spec("local").SnapshotFolder())
 	serve(w)
-	if keys, err := kept.Latest(t.Context()); keys != nil || err != nil {
+	kept.Key = key
+	if keys, err := kept.Latest(t.Context(), nil); keys != nil || err != nil {
 		t.Fatalf("an empty bucket has the keys %v, %v", keys, err)
 	}
 	_, err := kept.Add(t.Context(), clitest.Time, 7, bytes.NewReader(f.content))
@@ -80,6 +86,13 @@ func TestRestoreOnACloud(t *testing.T) {
 		cmd := exec.CommandContext(ctx, argv[0], argv[1], standIns+argv[2], argv[3], s.ID)
 		cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = w.Dir, s.Stdin, s.Stdout, s.Stderr
 		return 0, cmd.Run()
+	}
+	if key != nil {
+		w.Run("etcd", "snapshot", "restore", "--latest", "--yes", "--force", "local").Want(t, 1, "find its key", "backup-keys/local/")
+		w.Write("lost.key", lostKey)
+		if err := keysOf(t, w).Import(filepath.Join(w.Dir, "lost.key")); err != nil {
+			t.Fatal(err)
+		}
 	}
 	w.Run("etcd", "snapshot", "restore", "--latest", "--yes").Want(t, 1, "is not lost: etcd runs on 3 of 3 main nodes")
 

@@ -18,12 +18,12 @@ type BucketBackups interface {
 	List(ctx context.Context) ([]backup.Info, error)
 }
 
-// BucketSnapshots are the snapshots in a Folder.
+// BucketSnapshots are the snapshots in a Folder. findKey returns a key for backups, if they are encrypted.
 type BucketSnapshots interface {
 	List(ctx context.Context) ([]snapshot.Info, error)
-	Open(ctx context.Context, info snapshot.Info) (io.ReadCloser, error)
+	Open(ctx context.Context, info snapshot.Info, findKey func(id string) (string, error)) (io.ReadCloser, error)
 	// Latest is as in a Restorer.
-	Latest(ctx context.Context) (*snapshot.Latest, error)
+	Latest(ctx context.Context, findKey func(id string) (string, error)) (*snapshot.Latest, error)
 }
 
 // Backups implements Driver.Backups.

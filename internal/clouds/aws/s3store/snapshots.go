@@ -1,7 +1,9 @@
 package s3store
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"devctl/internal/clouds/aws"
 	"devctl/internal/etcd/snapshot"
 )
 
@@ -18,9 +21,11 @@ import (
 type Snapshots struct {
 	Connect Connect
 	Folder  string // s3://bucket/folder
+	// Key returns the key that encrypts new objects. It is nil for a bucket that also has the keys of the nodes.
+	Key func(context.Context) (string, error)
 }
 
-// Add first writes the snapshot to the machine's disk, because S3 needs its size and its hash before the content.
+// Add first writes the snapshot to the machine's disk, to check that it is complete.
 func (b Snapshots) Add(ctx context.Context, begun time.Time, revision int64, r io.Reader) (info snapshot.Info, err error) {
 	client, err := b.Connect(ctx)
 	if err != nil {
@@ -36,12 +41,14 @@ func (b Snapshots) Add(ctx context.Context, begun time.Time, revision int64, r i
 		return snapshot.Info{}, err
 	}
 	info = info.Begun(begun, revision)
-	whole, err := os.Open(file)
+	whole, err := os.ReadFile(file)
+	if err == nil {
+		whole, err = b.seal(ctx, whole)
+	}
 	if err != nil {
 		return snapshot.Info{}, fmt.Errorf("store a snapshot: %w", err)
 	}
-	defer func() { _ = whole.Close() }()
-	return info, client.Put(ctx, b.Folder+"/"+info.Object(), nil, whole, info.Size, info.SHA256)
+	return info, client.Put(ctx, b.Folder+"/"+info.Object(), nil, bytes.NewReader(whole), int64(len(whole)), fmt.Sprintf("%x", sha256.Sum256(whole)))
 }
 
 // List describes all snapshots, the latest first.
@@ -61,17 +68,31 @@ func (b Snapshots) List(ctx context.Context) ([]snapshot.Info, error) {
 	return all, err
 }
 
-// Open opens a snapshot.
-func (b Snapshots) Open(ctx context.Context, info snapshot.Info) (io.ReadCloser, error) {
+// Open opens a snapshot. It only calls findKey for an encrypted one.
+func (b Snapshots) Open(ctx context.Context, info snapshot.Info, findKey func(id string) (string, error)) (io.ReadCloser, error) {
 	client, err := b.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := client.Open(ctx, b.Folder+"/"+info.Object())
+	plain, err := readPlain(ctx, client, b.Folder+"/"+info.Object(), findKey)
 	if err != nil {
 		return nil, fmt.Errorf("read snapshot %s: %w", info.Name, err)
 	}
-	return resp.Body, nil
+	return io.NopCloser(bytes.NewReader(plain)), nil
+}
+
+func readPlain(ctx context.Context, client aws.Client, object string, findKey func(id string) (string, error)) ([]byte, error) {
+	resp, err := client.Open(ctx, object)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	const sealRoom = 1 << 10
+	content, err := io.ReadAll(io.LimitReader(resp.Body, snapshot.MaxSize+sealRoom))
+	if err != nil {
+		return nil, err
+	}
+	return unseal(content, findKey)
 }
 
 // PutLatest replaces the keys that are newer than the snapshots.
@@ -81,11 +102,14 @@ func (b Snapshots) PutLatest(ctx context.Context, keys snapshot.Latest) error {
 		return err
 	}
 	text, _ := json.Marshal(keys) // it is plain data
+	if text, err = b.seal(ctx, text); err != nil {
+		return err
+	}
 	return put(ctx, client, b.Folder+"/"+snapshot.LatestFile, nil, text)
 }
 
 // Latest returns these keys, or nil if there are none.
-func (b Snapshots) Latest(ctx context.Context) (keys *snapshot.Latest, err error) {
+func (b Snapshots) Latest(ctx context.Context, findKey func(id string) (string, error)) (keys *snapshot.Latest, err error) {
 	client, err := b.Connect(ctx)
 	if err != nil {
 		return nil, err
@@ -94,10 +118,9 @@ func (b Snapshots) Latest(ctx context.Context) (keys *snapshot.Latest, err error
 	if found, err := client.Exists(ctx, object); err == nil && !found {
 		return nil, nil
 	}
-	resp, err := client.Open(ctx, object)
+	text, err := readPlain(ctx, client, object, findKey)
 	if err == nil {
-		defer func() { _ = resp.Body.Close() }()
-		err = json.NewDecoder(resp.Body).Decode(&keys)
+		err = json.Unmarshal(text, &keys)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", object, err)

@@ -14,7 +14,7 @@ import (
 )
 
 // backupSpace is a controller.KeyedBucket in Spaces.
-func backupSpace(folder string, key func(context.Context) (string, error)) (backup.Place, controller.Snapshots) {
+func backupSpace(folder string, key, seal func(context.Context) (string, error)) (backup.Place, controller.Snapshots) {
 	connect := func(ctx context.Context) (aws.Client, error) {
 		text, err := key(ctx)
 		if err != nil {
@@ -26,7 +26,7 @@ func backupSpace(folder string, key func(context.Context) (string, error)) (back
 		}
 		return digitalocean.Spaces(parts[0], parts[1], parts[2]), nil
 	}
-	return s3store.Backups{Connect: connect, Folder: folder}, s3store.Snapshots{Connect: connect, Folder: folder + "/" + api.BucketSnapshots}
+	return s3store.Backups{Connect: connect, Folder: folder}, s3store.Snapshots{Connect: connect, Folder: folder + "/" + api.BucketSnapshots, Key: seal}
 }
 
 var errNoBackupKey = errors.New("cannot read the access key for the bucket of backups, which `devctl up` creates")
