@@ -19,8 +19,7 @@ const cgroups = "sys/fs/cgroup"
 
 // Read returns the counters of the node with this root folder. In a container, the top cgroup only has the container's processes.
 func Read(root fs.FS) (api.NodeUsage, error) {
-	_, err := fs.Stat(root, cgroups+"/cgroup.controllers")
-	r := reader{root: root, unified: err == nil}
+	r := newReader(root)
 	node, err := r.group("")
 	uptime, clockErr := r.number("proc/uptime", "")
 	if err := errors.Join(err, clockErr); err != nil {
@@ -39,22 +38,27 @@ func Read(root fs.FS) (api.NodeUsage, error) {
 	return out, nil
 }
 
+// The trees of version 1.
+const cpuV1, memoryV1 = "cpuacct", "memory"
+
 type reader struct {
-	root    fs.FS
-	unified bool // version 2
+	root        fs.FS
+	cpu, memory string // the trees with their counters, below cgroups
 }
 
-// folder returns where a controller has the files of a cgroup.
-func (r reader) folder(controller, group string) string {
-	if r.unified {
-		controller = ""
+// newReader prefers version 2 where a host has both. If cpuacct is not mounted together with cpu, systemd puts no units there.
+func newReader(root fs.FS) reader {
+	for _, r := range []reader{{root, "", ""}, {root, "unified", memoryV1}} {
+		if _, err := fs.Stat(root, path.Join(cgroups, r.cpu, "cpu.stat")); err == nil {
+			return r
+		}
 	}
-	return path.Join(cgroups, controller, group)
+	return reader{root, cpuV1, memoryV1}
 }
 
 // addUnits adds the services in a slice. It leaves out those that end meanwhile.
 func (r reader) addUnits(to map[string]api.Usage, slice string) {
-	entries, _ := fs.ReadDir(r.root, r.folder("cpuacct", slice))
+	entries, _ := fs.ReadDir(r.root, path.Join(cgroups, r.cpu, slice))
 	for _, e := range entries {
 		switch group := path.Join(slice, e.Name()); path.Ext(group) {
 		case ".slice":
@@ -69,13 +73,17 @@ func (r reader) addUnits(to map[string]api.Usage, slice string) {
 
 // group returns the use of a cgroup. Its memory is 0 if the kernel does not count it.
 func (r reader) group(name string) (api.Usage, error) {
-	cpuFile, cpuKey, unit, memoryFile, cacheKey := "/cpuacct.usage", "", time.Nanosecond, "/memory.usage_in_bytes", "total_inactive_file"
-	if r.unified {
-		cpuFile, cpuKey, unit, memoryFile, cacheKey = "/cpu.stat", "usage_usec", time.Microsecond, "/memory.current", "inactive_file"
+	cpuFile, cpuKey, unit := "cpu.stat", "usage_usec", time.Microsecond
+	if r.cpu == cpuV1 {
+		cpuFile, cpuKey, unit = "cpuacct.usage", "", time.Nanosecond
 	}
-	cpu, err := r.number(r.folder("cpuacct", name)+cpuFile, cpuKey)
-	memory, _ := r.number(r.folder("memory", name)+memoryFile, "")
-	cache, _ := r.number(r.folder("memory", name)+"/memory.stat", cacheKey)
+	memoryFile, cacheKey := "memory.current", "inactive_file"
+	if r.memory == memoryV1 {
+		memoryFile, cacheKey = "memory.usage_in_bytes", "total_inactive_file"
+	}
+	cpu, err := r.number(path.Join(cgroups, r.cpu, name, cpuFile), cpuKey)
+	memory, _ := r.number(path.Join(cgroups, r.memory, name, memoryFile), "")
+	cache, _ := r.number(path.Join(cgroups, r.memory, name, "memory.stat"), cacheKey)
 	return api.Usage{CPU: time.Duration(cpu) * unit, Memory: int64(max(0, memory-cache))}, err
 }
 

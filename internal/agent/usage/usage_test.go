@@ -23,6 +23,10 @@ func TestRead(t *testing.T) {
 			"cpuacct/" + web + "cpuacct.usage": "2000000000\n", "memory/" + web + "memory.usage_in_bytes": "300\n", "memory/" + web + "memory.stat": "total_inactive_file 100\n",
 			"cpuacct/system.slice/ended.service/tasks": "",
 		},
+		"both versions": {
+			"cpuacct/cpuacct.usage": "9000000000\n", "unified/cpu.stat": "usage_usec 9000000\n", "memory/memory.usage_in_bytes": "4096\n",
+			"unified/" + web + "cpu.stat": "usage_usec 2000000\n", "memory/" + web + "memory.usage_in_bytes": "200\n",
+		},
 		"version 2 in a container": {
 			"cgroup.controllers": "", "cpu.stat": "usage_usec 9000000\nuser_usec 1\n", "memory.current": "5120\n", "memory.stat": "anon 7\ninactive_file 1024\n",
 			web + "cpu.stat": "usage_usec 2000000\n", web + "memory.current": "300\n", web + "memory.stat": "inactive_file 100\n",
