@@ -1,21 +1,12 @@
 package verify
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"strings"
-
-	"devctl/api"
-)
-
-// Keys of portCidrs for devctl's own ports.
-const (
-	clusterKey = "redis"
-	serversKey = "redisServers"
 )
 
 const errClosed = skipped("closed to this machine by devctl:endpoint.portCidrs")
@@ -47,9 +38,4 @@ func (t Trial) keyOf(port int) string {
 		}
 	}
 	return ""
-}
-
-// serversClosed reports whether the ports of Redis servers are closed to this machine on purpose.
-func (t Trial) serversClosed(ctx context.Context) bool {
-	return t.mayExclude(serversKey) && errors.Is(t.reach(ctx, serversKey, api.FirstServerPort), errClosed)
 }

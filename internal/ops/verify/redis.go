@@ -26,6 +26,12 @@ const (
 	value        = "verified"
 )
 
+// Keys of portCidrs for devctl's own ports.
+const (
+	clusterKey = "redis"
+	serversKey = "redisServers"
+)
+
 // newName returns a name for a key or a server that nobody else uses.
 func newName() string { return "devctl-verify-" + strings.ToLower(rand.Text()[:12]) }
 
@@ -109,6 +115,11 @@ func (t Trial) server(ctx context.Context) (_ string, err error) {
 		err = t.restoreKey(ctx, s)
 	}
 	return "created a Redis server with a volume, restored a key from its backup, and deleted it", ops.WithNext(err, "%s shows more", "logs devctl-controller")
+}
+
+// serversClosed reports whether the ports of Redis servers are closed to this machine on purpose.
+func (t Trial) serversClosed(ctx context.Context) bool {
+	return t.mayExclude(serversKey) && errors.Is(t.reach(ctx, serversKey, api.FirstServerPort), errClosed)
 }
 
 // restoreKey writes a key, takes a backup of the server, deletes the key, and gets it back.
