@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/api/takeover"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
 )
@@ -41,8 +43,10 @@ var ErrNoFleet error = &api.Error{Status: http.StatusConflict, Message: "the con
 const (
 	fleetLook    = 10 * time.Second
 	fleetTimeout = 2 * time.Minute // for one check
-	// lossGrace is how long a node must be without a machine. `up` deletes a machine before it creates the next one.
+	// lossGrace is how long a node must be without a machine.
 	lossGrace = time.Minute
+	// slowGrace applies instead if a machine is on its way: `up` replaces it, or the cloud does not list the new one yet.
+	slowGrace = 15 * time.Minute
 )
 
 // withFleet calls use with the current fleet.
@@ -95,7 +99,7 @@ func (w fleetWorkers) End(ctx context.Context, id string) error {
 
 // replaceLost creates the machines that the cloud has lost, until ctx ends. It never deletes one.
 func (l *leader) replaceLost(ctx context.Context) error {
-	r := &repair{leader: l}
+	r := &repair{leader: l, ordered: map[string]string{}}
 	for range backoff.Ticks(ctx, fleetLook) {
 		if err := r.check(ctx, time.Now()); err != nil && !errors.Is(err, ErrNoFleet) && ctx.Err() == nil {
 			l.log.Warn("cannot replace lost machines, retrying", "error", err)
@@ -109,16 +113,17 @@ type repair struct {
 	*leader
 	// Since when each check has found a node without a machine, or too few workers: up to the last check, and up to this one.
 	before, lost map[string]time.Time
-	at           time.Time // of this check
+	at           time.Time         // of this check
+	ordered      map[string]string // by node: the ID of the lost machine, until its successor is listed
 }
 
-// due notes a loss, and reports whether it has lasted for lossGrace. The time then starts again.
-func (r *repair) due(name string) bool {
+// due notes a loss, and reports whether it has lasted for grace. The time then starts again.
+func (r *repair) due(name string, grace time.Duration) bool {
 	since, known := r.before[name]
 	if !known {
 		since = r.at
 	}
-	if r.at.Sub(since) >= lossGrace {
+	if r.at.Sub(since) >= grace {
 		return true
 	}
 	r.lost[name] = since
@@ -153,24 +158,40 @@ func (r *repair) check(ctx context.Context, now time.Time) error {
 
 // node creates the machine of a main or data node, or deploys the address of its new one. found are the addresses of its machines.
 func (r *repair) node(ctx context.Context, f Fleet, s state, n api.Identity, found []string) error {
+	if len(found) > 0 {
+		delete(r.ordered, n.Name)
+	}
 	if len(found) == 1 && found[0] != "" && found[0] != n.Address {
 		return r.move(ctx, f, n, found[0])
 	}
 	if _, live := s.node(n.Name); live || len(found) > 0 {
 		return nil
 	}
-	if id := s.told.Nodes[n.Name].ID; id != "" { // a user may only have changed its name or its tags
+	id := s.told.Nodes[n.Name].ID
+	if id != "" { // a user may only have changed its name or its tags
 		if gone, err := f.Gone(ctx, id); !gone {
 			return err
 		}
 	}
-	if !r.due(n.Name) {
+	taken, _, _, err := discovery.GetRaw(ctx, r.etcd, discovery.SecretKey(takeover.Secret))
+	if err != nil {
+		return err
+	}
+	grace := lossGrace
+	if lost, ordered := r.ordered[n.Name]; ordered && lost == id || slices.Contains(strings.Fields(string(taken)), id) {
+		grace = slowGrace
+	}
+	if !r.due(n.Name, grace) {
 		return nil
 	}
 	if err := r.announce(ctx, "the machine of "+n.Name+" no longer exists, creating another one"); err != nil {
 		return err
 	}
-	return f.Create(ctx, n.Name)
+	if err := f.Create(ctx, n.Name); err != nil {
+		return err
+	}
+	r.ordered[n.Name] = id
+	return nil
 }
 
 // move changes the deployment last, so that the next check repeats what has failed.
@@ -204,7 +225,7 @@ func (r *repair) refill(ctx context.Context, f Fleet, s state) error {
 		}
 	}
 	least := s.deployment.Workers.Min
-	if len(machines) >= least || !r.due(string(api.RoleWorker)) {
+	if len(machines) >= least || !r.due(string(api.RoleWorker), lossGrace) {
 		return nil
 	}
 	if err := r.announce(ctx, fmt.Sprintf("%d of at least %d workers exist, creating the others", len(machines), least)); err != nil {

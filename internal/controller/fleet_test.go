@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/api/takeover"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/plan"
@@ -25,6 +26,7 @@ type fakeFleet struct {
 	addresses map[string][]string
 	workers   []string
 	renamed   bool // the machines exist, but are not listed
+	slow      bool // new machines are not listed
 	err       error
 	calls     []string
 }
@@ -47,6 +49,9 @@ func (f *fakeFleet) Resize(_ context.Context, count int) error {
 
 func (f *fakeFleet) Create(_ context.Context, node string) error {
 	f.addresses[node], f.calls = []string{newAddress}, append(f.calls, "create "+node)
+	if f.slow {
+		f.addresses[node] = nil
+	}
 	return nil
 }
 
@@ -78,11 +83,17 @@ func TestReplaceLost(t *testing.T) {
 		also     func()
 		want     string
 	}{
-		"silent":               {},
-		"a lost data node":     {"data-1", nil, "create data-1, deploy data-1"},
-		"a lost main node":     {"main-2", nil, "create main-2, register main-2 " + newAddress + ", deploy main-2"},
-		"a lost worker":        {"", func() { f.workers = []string{"1"} }, "resize 2"},
-		"unlisted, but alive":  {"data-2", nil, ""},
+		"silent":              {},
+		"a lost data node":    {"data-1", nil, "create data-1, deploy data-1"},
+		"a lost main node":    {"main-2", nil, "create main-2, register main-2 " + newAddress + ", deploy main-2"},
+		"a lost worker":       {"", func() { f.workers = []string{"1"} }, "resize 2"},
+		"unlisted, but alive": {"data-2", nil, ""},
+		"listed late":         {"data-1", func() { f.slow = true }, "create data-1"},
+		"up replaces it":      {"data-1", func() { put(discovery.SecretKey(takeover.Secret), "6 7") }, ""},
+		"up has died": {"data-1", func() {
+			put(discovery.SecretKey(takeover.Secret), "7")
+			r.lost = map[string]time.Time{"data-1": time.Now().Add(lossGrace - slowGrace)}
+		}, "create data-1, deploy data-1"},
 		"renamed":              {"data-1", func() { f.renamed = true }, ""},
 		"no answer":            {"data-1", func() { f.err = errors.New("503") }, ""},
 		"an empty answer":      {"data-1", func() { f.addresses["main-1"], f.workers = nil, nil }, ""},
@@ -93,12 +104,13 @@ func TestReplaceLost(t *testing.T) {
 	} {
 		put(discovery.DeploymentKey, encode(api.Deployment{Stack: testStack, Nodes: nodes, Workers: &api.ElasticWorkers{Network: "127.0.0.0/24", Min: 2}}))
 		put(discovery.SecretKey(facts.FleetToken), "t0ken")
+		put(discovery.SecretKey(takeover.Secret), "6")
 		f = &fakeFleet{addresses: map[string][]string{}, workers: []string{"1", "2"}}
 		for _, n := range nodes {
 			f.addresses[n.Name] = []string{n.Address}
 		}
 		f.addresses[tc.unlisted] = nil
-		r = &repair{leader: &leader{elected: clientv3.Compare(clientv3.Version(discovery.ToldKey), ">", 0), controller: &controller{
+		r = &repair{ordered: map[string]string{}, leader: &leader{elected: clientv3.Compare(clientv3.Version(discovery.ToldKey), ">", 0), controller: &controller{
 			self: nodes[0], etcd: root, log: slog.New(slog.DiscardHandler), fleet: func(context.Context, string, string) (Fleet, error) { return f, nil },
 		}}}
 		if tc.also != nil {

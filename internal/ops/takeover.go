@@ -1,0 +1,51 @@
+package ops
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/api/takeover"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/internal/ops/resources"
+	"devctl/stacks"
+)
+
+// TakeOver keeps the controllers from creating the machines that this update creates. It only warns if they do not answer,
+// because the update may be their repair. Call it before Run.
+func (u Update) TakeOver(ctx context.Context) {
+	var nodes []string
+	for _, e := range u.events {
+		if (e.Op == engine.OpCreate || e.Op == engine.OpReplace) && resources.TypeOf(e.Type).Part == driver.PartMachine {
+			nodes = append(nodes, e.Name)
+		}
+	}
+	if u.isNew || len(nodes) == 0 || !u.up.Previewer.Spec.ManagesMachines() {
+		return
+	}
+	if err := u.up.Last.With(ctx, func(s Stack, _ *stacks.Outputs) error { return s.takeOver(ctx, nodes) }); err != nil && ctx.Err() == nil {
+		u.up.Leftovers.Say("Cannot tell the controllers to leave %s to this update: %v", strings.Join(nodes, ", "), err)
+	}
+}
+
+func (s Stack) takeOver(ctx context.Context, nodes []string) error {
+	st, err := ask(ctx, s.API.Status)
+	var ids []string
+	for _, n := range slices.Concat(st.Nodes, st.Missing) {
+		if slices.Contains(nodes, n.Name) {
+			ids = append(ids, n.ID)
+		}
+	}
+	if err != nil || len(ids) == 0 {
+		return err
+	}
+	now, err := ask(ctx, s.API.Assignments)
+	if err != nil || now.Deployment == nil {
+		return err
+	}
+	req := api.DeployRequest{Deployment: *now.Deployment, Base: now.Deployed, Secrets: map[string]string{takeover.Secret: strings.Join(ids, " ")}}
+	_, err = ask(ctx, func(ctx context.Context) (api.DeployResponse, error) { return s.API.Deploy(ctx, req) })
+	return err
+}
