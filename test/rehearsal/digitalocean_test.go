@@ -28,6 +28,7 @@ func TestDigitalOcean(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		cloud := dosim.New(l)
 		p := digitalOcean(l, cloud, "manageDroplets: true")
+		p.scaling = scalesByMemory
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
 		rehearse(l, p)
 	})
@@ -37,7 +38,7 @@ func TestDigitalOcean(t *testing.T) {
 func TestDigitalOceanWithPool(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		p := digitalOcean(l, dosim.New(l), "")
-		p.needsUp, p.skip = true, []string{"firewall", "verify", "backup", "restore", "etcd", "recover"}
+		p.needsUp, p.skip = true, []string{"firewall", "verify", "autoscale", "backup", "restore", "etcd", "recover"}
 		rehearse(l, p)
 	})
 }

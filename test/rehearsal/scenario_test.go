@@ -29,6 +29,7 @@ type provider struct {
 	lose          func(id string) error // ends a machine without a shutdown
 	needsUp       bool                  // only `up` creates lost main and data nodes again
 	roll          func(node string)     // applies a changed spec, and replaces a data node
+	scaling       string                // more keys for the workers
 	skip          []string              // steps
 }
 
@@ -43,7 +44,7 @@ const spec = `config:
   devctl:domain: rehearsal.test
   devctl:nodes:
     main: {count: 3, machineType: %[2]s}
-    worker: {min: 2, machineType: %[3]s}
+    worker: {min: 2, machineType: %[3]s, %[6]s}
     data: {count: 3, machineType: %[4]s, disk: 1GiB}
   devctl:redis: {shards: 3, replicas: 1, maxmemory: 64MiB}
   devctl:endpoint: {port: 7010, statsPort: 7020, tls: required, clientCidrs: [` + network.Client + `/32, ` + network.Admin + `/32]}
@@ -53,6 +54,9 @@ const spec = `config:
   devctl:backups: {bucket: ` + backups + `}
   devctl:volumeBackups: {}
 `
+
+// scalesByMemory lets only memory add a worker, because the host's processors are busy with the test.
+const scalesByMemory = "max: 3, autoscale: {cpu: 95, upAfter: 1h, downAfter: 10s}"
 
 // web runs on a worker. It gets its pages from store, which runs on a data node.
 const services = `services:
@@ -86,6 +90,7 @@ var steps = []step{
 	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
 	{"lose-data", func(s *scenario) { s.loseNode(s.volumeNode()) }},
 	{"lose-main", func(s *scenario) { s.loseNode(s.waitHealthy().Etcd.Leader) }},
+	{"autoscale", (*scenario).autoscale},
 	{"bad-release", (*scenario).badRelease},
 	{"roll", (*scenario).rollNodes},
 	{"backup", func(s *scenario) { s.Devctl("backup", "create") }},
@@ -124,7 +129,7 @@ func (s *scenario) run(one step) {
 
 // writeSpec writes the spec with these machine types.
 func (s *scenario) writeSpec(worker, data string) {
-	s.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey))
+	s.Write("stacks/Pulumi."+lab.Stack+".yaml", fmt.Sprintf(spec, s.spec, s.small, worker, data, s.SSHKey, s.scaling))
 }
 
 // writeApp writes the sources of an image. It does not run as root, so it needs a volume that keeps its owner.
@@ -213,6 +218,24 @@ func (s *scenario) loseNode(name string) {
 		s.Devctl("up")
 	}
 	s.waitFor("the successor of "+name, func(st api.Status) bool { return len(st.Nodes) == nodes })
+	s.waitHealthy()
+}
+
+// autoscale deploys three instances that need a worker each, and removes them.
+func (s *scenario) autoscale() {
+	var kib int
+	_, err := fmt.Sscanf(s.Devctl("exec", "main-1", "--", "cat", "/proc/meminfo"), "MemTotal: %d", &kib)
+	s.Check(err)
+	large := fmt.Sprintf("services:\n  large: {build: ./app, mem_limit: %dk, deploy: {replicas: 3}}\n", kib*2/3)
+	s.Write("stacks/compose.yaml", strings.Replace(services, "services:\n", large, 1))
+	s.Devctl("deploy")
+	s.waitFor("three workers with an instance each", func(st api.Status) bool {
+		runs := func(u api.UnitStatus) bool { return strings.HasPrefix(u.Name, "app-large-") && u.Ready() }
+		used := slices.DeleteFunc(st.Nodes, func(n api.NodeStatus) bool { return !slices.ContainsFunc(n.Units, runs) })
+		return len(used) == 3
+	})
+	s.Write("stacks/compose.yaml", services)
+	s.Devctl("deploy")
 	s.waitHealthy()
 }
 
