@@ -11,6 +11,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"devctl/api"
@@ -27,6 +28,8 @@ const (
 	roundBytes = 4 << 20
 	// confirmTime is how many milliseconds they have for that.
 	confirmTime = "2000"
+	// holdTime is how many milliseconds writes wait after a transfer, if the mover dies at that moment.
+	holdTime = "1000"
 )
 
 // slotTags has a number for each slot that belongs to it as a key.
@@ -166,9 +169,12 @@ func (m migration) open(ctx context.Context) error {
 	return m.source.run(ctx, m.source.script("mark", m.first, m.last, "MIGRATING"))
 }
 
-// recover decides which side has the keys that were on their way. It lets a source that has taken over accept writes.
+// recover decides which side has the keys that were on their way. It lets a source with a fence accept writes.
 func (m migration) recover(ctx context.Context) error {
-	imports, fenced := len(m.target.seen.self.marks) > 0, m.source.seen.fence > 0
+	return m.repair(ctx, len(m.target.seen.self.marks) > 0, m.source.seen.fence > 0)
+}
+
+func (m migration) repair(ctx context.Context, imports, fenced bool) error {
 	if !imports { // its predecessor may have taken the slots unheard, and must not get them when it is back
 		if err := m.source.run(ctx, command{"CLUSTER", "BUMPEPOCH"}); err != nil {
 			return err
@@ -180,7 +186,7 @@ func (m migration) recover(ctx context.Context) error {
 	}
 	var questions []command
 	for i, slot := range m.all() {
-		questions = append(questions, command{"ASKING"}, m.target.script("receipt", slot, noteKey(slot), notes[i], imports))
+		questions = append(questions, command{"ASKING"}, m.target.script("receipt", slot, noteKey(slot), notes[i], imports, fenced))
 	}
 	receipts, err := m.target.do(ctx, questions...)
 	if err != nil {
@@ -231,14 +237,24 @@ func (m migration) drain(ctx context.Context) error {
 }
 
 // send moves some keys of a slot. The source serves no client meanwhile, so it gives up on the target before it counts as failed itself.
+// A broken transfer leaves copies on the target, which clients would find after deleting a key. So writes wait for the result, and
+// after a failure the source has a fence until the repair.
 func (m migration) send(ctx context.Context, slot int) (bytes, left int, err error) {
 	host, port, _ := net.SplitHostPort(m.target.address)
 	creds := m.target.creds
-	replies, err := m.source.do(ctx, m.source.script("send", slot, noteKey(slot), rand.Text(), host, port, m.spec.NodeTimeoutMS/4, creds.User, creds.Password))
-	if err == nil {
-		_, err = fmt.Sscan(replies[0], &bytes, &left)
+	ctx = context.WithoutCancel(ctx) // an interruption must leave no pause or fence; each step has a timeout
+	replies, err := m.source.do(ctx, m.source.script("send", slot, noteKey(slot), rand.Text(), host, port, m.spec.NodeTimeoutMS/4, creds.User, creds.Password),
+		command{"CLIENT", "PAUSE", holdTime, "WRITE"})
+	unpause := command{"CLIENT", "UNPAUSE"}
+	if err != nil {
+		failure := m.source.run(ctx, configSet(fenceSetting, m.fence()), unpause)
+		if failure == nil && strings.Contains(err.Error(), "replied with error: OOM") { // nothing is on its way any longer
+			failure = m.repair(ctx, true, true)
+		}
+		return 0, 0, errors.Join(err, failure)
 	}
-	return bytes, left, err
+	_, err = fmt.Sscan(replies[0], &bytes, &left)
+	return bytes, left, cmp.Or(m.source.run(ctx, unpause), err)
 }
 
 // release deletes the keys that the source has kept, once all members of the target have them.
@@ -277,6 +293,7 @@ func (m migration) handOff(ctx context.Context) error {
 // close deletes the notes, the marks and the fence.
 func (m migration) close(ctx context.Context) error {
 	notes := each(m.all(), func(slot int) command { return command{"UNLINK", noteKey(slot)} })
+	notes = append(notes, each(m.all(), func(slot int) command { return command{"UNLINK", noteKey(slot) + "+"} })...)
 	if err := m.target.run(ctx, append(notes, m.target.script("mark", m.first, m.last, "STABLE"))...); err != nil {
 		return err
 	}

@@ -1,7 +1,8 @@
 -- The steps of a slot migration that no client may interrupt. ARGV: step, ID of the other primary, slot, and what the step needs.
 --
 -- MIGRATE would delete keys before the target's replicas have them. So the source keeps them under other names for a moment, and lists
--- them in a note. The note travels behind the keys: a member of the target that has it, has them all.
+-- them in a note. The note travels behind the keys: a member of the target that has it, has them all. A copy of it, the herald, travels
+-- ahead of them, and shows what a broken transfer may have left on the target.
 local peer, slot = ARGV[2], ARGV[3]
 local steps = {}
 
@@ -54,13 +55,16 @@ steps.send = at_source(function(name, id, host, port, timeout, user, password)
   if #keys == 0 then return {0, 0} end
   local left = redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) - #keys
   redis.call('UNLINK', name) -- after its first write, a script may exceed maxmemory
-  redis.call('SET', name, cmsgpack.pack({id = id, keys = keys}))
+  local note, herald = cmsgpack.pack({id = id, keys = keys}), name .. '+'
+  redis.call('SET', name, note)
+  redis.call('SET', herald, note)
   keys[#keys + 1] = name
   local reply = redis.pcall('MIGRATE', host, port, '', 0, timeout + math.floor(bytes / bytes_per_ms),
-    'COPY', 'REPLACE', 'AUTH2', user, password, 'KEYS', unpack(keys))
+    'COPY', 'REPLACE', 'AUTH2', user, password, 'KEYS', herald, unpack(keys))
+  redis.call('UNLINK', herald)
   keys[#keys] = nil
   if reply.err then
-    redis.call('SET', name, cmsgpack.pack({keys = keys})) -- differs from a note that has arrived anyway
+    redis.call('SET', name, cmsgpack.pack({failed = true, keys = keys})) -- differs from a note that has arrived anyway
     return reply
   end
   for _, key in ipairs(keys) do
@@ -79,14 +83,18 @@ end)
 steps.note = at_source(function(name) return redis.call('GET', name) or '' end)
 
 -- receipt returns the target's note, unless the source has another one. A target that has taken over then deletes what has arrived
--- of those keys. It has served no client for them.
-function steps.receipt(name, note, importing)
+-- of those keys. It has served no client for them. Nor has any target after a broken transfer, while the source takes no writes.
+function steps.receipt(name, note, importing, fenced)
   mark('IMPORTING', peer)
   mark('NODE', peer) -- Redis ignores a failover of the source for the slots that it imports
   local ok, receipt = pcall(function()
     local own = redis.call('GET', name) or ''
+    local herald = redis.call('GET', name .. '+')
+    for _, key in listed(fenced == 'true' and note == '' and herald ~= own and herald) do redis.call('UNLINK', key) end
+    if herald then redis.call('UNLINK', name .. '+') end
     if note == '' or note == own then return own end
-    for _, key in listed(importing == 'false' and note) do redis.call('UNLINK', key) end
+    local unused = importing == 'false' or fenced == 'true' and cmsgpack.unpack(note).failed
+    for _, key in listed(unused and note) do redis.call('UNLINK', key) end
     redis.call('UNLINK', name)
     return ''
   end)

@@ -25,7 +25,7 @@ const (
 const (
 	moverUser  = "mover"
 	moverRules = "~* +cluster +script|load +evalsha +migrate +select +restore-asking +asking +get +set +exists +rename +unlink +memory|usage +wait +ping " +
-		"+multi +exec +config|set +client|kill +function|dump +function|restore"
+		"+multi +exec +config|set +client|kill +client|pause +client|unpause +function|dump +function|restore"
 )
 
 // Mover moves slots until each shard of the spec has its share, and then takes the surplus shards out of the cluster. It works next to

@@ -381,3 +381,47 @@ func TestReshardFaults(t *testing.T) {
 	}
 	allReadable(t, c.app())
 }
+
+// TestDeletedKeyStaysDeleted breaks a transfer before its note, and deletes a key that has arrived as soon as the source allows it.
+func TestDeletedKeyStaysDeleted(t *testing.T) {
+	size.Long(t, "a cluster fails over")
+	t.Parallel()
+	c, total := growing(t), keyCount
+	for _, fails := range []string{"transfer", "source", "target"} {
+		t.Log("case:", fails)
+		h := c.begin()
+		if fails == "source" {
+			h.must(h.cutOff(h.source))
+		}
+		if _, err := once(t.Context(), h.target.address, adminCreds, command{"ACL", "SETUSER", moverUser, "resetkeys", "~*[^}]"}); err != nil {
+			t.Fatal(err)
+		}
+		if h.sendSome(t.Context()) == nil {
+			t.Fatal("the note has arrived")
+		}
+		h.must(h.target.replicated)
+		arrived := h.servers[h.target.address].as(adminCreds).ClusterGetKeysInSlot(t.Context(), h.first, 10).Val()
+		key := arrived[slices.IndexFunc(arrived, func(key string) bool { return slices.Contains(h.keys, key) })]
+		source := h.source.address
+		switch fails {
+		case "source":
+			h.fail(false, h.source)
+			source = h.source.replicas[0].address
+		case "target":
+			h.fail(false, h.target)
+		}
+		poll.Until(t, "the key is deleted", func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err := Ask(ctx, source, appCreds, nil, "DEL", key)
+			if err != nil {
+				h.move(true)
+			}
+			return err
+		})
+		h.finish()
+		h.expect("0", "EXISTS", key)
+		total += len(h.keys) - 1
+		c.holds(total)
+	}
+}
