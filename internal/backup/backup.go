@@ -35,7 +35,7 @@ type Info struct {
 	Volumes []Volume `json:"volumes,omitempty"`
 	// Secrets are nil before version 0.2.
 	Secrets *api.SealedSecrets `json:"secrets,omitempty"`
-	// Missing says why other servers, archives or volumes could not be copied, by their names.
+	// Missing says why the cluster, or other servers, archives or volumes could not be copied, by their names.
 	Missing map[string]string `json:"missing,omitempty"`
 }
 
@@ -87,14 +87,22 @@ func (i Info) Server(name string) (s Server, file int) {
 	return i.Servers[at], len(i.Shards) + at
 }
 
-// Lacks describes the missing servers and volumes in one line. It returns "" if there are none.
+// MissingCluster is the name of the Redis Cluster in Info.Missing.
+const MissingCluster = "keys of the cluster"
+
+// LacksCluster reports whether the stack had a Redis Cluster that could not be copied.
+func (i Info) LacksCluster() bool { return i.Missing[MissingCluster] != "" }
+
+// Lacks describes the missing parts in one line. It returns "" if there are none.
 func (i Info) Lacks() string {
 	if len(i.Missing) == 0 {
 		return ""
 	}
 	first := slices.Min(slices.Collect(maps.Keys(i.Missing)))
 	what := first
-	if !strings.HasPrefix(first, MissingVolume) {
+	if i.LacksCluster() {
+		first, what = MissingCluster, MissingCluster
+	} else if !strings.HasPrefix(first, MissingVolume) {
 		what = "server " + first
 	}
 	text := fmt.Sprintf("backup %s lacks the %s (%s)", i.Name, what, i.Missing[first])

@@ -101,6 +101,8 @@ func (c Catalog) Choose(ctx context.Context, name string, servers []string) (non
 			"%s shows the servers in each backup", "backup list -o json")
 	case i < 0:
 		return none, WithNext(fmt.Errorf("there is no backup %q of stack %q", name, c.Spec.Stack), "%s shows the names", "backup list")
+	case name == "" && len(servers) == 0 && all[0].LacksCluster():
+		return none, WithNext(errors.New("nothing was restored: "+all[0].Lacks()), "%s shows older ones, %s restores its other data", "backup list", "backup restore "+all[0].Name)
 	case name == "" && len(servers) == 0 && filled > 0 && len(all[0].Shards) > 0: // the older one has older data of the servers
 		return none, WithNext(errors.New("nothing was restored: the latest backup has no keys of the Redis Cluster, but an older one has"),
 			"%s restores the older one, %s the latest", "backup restore "+all[filled].Name, "backup restore "+all[0].Name)
@@ -362,7 +364,7 @@ func (r shards) Slots(ctx context.Context) ([]string, error) {
 		return nil, nil // it has no Redis Cluster
 	}
 	if r := st.Redis.Resharding; r != nil {
-		return nil, WithNext(fmt.Errorf("the Redis Cluster is %s", r), "try again when %s shows that it is done", "status")
+		return nil, redisbackups.MovingError{Resharding: *r}
 	}
 	if st.Redis.State != "ok" {
 		return nil, fmt.Errorf("the Redis Cluster is not complete: state %s, %d of 16384 slots served", st.Redis.State, st.Redis.SlotsAssigned)

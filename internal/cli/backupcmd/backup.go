@@ -213,6 +213,9 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 		return err
 	}
 	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes)), dir)
+	if info.LacksCluster() {
+		return ops.WithNext(errors.New(info.Lacks()), "save another one when %s shows that the change is done", "status")
+	}
 	if len(info.Missing) > 0 {
 		return ops.WithNext(errors.New(info.Lacks()), d.Command("redis list")+" shows the state of the servers")
 	}
@@ -265,7 +268,9 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, serve
 	if len(info.Servers) > 0 {
 		d.Say("Servers that were missing have new passwords. %s prints the URL of one.", d.Command("redis show NAME --show-secrets"))
 	}
-	if len(info.Missing) > 0 && len(servers) == 0 {
+	if info.LacksCluster() && len(servers) == 0 {
+		d.Say("Note: %s. %s shows older ones.", info.Lacks(), d.Command("backup list"))
+	} else if len(info.Missing) > 0 && len(servers) == 0 {
 		d.Say("Note: %s. %s finds an older one.", info.Lacks(), d.Command("backup restore --latest --server NAME"))
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -38,9 +39,9 @@ const (
 func (s state) backupWork(now time.Time) work {
 	b := s.backups
 	switch {
-	case s.Deployment == nil, s.redis.Resharding != nil:
+	case s.Deployment == nil:
 		return nothing
-	case b.Restore.Running():
+	case b.Restore.Running() && s.redis.Resharding == nil:
 		return restoreBackup
 	case s.Deployment.Backups.Recovering != "":
 		return nothing
@@ -56,13 +57,15 @@ func (s state) backupWork(now time.Time) work {
 // a partial copy would replace a complete one.
 func (s state) backupDue(now time.Time) bool {
 	b, every := s.backups, s.Deployment.Backups.Every()
-	if _, err := s.wholeShards(); err != nil || every == 0 || halfRestored(b.Restore) {
+	_, err := s.wholeShards()
+	if err != nil && !moving(err) || every == 0 || halfRestored(b.Restore) {
 		return false
 	}
 	if t := b.Backup; t != nil && t.Problem != "" && !past(now, t.Ended, min(every, backupRetry)) {
 		return false
 	}
-	return past(now, b.Checked, every)
+	catchUp := err == nil && strings.Contains(b.BackupProblem, "lacks the "+backup.MissingCluster)
+	return catchUp || past(now, b.Checked, every)
 }
 
 // past reports whether t is at least that long ago. A time in the future comes from a wrong clock, and counts as long
@@ -272,7 +275,7 @@ func (s state) wholeShards() ([]api.ShardStatus, error) {
 		return nil, nil
 	}
 	if r.Resharding != nil { // a key could leave one shard before its copy, and reach another one after its copy
-		return nil, fmt.Errorf("the Redis Cluster is %s", r.Resharding)
+		return nil, MovingError{*r.Resharding}
 	}
 	if r.State != "ok" || len(r.Shards) != s.Deployment.Redis.Shards || r.SlotsAssigned != rediscluster.Slots {
 		return nil, fmt.Errorf("the Redis Cluster is incomplete: state %s, %d of %d slots served", r.State, r.SlotsAssigned, rediscluster.Slots)
@@ -312,7 +315,7 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 		return info, nil // complete, but the last leader could not record it
 	}
 	keys, err := countKeys(ctx, l.Controller, s)
-	if err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 && !volumebackups.On(*s.Deployment) {
+	if !moving(err) && (err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 && !volumebackups.On(*s.Deployment)) {
 		return backup.Info{}, err
 	}
 	volumes := volumebackups.Taker{Send: volumebackups.Relay{Controller: l.Controller}.Send, Deployment: *s.Deployment, Locations: s.Volumes, To: store}

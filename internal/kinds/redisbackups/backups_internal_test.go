@@ -72,6 +72,7 @@ func TestStuck(t *testing.T) {
 func TestBackupWork(t *testing.T) {
 	t.Parallel()
 	ended := noon.Add(-time.Hour)
+	partial := api.BackupStatus{Checked: ended, BackupProblem: backup.Info{Missing: map[string]string{backup.MissingCluster: "changing"}}.Lacks()}
 	for name, tc := range map[string]struct {
 		change func(*state)
 		want   work
@@ -88,8 +89,12 @@ func TestBackupWork(t *testing.T) {
 		"asked for":               {func(s *state) { s.backups.Backup = &api.BackupTask{Begun: ended} }, takeBackup},
 		"asked for, slots move": {func(s *state) {
 			s.backups.Backup, s.redis.Resharding = &api.BackupTask{Begun: ended}, &api.Resharding{}
-		}, nothing},
-		"a restore is asked for": {func(s *state) { s.backups.Backup, s.backups.Restore = &api.BackupTask{}, &api.BackupTask{} }, restoreBackup},
+		}, takeBackup},
+		"due, slots move":           {func(s *state) { s.redis.Resharding = &api.Resharding{} }, scheduleBackup},
+		"a restore waits for slots": {func(s *state) { s.backups.Restore, s.redis.Resharding = &api.BackupTask{}, &api.Resharding{} }, scheduleBackup},
+		"slots have moved":          {func(s *state) { s.backups = partial }, scheduleBackup},
+		"slots still move":          {func(s *state) { s.backups, s.redis.Resharding = partial, &api.Resharding{} }, nothing},
+		"a restore is asked for":    {func(s *state) { s.backups.Backup, s.backups.Restore = &api.BackupTask{}, &api.BackupTask{} }, restoreBackup},
 		"half restored": {func(s *state) {
 			s.backups.Restore = &api.BackupTask{Ended: ended, Writing: true, Problem: "the disk is gone"}
 		}, nothing},

@@ -73,6 +73,9 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return err
 	}
+	if info.LacksCluster() {
+		return &api.Error{Status: http.StatusConflict, Message: info.Lacks(), Hint: "`devctl backup list` shows older ones."}
+	}
 	empty := false
 	if t := s.backups.Restore; halfRestored(t) && t.Backup != info.Name {
 		keys, err := countKeys(r.Context(), k.Controller, s)

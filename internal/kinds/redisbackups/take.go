@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,6 +32,13 @@ type Source interface {
 // ErrEmpty means that no backup was taken, because an empty one must not replace others.
 var ErrEmpty = errors.New("there are no keys to back up")
 
+// MovingError is the error of Slots while the number of shards changes. That can take long, so Take copies all other data.
+type MovingError struct{ api.Resharding }
+
+func (e MovingError) Error() string { return "the Redis Cluster is " + e.String() }
+
+func moving(err error) bool { return errors.As(err, new(MovingError)) }
+
 // Take copies all data into a store. A broken server does not keep the others from their backup. After every shard it
 // calls progress with the number of keys. Each of more adds files at the end.
 func Take(ctx context.Context, from Source, to backup.Store, name string, progress func(keys int64) error, more ...func(context.Context, *backup.Info) error) (backup.Info, error) {
@@ -38,11 +46,13 @@ func Take(ctx context.Context, from Source, to backup.Store, name string, progre
 	if err != nil {
 		return backup.Info{}, err
 	}
+	info := backup.Info{Format: version.BackupFormat, Name: name, Time: begun}
 	slots, err := from.Slots(ctx)
-	if err != nil {
+	if change, ok := errors.AsType[MovingError](err); ok {
+		info.Missing = map[string]string{backup.MissingCluster: change.String()}
+	} else if err != nil {
 		return backup.Info{}, err
 	}
-	info := backup.Info{Format: version.BackupFormat, Name: name, Time: begun}
 	for shard := range slots {
 		file, err := info.Write(ctx, to, func() (io.ReadCloser, error) { return from.Open(ctx, shard) })
 		if err != nil {
@@ -53,11 +63,11 @@ func Take(ctx context.Context, from Source, to backup.Store, name string, progre
 			return backup.Info{}, err
 		}
 	}
-	after, err := from.Slots(ctx)
-	if err != nil {
+	switch after, err := from.Slots(ctx); {
+	case info.LacksCluster():
+	case err != nil:
 		return backup.Info{}, err
-	}
-	if !slices.Equal(slots, after) {
+	case !slices.Equal(slots, after):
 		return backup.Info{}, errors.New("slots moved between shards during the backup, so keys may be missing")
 	}
 	err = addOthers(ctx, &info, from, to)
@@ -94,6 +104,7 @@ func addOthers(ctx context.Context, i *backup.Info, from Source, to backup.Store
 		return err
 	}
 	missing := map[string]string{}
+	maps.Copy(missing, i.Missing)
 	write := func(name string, open func(context.Context, string) (io.ReadCloser, error)) (backup.File, bool) {
 		file, err := i.Write(ctx, to, func() (io.ReadCloser, error) { return open(ctx, name) })
 		if err != nil {
