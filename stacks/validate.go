@@ -34,7 +34,6 @@ func (l *loader) validate() {
 	l.validatePlan()
 	l.validateDataMax()
 	l.validatePorts()
-	l.validateSize()
 	l.validateClients()
 	l.validateEgress()
 }

@@ -36,10 +36,27 @@ func sharedSize(all ...api.Assignment) (size int) {
 	return size
 }
 
-// shares reports whether a node's agent is known to fetch shared files.
+// shares reports whether a node's agent is known to fetch shared files, and each controller too.
 func (s state) shares(node string) bool {
 	record, _ := s.node(node)
-	return record.Shares
+	return record.Shares && s.olderMain() == ""
+}
+
+// olderMain returns a main node that may read shared files as empty when it leads, or "". Once etcd has such a file, all were
+// upgraded, so a silent one no longer counts.
+func (s state) olderMain() string {
+	if s.deployment == nil {
+		return ""
+	}
+	for _, n := range s.deployment.Nodes {
+		if n.Role != api.RoleMain {
+			continue
+		}
+		if record, live := s.node(n.Name); !record.Shares && (live || len(s.shared) == 0) {
+			return n.Name
+		}
+	}
+	return ""
 }
 
 // forEtcd returns an assignment as etcd stores it, and adds the files that it then refers to to contents.
@@ -60,6 +77,9 @@ func (s state) sizeProblems() (out []string) {
 	for _, op := range s.operations() {
 		if !s.oversized(op) {
 			continue
+		}
+		if main := s.olderMain(); main != "" {
+			return []string{"the routes to this many instances wait for " + main + ", which is silent or runs an older devctl; `devctl outdated` lists old nodes"}
 		}
 		if n, live := s.node(op.Assignment.Node); live {
 			out = append(out, fmt.Sprintf("%s runs an older devctl, which cannot get the routes to this many instances; `devctl roll` replaces it", n.Name))

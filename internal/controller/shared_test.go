@@ -30,6 +30,8 @@ func steppedLeader(t *testing.T) *leader {
 		id := testNode(api.RoleWorker, n, 20)
 		putJSON(t, con.etcd, discovery.NodeKey(id.Name), api.NodeRecord{Identity: id, Shares: n == 1})
 	}
+	main := testNode(api.RoleMain, 1, 10)
+	putJSON(t, con.etcd, discovery.NodeKey(main.Name), api.NodeRecord{Identity: main, Shares: true})
 	return &leader{controller: con, elected: clientv3.Compare(clientv3.Version("none"), "=", 0)}
 }
 
@@ -150,6 +152,29 @@ func TestCheckSize(t *testing.T) {
 	} {
 		if got := fmt.Sprint(checkSize(d)); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestOlderLeaderFindsFiles(t *testing.T) {
+	t.Parallel()
+	d, main := testDeployment(1, 0), testNode(api.RoleMain, 1, 10)
+	worker := api.NodeRecord{Identity: testNode(api.RoleWorker, 1, 20), Shares: true}
+	files := []api.File{{Path: "/routes", Content: strings.Repeat("x", 1<<14)}}
+	for name, tc := range map[string]struct {
+		mains  []api.NodeRecord
+		shared map[string]bool
+		whole  bool
+	}{
+		"old":                      {[]api.NodeRecord{{Identity: main}}, nil, true},
+		"new":                      {[]api.NodeRecord{{Identity: main, Shares: true}}, nil, false},
+		"silent":                   {nil, nil, true},
+		"silent after its upgrade": {nil, map[string]bool{"file": true}, false},
+	} {
+		s := state{deployment: &d, nodes: append(tc.mains, worker), shared: tc.shared}
+		a := s.forEtcd(api.Assignment{Node: worker.Name, Files: files, Shared: api.Share(files)}, api.Contents{})
+		if slices.Equal(a.Files, files) != tc.whole {
+			t.Errorf("the main node is %s: the assignment has %d bytes", name, sharedSize(a))
 		}
 	}
 }

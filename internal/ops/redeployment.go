@@ -100,6 +100,9 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 			want = *now.Deployment
 		}
 		spec.AddServices(&want, services)
+		if err := checkGrowth(spec, now.Deployment, want); err != nil {
+			return Redeployment{Unknown: "the stack is too large", Incompatible: err}
+		}
 		r := redeployment(want, now)
 		r.Unknowns = unknowns
 		return r
@@ -170,6 +173,9 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	for i := range services {
 		services[i].Image = images.ServiceRef(services[i].Name, strings.Repeat("0", 12)) // it may get its name later
 	}
+	if err := checkGrowth(spec, now.Deployment, want); err != nil {
+		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
+	}
 	r := redeployment(want, now)
 	r.Unknowns = unknowns
 	// The controllers do not show the copies of shards to operators, so all of them seem to be new.
@@ -210,6 +216,9 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
+	}
+	if err := checkGrowth(spec, now.Deployment, after); err != nil {
+		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
 	}
 	r := redeployment(after, now)
 	r.Unknowns = uncompared(unreadable)

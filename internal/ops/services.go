@@ -92,7 +92,7 @@ func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Ser
 		}
 	}
 	loaded := err == nil && len(services) > 0
-	switch err = cmp.Or(err, containers.CheckLimits(plain, spec.Nodes.Worker.Min)); {
+	switch err = cmp.Or(err, containers.CheckLimits(plain)); {
 	case err != nil:
 	case secrets > maxServiceSecrets:
 		err = fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: each line of an env_file counts for each "+

@@ -58,6 +58,9 @@ func checkLarge(text string) error {
 	if err != nil {
 		return err
 	}
+	if err := CheckNewSize(spec, loaded); err != nil {
+		return err
+	}
 	d := spec.Deployment(api.ServiceImages{}, nil)
 	for _, s := range loaded {
 		s.Image = "web:1"
@@ -67,4 +70,34 @@ func checkLarge(text string) error {
 		return fmt.Errorf("%d workers: %q", d.Workers.Min, problems)
 	}
 	return nil
+}
+
+// TestStackAboveLimits has 703 nodes, and 6,000 instances with 12,000 ports, as a release allowed.
+func TestStackAboveLimits(t *testing.T) {
+	t.Parallel()
+	example, err := os.ReadFile("../../stacks/Pulumi.aws.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stack := func(data, instances, ports int) (*stacks.Spec, api.Deployment) {
+		text := strings.NewReplacer("min: 2", "min: 300", " max: ", " max: 300 # ", "shards: 3", "shards: 0",
+			"data:\n      count: 3", fmt.Sprint("data:\n      disk: 10GiB\n      count: ", data)).Replace(string(example))
+		spec, err := stacks.Parse("Pulumi.large.yaml", []byte(text), "large")
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := spec.Deployment(api.ServiceImages{}, nil)
+		d.Services = []api.Service{{Name: "web", Instances: instances, Ports: make([]api.ServicePort, ports)}}
+		return spec, d
+	}
+	_, running := stack(400, 6000, 2)
+	if obstacles := plan.Obstacles(running, nil); len(obstacles) > 0 {
+		t.Error(obstacles)
+	}
+	for size, refused := range map[[3]int]bool{{400, 6000, 2}: false, {399, 5500, 2}: false, {401, 6000, 2}: true, {400, 6001, 1}: true, {400, 6000, 3}: true} {
+		spec, want := stack(size[0], size[1], size[2])
+		if err := checkGrowth(spec, &running, want); (err != nil) != refused {
+			t.Errorf("%v: got %v", size, err)
+		}
+	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
@@ -67,7 +66,7 @@ func checkStack(d *session.Session) error {
 	if err != nil {
 		return err
 	}
-	if _, err := d.Services().Load(spec, &compose.Vault{}); err != nil {
+	if err := d.CheckServices(spec); err != nil {
 		return err
 	}
 	d.SayNotes(spec)
@@ -81,6 +80,9 @@ func checkFile(d *session.Session, file string) error {
 	}
 	spec, err := stacks.Parse(name, data, stackOf(file, d.Global.Stack))
 	if err != nil {
+		return err
+	}
+	if err := d.CheckSize(spec, nil); err != nil {
 		return err
 	}
 	if len(spec.Services) > 0 {

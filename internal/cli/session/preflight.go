@@ -27,11 +27,25 @@ func (d *Session) Doctor() host.Doctor {
 			_, err := d.Images()
 			return err
 		},
-		Services: func(spec *stacks.Spec) error {
-			_, err := d.Services().Load(spec, &compose.Vault{})
-			return err
-		},
+		Services: d.CheckServices,
 	}
+}
+
+// CheckServices checks the Compose files of a spec, and the size of a new stack.
+func (d *Session) CheckServices(spec *stacks.Spec) error {
+	services, err := d.Services().Load(spec, &compose.Vault{})
+	if err != nil {
+		return err
+	}
+	return d.CheckSize(spec, services)
+}
+
+// CheckSize refuses a new stack that is too large. The preview of an existing one compares it with what runs.
+func (d *Session) CheckSize(spec *stacks.Spec, services []compose.Service) error {
+	if err := ops.CheckNewSize(spec, services); err != nil && !d.Exists(spec.Stack) {
+		return err
+	}
+	return nil
 }
 
 // Preflight returns the spec of a stack that this machine is ready to change.

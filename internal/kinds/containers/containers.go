@@ -3,7 +3,6 @@
 package containers
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
-var Kind = kind.Kind{Role: api.RoleWorker, Ports: ports, Rights: rights, Units: place, Obstacles: obstacles, Commands: commands}
+var Kind = kind.Kind{Role: api.RoleWorker, Ports: ports, Rights: rights, Units: place, Obstacles: obstacles, Supports: supports, Status: status, Commands: commands}
 
 func ports(d api.Deployment) (out []kind.Port) {
 	for _, role := range kind.Hosts(d) {
@@ -63,7 +62,7 @@ func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
 
 // obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
 func obstacles(d api.Deployment, current []api.Assignment) []string {
-	if err := CheckLimits(d.Services, cmp.Or(d.Workers, &api.ElasticWorkers{}).Min); err != nil {
+	if err := CheckLimits(d.Services); err != nil {
 		return []string{err.Error()} // the other checks look at each instance
 	}
 	out := tooLarge(d, current)

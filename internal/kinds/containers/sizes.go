@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -15,17 +16,16 @@ const (
 	maxInstancesSize = 8 << 20
 )
 
-// CheckLimits returns an error if services need more of etcd than it has: space, or connections. A global service has at least
-// one instance for each of the workers.
-func CheckLimits(services []api.Service, workers int) error {
-	if err := checkCounts(services, workers); err != nil {
-		return err
-	}
+// CheckLimits returns an error if services need more of etcd than it has: space, or connections.
+func CheckLimits(services []api.Service) error {
 	var once, copies, most, singletons int
 	var largest string
 	for _, s := range services {
 		singletons += kind.Bit(s.Singleton)
-		text, _ := json.Marshal(s) // it is plain data
+		text, _ := json.Marshal(s)               // it is plain data
+		if s.MaxInstances() > maxInstancesSize { // its size could overflow
+			return CheckCounts(nil, api.Deployment{Services: services})
+		}
 		size := len(text) * max(s.MaxInstances(), 1)
 		if once, copies = once+len(text), copies+size; size > most {
 			most, largest = size, s.Name
@@ -43,17 +43,27 @@ func CheckLimits(services []api.Service, workers int) error {
 	return nil
 }
 
-// checkCounts limits the routes, which each node gets.
-func checkCounts(services []api.Service, workers int) error {
-	var instances, ports float64 // requests can have any number
-	for _, s := range services {
+// counts returns floats, because requests can have any number. A global service has at least one instance for each worker.
+func counts(d *api.Deployment) (instances, ports float64) {
+	if d == nil {
+		return 0, 0
+	}
+	workers := cmp.Or(d.Workers, &api.ElasticWorkers{}).Min
+	for _, s := range d.Services {
 		count := float64(max(0, s.MaxInstances(), workers*kind.Bit(s.Global)))
 		instances, ports = instances+count, ports+count*float64(len(s.Ports)+len(s.UDP))
 	}
-	switch {
-	case instances > api.MaxInstances:
+	return instances, ports
+}
+
+// CheckCounts limits the routes, which each node gets. A stack of an earlier release may have more, but cannot grow. before is nil
+// for a new stack.
+func CheckCounts(before *api.Deployment, after api.Deployment) error {
+	hadInstances, hadPorts := counts(before)
+	switch instances, ports := counts(&after); {
+	case instances > max(api.MaxInstances, hadInstances):
 		return fmt.Errorf("the services have %.0f instances, must be at most %d: lower their replicas, or use several stacks", instances, api.MaxInstances)
-	case ports > maxInstances:
+	case ports > max(maxInstances, hadPorts):
 		return fmt.Errorf("all instances together have %.0f ports, must be at most %d: services also reach each other without expose", ports, maxInstances)
 	}
 	return nil

@@ -1,0 +1,36 @@
+package containers
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// ignoringEgress returns the nodes that are too old for the deployment's egress. An old main node would leave it out when it leads.
+func ignoringEgress(d api.Deployment, nodes kind.Nodes) (names []string) {
+	for _, n := range nodes {
+		if len(d.Egress) > 0 && n.Version == api.FirstVersion && (n.Role == api.RoleMain || slices.Contains(kind.Hosts(d), n.Role)) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// supports refuses a new egress that a node would ignore.
+func supports(before, after api.Deployment, nodes kind.Nodes) error {
+	if old := ignoringEgress(after, nodes); len(old) > 0 && !reflect.DeepEqual(before.Egress, after.Egress) {
+		return fmt.Errorf("%s runs devctl %s, which would ignore devctl:egress", old[0], api.FirstVersion)
+	}
+	return nil
+}
+
+// status names the old nodes that were silent when the egress was deployed.
+func status(v kind.View) (st kind.Status) {
+	for _, name := range ignoringEgress(v.Deployment, v.Nodes) {
+		st.Warnings = append(st.Warnings, name+" runs an older devctl, which ignores devctl:egress; `devctl roll` replaces it")
+	}
+	return st
+}

@@ -1,0 +1,32 @@
+package containers
+
+import (
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+func TestEgressWithOlderNodes(t *testing.T) {
+	t.Parallel()
+	open, limited := api.Deployment{}, api.Deployment{Egress: make([]api.Destination, 1)}
+	for name, tc := range map[string]struct {
+		before, after   api.Deployment
+		role            api.Role
+		version         string
+		refused, warned bool
+	}{
+		"old worker":    {open, limited, api.RoleWorker, api.FirstVersion, true, true},
+		"old main node": {open, limited, api.RoleMain, api.FirstVersion, true, true},
+		"no containers": {open, limited, api.RoleData, api.FirstVersion, false, false},
+		"new worker":    {open, limited, api.RoleWorker, "0.2.0", false, false},
+		"unchanged":     {limited, limited, api.RoleWorker, api.FirstVersion, false, true},
+		"removed":       {limited, open, api.RoleWorker, api.FirstVersion, false, false},
+	} {
+		nodes := kind.Nodes{{Identity: api.Identity{Name: "node", Role: tc.role}, Version: tc.version}}
+		err, st := Kind.Supports(tc.before, tc.after, nodes), Kind.Status(kind.View{Deployment: tc.after, Nodes: nodes})
+		if (err != nil) != tc.refused || (len(st.Warnings) > 0) != tc.warned {
+			t.Errorf("%s: got %v and %q", name, err, st.Warnings)
+		}
+	}
+}
