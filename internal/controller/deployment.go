@@ -18,6 +18,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )
@@ -50,6 +51,9 @@ func (c *controller) putDeployment(w http.ResponseWriter, r *http.Request) error
 
 // deploy stores a deployment that was checked. s is the state before it.
 func (c *controller) deploy(w http.ResponseWriter, r *http.Request, s state, req api.DeployRequest) error {
+	if err := checkSize(s.deployment, req.Deployment); err != nil {
+		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
+	}
 	if err := checkRecovery(req, s.deployment); err != nil {
 		return err
 	}
@@ -128,9 +132,6 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 	if len(req.Deployment.Nodes) == 0 {
 		return bad("the deployment has no nodes")
 	}
-	if err := checkSize(req.Deployment); err != nil {
-		return bad("%v", err)
-	}
 	names := map[string]bool{}
 	for _, n := range slices.Concat(req.Deployment.Nodes, req.Deployment.Spares) {
 		if names[n.Name] {
@@ -160,19 +161,27 @@ func (c *controller) checkDeployment(req api.DeployRequest) error {
 	return nil
 }
 
-// checkSize refuses a deployment with too many nodes.
-func checkSize(d api.Deployment) error {
+func countNodes(d *api.Deployment) (workers, all int) {
+	if d == nil {
+		return 0, 0
+	}
 	listed, elastic := slices.Concat(d.Nodes, d.Spares), 0
 	if d.Workers != nil {
 		elastic = max(0, d.Workers.Min)
 	}
-	if workers := max(elastic, len(kind.Group(listed, api.RoleWorker))); workers > api.MaxWorkers {
+	return max(elastic, len(kind.Group(listed, api.RoleWorker))), len(listed) + elastic
+}
+
+// checkSize refuses a deployment that is too large. A stack of an earlier release may keep its size. before is nil for a new stack.
+func checkSize(before *api.Deployment, after api.Deployment) error {
+	workers, nodes := countNodes(&after)
+	if workers > api.MaxWorkers {
 		return fmt.Errorf("the deployment has %d workers, must have at most %d", workers, api.MaxWorkers)
 	}
-	if nodes := len(listed) + elastic; nodes > api.MaxNodes {
+	if _, had := countNodes(before); nodes > max(api.MaxNodes, had) {
 		return fmt.Errorf("the deployment has %d nodes, must have at most %d", nodes, api.MaxNodes)
 	}
-	return nil
+	return containers.CheckCounts(before, after)
 }
 
 // storeAttempts is how often a change is tried if others change the same data at the same time.

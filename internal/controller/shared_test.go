@@ -145,13 +145,24 @@ func TestToldUnits(t *testing.T) {
 func TestCheckSize(t *testing.T) {
 	t.Parallel()
 	for want, d := range map[string]api.Deployment{
-		"<nil>":        testDeployment(500, 200),
-		"501 workers":  testDeployment(501, 0),
-		"702 nodes":    testDeployment(500, 201),
-		"1000 workers": {Workers: &api.ElasticWorkers{Min: 1000}},
+		"<nil>":          testDeployment(500, 200),
+		"501 workers":    testDeployment(501, 0),
+		"702 nodes":      testDeployment(500, 201),
+		"5001 instances": {Services: []api.Service{{Instances: 5001}}},
+		"1000 workers":   {Workers: &api.ElasticWorkers{Min: 1000}},
 	} {
-		if got := fmt.Sprint(checkSize(d)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(checkSize(nil, d)); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestLargerStackCannotGrow(t *testing.T) {
+	t.Parallel()
+	before := testDeployment(500, 210)
+	for data, refused := range map[int]bool{205: false, 210: false, 211: true} {
+		if err := checkSize(&before, testDeployment(500, data)); (err != nil) != refused {
+			t.Errorf("%d data nodes: %v", data, err)
 		}
 	}
 }
