@@ -62,6 +62,7 @@ func Boot(n *network.Network, c Config) (*Machine, error) {
 	m := &Machine{Config: c, Link: network.Link(c.ID), Container: "devctl-rehearsal-" + owner + "-" + c.Name + "-" + c.ID}
 	_, err := program.Output("docker", "run", "--detach", "--name="+m.Container, "--hostname="+c.Name, "--label="+label+"="+owner,
 		"--network=none", "--cgroupns=private", "--tmpfs=/run:exec,mode=755", "--tmpfs=/tmp", fmt.Sprintf("--device-cgroup-rule=b %d:* rwm", loopMajor),
+		"--tmpfs=/var/lib/containers:exec,suid,dev", // to delete the volumes of all machines, Docker would block for minutes
 		"--cap-add=SYS_ADMIN", "--cap-add=NET_ADMIN", "--cap-add=NET_BROADCAST", "--cap-add=SYS_PTRACE", "--cap-add=SYS_NICE", "--cap-add=DAC_READ_SEARCH",
 		"--security-opt=seccomp=unconfined", "--security-opt=apparmor=unconfined", "--security-opt=systempaths=unconfined",
 		"--env=DNS="+network.Gateway, "--env=CA="+n.CA, "--env=VARIABLES="+Variables, Image)
@@ -139,6 +140,6 @@ func (m *Machine) Log() string {
 func RemoveAll(t *testing.T, pid int) {
 	t.Helper()
 	if all := program.Must(t, "docker", "ps", "--all", "--quiet", fmt.Sprintf("--filter=label=%s=%d", label, pid)); all != "" {
-		program.Must(t, "docker", append([]string{"rm", "--force", "--volumes"}, strings.Fields(all)...)...)
+		program.Must(t, "docker", append([]string{"rm", "--force"}, strings.Fields(all)...)...)
 	}
 }
