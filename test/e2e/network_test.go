@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )
 
@@ -134,6 +137,15 @@ func TestNetwork(t *testing.T) {
 		gets(t, "shop-gate", "203.0.113.7", "no route to host") // the node has tried
 		gets(t, "shop-gate", "front", "shop-front-1")
 		waitForPage(t, "http://"+s.endpoint()+":81/", "shop-front-1 \n")
+	})
+	s.step(t, "nodes fetch routes that are too large for a copy each", func(t *testing.T, s *stack) {
+		s.write(t, "stacks/shop.yaml", "services: {front: {build: ./web, ports: ['8030-8080:8030-8080']}}")
+		s.must(t, "deploy")
+		waitForPage(t, "http://"+s.endpoint()+":8080/", "shop-front-1 \n")
+		stored, err := s.etcd(t, s.pair(t, "main-1", "controller")).Get(t.Context(), discovery.SharedPrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+		if err != nil || stored.Count == 0 {
+			t.Errorf("etcd has no shared files: %v", err)
+		}
 	})
 }
 
