@@ -224,7 +224,7 @@ func (s *scenario) loseNode(name string) {
 // autoscale deploys three instances that need a worker each, and removes them.
 func (s *scenario) autoscale() {
 	var kib int
-	_, err := fmt.Sscanf(s.Devctl("exec", "main-1", "--", "cat", "/proc/meminfo"), "MemTotal: %d", &kib)
+	_, err := fmt.Sscanf(s.Devctl("exec", "data-1", "--", "cat", "/proc/meminfo"), "MemTotal: %d", &kib)
 	s.Check(err)
 	large := fmt.Sprintf("services:\n  large: {build: ./app, mem_limit: %dk, deploy: {replicas: 3}}\n", kib*2/3)
 	s.Write("stacks/compose.yaml", strings.Replace(services, "services:\n", large, 1))
