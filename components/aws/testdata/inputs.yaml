@@ -485,16 +485,10 @@ Group main-3:
 Group worker:
   inputs:
     desiredCapacity: 2
-    instanceRefresh:
-      preferences:
-        instanceWarmup: "120"
-        maxHealthyPercentage: 110
-        minHealthyPercentage: 100
-      strategy: Rolling
     launchTemplate:
       id: id of worker
       version: "7"
-    maxSize: 6
+    maxSize: 7
     minSize: 2
     name: devctl-aws-worker
     tags:
@@ -517,6 +511,8 @@ Group worker:
     waitForCapacityTimeout: "0"
   ignore:
     - desiredCapacity
+  with:
+    - Vpc network
 InstanceProfile data:
   inputs:
     name: devctl-aws-data

@@ -117,7 +117,8 @@ func TestMissingSecrets(t *testing.T) {
 	want := "3 secrets are missing; set each with `devctl -s prod secrets set KEY`, or all with `devctl -s prod secrets import FILE`:\n" +
 		"DIGITALOCEAN_TOKEN: API token that creates and deletes the stack's resources.\n" +
 		"SPACES_ACCESS_KEY_ID: Access key of Spaces, which stores the files that machines download.\n" +
-		"digitalocean-token: API token with which the load balancers move the reserved IP. Give it only the scope reserved_ip:update."
+		"digitalocean-token: API token with which the load balancers move the reserved IP. Give it only the scope reserved_ip:update. " +
+		"DigitalOcean adds droplet:read, which shows the workers' keys of every stack in the team that does not set manageDroplets."
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

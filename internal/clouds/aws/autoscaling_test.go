@@ -47,6 +47,7 @@ func scaling(t *testing.T, status int, answer string) (aws.Client, *url.Values) 
 const oneGroup = `<DescribeAutoScalingGroupsResponse xmlns="http://autoscaling.amazonaws.com/doc/2011-01-01/">
   <DescribeAutoScalingGroupsResult><AutoScalingGroups><member>
     <AutoScalingGroupName>devctl-prod-main-1</AutoScalingGroupName><DesiredCapacity>1</DesiredCapacity>
+    <LaunchTemplate><Version>3</Version><LaunchTemplateId>lt-1</LaunchTemplateId></LaunchTemplate>
     <Tags>
       <member><Key>devctl:stack</Key><Value>prod</Value><ResourceId>devctl-prod-main-1</ResourceId></member>
       <member><Key>devctl:node</Key><Value>main-1</Value></member>
@@ -57,6 +58,14 @@ const oneGroup = `<DescribeAutoScalingGroupsResponse xmlns="http://autoscaling.a
     </member></Instances>
   </member></AutoScalingGroups></DescribeAutoScalingGroupsResult>
 </DescribeAutoScalingGroupsResponse>`
+
+func TestMachineWithAnOlderTemplate(t *testing.T) {
+	t.Parallel()
+	client, _ := scaling(t, http.StatusOK, strings.Replace(oneGroup, "<Version>3", "<Version>4", 1))
+	if got, err := client.Group(t.Context(), "devctl-prod-main-1"); err != nil || !got.Instances[0].Old {
+		t.Errorf("got %+v: %v", got, err)
+	}
+}
 
 func TestGroup(t *testing.T) {
 	t.Parallel()
