@@ -47,9 +47,11 @@ func TestReshard(t *testing.T) {
 	s.editSpec(t, "shards: 3", "shards: 4")
 	etcd := s.etcd(t, s.pair(t, "main-1", "controller"))
 	moved := func() (slots int) {
-		for _, r := range c.ClusterSlots(t.Context()).Val() {
-			if strings.HasSuffix(r.Nodes[0].Addr, ":7104") {
-				slots += r.End - r.Start + 1
+		for _, shard := range c.ClusterShards(t.Context()).Val() {
+			for _, r := range shard.Slots {
+				if shard.Nodes[0].Port == 7104 {
+					slots += int(r.End - r.Start + 1)
+				}
 			}
 		}
 		return slots

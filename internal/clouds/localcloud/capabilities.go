@@ -70,6 +70,8 @@ var refusedDrop = regexp.MustCompile(`invalid CapDrop: .*"CAP_([A-Z_]+)"`)
 // capability, it retries without that one, because no container can have it.
 func (c *Cloud) createMachine(ctx context.Context, machine *container.Config, host *container.HostConfig, attachment *network.NetworkingConfig,
 	name string) (id string, err error) {
+	c.creating.Lock()
+	defer c.creating.Unlock()
 	for {
 		created, err := c.docker.ContainerCreate(ctx, machine, host, attachment, nil, name)
 		if err == nil {

@@ -46,6 +46,8 @@ type Cloud struct {
 	docker *client.Client
 	boots  turns
 	rolls  rolls
+	// creating is held while a machine is created. Docker then fills empty volumes from the image, and fails if two machines share one.
+	creating sync.Mutex
 	// joining is held while a node joins or leaves its network. Docker before 28.1 miscounts the containers of a network
 	// if several join or leave at the same moment, and then refuses to remove the network until Docker restarts. A clean
 	// shutdown takes too long to hold it.
