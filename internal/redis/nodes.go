@@ -18,7 +18,6 @@ type node struct {
 	primaryID string // of a replica
 	handshake bool   // just met; the ID is not its own yet
 	failing   bool   // some or most members cannot reach it: fail? or fail
-	failed    bool   // the majority of primaries agreed: fail
 	unlinked  bool   // the viewer has no connection to it now
 	epoch     uint64 // config epoch; if two primaries claim a slot, the higher one wins
 	slots     []slotRange
@@ -76,10 +75,8 @@ func parseNode(line string) (node, error) {
 			n.handshake = true
 		case "noaddr":
 			n.address = ""
-		case "fail?":
+		case "fail?", "fail":
 			n.failing = true
-		case "fail":
-			n.failing, n.failed = true, true
 		}
 	}
 	if fields[3] != "-" {

@@ -137,7 +137,8 @@ func (p *picture) forget() []step {
 				continue
 			}
 			gone, known := dead[n.id]
-			dead[n.id] = (gone || !known) && len(n.slots) == 0 && (n.failed || n.address == "")
+			// All must suspect it. They may never agree that it has failed, because members do not gossip about an ID without an address.
+			dead[n.id] = (gone || !known) && len(n.slots) == 0 && (n.failing || n.address == "")
 		}
 	}
 	var steps []step

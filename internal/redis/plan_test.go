@@ -362,6 +362,26 @@ func TestHalfAMeeting(t *testing.T) {
 	}
 }
 
+// TestForgetWithoutAgreement has a removed member that stopped when only some had noticed its new ID.
+func TestForgetWithoutAgreement(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]int{"master,fail?": 2, "master": 0} {
+		var members []Member
+		seen := map[string]observation{}
+		for i, view := range []string{":0@0 master,noaddr", "198.18.0.104:7104@17104 " + flags} {
+			nodes, err := parseNodes(fmt.Sprintf("%d 198.18.0.10%[1]d:7101@17101 myself,master - 0 0 1 connected %[1]d\ngone %s - 0 0 2 disconnected\n", i, view))
+			if err != nil {
+				t.Fatal(err)
+			}
+			members = append(members, Member{Address: nodes[0].address, Shard: i + 1, Ready: true})
+			seen[nodes[0].address] = observation{self: nodes[0], nodes: nodes}
+		}
+		if got := draw(api.RedisSpec{Shards: 2}, members, seen, nil).forget(); len(got) != want {
+			t.Errorf("%s: got %v, want %d steps", flags, got, want)
+		}
+	}
+}
+
 // TestRestartWhileJoining has a member that the cluster knows, but that knows nobody. Redis ignores the pings of strangers, so it
 // would stay alone for ever.
 func TestRestartWhileJoining(t *testing.T) {

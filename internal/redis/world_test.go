@@ -222,7 +222,7 @@ func (w *world) gossip(a, b *modelNode) {
 				entry.address = "" // another member has this address now, so the others stop looking for this one
 				entry.epoch = max(entry.epoch, b.self.epoch)
 			default:
-				entry.failing, entry.failed = true, true
+				entry.failing = true
 			}
 			a.view[id] = entry
 		}
@@ -257,7 +257,7 @@ func (w *world) replicate(a *modelNode) {
 // failure if its primary has no address.
 func (w *world) elect(n *modelNode) {
 	dead := w.byID(n.self.primaryID)
-	if n.view[n.self.primaryID].failed && (dead == nil || !dead.alive) && n.copied && n.upToDate(w) {
+	if n.view[n.self.primaryID].failing && (dead == nil || !dead.alive) && n.copied && n.upToDate(w) {
 		w.promote(n)
 	}
 }
