@@ -136,7 +136,9 @@ func users(valid map[string][]string) string {
 		}
 		return fmt.Sprintf("user %s reset on #%s %s\n", name, strings.Join(hashes, " #"), strings.Join(rules, " "))
 	}
-	return "user default reset off sanitize-payload\n" +
+	// No client can log in as the default user. But Redis 7.0 reads its log with this user's rights, and would skip the writes of transactions
+	// and scripts.
+	return "user default reset off sanitize-payload ~* &* +@all\n" +
 		// The admin sees and changes the cluster, but cannot read keys. It writes keys only with RESTORE, for Restorer.
 		// openCommand needs ACL SETUSER, and allowElection needs CONFIG SET. Controllers and the nodes that hold the data
 		// have its password, and could use it to get more rights.

@@ -112,6 +112,27 @@ func TestUsers(t *testing.T) {
 	}
 }
 
+func TestTransactionsSurviveARestart(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".1")
+	s.start()
+	if _, err := once(t.Context(), s.address, adminCreds, command{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the cluster takes a transaction", func() error {
+		_, err := once(t.Context(), s.address, appCreds, command{"MULTI"}, command{"SET", "{a}1", "x"}, command{"SET", "{a}2", "x"}, command{"EXEC"})
+		return err
+	})
+	s.kill()
+	s.start()
+	if keys, err := s.as(adminCreds).DBSize(t.Context()).Result(); err != nil || keys != 2 {
+		t.Errorf("%d of 2 keys are left: %v", keys, err)
+	}
+	if _, others, _ := strings.Cut(users(nil), "\n"); !Renews("user default reset off sanitize-payload\n"+others, users(nil)) {
+		t.Error("the members of an older devctl restart for this")
+	}
+}
+
 // TestBusAsksForNoPassword shows a known weakness, which docs/concepts/security.md explains: a server without any password takes a slot
 // of a cluster. All it needs is a connection to the port of the cluster bus.
 func TestBusAsksForNoPassword(t *testing.T) {

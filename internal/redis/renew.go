@@ -10,8 +10,9 @@ import (
 	"devctl/api"
 )
 
-// renewable matches comments and what Renew can change: passwords, and the address for clients.
-var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+|^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n`)
+// renewable matches comments and what Renew can change: passwords, and the address for clients. The rights of the disabled default user
+// only matter at a start.
+var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+|^user default reset off .*$|^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n`)
 
 // Renews reports whether a running member can get the new version of its file without a restart.
 func Renews(before, after string) bool {
