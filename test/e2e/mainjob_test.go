@@ -56,6 +56,19 @@ func TestMainJob(t *testing.T) {
 		waitForPage(t, web, "web-2 blue\n")
 	})
 
+	s.step(t, "verify passes, and leaves nothing behind", func(t *testing.T, s *stack) {
+		s.healthy(t, 8)
+		r := s.run(t, "verify")
+		if t.Log(r.stdout); r.code != 0 || strings.Count(r.stdout, "skip") != 1 || !strings.Contains(r.stdout, "3 shards") {
+			t.Errorf("verify: exit %d\n%s", r.code, r.stderr)
+		}
+		for _, list := range [][]string{{"redis", "list"}, {"volume", "list"}, {"redis", "send", "SCAN", "0", "COUNT", "100000"}} {
+			if r := s.run(t, list...); r.code != 0 || strings.Contains(r.stdout, "devctl-verify") {
+				t.Errorf("%s: exit %d\n%s%s", list, r.code, r.stdout, r.stderr)
+			}
+		}
+	})
+
 	s.step(t, "a broken version is rolled back", func(t *testing.T, s *stack) {
 		defer load(t, web)()
 		s.write(t, "stacks/team.yaml", strings.Replace(site, "green", "none", 1))
@@ -78,18 +91,5 @@ func TestMainJob(t *testing.T) {
 		s.must(t, "redis", "send", "--to", "cache", "DEL", "greeting")
 		s.must(t, "backup", "restore", "--latest", "--server", "cache")
 		poll.Until(t, "the key is back", s.redisAnswers(t, "cache", "hello", "GET", "greeting"))
-	})
-
-	s.step(t, "verify passes, and leaves nothing behind", func(t *testing.T, s *stack) {
-		s.healthy(t, 8)
-		r := s.run(t, "verify")
-		if t.Log(r.stdout); r.code != 0 || strings.Count(r.stdout, "skip") != 1 || !strings.Contains(r.stdout, "3 shards") {
-			t.Errorf("verify: exit %d\n%s", r.code, r.stderr)
-		}
-		for _, list := range [][]string{{"redis", "list"}, {"volume", "list"}, {"redis", "send", "SCAN", "0", "COUNT", "100000"}} {
-			if r := s.run(t, list...); r.code != 0 || strings.Contains(r.stdout, "devctl-verify") {
-				t.Errorf("%s: exit %d\n%s%s", list, r.code, r.stdout, r.stderr)
-			}
-		}
 	})
 }
