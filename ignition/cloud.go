@@ -13,6 +13,7 @@ import (
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 
 	"devctl/api"
+	"devctl/units"
 )
 
 // Source is a resource that a machine downloads at its first boot.
@@ -70,6 +71,9 @@ func addCloud(out *config, c RoleConfig) error {
 		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults))
 	case api.RoleData:
 		out.Storage.Files = append(out.Storage.Files, newFile(podmanFile, 0o644, podmanDefaults+podmanVolumes))
+	}
+	if c.Role != api.RoleMain {
+		out.Storage.Files = append(out.Storage.Files, newFile(units.RedirectionsFile, 0o644, units.Redirections))
 	}
 	downloads := slices.SortedFunc(slices.Values(c.Downloads), func(a, b Download) int { return cmp.Compare(a.Path, b.Path) })
 	for _, d := range downloads {

@@ -101,7 +101,7 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 	unit.StartTimeout = "infinity" // until it is healthy
 	before := loadFirewall(s, name)
 	if len(published) > 0 {
-		before = literal(dropRedirections(published)) + before
+		before = dropRedirections(published) + before
 	}
 	before = literal(prepareVolumes(s)) + before
 	if s.Singleton && prepareVolumes(s) != "" {
@@ -120,15 +120,6 @@ func Instance(s api.Service, address string, reach api.Instance) Unit {
 		unit = checked(unit, *s.Health, len(s.Volumes) > 0)
 	}
 	return unit.Unit(name)
-}
-
-// dropRedirections returns commands that delete podman's rules for ports. If podman is killed while it cleans up, they still lead to the
-// address of the old container, and come before those of the new one. podman 4 uses iptables, and podman 5 nftables.
-func dropRedirections(ports []string) string {
-	match := "dport (" + strings.Join(ports, "|") + ") "
-	return `iptables -w -t nat -S 2>/dev/null | grep -E -- "--` + match + `" | sed "s/^-A/iptables -w -t nat -D/" | sh; ` +
-		`nft -a list table inet netavark 2>/dev/null | grep -E "chain | ` + match + `" | while read -r first second rest; do ` +
-		`if [ $first = chain ]; then chain=$second; else nft delete rule inet netavark $chain handle ${rest##* }; fi; done; `
 }
 
 // DrainVariable says how long `devctld drain` may wait for clients. Only services with HTTP have it: their proxies close each

@@ -23,6 +23,7 @@ func TestStaleRedirections(t *testing.T) {
 			t.Parallel()
 			m := bootMachine(t, suite)
 			m.sh(t, `sed -i /^netns/d /etc/containers/containers.conf; ln -s /bin/true "$1"`, api.Daemon)
+			m.write(t, units.RedirectionsFile, units.Redirections) // as on clouds; podman 4 has no such rules
 			s := api.Service{Name: "app", Image: machineImage, Command: []string{"httpd", "-f", "-p", "8080", "-h", "/etc"}}
 			unit := units.Instance(s, "127.0.0.1", api.Instance{Number: 1, Ports: map[int]int{8080: 20000}})
 			answers := func() error {
