@@ -29,6 +29,9 @@ func (p PortCIDRs) String() string {
 	return "{" + strings.Join(items, ", ") + "}"
 }
 
+// KeyOfTCP returns the key with the number of a TCP port, or "".
+func (p PortCIDRs) KeyOfTCP(port int) string { return p.keyOf(api.PortRange{First: port, Last: port}) }
+
 // keyOf returns the first key with one of these ports, or "".
 func (p PortCIDRs) keyOf(ports api.PortRange) string {
 	for _, key := range p.keys() {

@@ -100,12 +100,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 			want = *now.Deployment
 		}
 		spec.AddServices(&want, services)
-		if err := checkGrowth(spec, now.Deployment, want); err != nil {
-			return Redeployment{Unknown: "the stack is too large", Incompatible: err}
-		}
-		r := redeployment(want, now)
-		r.Unknowns = unknowns
-		return r
+		return withinLimits(spec, want, now, unknowns)
 	}
 	if out == nil {
 		return compare(withUnnamed(want), api.Assigned{})
@@ -173,11 +168,10 @@ func (own Services) RedeployServices(ctx context.Context, spec *stacks.Spec, sta
 	for i := range services {
 		services[i].Image = images.ServiceRef(services[i].Name, strings.Repeat("0", 12)) // it may get its name later
 	}
-	if err := checkGrowth(spec, now.Deployment, want); err != nil {
-		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
+	r := withinLimits(spec, want, now, unknowns)
+	if r.Incompatible != nil {
+		return r
 	}
-	r := redeployment(want, now)
-	r.Unknowns = unknowns
 	// The controllers do not show the copies of shards to operators, so all of them seem to be new.
 	r.After = slices.DeleteFunc(r.After, func(a api.Assignment) bool { return a.Shard > 0 })
 	r.Operations = slices.DeleteFunc(r.Operations, func(op plan.Operation) bool { return op.Assignment.Shard > 0 })
@@ -217,11 +211,16 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
 	}
-	if err := checkGrowth(spec, now.Deployment, after); err != nil {
+	return withinLimits(spec, after, now, uncompared(unreadable))
+}
+
+// withinLimits is redeployment, unless the stack would grow too large. Planning such a stack could take very long.
+func withinLimits(spec *stacks.Spec, want api.Deployment, now api.Assigned, unknowns []string) Redeployment {
+	if err := checkGrowth(spec, now.Deployment, want); err != nil {
 		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
 	}
-	r := redeployment(after, now)
-	r.Unknowns = uncompared(unreadable)
+	r := redeployment(want, now)
+	r.Unknowns = unknowns
 	return r
 }
 

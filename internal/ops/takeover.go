@@ -13,9 +13,9 @@ import (
 	"devctl/stacks"
 )
 
-// TakeOver keeps the controllers from creating the machines that this update creates. It only warns if they do not answer,
-// because the update may be their repair. Call it before Run.
-func (u Update) TakeOver(ctx context.Context) {
+// takeOver keeps the controllers from creating the machines that this update creates. It only warns if they do not answer,
+// because the update may be their repair.
+func (u Update) takeOver(ctx context.Context) {
 	var nodes []string
 	for _, e := range u.events {
 		if (e.Op == engine.OpCreate || e.Op == engine.OpReplace) && resources.TypeOf(e.Type).Part == driver.PartMachine {

@@ -43,7 +43,7 @@ func TestTakeOver(t *testing.T) {
 		Outputs: func(context.Context) (*stacks.Outputs, error) { return &stacks.Outputs{}, nil },
 		Connect: func(*stacks.Outputs) (Stack, error) { return Stack{API: &c}, nil },
 	}
-	if u.TakeOver(t.Context()); c.got.Secrets[takeover.Secret] != "2 3" || c.got.Base != "seen" {
+	if u.takeOver(t.Context()); c.got.Secrets[takeover.Secret] != "2 3" || c.got.Base != "seen" {
 		t.Errorf("the controllers got %v for the revision %q", c.got.Secrets, c.got.Base)
 	}
 }

@@ -149,6 +149,7 @@ type Running struct {
 
 // Run updates the stack and waits until it is settled. The deployment needs no Stack and no Outputs.
 func (u Update) Run(ctx context.Context, operate Operate, d Deploy) (now Running, err error) {
+	u.takeOver(ctx)
 	if err := u.removeShards(ctx, d); err != nil {
 		return now, err
 	}

@@ -207,7 +207,6 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 			return now, err
 		}
 	}
-	update.TakeOver(ctx)
 	if now, err = update.Run(ctx, d.Operate(show), work); err != nil {
 		return now, err
 	}

@@ -2,11 +2,9 @@ package verify
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 )
 
 const errClosed = skipped("closed to this machine by devctl:endpoint.portCidrs")
@@ -26,16 +24,4 @@ func (t Trial) mayExclude(key string) bool {
 			return c.Bits() <= a.Bits() && c.Contains(a.Addr())
 		})
 	})
-}
-
-// keyOf returns the key of portCidrs for a published TCP port, or "".
-func (t Trial) keyOf(port int) string {
-	for key := range t.Spec.Endpoint.PortCIDRs {
-		var first, last int
-		_, _ = fmt.Sscanf(key, "%d-%d", &first, &last) // a single port has no last, and a name has neither
-		if first <= port && port <= max(first, last) && !strings.HasSuffix(key, "/udp") {
-			return key
-		}
-	}
-	return ""
 }

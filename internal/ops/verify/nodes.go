@@ -67,7 +67,7 @@ func (t Trial) ports(ctx context.Context) (string, error) {
 	for _, s := range t.status.Services {
 		for _, p := range s.Ports {
 			if p.Published != 0 && s.Instances > 0 {
-				errs = append(errs, t.reach(ctx, t.keyOf(p.Published), p.Published))
+				errs = append(errs, t.reach(ctx, t.Spec.Endpoint.PortCIDRs.KeyOfTCP(p.Published), p.Published))
 			}
 		}
 	}
