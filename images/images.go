@@ -6,6 +6,7 @@
 package images
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
@@ -20,8 +21,11 @@ import (
 	"devctl/api/facts"
 )
 
-// Suite is the Debian release of all images.
-const Suite = "bookworm"
+// The Debian releases of images.
+const (
+	Suite  = "bookworm" // Debian 12, for all images that name no other
+	Trixie = "trixie"   // Debian 13
+)
 
 // Etcd is the name of the one image that only runs static programs.
 const Etcd = "etcd"
@@ -49,13 +53,25 @@ type Image struct {
 	Files []File // the build context, including the Containerfile, sorted by name
 	// Versions is a hash of the wanted packages' versions, or "". Docker must not reuse a layer with other versions.
 	Versions string
-	Optional bool // only some stacks have it
+	Optional bool   // only some stacks have it
+	Suite    string // its Debian release, if that is not the usual one
+	Base     *Image // its parent, if it has a Suite; otherwise that is the Base of the Set
+}
+
+// Release returns the name of the image's Debian release.
+func (i Image) Release() string { return cmp.Or(i.Suite, Suite) }
+
+// Extra is an image that only some stacks have.
+type Extra struct {
+	Name    string
+	Sources fs.FS  // has a folder of this name with a Containerfile
+	Suite   string // as in Image
 }
 
 // Set contains everything that a stack's machines boot and run.
 type Set struct {
-	// Base is the parent of the other images. Its only file is a dpkg configuration. There are several ways to build
-	// it.
+	// Base is the parent of the images that have no Base of their own. Its only file is a dpkg configuration. There are
+	// several ways to build it.
 	Base Image
 	// Node is the image that local machines boot.
 	Node Image
@@ -109,19 +125,20 @@ func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 	return set.With(slices.Concat(packages...)), nil
 }
 
-// Including returns the images of every stack and some more, named as by With. Each of the others has a folder of its name in its sources.
-func (s *Set) Including(others map[string]fs.FS, packages Packages) (*Set, error) {
+// Including returns the images of every stack and some more, named as by With.
+func (s *Set) Including(others []Extra, packages Packages) (*Set, error) {
 	set := *s
 	set.Services = slices.DeleteFunc(slices.Clone(s.Services), func(i Image) bool { return i.Optional })
-	for name, sources := range others {
-		image, err := load(sources, nil, name, nil)
+	for _, other := range others {
+		image, err := load(other.Sources, nil, other.Name, nil)
 		if err != nil {
 			return nil, err
 		}
-		image.Optional = true
+		image.Optional, image.Suite = true, other.Suite
 		set.Services = append(set.Services, image)
 	}
 	slices.SortFunc(set.Services, func(a, b Image) int { return strings.Compare(a.Name, b.Name) })
+	set.Services = slices.CompactFunc(set.Services, func(a, b Image) bool { return a.Name == b.Name }) // several roles may run one
 	return set.With(packages), nil
 }
 
@@ -131,9 +148,13 @@ func (s *Set) With(packages Packages) *Set {
 	set.Node = s.Node.named(set.Base.Ref, packages)
 	identity := set.Node.Ref // the node image writes the bundle and must be able to read it
 	for _, image := range s.Services {
-		if image.Name == Etcd { // do not replace main nodes because of new libraries
+		switch {
+		case image.Name == Etcd: // do not replace main nodes because of new libraries
 			image = image.named(s.Base.named(Suite, nil).Ref, nil)
-		} else {
+		case image.Suite != "":
+			image.Base = new(s.BaseOf(image.Suite, packages))
+			image = image.named(image.Base.Ref, packages)
+		default:
 			image = image.named(set.Base.Ref, packages)
 		}
 		set.Services = append(set.Services, image)
@@ -143,9 +164,15 @@ func (s *Set) With(packages Packages) *Set {
 	return set
 }
 
+// BaseOf returns the base for another Debian release than Suite. It has a repository of its own, so that a stack that does not
+// use it does not remove it as an old version.
+func (s *Set) BaseOf(suite string, packages Packages) Image {
+	return Image{Name: s.Base.Name + "-" + suite, Files: s.Base.Files, Suite: suite}.named(suite, packages)
+}
+
 // named returns the image with its name, which depends on its parent, its sources and the versions of its packages.
 func (i Image) named(parent string, packages Packages) Image {
-	i.Versions = packages.hash(i.Name)
+	i.Versions = packages.hash(i.Listed())
 	i.Ref = "localhost/" + path.Join("devctl", i.Name) + ":" + Hash(parent+i.Versions, i.Files)
 	return i
 }

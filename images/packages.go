@@ -8,12 +8,27 @@ import (
 	"strings"
 )
 
-// Common stands for all images except Etcd, as the image of a package.
+// Common stands for all images of one Debian release except Etcd, as the image of a package.
 const Common = "all"
+
+// Listed returns the name of an image in Packages. Another release than the usual one comes first, as in trixie:postgres and
+// trixie:all, because two releases have no versions in common.
+func (i Image) Listed() string {
+	if i.Suite == "" {
+		return i.Name
+	}
+	return i.Suite + ":" + i.Name
+}
+
+// common returns the name for all images with the same release as a listed one.
+func common(image string) string { return image[:strings.Index(image, ":")+1] + Common }
+
+// in reports whether a listed image has the package.
+func (p Package) in(image string) bool { return p.Image == image || p.Image == common(image) }
 
 // Package is a Debian source package in an image.
 type Package struct {
-	Image string `json:"image"` // redis, node …, or Common
+	Image string `json:"image"` // redis, node …, or Common; see Image.Listed
 	Name  string `json:"package"`
 	Old   string `json:"old,omitempty"` // the version before the last update
 	New   string `json:"new"`
@@ -69,21 +84,22 @@ func (all Packages) sort() {
 	slices.SortFunc(all, func(a, b Package) int { return cmp.Or(cmp.Compare(a.Image, b.Image), cmp.Compare(a.Name, b.Name)) })
 }
 
-// Join returns the packages of several images. It lists those that all of them have once.
+// Join returns the packages of several images. It lists those that all images of a release have once.
 func Join(lists map[string][]Package) Packages {
-	count := map[Package]int{}
-	for _, list := range lists {
+	count, ofRelease := map[Package]int{}, map[string]int{}
+	for image, list := range lists {
+		ofRelease[common(image)]++
 		for _, p := range list {
-			p.Image = Common
+			p.Image = common(image)
 			count[p]++
 		}
 	}
 	var all Packages
 	for image, list := range lists {
 		for _, p := range list {
-			p.Image = Common
+			p.Image = common(image)
 			switch {
-			case count[p] < len(lists):
+			case count[p] < ofRelease[p.Image]:
 				p.Image = image
 				all = append(all, p)
 			case !slices.Contains(all, p):
@@ -99,7 +115,7 @@ func Join(lists map[string][]Package) Packages {
 func (all Packages) In(image string) map[string]Package {
 	found := map[string]Package{}
 	for _, p := range all {
-		if p.Image == image || p.Image == Common {
+		if p.in(image) {
 			found[p.Name] = p
 		}
 	}
@@ -114,7 +130,8 @@ func (all Packages) Since(before Packages) Packages {
 		if len(before) > 0 {
 			p.Old = before.In(p.Image)[p.Name].New
 			// Before, only some images may have had it, or each another version.
-			if i := slices.IndexFunc(before, func(b Package) bool { return b.Name == p.Name }); p.Old == "" && i >= 0 {
+			same := func(b Package) bool { return b.Name == p.Name && common(b.Image) == common(p.Image) }
+			if i := slices.IndexFunc(before, same); p.Old == "" && i >= 0 {
 				p.Old = before[i].New
 			}
 		}
@@ -129,7 +146,7 @@ func (all Packages) Since(before Packages) Packages {
 func (all Packages) hash(image string) string {
 	var text strings.Builder
 	for _, p := range all {
-		if p.Image == image || p.Image == Common {
+		if p.in(image) {
 			fmt.Fprintln(&text, p.Name, p.New)
 		}
 	}

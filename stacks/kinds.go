@@ -93,10 +93,10 @@ func (s *Spec) kindSettings() map[string]json.RawMessage {
 
 // Images returns the images of this stack: the usual ones in set, and those of the kinds of services that it uses.
 func (s *Spec) Images(set *images.Set) (*images.Set, error) {
-	others := map[string]fs.FS{}
+	var others []images.Extra
 	for _, image := range kinds.Images(s.wanted()) {
 		if image.Sources != nil {
-			others[image.Name] = image.Sources
+			others = append(others, images.Extra{Name: image.Name, Sources: image.Sources, Suite: image.Suite})
 		}
 	}
 	return set.Including(others, s.Packages)

@@ -29,7 +29,7 @@ type Updates struct {
 
 // Releases knows the newest versions: updates.Servers.
 type Releases interface {
-	Packages(ctx context.Context) (map[string]string, error) // of Debian, by source package
+	Packages(ctx context.Context, suite string) (map[string]string, error) // of a Debian release, by source package
 	CoreOS(ctx context.Context) (updates.CoreOS, error)
 }
 
@@ -48,16 +48,21 @@ const OperatingSystem = "machines"
 // Find compares the versions in the stack's images with the newest ones. With update, it first builds missing images,
 // because they say which packages there are.
 func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
-	installed, err := u.installed(ctx, update)
+	tracked := u.tracked()
+	installed, err := u.installed(ctx, tracked, update)
 	if err != nil {
 		return Found{}, err
 	}
-	var newest map[string]string
+	newest := map[string]map[string]string{} // by Debian release
 	var coreOS images.Package
 	var found Found
 	asking, ctx := errgroup.WithContext(ctx)
 	asking.Go(func() (err error) {
-		newest, err = u.Newest.Packages(ctx)
+		for _, image := range tracked {
+			if suite := image.Release(); err == nil && newest[suite] == nil {
+				newest[suite], err = u.Newest.Packages(ctx, suite)
+			}
+		}
 		return err
 	})
 	asking.Go(func() (err error) {
@@ -68,11 +73,14 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 		return Found{}, err
 	}
 	all, outdated := map[string][]images.Package{}, map[string][]images.Package{}
-	for image, versions := range installed {
+	unwritten := false
+	for _, i := range tracked {
+		image := i.Listed()
 		written := u.Spec.Packages.In(image)
+		unwritten = unwritten || len(written) == 0
 		outdated[image] = nil // an image without outdated packages counts too
-		for name, version := range versions {
-			p := images.Package{Name: name, New: updates.Newest(version, newest[name])}
+		for name, version := range installed[i.Name] {
+			p := images.Package{Name: name, New: updates.Newest(version, newest[i.Release()][name])}
 			if p.New != version {
 				p.Old = version
 				outdated[image] = append(outdated[image], p)
@@ -83,7 +91,7 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 		}
 	}
 	found.Outdated = images.Join(outdated)
-	if len(found.Outdated) > 0 || len(u.Spec.Packages) == 0 && !clouds.Driver(u.Spec.Provider).HostImages {
+	if len(found.Outdated) > 0 || unwritten && !clouds.Driver(u.Spec.Provider).HostImages {
 		found.Packages = images.Join(all)
 	}
 	if found.CoreOS != "" {
@@ -92,18 +100,23 @@ func (u Updates) Find(ctx context.Context, update bool) (Found, error) {
 	return found, nil
 }
 
-// installed returns the versions in each image, by package. A local stack runs the images of this machine. Those in the
-// bucket of a cloud can be older, so there only the written versions count.
-func (u Updates) installed(ctx context.Context, update bool) (map[string]map[string]string, error) {
+// tracked returns the images whose packages count.
+func (u Updates) tracked() []images.Image {
 	tracked := slices.DeleteFunc(u.Images.On(facts.Of(u.Spec.Provider)).Services, func(i images.Image) bool { return i.Name == images.Etcd })
-	local := clouds.Driver(u.Spec.Provider).HostImages
-	if local {
+	if clouds.Driver(u.Spec.Provider).HostImages {
 		tracked = append(tracked, u.Images.Node)
 	}
+	return tracked
+}
+
+// installed returns the versions in each image, by package. A local stack runs the images of this machine. Those in the
+// bucket of a cloud can be older, so there only the written versions count.
+func (u Updates) installed(ctx context.Context, tracked []images.Image, update bool) (map[string]map[string]string, error) {
+	local := clouds.Driver(u.Spec.Provider).HostImages
 	all := map[string]map[string]string{}
 	for _, image := range tracked {
 		all[image.Name] = map[string]string{}
-		for name, p := range u.Spec.Packages.In(image.Name) {
+		for name, p := range u.Spec.Packages.In(image.Listed()) {
 			all[image.Name][name] = p.New
 		}
 	}

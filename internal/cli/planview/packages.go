@@ -20,6 +20,8 @@ func (p Plan) packageLines() []string {
 		title := changed.Image + " image: "
 		if changed.Image == images.Common {
 			title = "all images: "
+		} else if suite, all := strings.CutSuffix(changed.Image, ":"+images.Common); all {
+			title = "all images on " + suite + ": "
 		}
 		lines = append(lines, title+change)
 	}

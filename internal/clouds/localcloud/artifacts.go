@@ -1,6 +1,7 @@
 package localcloud
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,10 +94,12 @@ func (c *Cloud) HasArtifacts(ctx context.Context, nodeImage, store string) (bool
 	return err == nil, err
 }
 
-// ensureImages builds the missing images, the slow ones in parallel.
+// ensureImages builds the missing images, the slow ones in parallel. base is the parent of those that have none of their own.
 func (c *Cloud) ensureImages(ctx context.Context, base images.Image, wanted []images.Image, log func(string)) error {
-	if err := c.ensureBase(ctx, base, log); err != nil {
-		return err
+	for _, parent := range append([]images.Image{base}, ownBases(wanted)...) {
+		if err := c.ensureBase(ctx, parent, log); err != nil {
+			return err
+		}
 	}
 	building, ctx := errgroup.WithContext(ctx)
 	building.SetLimit(parallelBuilds)
@@ -105,10 +108,20 @@ func (c *Cloud) ensureImages(ctx context.Context, base images.Image, wanted []im
 			if c.stopped() {
 				return fmt.Errorf("interrupted; image %q is not built", img.Ref)
 			}
-			return c.ensureImage(ctx, img, base.Ref, log)
+			return c.ensureImage(ctx, img, cmp.Or(img.Base, &base).Ref, log)
 		})
 	}
 	return building.Wait()
+}
+
+// ownBases returns the parents of the images that are not built on the usual base.
+func ownBases(all []images.Image) (bases []images.Image) {
+	for _, img := range all {
+		if img.Base != nil {
+			bases = append(bases, *img.Base)
+		}
+	}
+	return bases
 }
 
 // storedImages returns the images in the artifacts volume. It returns errNotInVolume if the volume was not filled completely.
@@ -273,7 +286,7 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 	if err != nil {
 		return err
 	}
-	for _, img := range append([]images.Image{set.Base, set.Node}, set.Services...) {
+	for _, img := range slices.Concat([]images.Image{set.Base, set.Node}, ownBases(set.Services), set.Services) {
 		repository, _, _ := strings.Cut(img.Ref, ":")
 		if err := c.removeImages(ctx, repository, append(used, img.Ref)...); err != nil {
 			return err

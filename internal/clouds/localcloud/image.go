@@ -27,8 +27,6 @@ import (
 )
 
 const (
-	// registryBase is the name of the base image in the registry.
-	registryBase = "docker.io/library/debian:" + images.Suite + "-slim"
 	// registryTimeout is how long a registry has to answer.
 	registryTimeout = 10 * time.Second
 	// buildTimeout limits the build of one image.
@@ -51,7 +49,8 @@ func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(stri
 		return err
 	}
 	started := time.Now()
-	pullErr := c.pullBase(ctx)
+	registryBase := "docker.io/library/debian:" + base.Release() + "-slim"
+	pullErr := c.pullBase(ctx, registryBase)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -59,20 +58,20 @@ func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(stri
 	if exists, err := c.imageExists(ctx, registryBase); err != nil {
 		return err
 	} else if exists {
-		log(fmt.Sprintf("base image: got %s in %s", registryBase, seconds(started)))
+		log(fmt.Sprintf("%s image: got %s in %s", base.Name, registryBase, seconds(started)))
 		return c.call(ctx, fmt.Sprintf("tag image %q", base.Ref), func(ctx context.Context) error {
 			return c.docker.ImageTag(ctx, registryBase, base.Ref)
 		})
 	}
-	log("base image: cannot reach a registry, building it from Debian packages")
+	log(base.Name + " image: cannot reach a registry, building it from Debian packages")
 	if err := c.bootstrapBase(ctx, base); err != nil {
 		return errors.Join(err, pullErr)
 	}
-	log(fmt.Sprintf("base image: built in %s", seconds(started)))
+	log(fmt.Sprintf("%s image: built in %s", base.Name, seconds(started)))
 	return nil
 }
 
-func (c *Cloud) pullBase(ctx context.Context) error {
+func (c *Cloud) pullBase(ctx context.Context, registryBase string) error {
 	action := "pull " + registryBase
 	pulling, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -118,11 +117,12 @@ func (c *Cloud) bootstrapBase(ctx context.Context, base images.Image) (err error
 			return fmt.Errorf("build the base image: %w", err)
 		}
 	}
+	options := []string{"--quiet", "--variant=minbase", "--format=tar", "--include=ca-certificates", `--aptopt=Acquire::Languages "none"`}
+	if base.Release() == images.Suite { // otherwise a package with all of Perl merges /usr; later releases need neither
+		options = append(options, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
+	}
 	var complaint bytes.Buffer
-	command := exec.CommandContext(ctx, tool, "--quiet", "--variant=minbase", "--format=tar", "--include=ca-certificates",
-		`--aptopt=Acquire::Languages "none"`,
-		"--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr", // otherwise a package with all of Perl does it
-		"--extract-hook="+filepath.Join(dir, "unpacked"), images.Suite, "-")
+	command := exec.CommandContext(ctx, tool, append(options, "--extract-hook="+filepath.Join(dir, "unpacked"), base.Release(), "-")...)
 	command.Stderr = &complaint
 	rootfs, err := command.StdoutPipe()
 	if err != nil {

@@ -16,8 +16,6 @@ import (
 	deb "github.com/knqyf263/go-deb-version"
 	"github.com/ulikunitz/xz"
 	"golang.org/x/sync/errgroup"
-
-	"devctl/images"
 )
 
 // timeout is for ten megabytes, maybe over a slow line.
@@ -34,16 +32,19 @@ func Public() Servers {
 	return Servers{Debian: "https://deb.debian.org", Fedora: "https://builds.coreos.fedoraproject.org"}
 }
 
-// indexes are the parts of Debian that images install packages from. Other processors get the same versions.
-var indexes = []string{
-	"/debian/dists/" + images.Suite + "/main/binary-amd64/Packages.xz",
-	"/debian/dists/" + images.Suite + "-updates/main/binary-amd64/Packages.xz",
-	"/debian-security/dists/" + images.Suite + "-security/main/binary-amd64/Packages.xz",
+// indexesOf returns the parts of a Debian release that images install packages from. Other processors get the same versions.
+func indexesOf(suite string) []string {
+	return []string{
+		"/debian/dists/" + suite + "/main/binary-amd64/Packages.xz",
+		"/debian/dists/" + suite + "-updates/main/binary-amd64/Packages.xz",
+		"/debian-security/dists/" + suite + "-security/main/binary-amd64/Packages.xz",
+	}
 }
 
-// Packages returns the newest version of each Debian source package. It trusts the server's certificate. When an image is
-// built, apt also checks Debian's signature.
-func (s Servers) Packages(ctx context.Context) (map[string]string, error) {
+// Packages returns the newest version of each source package in a Debian release. It trusts the server's certificate. When an
+// image is built, apt also checks Debian's signature.
+func (s Servers) Packages(ctx context.Context, suite string) (map[string]string, error) {
+	indexes := indexesOf(suite)
 	found := make([]map[string]string, len(indexes))
 	all, ctx := errgroup.WithContext(ctx)
 	for i, index := range indexes {

@@ -70,7 +70,7 @@ func TestNewestPackages(t *testing.T) {
 		}
 		files[path] = string(text)
 	}
-	got, err := serve(t, files).Packages(t.Context())
+	got, err := serve(t, files).Packages(t.Context(), "bookworm")
 	want := map[string]string{
 		"adduser": "3.134", "iproute2": "6.1.0-3", "libcap2": "1:2.66-4+deb12u3+b1",
 		"openssl": "3.0.22-1~deb12u2", "redis": "5:7.0.15-1~deb12u10", "util-linux": "2.38.1-5+deb12u4",
@@ -79,7 +79,7 @@ func TestNewestPackages(t *testing.T) {
 		t.Errorf("%v (-want +got):\n%s", err, d)
 	}
 	delete(files, "/debian-security/dists/bookworm-security/main/binary-amd64/Packages.xz")
-	if _, err := serve(t, files).Packages(t.Context()); err == nil || !strings.Contains(err.Error(), `Packages.xz: the server says "404 Not Found"`) {
+	if _, err := serve(t, files).Packages(t.Context(), "bookworm"); err == nil || !strings.Contains(err.Error(), `Packages.xz: the server says "404 Not Found"`) {
 		t.Errorf("without the security updates: error %v", err)
 	}
 }
