@@ -17,6 +17,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/redis"
+	"devctl/test/browser"
 	"devctl/test/poll"
 )
 
@@ -33,7 +34,7 @@ func serve(t *testing.T, page http.Handler) (string, *httptest.Server) {
 // TestPage uses the page in a real browser, as visitors do.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	b := startBrowser(t)
+	b := browser.Start(t, "127.0.0.1") // like the address of a stack, getaredis.test is not a secure context
 	running := []string{"198.18.0.10:30017", server.Password, "11 h", "1.0 of 5 MB"}
 
 	for name, screen := range map[string]struct {
@@ -53,51 +54,51 @@ func TestPage(t *testing.T) {
 				return server, nil
 			}}
 			url, _ := serve(t, servers.handler())
-			p := b.open(t, url, screen.width)
-			p.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-reduced-motion", "value": screen.motion}}}, nil)
-			text := p.shows("Get A Redis", "12 hours", "5 MB", "5 connections", "6 at the same time", "1234 Redis instances started so far ..")
+			p := b.Open(t, url, screen.width)
+			p.Call("Emulation.setEmulatedMedia", browser.Object{"features": []browser.Object{{"name": "prefers-reduced-motion", "value": screen.motion}}}, nil)
+			text := p.Shows("Get A Redis", "12 hours", "5 MB", "5 connections", "6 at the same time", "1234 Redis instances started so far ..")
 			if strings.Contains(text, "Password") || strings.Contains(text, "Copy") {
 				t.Errorf("the page shows a server at the start: %s", text)
 			}
-			p.picture(name + "-start")
+			p.Picture(name + "-start")
 
-			p.click("#getaredis")
-			p.shows("Starting your Redis.")
-			p.click("#getaredis")
-			if n := p.eval("document.getAnimations().length"); n != screen.animations {
+			p.Click("#getaredis")
+			p.Shows("Starting your Redis.")
+			p.Click("#getaredis")
+			if n := p.Eval("document.getAnimations().length"); n != screen.animations {
 				t.Errorf("%v animations while visitors wait, want %v", n, screen.animations)
 			}
-			p.picture(name + "-waiting")
-			p.shows("This can take a minute.")
+			p.Picture(name + "-waiting")
+			p.Shows("This can take a minute.")
 			finish <- true
-			p.shows(append(running, "Your Redis is ready.")...)
-			p.picture(name + "-done")
+			p.Shows(append(running, "Your Redis is ready.")...)
+			p.Picture(name + "-done")
 
-			p.click("dl .copy")
-			p.shows("Copied the password.")
-			if got := p.clipboard(); got != server.Password {
+			p.Click("dl .copy")
+			p.Shows("Copied the password.")
+			if got := p.Clipboard(); got != server.Password {
 				t.Errorf("the copied password is %q", got)
 			}
-			p.picture(name + "-copied")
+			p.Picture(name + "-copied")
 
-			p.call("Page.reload", nil, nil)
-			p.shows(append(running, "Your Redis is ready.")...)
-			p.picture(name + "-restored")
+			p.Call("Page.reload", nil, nil)
+			p.Shows(append(running, "Your Redis is ready.")...)
+			p.Picture(name + "-restored")
 			if n := requests.Load(); n != 1 {
 				t.Errorf("the page requested %d servers", n)
 			}
 
 			servers.busy.Store(true)
-			p.eval("document.dispatchEvent(new Event('visibilitychange'))")
-			p.shows("11 h ", "all its connections are in use")
-			p.picture(name + "-busy")
+			p.Eval("document.dispatchEvent(new Event('visibilitychange'))")
+			p.Shows("11 h ", "all its connections are in use")
+			p.Picture(name + "-busy")
 
 			servers.deleted.Store(true)
-			p.eval("document.dispatchEvent(new Event('visibilitychange'))")
-			p.shows("Your Redis was deleted.", "Get A Redis")
-			p.picture(name + "-deleted")
-			p.call("Page.reload", nil, nil)
-			p.shows("One click", "Get A Redis")
+			p.Eval("document.dispatchEvent(new Event('visibilitychange'))")
+			p.Shows("Your Redis was deleted.", "Get A Redis")
+			p.Picture(name + "-deleted")
+			p.Call("Page.reload", nil, nil)
+			p.Shows("One click", "Get A Redis")
 		})
 	}
 
@@ -105,28 +106,28 @@ func TestPage(t *testing.T) {
 		answers := make(chan error, 1)
 		page := (&fake{request: func(context.Context, string) (Server, error) { return server, <-answers }}).handler()
 		url, s := serve(t, page)
-		p := b.open(t, url, 400)
-		p.shows("One click")
+		p := b.Open(t, url, 400)
+		p.Shows("One click")
 		for name, err := range map[string]error{"refused": ErrCallerLimit, "no-room": ErrNoRoom, "error": errors.New("etcd is down")} {
 			answers <- err
-			p.click("#getaredis")
-			p.shows(err.Error(), "Get A Redis")
-			p.picture(name)
+			p.Click("#getaredis")
+			p.Shows(err.Error(), "Get A Redis")
+			p.Picture(name)
 		}
 		answers <- nil
-		p.click("#getaredis")
-		p.shows(running...)
+		p.Click("#getaredis")
+		p.Shows(running...)
 
-		other := b.open(t, url, 400)
-		other.shows("One click")
+		other := b.Open(t, url, 400)
+		other.Shows("One click")
 		s.CloseClientConnections()
 		s.Close()
-		other.click("#getaredis")
-		other.shows("The server does not answer.", "Get A Redis")
-		other.picture("unreachable")
-		p.call("Page.bringToFront", nil, nil)
-		p.shows("198.18.0.10:30017", "No answer, trying again")
-		p.picture("unreachable-later")
+		other.Click("#getaredis")
+		other.Shows("The server does not answer.", "Get A Redis")
+		other.Picture("unreachable")
+		p.Call("Page.bringToFront", nil, nil)
+		p.Shows("198.18.0.10:30017", "No answer, trying again")
+		p.Picture("unreachable-later")
 
 		proxy := http.NewServeMux()
 		proxy.Handle("/", page)
@@ -136,45 +137,45 @@ func TestPage(t *testing.T) {
 			_, _ = w.Write([]byte("<h1>503 Service Unavailable</h1>"))
 		})
 		url, _ = serve(t, proxy)
-		p = b.open(t, url, 400)
-		p.shows("One click")
-		p.click("#getaredis")
-		p.shows("The server answered with error 503.", "Get A Redis")
+		p = b.Open(t, url, 400)
+		p.Shows("One click")
+		p.Click("#getaredis")
+		p.Shows("The server answered with error 503.", "Get A Redis")
 	})
 
 	t.Run("keyboard", func(t *testing.T) {
 		url, _ := serve(t, (&fake{request: func(context.Context, string) (Server, error) { return server, nil }}).handler())
-		p := b.open(t, url, 1200)
-		p.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": "dark"}}}, nil)
-		p.shows("Get A Redis")
-		p.press("Tab")
-		p.picture("keyboard-start")
-		p.press("Enter")
-		p.shows(running...)
-		p.press("Tab", "Enter")
-		p.shows("Copied the address.")
-		if got := p.clipboard(); got != "198.18.0.10:30017" {
+		p := b.Open(t, url, 1200)
+		p.Call("Emulation.setEmulatedMedia", browser.Object{"features": []browser.Object{{"name": "prefers-color-scheme", "value": "dark"}}}, nil)
+		p.Shows("Get A Redis")
+		p.Press("Tab")
+		p.Picture("keyboard-start")
+		p.Press("Enter")
+		p.Shows(running...)
+		p.Press("Tab", "Enter")
+		p.Shows("Copied the address.")
+		if got := p.Clipboard(); got != "198.18.0.10:30017" {
 			t.Errorf("the copied address is %q", got)
 		}
-		p.press("Tab", "Tab", "ArrowRight")
-		p.shows("package main")
-		p.picture("keyboard-example")
-		p.press("Tab", "Enter")
-		p.shows("Copied the Go program.")
-		if got, want := p.clipboard(), p.eval("document.activeElement.previousElementSibling.textContent"); got != want {
+		p.Press("Tab", "Tab", "ArrowRight")
+		p.Shows("package main")
+		p.Picture("keyboard-example")
+		p.Press("Tab", "Enter")
+		p.Shows("Copied the Go program.")
+		if got, want := p.Clipboard(), p.Eval("document.activeElement.previousElementSibling.textContent"); got != want {
 			t.Errorf("the copied program is %q, want %q", got, want)
 		}
-		p.picture("keyboard-copied")
+		p.Picture("keyboard-copied")
 	})
 
 	t.Run("examples", func(t *testing.T) {
 		mine := server
 		mine.Address = startRedis(t)
 		url, _ := serve(t, (&fake{request: func(context.Context, string) (Server, error) { return mine, nil }}).handler())
-		p := b.open(t, url, 1200)
-		p.shows("Get A Redis")
-		p.click("#getaredis")
-		p.shows(mine.Address)
+		p := b.Open(t, url, 1200)
+		p.Shows("Get A Redis")
+		p.Click("#getaredis")
+		p.Shows(mine.Address)
 		const modules = "/usr/share/nodejs" // Debian's
 		dir := t.TempDir()
 		if err := os.Symlink(modules, filepath.Join(dir, "node_modules")); err != nil { // import ignores NODE_PATH
@@ -187,7 +188,7 @@ func TestPage(t *testing.T) {
 			{"Ruby", "get.rb", "/usr/bin/ruby"},
 			{"redis-cli", "connect.sh", "echo GET greeting | sh"},
 		} {
-			code, _ := p.eval(fmt.Sprintf(`[...document.querySelectorAll("label")].find(l => l.textContent == %q).nextElementSibling.firstChild.textContent`, example.name)).(string)
+			code, _ := p.Eval(fmt.Sprintf(`[...document.querySelectorAll("label")].find(l => l.textContent == %q).nextElementSibling.firstChild.textContent`, example.name)).(string)
 			file := filepath.Join(dir, example.file)
 			if err := os.WriteFile(file, []byte(code), 0o600); err != nil {
 				t.Fatal(err)

@@ -1,4 +1,5 @@
-package getaredis
+// Package browser drives a headless Chromium in tests.
+package browser
 
 import (
 	"bufio"
@@ -17,24 +18,27 @@ import (
 	"devctl/test/poll"
 )
 
-var screenshots = flag.String("screenshots", "", "existing folder for pictures of the page")
+var screenshots = flag.String("screenshots", "", "existing folder for pictures of the pages")
 
-// browser is a headless Chromium. It reads commands of the DevTools protocol from one pipe and answers on another.
-type browser struct {
+// AnyCertificate is the flag for servers whose authority the browser does not know.
+const AnyCertificate = "--ignore-certificate-errors"
+
+// Browser is a headless Chromium. It reads commands of the DevTools protocol from one pipe and answers on another.
+type Browser struct {
 	commands, answers *os.File
 	reader            *bufio.Reader
 	last              int // the ID of the last command
 }
 
-// startBrowser starts a Chromium that ends with the test. It finds this machine at getaredis.test. Like the address of a
-// stack, this is not a secure context.
-func startBrowser(t *testing.T) *browser {
+// Start starts a Chromium that ends with the test. It finds all names that end in .test at an address, which may have a port.
+func Start(t *testing.T, address string, flags ...string) *Browser {
 	t.Helper()
 	var log strings.Builder
 	dir := t.TempDir()
 	cmd := exec.Command("chromium", "--headless", "--remote-debugging-pipe", "--user-data-dir="+dir,
-		"--host-resolver-rules=MAP getaredis.test 127.0.0.1", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
+		"--host-resolver-rules=MAP *.test "+address, "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync")
+	cmd.Args = append(cmd.Args, flags...)
 	if os.Getuid() == 0 {
 		cmd.Args = append(cmd.Args, "--no-sandbox") // Chromium does not start as root without it
 	}
@@ -62,48 +66,55 @@ func startBrowser(t *testing.T) *browser {
 			t.Logf("Chromium: %s", log.String())
 		}
 	})
-	return &browser{commands: commands, answers: answers, reader: bufio.NewReader(answers)}
+	return &Browser{commands: commands, answers: answers, reader: bufio.NewReader(answers)}
 }
 
-// tab is a tab of the browser.
-type tab struct {
-	*browser
+// Tab is a tab of the browser.
+type Tab struct {
+	*Browser
 	t       *testing.T
 	session string
 }
 
-// open opens an address in a new tab.
-func (b *browser) open(t *testing.T, url string, width int) *tab {
+// Open opens an address in a new tab.
+func (b *Browser) Open(t *testing.T, url string, width int) *Tab {
 	t.Helper()
-	p := &tab{browser: b, t: t}
+	p := &Tab{Browser: b, t: t}
 	var target struct{ TargetID, SessionID string }
-	p.call("Target.createTarget", object{"url": "about:blank"}, &target)
-	p.call("Target.attachToTarget", object{"targetId": target.TargetID, "flatten": true}, &target)
+	p.Call("Target.createTarget", Object{"url": "about:blank"}, &target)
+	p.Call("Target.attachToTarget", Object{"targetId": target.TargetID, "flatten": true}, &target)
 	p.session = target.SessionID
-	p.call("Runtime.enable", nil, nil)
-	p.call("Log.enable", nil, nil)
-	p.call("Page.enable", nil, nil)
-	p.call("Emulation.setDeviceMetricsOverride", object{"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}, nil)
-	p.call("Page.navigate", object{"url": url}, nil)
+	p.Call("Runtime.enable", nil, nil)
+	p.Call("Log.enable", nil, nil)
+	p.Call("Page.enable", nil, nil)
+	p.Call("Emulation.setDeviceMetricsOverride", Object{"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}, nil)
+	p.Go(url)
 	return p
 }
 
-type object map[string]any
+// Go opens an address in this tab.
+func (p *Tab) Go(url string) {
+	p.t.Helper()
+	p.Call("Page.navigate", Object{"url": url}, nil)
+}
 
-// call runs a command and decodes its result.
-func (p *tab) call(method string, params object, result any) {
+// Object contains the parameters of a command.
+type Object map[string]any
+
+// Call runs a command and decodes its result.
+func (p *Tab) Call(method string, params Object, result any) {
 	p.t.Helper()
 	if err := p.try(method, params, result); err != nil {
 		p.t.Fatalf("%s: %v", method, err)
 	}
 }
 
-// try is call for a command that may fail. The test also fails if the page reports an exception, or a violation of its
+// try is Call for a command that may fail. The test also fails if the page reports an exception, or a violation of its
 // security policy.
-func (p *tab) try(method string, params object, result any) error {
+func (p *Tab) try(method string, params Object, result any) error {
 	p.t.Helper()
 	p.last++
-	command, err := json.Marshal(object{"id": p.last, "method": method, "params": params, "sessionId": p.session})
+	command, err := json.Marshal(Object{"id": p.last, "method": method, "params": params, "sessionId": p.session})
 	if err != nil {
 		return err
 	}
@@ -141,27 +152,27 @@ func (p *tab) try(method string, params object, result any) error {
 	}
 }
 
-// eval returns the value of a JavaScript expression.
-func (p *tab) eval(expression string) any {
+// Eval returns the value of a JavaScript expression.
+func (p *Tab) Eval(expression string) any {
 	p.t.Helper()
 	var answer struct {
 		Result           struct{ Value any }
 		ExceptionDetails json.RawMessage
 	}
-	p.call("Runtime.evaluate", object{"expression": expression, "returnByValue": true}, &answer)
+	p.Call("Runtime.evaluate", Object{"expression": expression, "returnByValue": true}, &answer)
 	if answer.ExceptionDetails != nil {
 		p.t.Fatalf("%s: %s", expression, answer.ExceptionDetails)
 	}
 	return answer.Result.Value
 }
 
-// shows waits until the page is loaded and visitors see all the texts. It returns everything that they see.
-func (p *tab) shows(want ...string) string {
+// Shows waits until the page is loaded and visitors see all the texts. It returns everything that they see.
+func (p *Tab) Shows(want ...string) string {
 	p.t.Helper()
 	var answer struct{ Result struct{ Value string } }
 	poll.Until(p.t, "the page", func() error {
 		// This fails while the browser replaces a page.
-		if err := p.try("Runtime.evaluate", object{"expression": "document.readyState == 'complete' ? document.body.innerText : ''"}, &answer); err != nil {
+		if err := p.try("Runtime.evaluate", Object{"expression": "document.readyState == 'complete' ? document.body.innerText : ''"}, &answer); err != nil {
 			return err
 		}
 		for _, w := range want {
@@ -174,59 +185,59 @@ func (p *tab) shows(want ...string) string {
 	return answer.Result.Value
 }
 
-// click clicks the middle of an element with the mouse.
-func (p *tab) click(selector string) {
+// Click clicks the middle of an element with the mouse.
+func (p *Tab) Click(selector string) {
 	p.t.Helper()
-	at, _ := p.eval(fmt.Sprintf(`(() => {
+	at, _ := p.Eval(fmt.Sprintf(`(() => {
 		const element = document.querySelector(%q);
 		element.scrollIntoView({ block: "center" });
 		const box = element.getBoundingClientRect();
 		return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
 	})()`, selector)).(map[string]any)
 	for _, kind := range []string{"mousePressed", "mouseReleased"} {
-		p.call("Input.dispatchMouseEvent", object{"type": kind, "x": at["x"], "y": at["y"], "button": "left", "clickCount": 1}, nil)
+		p.Call("Input.dispatchMouseEvent", Object{"type": kind, "x": at["x"], "y": at["y"], "button": "left", "clickCount": 1}, nil)
 	}
 }
 
-// press presses keys.
-func (p *tab) press(keys ...string) {
+// Press presses keys.
+func (p *Tab) Press(keys ...string) {
 	p.t.Helper()
 	codes := map[string]int{"Tab": 9, "Enter": 13, "ArrowRight": 39}
 	for _, key := range keys {
-		event := object{"type": "keyDown", "key": key, "code": key, "windowsVirtualKeyCode": codes[key]}
+		event := Object{"type": "keyDown", "key": key, "code": key, "windowsVirtualKeyCode": codes[key]}
 		if key == "Enter" {
 			event["text"] = "\r"
 		}
-		p.call("Input.dispatchKeyEvent", event, nil)
-		p.call("Input.dispatchKeyEvent", object{"type": "keyUp", "key": key, "code": key, "windowsVirtualKeyCode": codes[key]}, nil)
+		p.Call("Input.dispatchKeyEvent", event, nil)
+		p.Call("Input.dispatchKeyEvent", Object{"type": "keyUp", "key": key, "code": key, "windowsVirtualKeyCode": codes[key]}, nil)
 	}
 }
 
-// picture checks that the page fits the width of the screen. It writes a picture if the flag -screenshots is set.
-func (p *tab) picture(name string) {
+// Picture checks that the page fits the width of the screen. It writes a picture if the flag -screenshots is set.
+func (p *Tab) Picture(name string) {
 	p.t.Helper()
-	if p.eval("document.documentElement.scrollWidth > innerWidth") == true {
+	if p.Eval("document.documentElement.scrollWidth > innerWidth") == true {
 		p.t.Errorf("%s: the page is wider than the screen", name)
 	}
 	if *screenshots == "" {
 		return
 	}
 	var answer struct{ Data []byte }
-	p.call("Page.captureScreenshot", object{"captureBeyondViewport": true}, &answer)
+	p.Call("Page.captureScreenshot", Object{"captureBeyondViewport": true}, &answer)
 	if err := os.WriteFile(filepath.Join(*screenshots, name+".png"), answer.Data, 0o600); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
-// clipboard returns the copied text. It pastes it into a field.
-func (p *tab) clipboard() string {
+// Clipboard returns the copied text. It pastes it into a field.
+func (p *Tab) Clipboard() string {
 	p.t.Helper()
-	p.eval(`{
+	p.Eval(`{
 		window.focused = document.activeElement;
 		window.field = document.body.appendChild(document.createElement("textarea"));
 		field.focus();
 	}`)
-	p.call("Input.dispatchKeyEvent", object{"type": "keyDown", "commands": []string{"paste"}}, nil)
-	text, _ := p.eval("field.remove(), focused.focus(), field.value").(string)
+	p.Call("Input.dispatchKeyEvent", Object{"type": "keyDown", "commands": []string{"paste"}}, nil)
+	text, _ := p.Eval("field.remove(), focused.focus(), field.value").(string)
 	return text
 }
