@@ -31,12 +31,12 @@ func RegisterVolumes(names ...string) string {
 
 // prepareVolumes returns the start of a shell script that must run before each container of a service.
 func prepareVolumes(s api.Service) string {
-	script := RequireDisk(s.Disk)
+	script := RequireDisk(s.Disk) + awaitFolders(s)
 	if s.Copies.Image != "" {
 		script += fmt.Sprintf("%s unpack-copies %s || exit 1; ", api.Daemon, s.Copies.Image)
 	}
 	var names []string
-	for _, v := range s.Volumes {
+	for _, v := range s.Stored() {
 		if names = append(names, v.Name); v.Part > 0 {
 			script += fmt.Sprintf("%s merge-copy %s %s %s || exit 1; ", api.Daemon, CopyPath(s.Copies.Image, strconv.Itoa(v.Part)), v.Name, copyOwner(s.User))
 		} else if v.IsFile() {
@@ -61,7 +61,7 @@ func copyOwner(user string) string {
 
 // mounts returns a service's volumes and copies, as podman expects them.
 func mounts(s api.Service) (out []string) {
-	for _, v := range s.Volumes {
+	for _, v := range s.Stored() {
 		source, options := v.Name, []string(nil)
 		if v.ReadOnly {
 			options = append(options, "ro")

@@ -92,7 +92,7 @@ func (m measured) workers(d api.Deployment, current []api.Assignment) map[string
 		cpu := used[i.Unit()]
 		w.CPU, w.Reserved = w.CPU+cpu, w.Reserved+i.Reserved()
 		switch {
-		case len(i.Service.Volumes) > 0:
+		case len(i.Service.Stored()) > 0:
 			w.Needed = true
 		case i.Service.Global:
 			w.Global, w.GlobalMemory = w.Global+cpu, w.GlobalMemory+i.Reserved()

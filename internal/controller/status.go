@@ -54,7 +54,7 @@ func (s state) status(stack string, now time.Time) api.Status {
 	if holders := s.holders(); len(holders) == 1 {
 		st.Endpoint.Holder = holders[0]
 	}
-	st.Services, st.Kinds = s.services(), judged.Rows
+	st.Services, st.Kinds, st.Folders = s.services(), judged.Rows, judged.Folders
 	if s.worked != nil {
 		st.Rollback = s.worked.Undone
 	}
@@ -278,7 +278,7 @@ func (s state) judge() kind.Status {
 		out.Problems, out.Warnings = append(out.Problems, one.Problems...), append(out.Warnings, one.Warnings...)
 		out.Lagging, out.Rows = append(out.Lagging, one.Lagging...), append(out.Rows, one.Rows...)
 		out.Unsaved, out.Lines = append(out.Unsaved, one.Unsaved...), append(out.Lines, one.Lines...)
-		out.Emptied = append(out.Emptied, one.Emptied...)
+		out.Emptied, out.Folders = append(out.Emptied, one.Emptied...), append(out.Folders, one.Folders...)
 	}
 	return out
 }

@@ -50,6 +50,8 @@ func (s state) checkVolume(req api.VolumeRequest) error {
 		return no(http.StatusConflict, "nothing is deployed yet")
 	case req.Node == "" && where == "":
 		return no(http.StatusNotFound, "there is no volume %s", req.Name)
+	case req.Node == "" && s.replicates(req.Name):
+		return no(http.StatusConflict, "volume %s is replicated: deploy without it, and wait until its other copies are gone", req.Name)
 	case req.Node == "":
 		for _, a := range s.assignments {
 			if a.Instance != nil && slices.Contains(a.Instance.Volumes, req.Name) {
@@ -67,6 +69,11 @@ func (s state) checkVolume(req api.VolumeRequest) error {
 		return no(http.StatusBadRequest, "%s has no disk for volumes", req.Node)
 	}
 	return nil
+}
+
+// replicates reports whether a volume has copies on other nodes, or is about to get them.
+func (s state) replicates(name string) bool {
+	return s.target().Folders.Named(name).Name != "" || slices.Contains(api.FolderNames(s.deployment.Services...), name)
 }
 
 // moveVolume writes what checkVolume has allowed. It fails if there is another deployment or another volume by now.

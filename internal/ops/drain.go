@@ -55,11 +55,11 @@ func (s Stack) Vacate(ctx context.Context, spec *stacks.Spec, node api.Identity)
 
 var serverVolume = regexp.MustCompile("^" + api.CopyVolumes + "$")
 
-// mayHaveServers reports whether a node may have data of servers on request. Unlike services, they come without a change of the spec.
+// mayHaveServers reports whether a node may have data of servers on request, or of replicated folders. Both move without a change of the spec.
 func (s Stack) mayHaveServers(ctx context.Context, node string) bool {
 	now, err := ask(ctx, s.API.Assignments)
 	for name, location := range now.Volumes {
-		if on, _ := api.SplitLocation(location); on == node && serverVolume.MatchString(name) {
+		if on, _ := api.SplitLocation(location); on == node && serverVolume.MatchString(name) || now.Folders.Named(name).On(node).Complete {
 			return true
 		}
 	}

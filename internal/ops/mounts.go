@@ -122,6 +122,6 @@ func mountsAt(s api.Service, folder string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.Tmpfs, is) || slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return is(v.Target) }) ||
+	return slices.ContainsFunc(s.Tmpfs, is) || slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return is(v.Target) }) ||
 		slices.ContainsFunc(s.Files, func(f api.File) bool { return is(f.Path) })
 }

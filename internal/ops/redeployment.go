@@ -238,7 +238,7 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	want.Scaled = now.Scaled
 	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
-	want.Volumes, want.Servers, want.Passwords = now.Volumes, now.Servers, now.Passwords
+	want.Volumes, want.Folders, want.Servers, want.Passwords = now.Volumes, now.Folders, now.Servers, now.Passwords
 	want.Sizes, want.Drained, want.ShardData, want.ShardUses = now.Sizes, now.Drained, now.ShardData, now.ShardUses
 	for _, n := range now.Silent {
 		want.Silent = append(want.Silent, n.Name)

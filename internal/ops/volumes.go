@@ -26,6 +26,8 @@ type Volume struct {
 	Name     string   `json:"name"`
 	Node     string   `json:"node"`
 	Services []string `json:"services"` // that use it
+	// Copies are the nodes with complete copies of a replicated folder. Node is one of them.
+	Copies []string `json:"copies,omitempty"`
 
 	units []string
 	tasks []string // the services that end by themselves, and may write to it
@@ -56,12 +58,22 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 		v := Volume{Name: name, Services: []string{}}
 		v.Node, v.disk = api.SplitLocation(now.Volumes[name])
 		for _, a := range now.Assignments {
-			if a.Instance != nil && slices.Contains(a.Instance.Volumes, name) {
-				v.units, v.Services = append(v.units, a.Unit), append(v.Services, a.Service)
+			uses := a.Instance.Mounts(name)
+			if uses {
+				v.Services = append(v.Services, a.Service)
+			}
+			// Those on other nodes write through the unit of the copy.
+			if uses && !slices.Contains(a.Instance.Folders, name) || a.Node == v.Node && (uses || a.Unit == units.FolderName(name)) {
+				v.units = append(v.units, a.Unit)
+			}
+		}
+		for _, c := range now.Folders.Named(name).Copies {
+			if c.Ready() {
+				v.Copies = append(v.Copies, c.Node)
 			}
 		}
 		for _, s := range services {
-			for _, mount := range s.Volumes {
+			for _, mount := range s.Stored() {
 				if s.Trigger == nil || mount.Name != name {
 					continue
 				}
@@ -219,6 +231,13 @@ func wholeArchive(f io.ReadSeeker) (size int64, err error) {
 	}
 	_, err = f.Seek(0, io.SeekStart)
 	return size + int64(len(end)), err
+}
+
+// survives reports whether the volume has a complete copy on a disk that is not among the losses.
+func (v Volume) survives(losses []Loss) bool {
+	return slices.ContainsFunc(v.Copies, func(node string) bool {
+		return !slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == api.DiskPrefix+node })
+	})
 }
 
 // CheckUnused refuses to delete a volume that a service uses.

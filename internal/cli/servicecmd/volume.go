@@ -1,6 +1,7 @@
 package servicecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -133,7 +134,7 @@ func runVolumeList(ctx context.Context, d *session.Session, format output.Format
 			}
 			g := output.NewGrid("NAME", "NODE", "SERVICES")
 			for _, v := range volumes.All {
-				g.Row(v.Name, v.Node, strings.Join(v.Services, ", "))
+				g.Row(v.Name, cmp.Or(strings.Join(v.Copies, ", "), v.Node), strings.Join(v.Services, ", "))
 			}
 			return g.Write(w)
 		})

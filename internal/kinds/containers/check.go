@@ -78,7 +78,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 		for _, problem := range unsafe(s) {
 			no("has an invalid %s", problem)
 		}
-		for _, v := range s.Volumes {
+		for _, v := range s.Stored() {
 			// A server runs the commands in its files with all rights.
 			if old := d.Service(s.Name); ofServer.MatchString(v.Name) && (old == nil || !schedule.Mounts(old.Volumes, v.Name)) {
 				no("mounts the volume %s, which is named like that of a Redis server: an admin must deploy this", v.Name)
@@ -118,12 +118,17 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 	return out
 }
 
+// FolderName reports whether a volume of this name can be replicated.
+func FolderName(name string) bool {
+	return len(name) <= api.MaxFolderName && !ofServer.MatchString(name) && !api.Volume{Name: name}.IsFile()
+}
+
 // Capability returns the short name of a capability of Linux.
 func Capability(name string) string { return strings.TrimPrefix(strings.ToUpper(name), "CAP_") }
 
 // Scalable reports whether instances of a service can come and go with the load.
 func Scalable(s api.Service) bool {
-	return s.Trigger == nil && len(s.Volumes) == 0 && !s.Global && !s.Singleton
+	return s.Trigger == nil && len(s.Stored()) == 0 && !s.Global && !s.Singleton
 }
 
 // maxInstances is how many instances a stack has ports for.
@@ -140,12 +145,13 @@ func unsafe(s api.Service) []string {
 		"port": s.Trigger != nil && len(s.Ports)+len(s.UDP) > 0 || slices.ContainsFunc(slices.Concat(s.Ports, s.UDP), func(p api.ServicePort) bool {
 			return p.Target < 1 || p.Target > port || p.Published < 0 || p.Published > port
 		}),
-		"volume": slices.ContainsFunc(s.Volumes, func(v api.Volume) bool {
+		"volume": slices.ContainsFunc(s.Stored(), func(v api.Volume) bool {
 			return !VolumeName.MatchString(v.Name) || !inFile.MatchString(v.Target)
 		}),
-		"name server": slices.ContainsFunc(s.DNS, func(a netip.Addr) bool { return !a.Is4() }), // the zone of an IPv6 address is any text
-		"file":        slices.ContainsFunc(s.Files, func(f api.File) bool { return !inFile.MatchString(f.Path) || !ownSecrets(f.Content) }),
-		"certificate": s.Certificate != api.EndpointCertificate && !ownSecrets(s.Certificate),
+		"replicated folder": slices.ContainsFunc(s.Folders, func(v api.Volume) bool { return s.Global || v.PerInstance || v.Part != 0 || !FolderName(v.Name) }),
+		"name server":       slices.ContainsFunc(s.DNS, func(a netip.Addr) bool { return !a.Is4() }), // the zone of an IPv6 address is any text
+		"file":              slices.ContainsFunc(s.Files, func(f api.File) bool { return !inFile.MatchString(f.Path) || !ownSecrets(f.Content) }),
+		"certificate":       s.Certificate != api.EndpointCertificate && !ownSecrets(s.Certificate),
 		"range of addresses": slices.ContainsFunc(s.Egress, func(cidr string) bool {
 			p, err := netip.ParsePrefix(cidr)
 			return err != nil || !p.Addr().Is4() || p.Masked().String() != cidr

@@ -136,6 +136,7 @@ type Status struct {
 	Unsaved  []string // nodes whose copies of the data may not be on their disks
 	Lines    []Line
 	Rows     []api.KindStatus // for `devctl status`
+	Folders  []api.FolderStatus
 }
 
 // Line becomes an event when its message changes. An empty message means that the last one may still be true.

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
+	"devctl/units"
 )
 
 // commandLabel is the label of a service whose command makes its files consistent.
@@ -114,16 +115,22 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 		return "", fmt.Errorf("%s does not respond", j.Node)
 	}
 	j.Disk, j.Users = s.Deployment.Disks[j.Node].ID, nil
-	has := func(name string) bool {
-		return slices.ContainsFunc(j.Volumes, func(v backup.Volume) bool { return v.Name == name })
-	}
 	for _, a := range s.Assignments {
-		if a.Node != j.Node || a.Instance == nil || !slices.ContainsFunc(a.Instance.Volumes, has) {
+		if a.Node != j.Node {
 			continue
+		}
+		copies := slices.IndexFunc(j.Volumes, func(v backup.Volume) bool { return a.Unit == units.FolderName(v.Name) })
+		if copies < 0 && !slices.ContainsFunc(j.Volumes, func(v backup.Volume) bool { return a.Instance.Mounts(v.Name) }) {
+			continue
+		}
+		if copies >= 0 && j.Step == Snapshot {
+			if report, _ := node.Folder(j.Volumes[copies].Name); !report.Complete {
+				return "", fmt.Errorf("the copy on %s is not complete", j.Node)
+			}
 		}
 		u := user{Unit: a.Unit, Writes: true}
 		if service := s.Deployment.Service(a.Service); service != nil {
-			u.Writes = slices.ContainsFunc(service.Volumes, func(v api.Volume) bool { return !v.ReadOnly })
+			u.Writes = slices.ContainsFunc(service.Stored(), func(v api.Volume) bool { return !v.ReadOnly })
 			u.Command = service.Labels[commandLabel]
 		}
 		j.Users = append(j.Users, u)

@@ -36,8 +36,8 @@ func (n *node) whileRoom(ctx context.Context) (_ context.Context, stop func()) {
 	return ctx, func() { cancel(nil) }
 }
 
-// hasFiles reports whether a folder exists and is not empty.
-func hasFiles(folder string) (bool, error) {
+// HasFiles reports whether a folder exists and is not empty.
+func HasFiles(folder string) (bool, error) {
 	f, err := os.Open(folder)
 	if err == nil {
 		defer f.Close()

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -94,7 +95,7 @@ func usable(volume, folder string) bool {
 	if stat, err := os.Lstat(filepath.Join(folder, api.VolumeFile)); (api.Volume{Name: volume}).IsFile() && (err != nil || !stat.Mode().IsRegular()) {
 		return false
 	}
-	filled, _ := hasFiles(folder)
+	filled, _ := HasFiles(folder)
 	return filled
 }
 
@@ -114,6 +115,10 @@ func (n *node) swap(ctx context.Context, job Job) error {
 			if err := exchange(now, filepath.Join(old, top)); err != nil {
 				return fmt.Errorf("replace volume %s: %w", v.Name, err)
 			}
+			// The copy of a replicated folder is now complete, even if all others are lost. Plain volumes have no folder for the mark.
+			if err := os.WriteFile(filepath.Join(n.dir, v.Name, api.FolderMark), nil, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
 		}
 		return n.flush(context.WithoutCancel(ctx))
 	})
@@ -122,7 +127,7 @@ func (n *node) swap(ctx context.Context, job Job) error {
 // fill turns staged data into a volume that no service uses yet. A volume with files stays as it is, so fill can be repeated.
 func (n *node) fill(ctx context.Context, v backup.Volume) error {
 	staged, now := filepath.Join(n.staged(v), top), filepath.Join(n.dir, v.Name, top)
-	switch filled, err := hasFiles(now); {
+	switch filled, err := HasFiles(now); {
 	case err != nil:
 		return err
 	case filled:

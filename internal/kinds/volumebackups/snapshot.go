@@ -52,7 +52,7 @@ func (n *node) snapshot(ctx context.Context, job Job) (_ map[string]taken, err e
 		return nil, err
 	}
 	for _, v := range job.Volumes {
-		filled, err := hasFiles(filepath.Join(n.dir, v.Name, top))
+		filled, err := HasFiles(filepath.Join(n.dir, v.Name, top))
 		if r := n.repository(job, v.Name); filled {
 			out[v.Name] = taken{KeyID: backup.KeyID(job.Key), Incremental: v.KeyID == backup.KeyID(job.Key) && r.is(sentFile, v.Snapshot)}
 			err = n.begin(ctx, job.Key, r, out[v.Name].Incremental)

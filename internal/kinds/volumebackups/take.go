@@ -28,8 +28,14 @@ type Taker struct {
 	Saved      bool   // as in a Job
 }
 
-// Groups returns the existing volumes of services. Those that a service mounts together are in one group, and so on one node.
+// Groups returns the existing volumes of services. Those that a service mounts together are in one group, and so on one node. Each
+// replicated folder is a group.
 func Groups(services []api.Service, locations map[string]string) (out [][]string) {
+	for _, name := range api.FolderNames(services...) {
+		if locations[name] != "" {
+			out = append(out, []string{name})
+		}
+	}
 	for _, s := range api.VolumeUsers(services) {
 		var group []string
 		for _, v := range s.Volumes {

@@ -87,8 +87,12 @@ func (l *reader) volumes(out *Service, s types.ServiceConfig) {
 			l.note(m.key(), "%s is the volume %s", m.Target, v.Name)
 			l.addVolume(out, m, v, m.service+":"+path.Clean(m.Target))
 		default:
-			v.Name, v.PerInstance = l.declaredVolume(m.Source)
-			l.addVolume(out, m, v, "")
+			var replicated bool
+			if v.Name, v.PerInstance, replicated = l.declaredVolume(m.Source); replicated {
+				l.addFolder(out, s, m, v)
+			} else {
+				l.addVolume(out, m, v, "")
+			}
 		}
 	}
 	for _, mount := range s.Tmpfs {
@@ -113,7 +117,7 @@ func (l *reader) addVolume(out *Service, m mount, v api.Volume, origin string) {
 }
 
 // declaredVolume reads a volume at the top level.
-func (l *reader) declaredVolume(key string) (name string, perInstance bool) {
+func (l *reader) declaredVolume(key string) (name string, perInstance, replicated bool) {
 	v, at := l.project.Volumes[key], "volumes."+key
 	if !v.External {
 		key = l.ownVolume(key)
@@ -134,11 +138,15 @@ func (l *reader) declaredVolume(key string) (name string, perInstance bool) {
 	}
 	var e struct {
 		PerInstance loose[bool] `json:"per_instance"`
+		Replicated  loose[bool] `json:"replicated"`
 	}
-	if decode(v.Extensions[extensionKey], &e) != nil {
-		l.report(at+"."+extensionKey, "must be {per_instance: true}")
+	if decode(v.Extensions[extensionKey], &e) != nil || e.PerInstance.value && e.Replicated.value {
+		l.report(at+"."+extensionKey, "must be {per_instance: true} or {replicated: true}")
 	}
-	return name, e.PerInstance.value
+	if e.Replicated.value && !containers.FolderName(name) {
+		l.report(at, "cannot be replicated under this name: use at most %d characters, and no ending that devctl gives to its own volumes", api.MaxFolderName)
+	}
+	return name, e.PerInstance.value, e.Replicated.value
 }
 
 // ownVolume returns the stack's name for a volume that other projects do not share.
@@ -176,6 +184,9 @@ func (l *reader) checkVolumes(path string, out Service) {
 	if out.StartFirst && len(out.Volumes) > 0 {
 		l.report(path+".deploy.update_config.order", "is start-first, must be stop-first for a service with volumes: two versions would write to them%s", orReadOnly(out.Volumes...))
 	}
+	if out.Global && len(out.Folders) > 0 {
+		l.report(path+".deploy.mode", "is global, must be replicated for a service with a replicated folder: only nodes with disks have a copy")
+	}
 	if out.Global && len(out.Volumes) > 0 {
 		l.report(path+".deploy.mode", "is global, must be replicated for a service with volumes: a volume belongs to one worker%s", orReadOnly(out.Volumes...))
 	}
@@ -204,7 +215,7 @@ func (l *reader) refuseVolumes(all []Service, spec *stacks.Spec) {
 	}
 	for _, s := range all {
 		path := "services." + s.Name
-		for _, v := range s.Volumes {
+		for _, v := range s.Stored() {
 			l.report(path+".volumes", "has the volume %s, but the stack has no disks for volumes: set devctl:nodes.data.disk in the spec, "+
 				"for example to 20GiB, and run `devctl up`%s", v.Name, orReadOnly(v))
 		}

@@ -1,0 +1,145 @@
+package api
+
+import "slices"
+
+// Limits of replicated folders. Each one has a process on every node with a disk, and a part of that node's heartbeat.
+const (
+	MaxFolders    = 8
+	MaxFolderName = 64 // it is in the path of a socket
+)
+
+// Files of a copy of a replicated folder, in its folder in VolumesDir.
+const (
+	// FolderState has the copy's key and index. So they are lost together with its files.
+	FolderState = ".stfolder"
+	// FolderMark exists once the copy is complete.
+	FolderMark = FolderState + "/complete"
+)
+
+// Folder is what the controllers know about a replicated folder. It is also a volume, whose node has a complete copy.
+type Folder struct {
+	Name  string `json:"name"`
+	Port  int    `json:"port"`  // of each copy
+	Image string `json:"image"` // the copies still need it when the deployment no longer has it
+	// Founded is set once a copy was complete. From then on, an empty copy never counts as the first one.
+	Founded bool `json:"founded,omitempty"`
+	// Spread is set once all copies were complete.
+	Spread bool `json:"spread,omitempty"`
+	// Closing is set when no container uses the folder any longer. The copies then send their last changes.
+	Closing bool         `json:"closing,omitempty"`
+	Copies  []FolderCopy `json:"copies,omitempty"` // those that have reported
+}
+
+// FolderCopy is the copy of a replicated folder on one disk.
+type FolderCopy struct {
+	Node     string `json:"node"`
+	Device   string `json:"device"` // the hash of its certificate; a new disk has another one
+	Complete bool   `json:"complete,omitempty"`
+	Away     bool   `json:"away,omitempty"`    // it does not report, so it may be lost
+	Leaving  bool   `json:"leaving,omitempty"` // it is being deleted
+}
+
+// Ready reports whether the copy is known to be complete now.
+func (c FolderCopy) Ready() bool { return c.Complete && !c.Away }
+
+// On returns the copy of a node, or the zero value.
+func (f Folder) On(node string) FolderCopy {
+	if at := slices.IndexFunc(f.Copies, func(c FolderCopy) bool { return c.Node == node }); at >= 0 {
+		return f.Copies[at]
+	}
+	return FolderCopy{}
+}
+
+// Folders are the replicated folders of a stack.
+type Folders []Folder
+
+// Named returns one of them, or the zero value.
+func (all Folders) Named(name string) Folder {
+	if at := slices.IndexFunc(all, func(f Folder) bool { return f.Name == name }); at >= 0 {
+		return all[at]
+	}
+	return Folder{}
+}
+
+// AddTo adds them to a deployment.
+func (all Folders) AddTo(d *Deployment) { d.Folders = all }
+
+// FolderNames returns the replicated folders that services mount, sorted.
+func FolderNames(services ...Service) (out []string) {
+	for _, s := range services {
+		for _, v := range s.Folders {
+			out = append(out, v.Name)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// FolderNodes returns the nodes that have a copy of each replicated folder.
+func (d *Deployment) FolderNodes() []Identity { return d.Regular(d.VolumeNodes()) }
+
+// Stored returns a service's volumes and replicated folders.
+func (s Service) Stored() []Volume { return slices.Concat(s.Volumes, s.Folders) }
+
+// Mounts reports whether an instance has the volume or replicated folder with this name. i may be nil.
+func (i *Instance) Mounts(name string) bool {
+	return i != nil && (slices.Contains(i.Volumes, name) || slices.Contains(i.Folders, name))
+}
+
+// FolderReport is what a node says about its copy of a replicated folder.
+type FolderReport struct {
+	Name     string `json:"name"`
+	Device   string `json:"device"`
+	Complete bool   `json:"complete,omitempty"`
+	// Closed is set if the copy has looked for changes since it learned of Folder.Closing.
+	Closed bool `json:"closed,omitempty"`
+	FolderContent
+	Lag FolderLag `json:"lag,omitzero"`
+	// Synced are the ShortDevice of the copies that have everything from this one. Apart are those that it cannot reach.
+	Synced []string `json:"synced,omitempty"`
+	Apart  []string `json:"apart,omitempty"`
+	Error  string   `json:"error,omitempty"`
+}
+
+// ShortDevice returns the start of a Device, which keeps heartbeats small.
+func ShortDevice(device string) string { return device[:min(len(device), 7)] }
+
+// Folder returns the node's report about a replicated folder.
+func (r NodeRecord) Folder(name string) (report FolderReport, found bool) {
+	if at := slices.IndexFunc(r.Folders, func(f FolderReport) bool { return f.Name == name }); at >= 0 {
+		return r.Folders[at], true
+	}
+	return FolderReport{}, false
+}
+
+// FolderContent is what a copy contains.
+type FolderContent struct {
+	Files     int    `json:"files"`
+	Bytes     int64  `json:"bytes"`
+	Conflicts int    `json:"conflicts"`          // files that keep the losing version of a file that two nodes changed at once
+	Conflict  string `json:"conflict,omitempty"` // the path of one of them
+}
+
+// FolderLag is what a copy has yet to get.
+type FolderLag struct {
+	Changes int   `json:"changes"`
+	Bytes   int64 `json:"bytes"`
+	Seconds int   `json:"seconds"` // since it last had everything
+}
+
+// FolderStatus is the state of a replicated folder.
+type FolderStatus struct {
+	Name string `json:"name"`
+	FolderContent
+	Copies []CopyStatus `json:"copies"`
+}
+
+// CopyStatus is the state of one copy of a replicated folder.
+type CopyStatus struct {
+	Node     string    `json:"node"`
+	Responds bool      `json:"responds"`
+	Complete bool      `json:"complete"`
+	Lag      FolderLag `json:"lag"`
+	// Needed is set if no other complete copy has everything from this one.
+	Needed bool `json:"needed"`
+}

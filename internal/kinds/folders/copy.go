@@ -1,0 +1,162 @@
+package folders
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/folders/syncthing"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
+)
+
+const (
+	lookInterval = time.Second
+	// muteLimit is how long Syncthing may not answer before the copy starts again. A large index takes time to open.
+	muteLimit = 300 // looks
+	// maxText limits the texts in a report, in bytes.
+	maxText = 200
+)
+
+// keeper runs Syncthing for one copy, in the copy's container.
+type keeper struct {
+	name     string
+	disk     disk
+	settings string // its file
+	runDir   string
+	program  string
+	log      *slog.Logger
+
+	last      api.FolderReport
+	caughtUp  time.Time // when it last needed nothing
+	counted   int64     // the sequence at which it has counted the conflicts
+	nextCount time.Time
+}
+
+func keepCopy(ctx context.Context, c kind.Call) error {
+	name := c.Args[0]
+	k := keeper{
+		name: name, disk: disk(filepath.Join(api.VolumesDir, name)), settings: units.Config(units.FolderName(name), units.FolderFile),
+		runDir: units.FolderRunDir(name), program: syncthing.Program, log: c.Log,
+	}
+	return k.run(ctx)
+}
+
+// run keeps the copy until ctx ends or something fails.
+func (k *keeper) run(ctx context.Context) error {
+	renewed, err := k.disk.prepare()
+	if err != nil {
+		return fmt.Errorf("prepare the copy: %w", err)
+	}
+	if renewed {
+		k.log.Warn("the files of the copy have vanished, fetching them again")
+	}
+	k.caughtUp = time.Now()
+	s, err := k.read()
+	for err == nil {
+		s, err = k.runWith(ctx, s)
+	}
+	return err
+}
+
+func (k *keeper) read() (s settings, err error) {
+	text, err := os.ReadFile(k.settings)
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	return s, err
+}
+
+// runWith runs Syncthing until it needs other settings, and returns these. Each start includes a scan of all files.
+func (k *keeper) runWith(ctx context.Context, s settings) (settings, error) {
+	p, err := syncthing.Start(ctx, k.program, syncthing.Config{
+		Root: string(k.disk), Marker: top, Home: k.disk.path(api.FolderState), Socket: filepath.Join(k.runDir, "api.sock"), Listen: s.Listen, Peers: s.Peers,
+	})
+	if err != nil {
+		return s, err
+	}
+	defer p.Stop()
+	for mute := 0; ; {
+		if now, err := k.read(); err == nil { // the agent may be writing the file
+			if now.Listen != s.Listen || now.Closing != s.Closing || !slices.Equal(now.Peers, s.Peers) {
+				return now, nil
+			}
+			s = now
+		}
+		if err := k.admit(s); err != nil {
+			return s, err
+		}
+		state, err := p.State(ctx)
+		if mute++; err == nil {
+			mute, err = 0, k.publish(s, state)
+		} else if mute < muteLimit {
+			err = p.Err()
+		}
+		if ctx.Err() != nil {
+			return s, context.Cause(ctx)
+		}
+		if err == nil {
+			err = backoff.Sleep(ctx, lookInterval)
+		}
+		if err != nil {
+			return s, err
+		}
+	}
+}
+
+// admit lets containers use the copy once it is complete.
+func (k *keeper) admit(s settings) error {
+	if err := k.disk.noteFilled(); err != nil {
+		return err
+	}
+	if s.Complete != "" && s.Complete == k.last.Device && !k.disk.has(api.FolderMark) {
+		if err := k.disk.complete(); err != nil {
+			return err
+		}
+		k.log.Info("the copy is complete")
+	}
+	if !k.disk.has(api.FolderMark) {
+		return nil
+	}
+	return os.WriteFile(filepath.Join(k.runDir, units.FolderOpenFile), nil, 0o600)
+}
+
+// publish writes the report for the agent.
+func (k *keeper) publish(s settings, state syncthing.State) error {
+	if state.NeedChanges == 0 {
+		k.caughtUp = time.Now()
+	}
+	r := api.FolderReport{
+		Name: k.name, Device: state.Device, Complete: k.disk.has(api.FolderMark), Closed: s.Closing && state.Scanned, FolderContent: k.last.FolderContent,
+		Lag:    api.FolderLag{Changes: state.NeedChanges, Bytes: state.NeedBytes, Seconds: int(time.Since(k.caughtUp).Seconds())},
+		Synced: shortDevices(state.Synced), Apart: shortDevices(state.Apart), Error: api.Tail(state.Error, maxText),
+	}
+	r.Files, r.Bytes = state.Files, state.Bytes
+	if begun := time.Now(); state.Sequence != k.counted && begun.After(k.nextCount) {
+		r.Conflicts, r.Conflict = k.disk.conflicts()
+		r.Conflict = api.Tail(r.Conflict, maxText)
+		k.counted, k.nextCount = state.Sequence, time.Now().Add(50*time.Since(begun)) // a large folder takes long
+	}
+	if reflect.DeepEqual(r, k.last) {
+		return nil
+	}
+	k.last = r
+	text, _ := json.Marshal(r) // it is plain data
+	return atomicfile.Write(filepath.Join(k.runDir, units.FolderReportFile), text, 0o600)
+}
+
+func shortDevices(devices []string) (out []string) {
+	for _, device := range devices {
+		out = append(out, api.ShortDevice(device))
+	}
+	return out
+}

@@ -1,0 +1,42 @@
+// Package folders keeps a copy of each replicated folder on every node with a disk, with Syncthing.
+//
+// Each copy reports its state in its node's heartbeats. The leading controller introduces the copies to each other, and decides which
+// are complete. Package schedule leads instances to those.
+package folders
+
+import (
+	"embed"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/kinds/kind"
+)
+
+const image = "syncthing"
+
+//go:embed syncthing/Containerfile
+var sources embed.FS
+
+// Kind is the replicated folders. Their ports are among those of the instances, which firewalls already allow.
+var Kind = kind.Kind{
+	Role: api.RoleWorker, Attend: attend, Needs: needs,
+	Images: wantedImages, Units: place, Obstacles: obstacles, Supports: supports, Status: status, Correct: correct,
+	Keeper:   func(kind.Controller) kind.Keeper { return kind.Keeper{Key: Key, Pass: pass} },
+	Commands: []kind.Command{{Use: "keep-copy NAME", Help: "keep the copy of a replicated folder in sync (nodes with volumes)", Run: keepCopy}},
+}
+
+// OnDataNodes is the part of Kind that depends on a role. On clouds, the data nodes have the copies.
+var OnDataNodes = kind.Kind{Role: api.RoleData, Attend: attend, Needs: needs}
+
+// Key contains what the controllers know about the folders.
+const Key kind.Key[api.Folders] = api.KeyRoot + "folders"
+
+func wantedImages(d api.Deployment) (out []kind.Image) {
+	if len(api.FolderNames(d.Services...)) == 0 {
+		return nil
+	}
+	for _, role := range []api.Role{api.RoleWorker, api.RoleData} {
+		out = append(out, kind.Image{Name: image, Role: role, Sources: sources, Suite: images.Trixie})
+	}
+	return out
+}

@@ -1,0 +1,157 @@
+package folders
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// longLag is after how many seconds a copy's lag is worth a warning.
+const longLag = 60
+
+func status(v kind.View) (st kind.Status) {
+	r := round{d: v.Deployment, current: v.Assignments, nodes: v.Nodes}
+	for _, f := range Key.In(v.Values) {
+		one := r.statusOf(f)
+		st.Folders = append(st.Folders, one)
+		st.Rows = append(st.Rows, api.KindStatus{Name: "folder", Text: row(one)})
+		st.Lines = append(st.Lines, line(one))
+		st.Problems = append(st.Problems, r.problems(f, one)...)
+		st.Warnings = append(st.Warnings, r.warnings(f, one)...)
+	}
+	return st
+}
+
+func (r round) statusOf(f api.Folder) api.FolderStatus {
+	out := api.FolderStatus{Name: f.Name, Copies: []api.CopyStatus{}}
+	for _, n := range r.d.FolderNodes() {
+		if c := f.On(n.Name); c.Leaving || c.Node == "" && !wanted(r.d, f.Name) {
+			continue
+		}
+		report := r.report(f, n.Name)
+		spare := func(other api.FolderCopy) bool { return r.report(f, other.Node).Complete && r.has(f, other, n.Name) }
+		out.Copies = append(out.Copies, api.CopyStatus{
+			Node: n.Name, Responds: report.Device != "", Complete: report.Complete, Lag: report.Lag, Needed: report.Complete && !slices.ContainsFunc(f.Copies, spare),
+		})
+		if report.Files >= out.Files && report.Device != "" {
+			out.FolderContent = report.FolderContent
+		}
+	}
+	return out
+}
+
+func completeCopies(f api.FolderStatus) (n int) {
+	for _, c := range f.Copies {
+		n += kind.Bit(c.Complete)
+	}
+	return n
+}
+
+// row returns a folder's text in `devctl status`.
+func row(f api.FolderStatus) string {
+	var lags []string
+	for _, c := range f.Copies {
+		if c.Lag.Changes > 0 {
+			lags = append(lags, fmt.Sprintf("%s is %s behind", c.Node, lagText(c.Lag)))
+		}
+	}
+	if len(lags) == 0 {
+		lags = []string{"no lag"}
+	}
+	return fmt.Sprintf("%s: %d of %d copies complete, %s (%s), %s, %s", f.Name, completeCopies(f), len(f.Copies),
+		count(f.Files, "file"), size(f.Bytes), strings.Join(lags, ", "), count(f.Conflicts, "conflict"))
+}
+
+func lagText(l api.FolderLag) string {
+	return fmt.Sprintf("%s (%s, %d s)", count(l.Changes, "change"), size(l.Bytes), l.Seconds)
+}
+
+// size rounds up, so that a small file is not nothing.
+func size(bytes int64) string {
+	if bytes < 10<<20 {
+		return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
+	}
+	return fmt.Sprintf("%d MiB", bytes>>20)
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func line(f api.FolderStatus) kind.Line {
+	e := api.Event{Level: kind.Info, Message: fmt.Sprintf("folder %s has %d of %d complete copies", f.Name, completeCopies(f), len(f.Copies))}
+	return kind.Line{About: servicePrefix + f.Name, Event: e}
+}
+
+// lost reports whether the disks of all complete copies are gone.
+func lost(f api.Folder) bool { return f.Founded && !slices.ContainsFunc(f.Copies, isComplete) }
+
+// problems returns what passes by itself. Deployments and rolls wait for that.
+func (r round) problems(f api.Folder, st api.FolderStatus) (out []string) {
+	fails := slices.ContainsFunc(f.Copies, func(c api.FolderCopy) bool { return r.report(f, c.Node).Error != "" })
+	if !wanted(r.d, f.Name) {
+		if r.inUse(f.Name) || fails {
+			return nil
+		}
+		return []string{fmt.Sprintf("folder %s is no longer replicated: its copies are deleted when one node has all their files", f.Name)}
+	}
+	for _, c := range st.Copies {
+		if r.live(c.Node) && !c.Complete && !lost(f) {
+			out = append(out, fmt.Sprintf("the copy of folder %s on %s is not complete yet", f.Name, c.Node))
+		}
+	}
+	return out
+}
+
+// warnings returns what needs a user.
+func (r round) warnings(f api.Folder, st api.FolderStatus) (out []string) {
+	if lost(f) && wanted(r.d, f.Name) {
+		out = append(out, fmt.Sprintf("folder %s has lost all complete copies, so its services wait: run `devctl backup restore --volume %[1]s`, "+
+			"or deploy it without `replicated` to go on with the files that are left", f.Name))
+	}
+	if st.Conflicts > 0 {
+		out = append(out, fmt.Sprintf("folder %s has %s, for example %q: two nodes changed a file at once; keep one version, and delete this file",
+			f.Name, count(st.Conflicts, "conflict"), st.Conflict))
+	}
+	for _, c := range f.Copies {
+		report := r.report(f, c.Node)
+		if report.Error != "" {
+			out = append(out, fmt.Sprintf("the copy of folder %s on %s is not in sync: %s", f.Name, c.Node, report.Error))
+		} else if report.Complete && report.Lag.Seconds >= longLag {
+			out = append(out, fmt.Sprintf("the copy of folder %s on %s is %s behind", f.Name, c.Node, lagText(report.Lag)))
+		}
+		for _, other := range f.Copies {
+			if other.Ready() && c.Node < other.Node && slices.Contains(report.Apart, api.ShortDevice(other.Device)) {
+				out = append(out, fmt.Sprintf("the copies of folder %s on %s and %s are not connected", f.Name, c.Node, other.Node))
+			}
+		}
+	}
+	return out
+}
+
+// needs keeps the machine of a copy that has files which the others lack. A stack with one copy has to do without it for a while.
+func needs(st api.Status, node string) (bool, error) {
+	return slices.ContainsFunc(st.Folders, func(f api.FolderStatus) bool {
+		return len(f.Copies) > 1 && slices.ContainsFunc(f.Copies, func(c api.CopyStatus) bool { return c.Node == node && c.Needed })
+	}), nil
+}
+
+var deviceID = regexp.MustCompile(`^[A-Z2-7]{7}(-[A-Z2-7]{7}){7}$`)
+
+// correct removes the reports about copies that the node should not have. The names of files must not control a terminal.
+func correct(n *api.NodeRecord, current []api.Assignment) {
+	n.Folders = slices.DeleteFunc(n.Folders, func(f api.FolderReport) bool {
+		return !deviceID.MatchString(f.Device) || !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && a.Service == servicePrefix+f.Name })
+	})
+	for i, f := range n.Folders {
+		n.Folders[i].Error = strings.Join(strings.FieldsFunc(f.Error, unicode.IsControl), " ")
+	}
+}
