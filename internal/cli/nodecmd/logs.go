@@ -96,7 +96,7 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 	}
 	if from.unknown(args) >= 0 { // the stack may run a service that the Compose files no longer have, or that this machine cannot read
 		if deployed, err := deployedJournals(ctx, d); err == nil {
-			from.services = append(from.services, deployed.services...)
+			from.services, from.units = append(from.services, deployed.services...), slices.Compact(slices.Sorted(slices.Values(append(from.units, deployed.units...))))
 		}
 	}
 	at := from.unknown(args)

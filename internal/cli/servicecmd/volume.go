@@ -23,6 +23,7 @@ func NewVolumeCommand(d *session.Session) *cobra.Command {
 		Use:   "volume",
 		Short: "List, back up, restore, move and remove the volumes of your own services",
 		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
+A replicated one has a copy on each node with a disk.
 "destroy" deletes it. On clouds, these commands use your SSH client and your key in devctl:sshKeys.`,
 		Example: `  devctl volume list
   devctl volume backup data data.tar
