@@ -43,6 +43,7 @@ type Service struct {
 	Environment map[string]string `json:"environment,omitempty"`
 	Files       []File            `json:"files,omitempty"` // read-only; their paths are those in the container
 	Volumes     []Volume          `json:"volumes,omitempty"`
+	Folders     []Volume          `json:"folders,omitempty"` // replicated volumes, which tie it to no node
 	Copies      Copies            `json:"copies,omitzero"`
 	User        string            `json:"user,omitempty"`
 	WorkingDir  string            `json:"workingDir,omitempty"`
@@ -174,6 +175,8 @@ type Instance struct {
 	Listens []ServicePort `json:"listens,omitempty"`
 	// Volumes are the names of its volumes.
 	Volumes []string `json:"volumes,omitempty"`
+	// Folders are the names of its replicated folders.
+	Folders []string `json:"folders,omitempty"`
 	// Disk is that of the service.
 	Disk string `json:"disk,omitempty"`
 	// Singleton is that of the service.

@@ -18,6 +18,7 @@ type Status struct {
 	Rollback *Rollback       `json:"rollback,omitempty"` // nil if the last deployment's own services worked, or may still do
 	Backups  BackupStatus    `json:"backups,omitzero"`
 	Kinds    []KindStatus    `json:"kinds,omitempty"`
+	Folders  []FolderStatus  `json:"folders,omitempty"`
 	Scaling  []Scaling       `json:"scaling,omitempty"`
 	// Certificate is the one that expires next.
 	Certificate CertificateStatus `json:"certificate,omitzero"`

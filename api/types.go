@@ -116,6 +116,7 @@ type NodeRecord struct {
 	Instances     *Summary        `json:"instances,omitempty"` // those that are not among the units
 	Redis         []RedisInstance `json:"redis,omitempty"`
 	LoadBalancer  *LoadBalancer   `json:"loadBalancer,omitempty"`
+	Folders       []FolderReport  `json:"folders,omitempty"`
 	HoldsEndpoint bool            `json:"holdsEndpoint,omitempty"` // the virtual IP is on this node
 	Leaving       bool            `json:"leaving,omitempty"`       // the agent was stopped in order, as before a shutdown
 	// CertificateExpires is when the first of the node's certificates expires. Older agents do not report it.
@@ -161,6 +162,8 @@ type Deployment struct {
 	Disks map[string]Disk `json:"disks,omitempty"`
 	// Volumes contains the Location of each existing volume by its name. The controllers add them.
 	Volumes map[string]string `json:"-"`
+	// Folders are the replicated ones among the volumes. The controllers add them.
+	Folders Folders `json:"-"`
 	// Passwords are the SHA-256 of all valid passwords by secret, for those that are being replaced. The controllers add them.
 	Passwords map[string][]string `json:"-"`
 	// Runs are due now. The controllers add them.
@@ -360,6 +363,7 @@ type Assigned struct {
 	Live    []Identity        `json:"live"`
 	Silent  []Identity        `json:"silent,omitempty"`
 	Volumes map[string]string `json:"volumes,omitempty"` // as in a deployment
+	Folders Folders           `json:"folders,omitempty"` // as in a deployment
 	Servers []RedisServer     `json:"servers,omitempty"` // as in a deployment
 	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
 	Drained []string          `json:"drained,omitempty"` // as in a deployment

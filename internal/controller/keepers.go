@@ -47,6 +47,9 @@ func (l *leader) forKeepers() kind.Leader {
 	return kind.Leader{
 		Controller: c, Now: l.now, Confirm: l.confirm, Publish: l.publish,
 		Hurry: func() { l.hurried = time.Now() },
+		PlaceVolume: func(ctx context.Context, name, location string) error {
+			return l.write(ctx, clientv3.OpPut(discovery.VolumeKey(name), location))
+		},
 		ForgetVolume: func(ctx context.Context, name string) error {
 			return l.write(ctx, clientv3.OpDelete(discovery.VolumeKey(name)))
 		},

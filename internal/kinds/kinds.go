@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/folders"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisbackups"
 	"devctl/internal/kinds/rediscluster"
@@ -28,6 +29,8 @@ var All = []kind.Kind{
 	redisservers.Kind,
 	redisbackups.Kind,
 	volumebackups.Kind,
+	folders.Kind,
+	folders.OnDataNodes,
 }
 
 // RolloutOf returns how a service changes.

@@ -139,7 +139,7 @@ func (l Lost) checkWhole(b backup.Info) (empty []string, err error) {
 		return nil, err
 	}
 	for _, s := range services {
-		for _, v := range s.Volumes {
+		for _, v := range s.Stored() {
 			if _, file := b.Volume(v.Name); file < 0 && !slices.Contains(empty, v.Name) {
 				empty = append(empty, v.Name)
 			}

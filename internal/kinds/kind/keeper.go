@@ -79,6 +79,8 @@ type Leader struct {
 	Publish func(ctx context.Context, key string, value any) error
 	// ForgetVolume deletes the location of a volume.
 	ForgetVolume func(ctx context.Context, name string) error
+	// PlaceVolume changes the location of a volume.
+	PlaceVolume func(ctx context.Context, name, location string) error
 	// Hurry shortens the pauses between passes for a few seconds. Only Pass may call it.
 	Hurry func()
 }

@@ -91,7 +91,7 @@ func NodesFor(d api.Deployment, s api.Service) []api.Identity {
 	switch {
 	case api.IsRedisServer(s.Name):
 		return d.VolumeNodes()
-	case len(s.Volumes) > 0:
+	case len(s.Volumes)+len(s.Folders) > 0:
 		return d.Regular(d.VolumeNodes())
 	}
 	return d.ServiceWorkers()

@@ -59,7 +59,7 @@ func (p *Schedule) Run(s api.Service, run api.Run) (Instance, bool) {
 	if len(s.Volumes) > 0 && p.d.Endpoint.Platform.Cloud() {
 		i.Node = append(NodesFor(p.d, s), api.Identity{})[0] // the first with a disk, if there is one
 	}
-	if i.Node.Name = cmp.Or(p.home(s), i.Node.Name); i.Node.Name == "" {
+	if i.Node.Name = cmp.Or(p.home(s), p.folderHome(s), i.Node.Name); i.Node.Name == "" {
 		return i, false
 	}
 	p.claimVolumes(&i)
@@ -116,6 +116,7 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 		p.volumes[name], _ = api.SplitLocation(location)
 	}
 	p.reservePublished(current)
+	p.reserveFolders()
 	p.sharing = slices.DeleteFunc(api.VolumeUsers(d.Services), func(s api.Service) bool { return len(s.Volumes) < 2 })
 	known := announced(current)
 	for _, s := range d.Services {
@@ -137,7 +138,7 @@ func (p *Schedule) open(n api.Identity) bool {
 func (p *Schedule) avoids(i *Instance, n api.Identity) bool {
 	s := &i.Service
 	impatient := i.Server != nil || len(s.Volumes) == 0 && (s.Singleton || p.d.Workers != nil && !s.Global)
-	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open)
+	return (slices.Contains(p.d.Drained, n.Name) && !s.Global || slices.Contains(p.d.Silent, n.Name) && impatient) && slices.ContainsFunc(p.nodes[s.Name], p.open) || p.strands(i, n)
 }
 
 // keep gives an instance the node and the ports that it has. Without volumes, it leaves a node that it avoids.
@@ -192,7 +193,7 @@ func (p *Schedule) shared(i *Instance, n api.Identity) bool {
 // spread moves an instance to a node that has room, and no instance of its service.
 func (p *Schedule) spread(i *Instance) {
 	vacant := slices.DeleteFunc(slices.Clone(p.nodes[i.Service.Name]), func(n api.Identity) bool {
-		return p.shared(i, n) || p.had[spot{service: i.Service.Name, node: n.Name}] || !p.open(n) || i.Server == nil && p.lacksRoom(i, n)
+		return p.shared(i, n) || p.had[spot{service: i.Service.Name, node: n.Name}] || !p.open(n) || !p.hasFolders(i, n) || i.Server == nil && p.lacksRoom(i, n)
 	})
 	if len(vacant) > 0 {
 		p.count(i, -1)
@@ -267,6 +268,7 @@ func (p *Schedule) claimVolumes(i *Instance) {
 	for _, v := range i.Service.Volumes {
 		i.Reach.Volumes, p.volumes[v.Name] = append(i.Reach.Volumes, v.Name), i.Node.Name
 	}
+	i.Reach.Folders = api.FolderNames(i.Service)
 	i.setDisk(p.d)
 }
 
