@@ -64,15 +64,15 @@ func row(f api.FolderStatus) string {
 		lags = []string{"no lag"}
 	}
 	return fmt.Sprintf("%s: %d of %d copies complete, %s (%s), %s, %s", f.Name, completeCopies(f), len(f.Copies),
-		count(f.Files, "file"), size(f.Bytes), strings.Join(lags, ", "), count(f.Conflicts, "conflict"))
+		count(f.Files, "file"), sizeText(f.Bytes), strings.Join(lags, ", "), count(f.Conflicts, "conflict"))
 }
 
 func lagText(l api.FolderLag) string {
-	return fmt.Sprintf("%s (%s, %d s)", count(l.Changes, "change"), size(l.Bytes), l.Seconds)
+	return fmt.Sprintf("%s (%s, %d s)", count(l.Changes, "change"), sizeText(l.Bytes), l.Seconds)
 }
 
-// size rounds up, so that a small file is not nothing.
-func size(bytes int64) string {
+// sizeText rounds up, so that a small file is not nothing.
+func sizeText(bytes int64) string {
 	if bytes < 10<<20 {
 		return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
 	}
