@@ -11,12 +11,14 @@ import (
 	"devctl/api"
 )
 
+const secretsLabel = "devctl backup secrets"
+
 // KeyID names a random key, and does not reveal it.
 func KeyID(key string) string { return api.HashOf("backup key " + key)[:12] }
 
 // Seal encrypts secrets with a stack's random key for backups.
 func Seal(key string, secrets map[string]string) (*api.SealedSecrets, error) {
-	box, err := newBox(key)
+	box, err := NewBox(key, secretsLabel)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +28,7 @@ func Seal(key string, secrets map[string]string) (*api.SealedSecrets, error) {
 
 // Unseal decrypts them.
 func Unseal(key string, sealed api.SealedSecrets) (secrets map[string]string, err error) {
-	box, err := newBox(key)
+	box, err := NewBox(key, secretsLabel)
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +40,9 @@ func Unseal(key string, sealed api.SealedSecrets) (secrets map[string]string, er
 	return secrets, err
 }
 
-func newBox(key string) (cipher.AEAD, error) {
-	derived, err := hkdf.Key(sha256.New, []byte(key), nil, "devctl backup secrets", 32)
+// NewBox returns the cipher for one use of a key. The label names the use, and stored data only opens with the same one.
+func NewBox(key, label string) (cipher.AEAD, error) {
+	derived, err := hkdf.Key(sha256.New, []byte(key), nil, label, 32)
 	if err != nil {
 		return nil, err
 	}

@@ -3,10 +3,6 @@ package s3store
 import (
 	"bytes"
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/hkdf"
-	"crypto/sha256"
 	"fmt"
 
 	"devctl/internal/backup"
@@ -14,6 +10,8 @@ import (
 
 // sealedMark starts an encrypted object. The key's ID, a newline and the ciphertext follow.
 const sealedMark = "devctl sealed 1 "
+
+const sealLabel = "devctl etcd snapshots"
 
 // seal encrypts an object if the snapshots have a key.
 func (b Snapshots) seal(ctx context.Context, plain []byte) ([]byte, error) {
@@ -24,7 +22,7 @@ func (b Snapshots) seal(ctx context.Context, plain []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the key that encrypts snapshots: %w", err)
 	}
-	box, err := newBox(key)
+	box, err := backup.NewBox(key, sealLabel)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +40,7 @@ func unseal(object []byte, findKey func(id string) (string, error)) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	box, err := newBox(key)
+	box, err := backup.NewBox(key, sealLabel)
 	if err != nil {
 		return nil, err
 	}
@@ -51,16 +49,4 @@ func unseal(object []byte, findKey func(id string) (string, error)) ([]byte, err
 		return nil, fmt.Errorf("it is damaged: %w", err)
 	}
 	return plain, nil
-}
-
-func newBox(key string) (cipher.AEAD, error) {
-	derived, err := hkdf.Key(sha256.New, []byte(key), nil, "devctl etcd snapshots", 32)
-	if err != nil {
-		return nil, err
-	}
-	block, err := aes.NewCipher(derived)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(block)
 }
