@@ -62,6 +62,8 @@ type BackupStatus struct {
 	Restore *BackupTask `json:"restore,omitempty"`
 	// BackupProblem says which backup failed and why, until another one is complete.
 	BackupProblem string `json:"backupProblem,omitempty"`
+	// LacksCluster is set if the last backup could not copy the Redis Cluster. The next one is due as soon as that is possible.
+	LacksCluster bool `json:"lacksCluster,omitempty"`
 
 	Snapshot        time.Time `json:"snapshot,omitzero"`         // time of the last etcd snapshot
 	SnapshotProblem string    `json:"snapshotProblem,omitempty"` // why there is no newer one

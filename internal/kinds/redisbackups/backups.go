@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -64,7 +63,7 @@ func (s state) backupDue(now time.Time) bool {
 	if t := b.Backup; t != nil && t.Problem != "" && !past(now, t.Ended, min(every, backupRetry)) {
 		return false
 	}
-	catchUp := err == nil && strings.Contains(b.BackupProblem, "lacks the "+backup.MissingCluster)
+	catchUp := err == nil && b.LacksCluster
 	return catchUp || past(now, b.Checked, every)
 }
 
@@ -247,7 +246,7 @@ func (l *leader) conclude(t *api.BackupTask, err error) {
 // concludeBackup records how an attempt to take the named backup ended. A task that has replaced it meanwhile still has to run.
 func (l *leader) concludeBackup(b *api.BackupStatus, name string, info backup.Info, now time.Time, err error) {
 	if err == nil {
-		b.Checked, b.BackupProblem = now, info.Lacks()
+		b.Checked, b.BackupProblem, b.LacksCluster = now, info.Lacks(), info.LacksCluster()
 		if len(info.Files()) > 0 {
 			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size(), Volumes: len(info.Volumes)}
 		}

@@ -72,7 +72,7 @@ func TestStuck(t *testing.T) {
 func TestBackupWork(t *testing.T) {
 	t.Parallel()
 	ended := noon.Add(-time.Hour)
-	partial := api.BackupStatus{Checked: ended, BackupProblem: backup.Info{Missing: map[string]string{backup.MissingCluster: "changing"}}.Lacks()}
+	partial := api.BackupStatus{Checked: ended, LacksCluster: true}
 	for name, tc := range map[string]struct {
 		change func(*state)
 		want   work
