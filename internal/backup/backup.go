@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup/rdb"
+	"devctl/internal/backup/wal"
 	"devctl/internal/base/version"
 )
 
@@ -33,6 +34,8 @@ type Info struct {
 	Archives []Archive `json:"archives,omitempty"`
 	// Volumes are those of services. Their files come last.
 	Volumes []Volume `json:"volumes,omitempty"`
+	// Postgres are the times of the PostgreSQL servers. Their data is in their archives, next to the backups.
+	Postgres []wal.Point `json:"postgres,omitempty"`
 	// Secrets are nil before version 0.2.
 	Secrets *api.SealedSecrets `json:"secrets,omitempty"`
 	// Missing says why the cluster, or other servers, archives or volumes could not be copied, by their names.
@@ -90,6 +93,14 @@ func (i Info) Server(name string) (s Server, file int) {
 // MissingCluster is the name of the Redis Cluster in Info.Missing.
 const MissingCluster = "keys of the cluster"
 
+// Miss notes why a part could not be copied.
+func (i *Info) Miss(part string, why error) {
+	if i.Missing == nil {
+		i.Missing = map[string]string{}
+	}
+	i.Missing[part] = why.Error()
+}
+
 // LacksCluster reports whether the stack had a Redis Cluster that could not be copied.
 func (i Info) LacksCluster() bool { return i.Missing[MissingCluster] != "" }
 
@@ -102,7 +113,7 @@ func (i Info) Lacks() string {
 	what := first
 	if i.LacksCluster() {
 		first, what = MissingCluster, MissingCluster
-	} else if !strings.HasPrefix(first, MissingVolume) {
+	} else if !strings.HasPrefix(first, MissingVolume) && !strings.HasPrefix(first, MissingPostgres) {
 		what = "server " + first
 	}
 	text := fmt.Sprintf("backup %s lacks the %s (%s)", i.Name, what, i.Missing[first])

@@ -122,7 +122,11 @@ func (d Dir) clean() error {
 
 // Finish turns the written files into a backup.
 func (d Dir) Finish(_ context.Context, i Info) error {
-	if err := d.unused(i.Name); err != nil {
+	prepare := d.unused
+	if len(i.Files()) == 0 {
+		prepare = d.prepare
+	}
+	if err := prepare(i.Name); err != nil {
 		return err
 	}
 	for number, f := range i.Files() {
@@ -185,7 +189,7 @@ func (d Dir) Prune(rule Rule, added string) error {
 			return fmt.Errorf("remove an old backup: %w", err)
 		}
 	}
-	return d.clean()
+	return errors.Join(d.clean(), d.pruneLog(rule))
 }
 
 // lastCopies returns the names of the backups that last had data of the cluster, and of each server or archive that one of the newest

@@ -12,11 +12,13 @@ import (
 // removes old backups.
 type Place interface {
 	Store
+	LogWriter
 	Reader
 }
 
 // Reader reads backups.
 type Reader interface {
+	LogReader
 	// Find describes a backup. The error is fs.ErrNotExist if there is no backup of that name.
 	Find(ctx context.Context, name string) (Info, error)
 	// Open opens one file.

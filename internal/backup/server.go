@@ -32,6 +32,9 @@ func Serve(ctx context.Context, socket string, dir Dir, rule Rule) error {
 	routes.Handle("PUT /{name}", handler(s.finish))
 	routes.Handle("GET /{name}", handler(s.find))
 	routes.Handle("GET /{name}/{shard}", handler(s.open))
+	routes.Handle("GET /"+LogDir, handler(s.entries))
+	routes.Handle("PUT /"+LogDir+"/{entry}", handler(s.addEntry))
+	routes.Handle("GET /"+LogDir+"/{entry}", handler(s.readEntry))
 	web := &http.Server{Handler: routes, ReadHeaderTimeout: time.Minute}
 	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
 	if err := web.Serve(listener); ctx.Err() == nil {
