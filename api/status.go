@@ -22,6 +22,8 @@ type Status struct {
 	Scaling  []Scaling       `json:"scaling,omitempty"`
 	// Certificate is the one that expires next.
 	Certificate CertificateStatus `json:"certificate,omitzero"`
+	// PostgresBackups are those of the PostgreSQL servers that run.
+	PostgresBackups []PostgresBackups `json:"postgresBackups,omitempty"`
 }
 
 // CertificateStatus says when a certificate expires.
