@@ -1,0 +1,3 @@
+name: team
+runtime: go
+stackConfigDir: stacks

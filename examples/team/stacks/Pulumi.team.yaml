@@ -1,0 +1,12 @@
+# One main node and one worker in each of three zones. The stack survives the loss of any zone.
+config:
+  devctl:provider: local
+  devctl:services: [../compose.yaml]
+  devctl:network:
+    cidr: 198.18.42.0/24
+    zones: [a, b, c]
+  devctl:nodes:
+    main: {count: 3}
+    worker: {min: 3}
+  devctl:redis: {shards: 0}  # no Redis Cluster
+  devctl:volumeBackups: {}   # the backups include the uploads and the files of SFTP
