@@ -111,6 +111,9 @@ func (s *Spec) UnusedPorts() (out []Problem) {
 	for _, key := range s.Endpoint.PortCIDRs.keys() {
 		ports, numbers := parsePorts(key)
 		published := s.Published
+		if len(s.Hosts()) > 0 {
+			published = append([]int{api.HTTPPort, api.HTTPSPort}, published...)
+		}
 		if ports.UDP {
 			published = s.PublishedUDP
 		}

@@ -24,8 +24,11 @@ func (s *Spec) Firewall() []components.Rule {
 			case kind.Admins:
 				r.From, r.CIDRs = "", distinct(s.AdminCIDRs)
 			case kind.Clients:
+				key := cmp.Or(namesOfRules[p.Name], s.clientKey(p.First, r.Protocol == components.UDP, listeners))
 				r.From = ""
-				r.CIDRs, _ = s.clients(cmp.Or(namesOfRules[p.Name], s.clientKey(p.First, r.Protocol == components.UDP, listeners)))
+				if r.CIDRs, _ = s.clients(key); p.Public && key == "" {
+					r.CIDRs = []string{"0.0.0.0/0"}
+				}
 			}
 			if r.From != "" || len(r.CIDRs) > 0 {
 				rules = append(rules, r)
@@ -38,7 +41,7 @@ func (s *Spec) Firewall() []components.Rule {
 // onCloud returns the part of a cloud stack's deployment that decides which ports are open. It needs no valid network.
 func (s *Spec) onCloud() api.Deployment {
 	d := s.wanted()
-	d.Balancer.Shards = s.Redis.Shards
+	d.Services, d.Endpoint.Platform, d.Balancer.Shards = s.Composed, api.Platform(s.Provider), s.Redis.Shards
 	if s.Nodes.Data.Disk > 0 {
 		d.Disks = map[string]api.Disk{NodeName(api.RoleData, 0): {}}
 	}

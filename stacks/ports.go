@@ -9,6 +9,7 @@ import (
 // Publish records the ports of the stack's own services. If they publish the port of the page or of mr-redis, that one moves to the
 // next free port.
 func (s *Spec) Publish(services []api.Service) {
+	s.Composed = services
 	s.Published, s.PublishedUDP = api.PublishedPorts(services)
 	s.UsesUDP = slices.ContainsFunc(services, func(one api.Service) bool { return len(one.UDP) > 0 })
 	for _, port := range []*int{&s.Page.Port, &s.MrRedis.Port} {
@@ -17,6 +18,9 @@ func (s *Spec) Publish(services []api.Service) {
 		}
 	}
 }
+
+// Hosts returns the hosts of the stack's own services, sorted. Call Publish first.
+func (s *Spec) Hosts() []string { return api.Hosts(s.Composed) }
 
 // AddServices adds the stack's own services to its deployment. The page and mr-redis leave their ports to them, as with Publish.
 func (s *Spec) AddServices(d *api.Deployment, services []api.Service) {

@@ -51,6 +51,8 @@ type Spec struct {
 	// Published are the ports of the stack's own services for clients, sorted. They are not in the stack file: package
 	// compose reads them from the Compose files. Only the firewalls of clouds need them.
 	Published []int `json:"-"`
+	// Composed are these services.
+	Composed []api.Service `json:"-"`
 	// PublishedUDP is the same for UDP.
 	PublishedUDP []int `json:"-"`
 	// UsesUDP is set if a service has a UDP port, even one that is not published.

@@ -206,7 +206,11 @@ func storeIn(etcd *clientv3.Client, conditions ...clientv3.Cmp) kind.Store {
 			return false, err
 		}
 		unchanged := clientv3.Compare(clientv3.ModRevision(key), "=", old.ModRevision)
-		done, err := etcd.Txn(ctx).If(append(conditions, unchanged)...).Then(clientv3.OpPut(key, string(text))).Commit()
+		op := clientv3.OpPut(key, string(text))
+		if text == nil {
+			op = clientv3.OpDelete(key)
+		}
+		done, err := etcd.Txn(ctx).If(append(conditions, unchanged)...).Then(op).Commit()
 		return err == nil && !done.Succeeded, err
 	}
 	return func(ctx context.Context, key string, change func([]byte) ([]byte, error)) error {

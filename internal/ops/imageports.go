@@ -32,6 +32,7 @@ func expose(ctx context.Context, store ImageStore, services []api.Service, sourc
 		for _, port := range ports {
 			s.Ports = append(s.Ports, api.ServicePort{Target: port})
 		}
+		s.AddSitePorts()
 	}
 	return nil
 }

@@ -9,15 +9,12 @@ import (
 	"devctl/internal/ops/compose"
 )
 
-// webPorts are the ports of containers on which web servers usually listen.
-var webPorts = []int{80, 3000, 5000, 8000, 8008, 8080, 8081, 8888, 9090}
-
 // urls returns where clients reach a service. Addresses that a browser can probably open have a scheme.
 func urls(endpoint string, s api.ServiceStatus, all []compose.Service) []string {
 	tls := slices.ContainsFunc(all, func(c compose.Service) bool { return c.Name == s.Name && c.Certificate != "" })
 	addresses := view.Published(endpoint, s)
 	for _, p := range s.Ports {
-		web := p.HTTP || slices.Contains(webPorts, p.Target) || p.Published == 80
+		web := p.HTTP || slices.Contains(api.WebPorts, p.Target) || p.Published == 80
 		switch i := slices.Index(addresses, fmt.Sprint(endpoint, ":", p.Published)); {
 		case i < 0:
 		case web && tls, p.Target == 443, p.Target == 8443:

@@ -51,7 +51,7 @@ func ServiceGrid(st api.Status, now time.Time, s output.Style) *output.Grid {
 
 // Published returns where clients reach a service.
 func Published(endpoint string, s api.ServiceStatus) []string {
-	out := []string{}
+	out := append([]string{}, s.URLs...)
 	for _, port := range s.Ports {
 		if port.Published > 0 {
 			out = append(out, fmt.Sprintf("%s:%d", endpoint, port.Published))

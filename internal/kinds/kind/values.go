@@ -21,7 +21,7 @@ type Decoder interface {
 	Decode(v Values, text []byte) error
 }
 
-// Store changes the text of a key, which is nil if the key is missing. Others may change it at the same time, so change may be called
+// Store changes the text of a key, which is nil for a missing or deleted key. Others may change it at the same time, so change may be called
 // more than once. An error from change ends the attempt.
 type Store func(ctx context.Context, key string, change func(text []byte) ([]byte, error)) error
 

@@ -27,13 +27,15 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	slices.SortStableFunc(reachable, func(a, b schedule.Instance) int {
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
 	})
-	routes := slices.Concat(withoutSSH(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current)), ofKinds(d), toEndpoint(d, current))
+	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
+	front := frontOf(d, services)
+	routes := slices.Concat(withoutSSH(d, services), ofKinds(d), toEndpoint(d, current))
 	out = relays(d, reachable)
 	shared := append(hosts(reachable), networkMap(d, current, own, routes)...)
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(sentinels))
 	}
-	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(haproxy.ServicesFiles(routes, ports), shared)}
+	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(front.ServicesFiles(routes, ports), shared)}
 	if len(d.Disks) > 0 {
 		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current, ports)...), haproxy.Servers{}), shared)
 	}

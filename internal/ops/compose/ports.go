@@ -187,6 +187,7 @@ func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 			l.choosePorts(&all[i], protocol, owners)
 		}
 	}
+	l.siteConflicts(all)
 	l.noteMoves(all, spec)
 }
 

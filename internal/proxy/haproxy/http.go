@@ -21,8 +21,8 @@ var usualCase = []string{
 }
 
 // httpLimits returns the global settings for HTTP. Each busy connection pays for large buffers, so only services get them.
-func httpLimits(listeners []Listener) string {
-	if !slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP && l.Address != "" }) {
+func httpLimits(listeners []Listener, f Front) string {
+	if len(f.Sites) == 0 && !slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP && l.Address != "" }) {
 		return ""
 	}
 	// A buffer also holds 8 bytes for each header, and the headers that HAProxy adds.
@@ -72,10 +72,13 @@ const balanceRequests = `    mode http
     http-request disable-l7-retry unless { method GET HEAD OPTIONS }
 `
 
+// isGRPC is the condition for a call of gRPC, but not of gRPC-Web.
+const isGRPC = `{ fc_http_major 2 } { req.hdr(content-type) -m reg '^application/grpc($|[+;])' }`
+
 // requests returns the rest of a listener for HTTP, and its backend for HTTP/2.
 func (l Listener) requests() string {
 	name := fmt.Sprintf("%s-%d", l.Service, l.Port)
-	only := ` if { fc_http_major 2 } { req.hdr(content-type) -m reg '^application/grpc($|[+;])' }` // not gRPC-Web
+	only := " if " + isGRPC
 	if l.HTTP2 {
 		only = ""
 	}

@@ -74,6 +74,11 @@ const servicesCertificate = api.ServicesDir + "/services-proxy.service/endpoint.
 // ServicesFiles returns the configuration of the HAProxy in front of the services from Compose files. It is a separate
 // process, so a mistake in a service cannot affect the clients of Redis.
 func ServicesFiles(listeners []Listener, servers Servers) []api.File {
+	return Front{}.ServicesFiles(listeners, servers)
+}
+
+// ServicesFiles is the function of this name for a proxy with a front.
+func (f Front) ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	var b strings.Builder
 	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.
 global
@@ -112,7 +117,7 @@ defaults
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
     default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds(), httpLimits(listeners))
+`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds(), httpLimits(listeners, f))
 	var certificates []api.File
 	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
@@ -147,8 +152,8 @@ defaults
 			b.WriteString(l.servers())
 		}
 	}
-	config := withID(b.String()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
-	return append([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates...)
+	config := withID(b.String()+f.sections()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
+	return slices.Concat([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates, f.files())
 }
 
 // published matches the line of a published port.

@@ -1,0 +1,75 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Ports of the endpoint that all sites share.
+const (
+	HTTPPort  = 80
+	HTTPSPort = 443
+)
+
+// Site is a name at which clients reach a service with HTTPS.
+type Site struct {
+	Host string `json:"host"`           // in lower case
+	Path string `json:"path,omitempty"` // like /api, and all below it; "" is the whole host
+	Port int    `json:"port,omitempty"` // in the container; 0: see Service.PortOf
+}
+
+// String returns the site as users write it.
+func (s Site) String() string { return s.Host + s.Path }
+
+// URL returns what a browser opens.
+func (s Site) URL() string { return "https://" + s.String() }
+
+// WebPorts are the ports of containers on which web servers usually listen, the most likely one first.
+var WebPorts = []int{HTTPPort, 8080, 8000, 3000, 5000, 8008, 8081, 8888, 9090}
+
+// PortOf returns the port in the container for a site. Unless the site names it, this is the first of the WebPorts that the service has,
+// or else its first port. The ports may come from the image, so the Compose file alone does not tell.
+func (s Service) PortOf(site Site) int {
+	if site.Port > 0 || len(s.Ports) == 0 {
+		return cmp.Or(site.Port, HTTPPort)
+	}
+	for _, port := range WebPorts {
+		if s.HasPort(port) {
+			return port
+		}
+	}
+	return s.Ports[0].Target
+}
+
+// HasPort reports whether other services reach this TCP port of the container.
+func (s Service) HasPort(target int) bool {
+	return slices.ContainsFunc(s.Ports, func(p ServicePort) bool { return p.Target == target })
+}
+
+// AddSitePorts adds the ports that only the sites of the service name.
+func (s *Service) AddSitePorts() {
+	for _, site := range s.Sites {
+		if port := s.PortOf(site); !s.HasPort(port) {
+			s.Ports = append(s.Ports, ServicePort{Target: port})
+		}
+	}
+}
+
+// URLs returns those of the service's sites.
+func (s Service) URLs() (out []string) {
+	for _, site := range s.Sites {
+		out = append(out, site.URL())
+	}
+	return out
+}
+
+// Hosts returns the hosts of all sites, sorted, each once.
+func Hosts(services []Service) (out []string) {
+	for _, s := range services {
+		for _, site := range s.Sites {
+			out = append(out, site.Host)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}

@@ -1,0 +1,81 @@
+// Package front gives the stack's services HTTPS by name. It checks their sites, and keeps a certificate for each host. Package routes
+// puts both into the proxies.
+package front
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// Kind has no units: the proxies of the workers serve the sites.
+var Kind = kind.Kind{Settings: settings, Ports: ports, Obstacles: obstacles, Supports: supports, Status: status, Keeper: newKeeper, Archives: archives}
+
+// Used reports whether a service has a site.
+func Used(services []api.Service) bool {
+	return slices.ContainsFunc(services, func(s api.Service) bool { return len(s.Sites) > 0 })
+}
+
+// ports have the names of published ones, so a cloud keeps its rules when a host replaces such a port. ACME servers do not say from where
+// they connect.
+func ports(d api.Deployment) []kind.Port {
+	if !Used(d.Services) {
+		return nil
+	}
+	open := func(port int) kind.Port {
+		return kind.Open(fmt.Sprint("port-", port), api.RoleWorker, port, port, kind.Clients)
+	}
+	plain := open(api.HTTPPort)
+	plain.Public = issuerOf(d).directory != ""
+	return []kind.Port{plain, open(api.HTTPSPort)}
+}
+
+func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+	for _, p := range Problems(d.Services) {
+		out = append(out, fmt.Sprintf("service %q %s", p.Service, p.Text))
+	}
+	if problem := issuerOf(d).problem(d.Endpoint.Platform); problem != "" {
+		out = append(out, problem)
+	}
+	return out
+}
+
+// supports refuses sites while a main node would leave them out when it leads.
+func supports(_, after api.Deployment, nodes kind.Nodes) error {
+	for _, n := range nodes {
+		if n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after.Services) {
+			return fmt.Errorf("%s runs devctl %s, which would ignore x-devctl.host", n.Name, api.FirstVersion)
+		}
+	}
+	return nil
+}
+
+// Workers can read these secrets. Services cannot name them.
+const (
+	thumbprintSecret = api.InstancePrefix + "_acme"
+	hostSecrets      = api.InstancePrefix + "_host_"
+)
+
+// secretOf returns the secret with a host's certificate.
+func secretOf(host string) string { return hostSecrets + host }
+
+func placeholder(secret string) string { return "${secret:" + secret + "}" }
+
+// Certificates returns the placeholders of the certificates by host.
+func Certificates(d api.Deployment) map[string]string {
+	out := map[string]string{}
+	for _, host := range api.Hosts(d.Services) {
+		out[host] = placeholder(secretOf(host))
+	}
+	return out
+}
+
+// Thumbprint returns the placeholder of what the proxies need to answer an ACME server, or "" if the stack uses none.
+func Thumbprint(d api.Deployment) string {
+	if issuerOf(d).directory == "" {
+		return ""
+	}
+	return placeholder(thumbprintSecret)
+}

@@ -1,0 +1,99 @@
+package compose
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/front"
+)
+
+// hosts is the value of the key host: a site, a list of sites, or a mapping from sites to ports of the container.
+type hosts struct {
+	sites []string
+	ports map[string]loose[int]
+	wrong bool // it has none of these forms
+}
+
+func (h *hosts) UnmarshalJSON(text []byte) error {
+	var one string
+	switch {
+	case json.Unmarshal(text, &one) == nil:
+		h.sites = []string{one}
+	case json.Unmarshal(text, &h.sites) == nil:
+	case json.Unmarshal(text, &h.ports) == nil:
+		h.sites = slices.Sorted(maps.Keys(h.ports))
+	default:
+		h.wrong = true
+	}
+	return nil
+}
+
+// sites obeys the keys host and port. A service without ports gets those of its image later.
+func (l *reader) sites(out *Service, e extension) {
+	path := "services." + out.Name + "." + extensionKey
+	switch {
+	case e.Host == nil:
+		if e.Port != nil {
+			l.report(path+".port", "only works with host")
+		}
+		return
+	case e.Host.wrong || len(e.Host.sites) == 0:
+		l.report(path+".host", "must be like wiki.example.com, [example.com, example.com/api], or {example.com: 80, admin.example.com: 9000}")
+		return
+	case len(e.Host.sites) > front.MaxSites:
+		l.report(path+".host", "has %d entries, must be at most %d", len(e.Host.sites), front.MaxSites)
+		return
+	case e.Host.ports != nil && e.Port != nil:
+		l.report(path+".port", "has no effect, because host names the ports: remove it")
+	}
+	for _, text := range e.Host.sites {
+		site, err := front.ParseSite(text)
+		if err != nil {
+			l.report(path+".host", "has %.80q, which %s", text, err)
+			continue
+		}
+		port, named := e.Host.ports[text]
+		if !named && e.Port != nil {
+			port, named = *e.Port, true
+		}
+		if site.Port = port.value; named && !l.portsExist(out.Name, site.Port) {
+			continue
+		}
+		if !named && ambiguous(out.Service) {
+			l.report(path+".host", "could lead to several ports of the service: choose one with x-devctl.port")
+		}
+		out.Sites = append(out.Sites, site)
+	}
+	if slices.ContainsFunc(out.Sites, func(s api.Site) bool { return s.Port > 0 }) {
+		out.AddSitePorts()
+	}
+}
+
+// ambiguous reports whether a service has several ports, and none of them is the usual one.
+func ambiguous(s api.Service) bool {
+	return !s.HasPort(api.HTTPPort) && slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Target != s.Ports[0].Target })
+}
+
+// siteConflicts reports sites that are used twice, and published ports that the sites need.
+func (l *reader) siteConflicts(all []Service) {
+	var plain []api.Service
+	for _, s := range slices.Concat(l.earlier, all) {
+		plain = append(plain, s.Service)
+	}
+	for _, p := range front.Problems(plain) {
+		path := "services." + p.Service + "." + extensionKey + ".host"
+		if p.Ports {
+			path = "services." + p.Service + ".ports"
+		}
+		l.report(path, "%s", p.Text)
+	}
+}
+
+// hasHost reports whether a service has the key host.
+func (l *reader) hasHost(name string) bool {
+	var e extension
+	_ = decode(l.project.Services[name].Extensions[extensionKey], &e) // extend reports it
+	return e.Host != nil
+}

@@ -1,0 +1,171 @@
+package haproxy
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"devctl/api"
+)
+
+// Front is HTTPS by name: the ports 80 and 443, which all sites share. The zero value has no ports.
+type Front struct {
+	Sites []Site
+	// Certificates are the placeholders of a certificate and its key, for each host.
+	Certificates map[string]string
+	// Thumbprint is the placeholder of the ACME account's thumbprint. Without it, the front answers no challenges.
+	Thumbprint string
+	Trusted    []string // as in a Listener
+	Gate       Gate
+}
+
+// Site is a site with the instances that serve it. Its Port is set.
+type Site struct {
+	api.Site
+	Service   string
+	HTTP2     bool // as in a Listener
+	Instances []Instance
+}
+
+// Gate decides which requests reach the sites.
+type Gate struct {
+	// Rules are http-request lines and then use_backend lines for all encrypted requests. They can use the variables txn.host, in lower
+	// case and without a port, and txn.service, which is not set if no site matches.
+	Rules    string
+	Sections string // are added to the configuration
+	Files    []api.File
+}
+
+var (
+	sitesFile        = path.Join(path.Dir(ServicesConfig), "sites.map")
+	certificatesFile = path.Join(path.Dir(ServicesConfig), "hosts.list")
+	challengeFile    = path.Join(path.Dir(ServicesConfig), "challenge.txt")
+)
+
+// hostFile returns the file with the certificate of a host, and its key.
+func hostFile(host string) string { return path.Join(path.Dir(ServicesConfig), "host-"+host+".pem") }
+
+// backend returns the name of the site's main backend. The frontend reads the service from it.
+func (s Site) backend() string { return fmt.Sprintf("_front.%s.%d", s.Service, s.Port) }
+
+// files returns what the front needs besides the configuration. A new secret in one of them causes a reload.
+func (f Front) files() []api.File {
+	if len(f.Sites) == 0 {
+		return nil
+	}
+	var out []api.File
+	var list strings.Builder
+	for _, host := range f.hosts() {
+		out = append(out, api.File{Path: hostFile(host), Mode: 0o400, Content: f.Certificates[host]})
+		fmt.Fprintf(&list, "%s %s\n", hostFile(host), host)
+	}
+	out = append(out, api.File{Path: certificatesFile, Mode: 0o444, Content: list.String()}, api.File{Path: sitesFile, Mode: 0o444, Content: f.routes()})
+	if f.Thumbprint != "" { // RFC 8555, section 8.3
+		out = append(out, api.File{Path: challengeFile, Mode: 0o444, Content: "%[path,field(4,/)]." + f.Thumbprint})
+	}
+	return append(out, f.Gate.Files...)
+}
+
+func (f Front) hosts() (out []string) {
+	for _, s := range f.Sites {
+		out = append(out, s.Host)
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// routes returns the map from sites to backends, with longer paths first. Each key ends with a slash, so /api does not match /apiary.
+func (f Front) routes() string {
+	var b strings.Builder
+	for _, s := range slices.SortedFunc(slices.Values(f.Sites), func(a, b Site) int {
+		return cmp.Or(strings.Compare(a.Host, b.Host), strings.Compare(b.Path, a.Path))
+	}) {
+		fmt.Fprintf(&b, "%s/ %s\n", s.Site, s.backend())
+	}
+	return b.String()
+}
+
+// sections returns the front's part of the configuration. balanceRequests explains the options.
+func (f Front) sections() string {
+	if len(f.Sites) == 0 {
+		return ""
+	}
+	challenge := ""
+	if f.Thumbprint != "" { // every worker knows the answer to every challenge, so the address may move at any time
+		challenge = "    http-request return status 200 content-type text/plain lf-file " + challengeFile +
+			" if !{ ssl_fc } { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' }\n"
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, `
+# Version of the sites: %.12[1]s
+frontend _front
+    bind :%[2]d
+    bind :%[3]d ssl crt-list %[4]s strict-sni alpn h2,http/1.1
+    mode http
+    max-session-srv-conns 0
+    timeout http-keep-alive 2m
+    option idle-close-on-response
+    option http-ignore-probes
+    option accept-invalid-http-request
+    option h1-case-adjust-bogus-client
+    http-after-response set-header Connection close if { stopping } !{ status 101 }
+    http-request deny deny_status 400 if { req.hdr_names -m reg [^!-~] } || !{ req.fhdr(host) -m reg '^[A-Za-z0-9.-]+(:[0-9]+)?$' }
+    http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
+%[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
+    http-request set-var(req.path) path
+    http-request set-var(txn.site) var(txn.host),concat(,req.path,/),map_beg(%[6]s)
+    http-request set-var(txn.service) var(txn.site),field(2,.)
+%[7]s    http-request del-header X-Forwarded-Host unless trusted
+%[8]s    use_backend %%[var(txn.site)].pool if { method GET HEAD OPTIONS }
+    use_backend %%[var(txn.site)].h2 if %[9]s
+    use_backend %%[var(txn.site)]
+    default_backend _front.unknown
+
+backend _front.unknown
+    mode http
+    http-request return status 404 content-type text/plain string "No service has this address.\n"
+`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge, sitesFile, Listener{Trusted: f.Trusted}.forwarded(), f.Gate.Rules, isGRPC)
+	written := map[string]bool{}
+	for _, s := range f.Sites {
+		if !written[s.backend()] {
+			written[s.backend()] = true
+			b.WriteString(s.backends())
+		}
+	}
+	return b.String() + f.Gate.Sections
+}
+
+// backends returns the three ways to the instances of a site.
+//
+// A request that may change something has its own connection, for the reasons at balanceRequests. The others share connections, which is
+// much faster, and are sent again if one breaks. Checks end this when an instance refuses new connections, so even a single one has them.
+func (s Site) backends() string {
+	const h2 = "    http-reuse never\n    default-server proto h2 max-reuse 0\n"
+	own, shared := "    option http-server-close\n    http-reuse never\n", "    http-reuse always\n    default-server pool-purge-delay 250ms\n"
+	if s.HTTP2 {
+		own, shared = h2, h2
+	}
+	var b strings.Builder
+	for _, way := range []struct{ suffix, settings string }{{"", own}, {".pool", shared + "    retry-on conn-failure empty-response\n"}, {".h2", h2}} {
+		fmt.Fprintf(&b, `
+backend %s%s
+    mode http
+    balance roundrobin
+    option http-no-delay
+    option accept-invalid-http-response
+    option h1-case-adjust-bogus-server
+    retries %d
+%s`, s.backend(), way.suffix, 30+len(s.Instances), way.settings)
+		for _, i := range s.Instances {
+			check := "check observe layer4 error-limit 1 on-error mark-down"
+			if way.suffix != "" {
+				check = "track " + s.backend() + "/" + i.Name
+			}
+			b.WriteString(serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), check))
+			b.WriteString(serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup max-reuse 0"))
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,206 @@
+package haproxy
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"devctl/api"
+	"devctl/internal/pki"
+	"devctl/test/poll"
+	"devctl/test/program"
+)
+
+// startFront starts HAProxy with a front on these ports of loopback. It returns a client that finds all names there.
+func startFront(t *testing.T, plain, encrypted int, f Front) (*http.Client, *tls.Config) {
+	t.Helper()
+	ca, err := pki.NewAuthority("test", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Certificates = map[string]string{}
+	for _, host := range f.hosts() {
+		own, err := ca.Issue(pki.Profile{CommonName: host, Addresses: []string{host}, Server: true}, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Certificates[host] = own.Cert + own.Key
+	}
+	dir, at := t.TempDir(), map[string]string{"80": fmt.Sprint("127.0.0.1:", plain), "443": fmt.Sprint("127.0.0.1:", encrypted)}
+	here := strings.NewReplacer(path.Dir(ServicesConfig), dir, "bind :80", "bind "+at["80"], "bind :443", "bind "+at["443"])
+	for _, file := range f.ServicesFiles(nil, Servers{}) {
+		write(t, here.Replace(file.Path), here.Replace(file.Content))
+	}
+	program.Must(t, "haproxy", "-c", "-dW", "-f", here.Replace(ServicesConfig)) // fails on warnings
+	program.Start(t, "haproxy", "-W", "-db", "-f", here.Replace(ServicesConfig))
+	poll.Until(t, "HAProxy listens", func() error {
+		conn, err := net.Dial("tcp", at["443"])
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	})
+	encryption := &tls.Config{RootCAs: x509.NewCertPool()}
+	encryption.RootCAs.AppendCertsFromPEM([]byte(ca.Cert))
+	return &http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{TLSClientConfig: encryption.Clone(), ForceAttemptHTTP2: true, DialContext: func(ctx context.Context, network, to string) (net.Conn, error) {
+			_, port, _ := net.SplitHostPort(to)
+			return new(net.Dialer).DialContext(ctx, network, at[port])
+		}},
+	}, encryption
+}
+
+func instanceAt(address net.Addr) []Instance {
+	return []Instance{{Name: "one", Addr: "127.0.0.1", Port: address.(*net.TCPAddr).Port}}
+}
+
+// siteWith returns a site whose only instance has this handler.
+func siteWith(t *testing.T, service, host, path string, handler http.HandlerFunc) Site {
+	app := httptest.NewServer(handler)
+	t.Cleanup(app.Close)
+	return Site{Site: api.Site{Host: host, Path: path, Port: 80}, Service: service, Instances: instanceAt(app.Listener.Addr())}
+}
+
+// answer returns the status, the location and the body of an answer, or the error.
+func answer(c *http.Client, method, url, host string) string {
+	req, _ := http.NewRequest(method, url, nil)
+	if method == http.MethodPost {
+		req.Body = io.NopCloser(strings.NewReader("Go cannot send this twice"))
+	}
+	req.Host, req.Header = host, http.Header{"X-Forwarded-For": {"192.0.2.1"}, "X-Forwarded-Host": {"other"}, "X-Forwarded-Proto": {"ftp"}}
+	resp, err := c.Do(req)
+	if err != nil {
+		return err.Error()
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	return fmt.Sprint(resp.StatusCode, " ", resp.Header.Get("Location"), string(body))
+}
+
+func TestFrontRoutes(t *testing.T) {
+	t.Parallel()
+	site := func(service, host, path string) Site {
+		return siteWith(t, service, host, path, func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, service, " ", r.Host, r.RequestURI, " ", r.Header["X-Forwarded-For"], r.Header["X-Forwarded-Proto"], r.Header["X-Forwarded-Host"], r.Header["Gate"])
+		})
+	}
+	client, _ := startFront(t, 17300, 17301, Front{
+		Sites: []Site{
+			site("web", "a.test", ""), site("api", "a.test", "/api"), site("v2", "a.test", "/api/v2"), site("docs", "b.test", "/docs"),
+			{Site: api.Site{Host: "stopped.test", Port: 80}, Service: "stopped"},
+		},
+		Thumbprint: "print",
+		Gate:       Gate{Rules: "    http-request set-header Gate %[var(txn.service)]@%[var(txn.host)]\n"},
+	})
+	const challenge = "/.well-known/acme-challenge/"
+	for _, tc := range []struct{ method, url, host, want string }{
+		{"GET", "https://a.test/?q=/api", "", "200 web a.test/?q=/api [127.0.0.1] [https] [] [web@a.test]"},
+		{"POST", "https://a.test/api", "", "200 api a.test/api [127.0.0.1] [https] [] [api@a.test]"},
+		{"GET", "https://a.test/api/x", "A.Test:8443", "[api@a.test]"},
+		{"GET", "https://a.test/apiary", "", "200 web "},
+		{"GET", "https://a.test/api/v2/x?y", "", "200 v2 a.test/api/v2/x?y "},
+		{"GET", "https://b.test/docs/", "", "200 docs "},
+		{"GET", "https://b.test/", "", "404 No service has this address.\n"},
+		{"POST", "https://a.test/", "a.test.other", "404 "},
+		{"GET", "https://a.test/", "a.test:1,b", "400 "},
+		{"GET", "https://stopped.test/", "", "503 "},
+		{"GET", "https://c.test/", "", "unrecognized name"},
+		{"POST", "http://a.test/x?y=z", "a.test:80", "308 https://a.test/x?y=z"},
+		{"GET", "http://a.test" + challenge + "to-ken_1", "", "200 to-ken_1.print"},
+		{"GET", "http://a.test" + challenge + "a.html", "", "308 "},
+		{"GET", "https://a.test" + challenge + "token", "", "200 web "},
+	} {
+		if got := answer(client, tc.method, tc.url, tc.host); !strings.Contains(got, tc.want) {
+			t.Errorf("%s %s %s: got %q, want %q", tc.method, tc.url, tc.host, got, tc.want)
+		}
+	}
+}
+
+// TestFrontConnections checks that only requests that change nothing share connections, and that they survive the end of one.
+func TestFrontConnections(t *testing.T) {
+	t.Parallel()
+	connections := make(chan string, 1)
+	broken := make(chan bool, 1)
+	client, _ := startFront(t, 17302, 17303, Front{Sites: []Site{siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-broken:
+			panic(http.ErrAbortHandler)
+		default:
+			connections <- r.RemoteAddr
+		}
+	})}})
+	from := func(method string) string {
+		if got := answer(client, method, "https://a.test/", ""); got != "200 " {
+			t.Fatalf("%s: got %q", method, got)
+		}
+		return <-connections
+	}
+	poll.Until(t, "two GET requests share a connection", func() error {
+		if first, second := from("GET"), from("GET"); first != second {
+			return fmt.Errorf("they came from %s and %s", first, second)
+		}
+		return nil
+	})
+	if get, first, second := from("GET"), from("POST"), from("POST"); first == get || first == second {
+		t.Errorf("GET, POST and POST came from %s, %s and %s", get, first, second)
+	}
+	broken <- true
+	from("GET")
+	broken <- true
+	if got := answer(client, "POST", "https://a.test/", ""); got == "200 " || len(connections) > 0 {
+		t.Errorf("a broken POST was sent again: got %q", got)
+	}
+}
+
+func TestFrontProtocols(t *testing.T) {
+	t.Parallel()
+	calls, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer()
+	healthpb.RegisterHealthServer(server, health.NewServer())
+	go func() { _ = server.Serve(calls) }()
+	defer server.Stop()
+	_, encryption := startFront(t, 17304, 17305, Front{Sites: []Site{
+		{Site: api.Site{Host: "grpc.test", Port: 80}, Service: "grpc", Instances: instanceAt(calls.Addr())},
+		siteWith(t, "chat", "chat.test", "", func(w http.ResponseWriter, _ *http.Request) {
+			conn, buffered, _ := http.NewResponseController(w).Hijack()
+			defer conn.Close()
+			fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n")
+			_, _ = io.Copy(conn, buffered)
+		}),
+	}})
+
+	encryption.ServerName = "grpc.test"
+	conn, err := grpc.NewClient("127.0.0.1:17305", grpc.WithTransportCredentials(credentials.NewTLS(encryption)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := healthpb.NewHealthClient(conn).Check(t.Context(), &healthpb.HealthCheckRequest{}); err != nil {
+		t.Errorf("gRPC: %v", err)
+	}
+
+	encryption.ServerName = "chat.test"
+	chat := tls.Client(sendRaw(t, "127.0.0.1", "127.0.0.1:17305", ""), encryption)
+	fmt.Fprint(chat, "GET / HTTP/1.1\r\nHost: chat.test\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n")
+	expectText(t, chat, "101 ")
+	fmt.Fprint(chat, "hello")
+	expectText(t, chat, "hello")
+}
