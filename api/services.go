@@ -74,6 +74,7 @@ type Service struct {
 	Patience int           `json:"patience,omitempty"`
 	Ports    []ServicePort `json:"ports,omitempty"`
 	UDP      []ServicePort `json:"udp,omitempty"` // like Ports, which are for TCP
+	Sites    []Site        `json:"sites,omitempty"`
 	// Certificate is the placeholder of a certificate and its key. The published ports then only accept TLS.
 	Certificate string       `json:"certificate,omitempty"`
 	Health      *HealthCheck `json:"health,omitempty"`
@@ -227,6 +228,7 @@ type ServiceStatus struct {
 	Ready     int           `json:"ready"`     // of these, with the latest version
 	Ports     []ServicePort `json:"ports,omitempty"`
 	UDP       []ServicePort `json:"udp,omitempty"`
+	URLs      []string      `json:"urls,omitempty"`    // of its sites
 	Marked    string        `json:"marked,omitempty"`  // MarkUp or MarkDown, if watchers get this instead of the real state
 	Stopped   bool          `json:"stopped,omitempty"` // by a user; Instances is then 0
 	// These are for a service that does not run all the time.

@@ -385,7 +385,7 @@ type Assigned struct {
 
 // Certified reports whether something shows clients the certificate of the endpoint.
 func (a Assigned) Certified() bool {
-	d, shows := a.Deployment, func(s Service) bool { return s.Certificate == EndpointCertificate }
+	d, shows := a.Deployment, func(s Service) bool { return s.Certificate == EndpointCertificate || len(s.Sites) > 0 }
 	return len(a.Servers) > 0 || d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, shows))
 }
 

@@ -28,6 +28,8 @@ func kindKeys() (out []key) {
 	for _, one := range kinds.Settings() {
 		k := key{path: one.Key, doc: one.Doc, want: one.Want, min: one.Min, max: one.Max, pattern: one.Pattern, example: one.Default, preset: one.Default}
 		switch value := one.Default.(type) {
+		case string:
+			k.example = cmp.Or(value, one.Example)
 		case kind.Bytes:
 			k.preset, k.example, k.pattern = Size(value), Size(value).String(), patternSize
 		case time.Duration:

@@ -38,8 +38,8 @@ func InstanceFile(i int) string { return fmt.Sprintf("file-%d", i+1) }
 func InstanceName(s api.Service, number int) string {
 	version := ""
 	if s.StartFirst {
-		s.Instances, s.DependsOn, s.Patience, s.Origin, s.Autoscale = 0, nil, 0, nil, nil // they change no instance
-		text, _ := json.Marshal(s)                                                        // it is plain data
+		s.Instances, s.DependsOn, s.Patience, s.Origin, s.Autoscale, s.Sites = 0, nil, 0, nil, nil, nil // they change no instance
+		text, _ := json.Marshal(s)                                                                      // it is plain data
 		// A new devctl may start the same service in another way.
 		text = fmt.Append(text, Slice(s.Name), containerOptions(s, "", 0), healthScript(s.Health), removeInstance, sharedRules)
 		version = fmt.Sprintf("-%.3x", sha256.Sum256(text))

@@ -45,7 +45,7 @@ func (l *leader) forKeepers() kind.Leader {
 	c := l.controller.forKeepers()
 	c.Store = storeIn(l.etcd, l.elected)
 	return kind.Leader{
-		Controller: c, Now: l.now, Confirm: l.confirm, Publish: l.publish,
+		Controller: c, Authority: l.authority, Now: l.now, Confirm: l.confirm, Publish: l.publish,
 		Hurry: func() { l.hurried = time.Now() },
 		PlaceVolume: func(ctx context.Context, name, location string) error {
 			return l.write(ctx, clientv3.OpPut(discovery.VolumeKey(name), location))

@@ -153,7 +153,7 @@ func (s state) services() []api.ServiceStatus {
 	}
 	var out []api.ServiceStatus
 	for _, service := range s.target().Services {
-		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, Trigger: service.Trigger, Marked: s.runs.Marks[service.Name]}
+		st := api.ServiceStatus{Name: service.Name, Instances: service.Instances, Ports: service.Ports, UDP: service.UDP, URLs: service.URLs(), Trigger: service.Trigger, Marked: s.runs.Marks[service.Name]}
 		st.Running, st.Stopped = s.runs.first(service.Name), service.Control.Stopped
 		if last, known := s.runs.Last[service.Name]; known {
 			st.Last = &last

@@ -9,6 +9,7 @@ import (
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/folders"
+	"devctl/internal/kinds/front"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisbackups"
 	"devctl/internal/kinds/rediscluster"
@@ -25,6 +26,7 @@ var All = []kind.Kind{
 	containers.Kind,
 	routes.Kind,
 	routes.Network,
+	front.Kind,
 	redishost.Kind,
 	redisservers.Kind,
 	redisbackups.Kind,

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/front"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redisbackups"
 	"devctl/stacks"
@@ -229,6 +230,8 @@ func (s Stack) restoreArchives(ctx context.Context, dir backup.Reader, info back
 		switch refusal, refused := errors.AsType[*api.Error](err); {
 		case err == nil:
 			s.Show.Done("Restored " + a.Name)
+		case refused && a.Name == front.Archive && refusal.Status < http.StatusInternalServerError:
+			s.Show.Done("Skipped " + a.Name + ": " + refusal.Message)
 		case refused && refusal.Status == http.StatusPreconditionFailed:
 			s.Show.Done("Skipped " + a.Name + ", which is not empty")
 		default:

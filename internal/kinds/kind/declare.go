@@ -20,6 +20,7 @@ type Setting struct {
 	Default  any
 	Min, Max int    // of a number; Min also limits a size, a time and the length of a list
 	Pattern  string // of a string, or of each item of a list
+	Example  string // of a string whose Default is empty
 }
 
 // Bytes is a size, which users write as 5MiB.
@@ -54,6 +55,8 @@ type Port struct {
 	From        []api.Role
 	// User is set if services must not publish these ports. It says who has them.
 	User string
+	// Public opens a port for Clients to all addresses, unless the spec has ranges for this very port.
+	Public bool
 }
 
 // Clients and Admins stand for the ranges of addresses in the spec, among the roles of Port.From.

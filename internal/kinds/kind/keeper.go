@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/pki"
 )
 
 // Keeper is the part of a kind that runs in each controller. Only Key is necessary.
@@ -71,6 +72,7 @@ var ErrNoSecret = errors.New("the deployment has no secret")
 // Leader is what a keeper can use on the leading controller. Store, Publish and ForgetVolume fail once another one leads.
 type Leader struct {
 	Controller
+	Authority pki.Pair // the stack's CA
 	// Now returns the time on most clocks.
 	Now func() time.Time
 	// Confirm fails unless a quorum confirms that this controller still leads.

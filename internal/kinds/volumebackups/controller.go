@@ -32,13 +32,8 @@ func (c Relay) Routes() []kind.Route {
 	}
 }
 
-// Key returns the stack's key for backups. The first call creates it.
-func (c Relay) Key(ctx context.Context) (string, error) {
-	if err := c.CreateSecret(ctx, api.SecretBackupKey); err != nil {
-		return "", err
-	}
-	return c.Secret(ctx, api.SecretBackupKey)
-}
+// Key returns the stack's key for backups.
+func (c Relay) Key(ctx context.Context) (string, error) { return c.BackupKey(ctx) }
 
 func (c Relay) getKey(w http.ResponseWriter, r *http.Request) error {
 	key, err := c.Key(r.Context())

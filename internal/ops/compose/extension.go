@@ -33,6 +33,8 @@ type extension struct {
 	Timeout   string      `json:"timeout"`
 	Singleton loose[bool] `json:"singleton"`
 	Egress    []string    `json:"egress"`
+	Host      *hosts      `json:"host"`
+	Port      *loose[int] `json:"port"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
 	// Login is the name of a secret for the registry of the image.
@@ -42,7 +44,7 @@ type extension struct {
 // examples are valid values of all keys of an extension.
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
-	"timeout": "5m", "watch": "[SERVICE]",
+	"host": "wiki.example.com", "port": "8080", "timeout": "5m", "watch": "[SERVICE]",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
@@ -92,6 +94,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	if e.Watch != nil && len(e.Watch) == 0 {
 		l.report(path+".watch", "is empty: name a service, or turn this one off with profiles")
 	}
+	l.sites(out, e)
 	if e.Check != nil {
 		out.Check = l.check(path+".check", *out, *e.Check)
 		if l.ends(s.Name) || out.Health != nil {
@@ -224,7 +227,7 @@ func (l *reader) triggered(name string) bool {
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.
 func (l *reader) ends(name string) bool {
 	s := l.project.Services[name]
-	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck)
+	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck) || l.hasHost(name)
 	for _, other := range l.project.Services {
 		switch other.DependsOn[name].Condition {
 		case types.ServiceConditionCompletedSuccessfully:
