@@ -51,7 +51,7 @@ func realDeps(s session.Streams) *session.Session {
 		}
 		bin := host.BinDir(d.Getenv)
 		dir := host.NodeDir(bin, spec.Provider)
-		set, err := spec.LoadImages(os.DirFS(dir))
+		set, err := d.Services().ForImages(spec).LoadImages(os.DirFS(dir))
 		if err != nil {
 			return nil, fmt.Errorf("read the programs for nodes in %s: %w; %s", dir, err, engine.Reinstall(bin))
 		}

@@ -33,6 +33,10 @@ func (c *controller) forKeepers() kind.Controller {
 	return kind.Controller{
 		Log: c.log, Store: storeIn(c.etcd), Secret: c.secret, CreateSecret: c.createSecret, Backups: c.place, Record: c.record, Unavailable: c.unavailable,
 		Archives: kinds.Archives, Nodes: c.agents,
+		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
+			found, err := discovery.List(ctx, c.etcd, prefix)
+			return found.Values, err
+		},
 		Look: func(ctx context.Context) (kind.State, error) {
 			s, err := c.look(ctx)
 			return s.forKeepers(s.now(c.self.Name, time.Now())), err
@@ -49,6 +53,9 @@ func (l *leader) forKeepers() kind.Leader {
 		Hurry: func() { l.hurried = time.Now() },
 		PlaceVolume: func(ctx context.Context, name, location string) error {
 			return l.write(ctx, clientv3.OpPut(discovery.VolumeKey(name), location))
+		},
+		Forget: func(ctx context.Context, prefix string) error {
+			return l.write(ctx, clientv3.OpDelete(prefix, clientv3.WithPrefix()))
 		},
 		ForgetVolume: func(ctx context.Context, name string) error {
 			return l.write(ctx, clientv3.OpDelete(discovery.VolumeKey(name)))

@@ -18,6 +18,7 @@ import (
 // Controllers is the part of the controllers' API that operations use.
 type Controllers interface {
 	Servers
+	Databases
 	Controls
 	Status(ctx context.Context) (api.Status, error)
 	Assignments(ctx context.Context) (api.Assigned, error)

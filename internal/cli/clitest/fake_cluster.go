@@ -16,6 +16,7 @@ import (
 
 // fakeCluster returns prepared answers. Each status request gets the next status, and the last one is repeated.
 type fakeCluster struct {
+	fakeDatabases
 	Live      []api.Identity
 	Requested []api.RedisServer
 

@@ -34,6 +34,8 @@ func (d *Deployment) pinned(role api.Role, nodes []string) (names []string) {
 		}
 		if api.IsRedisServer(a.Service) && copies[a.Service] == 1 {
 			names = append(names, "Redis server "+api.ServerOf(a.Service))
+		} else if api.IsPostgres(a.Service) && copies[a.Service] == 1 {
+			names = append(names, a.Service)
 		} else if slices.ContainsFunc(d.ServicesAfter, func(s api.Service) bool { return s.Name == a.Service && len(s.Volumes) > 0 }) {
 			names = append(names, a.Service)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/kinds/redishost"
 	"devctl/internal/kinds/routes"
 	"devctl/internal/kinds/schedule"
@@ -18,9 +19,10 @@ import (
 // place returns the instances of all services, behind the proxies that lead to them.
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	out := redishost.Discards(d, current)
-	if len(d.Services)+len(schedule.Servers(d))+len(d.Listeners) == 0 {
+	if len(d.Services)+len(schedule.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 {
 		return append(out, disks(d, "")...)
 	}
+	d.Services = postgreshost.Connect(d)
 	p := schedule.New(d, current)
 	all := p.Instances
 	own, copies := all, []schedule.Instance(nil) // the servers are the last services

@@ -52,6 +52,8 @@ type Controller struct {
 	Look   func(ctx context.Context) (State, error)
 	Store  Store
 	Secret func(ctx context.Context, name string) (string, error)
+	// List returns the values of the keys with a prefix, by the rest of their keys.
+	List func(ctx context.Context, prefix string) (map[string][]byte, error)
 	// CreateSecret creates a random secret, unless it exists.
 	CreateSecret func(ctx context.Context, name string) error
 	// Backups returns where a deployment stores backups, or nil for nowhere.
@@ -69,7 +71,7 @@ type Controller struct {
 // ErrNoSecret is in the error of Controller.Secret for a secret that does not exist.
 var ErrNoSecret = errors.New("the deployment has no secret")
 
-// Leader is what a keeper can use on the leading controller. Store, Publish and ForgetVolume fail once another one leads.
+// Leader is what a keeper can use on the leading controller. Its functions that write fail once another one leads.
 type Leader struct {
 	Controller
 	Authority pki.Pair // the stack's CA
@@ -79,6 +81,8 @@ type Leader struct {
 	Confirm func(ctx context.Context) error
 	// Publish stores a value for as long as this controller leads.
 	Publish func(ctx context.Context, key string, value any) error
+	// Forget deletes the keys with a prefix.
+	Forget func(ctx context.Context, prefix string) error
 	// ForgetVolume deletes the location of a volume.
 	ForgetVolume func(ctx context.Context, name string) error
 	// PlaceVolume changes the location of a volume.

@@ -40,7 +40,7 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.In
 		addInstance(services[i.Service.Name], i.Unit(), address(i.Node.Address), i.Reach)
 	}
 	for _, a := range current {
-		if a.Instance == nil || a.Once() || api.IsRedisServer(a.Service) || !nodes[a.Node].IsValid() {
+		if a.Instance == nil || a.Once() || api.IsRedisServer(a.Service) || api.IsPostgres(a.Service) || !nodes[a.Node].IsValid() {
 			continue
 		}
 		if services[a.Service] == nil { // it keeps its networks until it ends

@@ -115,6 +115,9 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 	for name, location := range d.Volumes {
 		p.volumes[name], _ = api.SplitLocation(location)
 	}
+	for _, n := range d.Nodes {
+		p.reserved[n.Name] = Held(d, n.Name)
+	}
 	p.reservePublished(current)
 	p.reserveFolders()
 	p.sharing = slices.DeleteFunc(api.VolumeUsers(d.Services), func(s api.Service) bool { return len(s.Volumes) < 2 })

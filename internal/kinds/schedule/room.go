@@ -12,7 +12,7 @@ import (
 // room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
 // need it later.
 func room(d api.Deployment, all []Instance, worker string) int64 {
-	free := d.Sizes[worker]
+	free := d.Sizes[worker] - Held(d, worker)
 	for n := range all {
 		if all[n].Node.Name == worker {
 			free -= all[n].Reserved()
@@ -21,11 +21,32 @@ func room(d api.Deployment, all []Instance, worker string) int64 {
 	return free
 }
 
+// Held returns how much of a node's memory the copies of PostgreSQL servers have. They get their nodes first.
+func Held(d api.Deployment, node string) (bytes int64) {
+	for _, s := range d.Postgres {
+		if _, has := s.CopyOn(node); has && !s.Deleted {
+			bytes += s.Memory
+		}
+	}
+	return bytes
+}
+
+// Lack returns how much more memory a node would need for everything on it. It is 0 if its size is unknown.
+func Lack(d api.Deployment, current []api.Assignment, node string) int64 {
+	if d.Sizes[node] == 0 {
+		return 0
+	}
+	return max(0, -room(d, New(d, current).Instances, node))
+}
+
 // Roomy reports whether even the smallest node has room for everything. This is much cheaper than NoRoom.
 func Roomy(d api.Deployment) bool {
 	var sum float64 // requests can have any size
 	for _, s := range d.Servers {
 		sum += float64(s.Memory) * float64(s.Copies())
+	}
+	for _, s := range d.Postgres { // a node has at most one copy
+		sum += float64(s.Memory)
 	}
 	for _, s := range d.Services {
 		sum += float64(s.Memory) * float64(s.Instances)

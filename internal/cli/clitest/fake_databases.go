@@ -1,0 +1,37 @@
+package clitest
+
+import (
+	"context"
+	"net/http"
+
+	"devctl/api"
+)
+
+// fakeDatabases is the part of a fakeCluster with at most one PostgreSQL server.
+type fakeDatabases struct {
+	Database         api.PostgresAccess // it has no name if there is none
+	DatabaseRefusal  error              // of all changes
+	DatabaseRequests []api.PostgresRequest
+}
+
+func (c *fakeDatabases) Postgres(_ context.Context, name string) (api.PostgresAccess, error) {
+	if server, _ := api.SplitPostgres(name); server != c.Database.Name {
+		return api.PostgresAccess{}, &api.Error{Status: http.StatusNotFound, Message: "there is no PostgreSQL server " + server}
+	}
+	return c.Database, nil
+}
+
+func (c *fakeDatabases) CreatePostgres(_ context.Context, req api.PostgresRequest) (api.PostgresAccess, error) {
+	c.DatabaseRequests = append(c.DatabaseRequests, req)
+	return c.Database, c.DatabaseRefusal
+}
+
+func (c *fakeDatabases) UpdatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error) {
+	return c.CreatePostgres(ctx, req)
+}
+
+func (c *fakeDatabases) Switchover(context.Context, api.SwitchoverRequest) error {
+	return c.DatabaseRefusal
+}
+
+func (c *fakeDatabases) DeletePostgres(context.Context, string) error { return c.DatabaseRefusal }

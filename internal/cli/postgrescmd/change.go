@@ -1,0 +1,172 @@
+package postgrescmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/upcmd"
+	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/ops"
+	"devctl/internal/postgres"
+	"devctl/stacks"
+)
+
+// settings are the flags of create and update.
+type settings struct {
+	memory   stacks.Size
+	replicas int
+	async    bool
+	version  int
+	timeout  time.Duration
+	format   output.Format
+}
+
+func (o *settings) addFlags(cmd *cobra.Command, replicas string) {
+	cmd.Flags().TextVar(&o.memory, "memory", o.memory, "`size` of each copy's memory")
+	cmd.Flags().IntVar(&o.replicas, "replicas", 0, "number of copies that can take over"+replicas)
+	cmd.Flags().BoolVar(&o.async, "async", false, "do not wait for a replica before a commit is confirmed; a failover may lose commits")
+	cmd.Flags().IntVar(&o.version, "version", o.version, "major version of PostgreSQL")
+	session.AddTimeout(cmd, &o.timeout, 10*time.Minute, "how long to wait until all copies are ready")
+	session.AddFormat(cmd, &o.format)
+}
+
+// request returns what the user has set.
+func (o *settings) request(cmd *cobra.Command, name string) (api.PostgresRequest, error) {
+	req := api.PostgresRequest{Name: name, Memory: int64(o.memory), Version: o.version}
+	if cmd.Flags().Changed("replicas") {
+		req.Replicas = &o.replicas
+	}
+	if cmd.Flags().Changed("async") {
+		req.Async = &o.async
+	}
+	if cmd.Flags().Changed("memory") && o.memory == 0 {
+		return req, session.Usagef(cmd, "--memory does not take 0: use a size such as 512MiB")
+	}
+	return req, nil
+}
+
+// change is ops.Databases.CreatePostgres or ops.Databases.UpdatePostgres.
+type change func(ops.Databases, context.Context, api.PostgresRequest) (api.PostgresAccess, error)
+
+// apply sends a request, waits until the server is ready, and prints how to use it. secrets shows the password.
+func (o *settings) apply(ctx context.Context, d *session.Session, action string, send change, req api.PostgresRequest, secrets bool) error {
+	return withStack(ctx, d, func(s ops.Stack, endpoint string) error {
+		if _, err := send(s.API, ctx, req); err != nil {
+			return err
+		}
+		s.Show.Start(action + " PostgreSQL server " + req.Name)
+		server, err := s.AwaitPostgres(ctx, req.Name, endpoint, o.timeout)
+		if err != nil {
+			return err
+		}
+		s.Show.Done("PostgreSQL server " + req.Name + " is ready")
+		return writeServer(d, o.format, newServerView(endpoint, server, secrets))
+	})
+}
+
+func newCreateCommand(d *session.Session) *cobra.Command {
+	o := settings{memory: postgreshost.DefaultMemory, version: postgres.Version}
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a PostgreSQL server, and print its URL",
+		Long: `Creates a server with a database and a user of the same name, and waits until it is ready. Then it prints the URL for
+clients, with the password. The address stays the same as long as the server exists, and only accepts TLS.
+
+Each copy runs on its own node, in another zone if there is one. A commit is confirmed when a replica has it too.
+
+If the nodes have no PostgreSQL yet, this command asks to add devctl:postgres to the spec and to run "up".
+On clouds, the spec must have devctl:nodes.data.disk.`,
+		Example: `  devctl postgres create shop
+  devctl postgres create reports --memory 2GiB --replicas 1
+  export DATABASE_URL=$(devctl postgres create shop --yes -o json | jq -r .url)`,
+		Args:              named(false),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req, err := o.request(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			create := func() error { return o.apply(cmd.Context(), d, "Creating", ops.Databases.CreatePostgres, req, true) }
+			err = create()
+			if refusal, ok := errors.AsType[*api.Error](err); !ok || refusal.Status != http.StatusPreconditionFailed || d.Global.Access != "" {
+				return err
+			}
+			if session.MayAsk(cmd, d) != nil {
+				return ops.WithNext(errors.New("create PostgreSQL server: the nodes have no PostgreSQL yet"),
+					fmt.Sprintf("run the command with --yes, which adds `%s: {}` to the spec and runs %s", postgreshost.Setting, d.Command("up")))
+			}
+			if err := turnOn(cmd.Context(), d); err != nil {
+				return err
+			}
+			return create()
+		},
+	}
+	o.addFlags(cmd, " (default 2, or as many as the nodes allow)")
+	return cmd
+}
+
+// turnOn adds PostgreSQL to the spec, and brings the stack up to date.
+func turnOn(ctx context.Context, d *session.Session) error {
+	project, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	if project.Root == "" {
+		return ops.WithNext(errors.New("add PostgreSQL to the built-in stack: it has no file"), "`devctl stack init NAME` creates a stack with one")
+	}
+	if err := session.Confirm(ctx, d, fmt.Sprintf("The nodes have no PostgreSQL yet. Add `%s: {}` to the spec, and run up?", postgreshost.Setting)); err != nil {
+		return err
+	}
+	file, err := project.TurnOn(spec.Stack, postgreshost.Setting)
+	if err != nil {
+		return err
+	}
+	d.Say("Added `%s: {}` to %s.", postgreshost.Setting, file)
+	if spec, err = session.Preflight(ctx, d); err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, "up")
+	if err != nil {
+		return err
+	}
+	defer release()
+	_, err = upcmd.BringUp(ctx, d, spec, nil, upcmd.Options{Confirmed: d.Global.Yes})
+	return err
+}
+
+func newUpdateCommand(d *session.Session) *cobra.Command {
+	var o settings
+	cmd := &cobra.Command{
+		Use:   "update NAME [--memory SIZE] [--replicas N] [--async]",
+		Short: "Change the memory, the replicas or the commits of a PostgreSQL server",
+		Long: `Changes a server, and waits until it is as wanted. With other memory, the copies restart one at a time, and the primary
+last. Its clients then reconnect. With fewer replicas, those that are not in sync go first, and their data is deleted.
+
+It refuses another major version, and prints the steps for that. Minor versions come with "devctl up".`,
+		Example: `  devctl postgres update shop --memory 2GiB
+  devctl postgres update shop --replicas 2
+  devctl postgres update shop --async=false`,
+		Args:              named(false),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req, err := o.request(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			if req == (api.PostgresRequest{Name: req.Name}) {
+				return session.Usagef(cmd, "--memory, --replicas or --async is missing:\n%s", cmd.Example)
+			}
+			return o.apply(cmd.Context(), d, "Updating", ops.Databases.UpdatePostgres, req, false)
+		},
+	}
+	o.addFlags(cmd, "")
+	return cmd
+}

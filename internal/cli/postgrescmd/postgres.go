@@ -1,0 +1,241 @@
+// Package postgrescmd has the commands for PostgreSQL servers.
+package postgrescmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/nodecmd"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/postgres"
+	"devctl/stacks"
+)
+
+// NewPostgresCommand returns the group, which also gets the commands in more.
+func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Command {
+	own := []*cobra.Command{
+		newCreateCommand(d), newListCommand(d), newShowCommand(d), newUpdateCommand(d), newConnectCommand(d), newSwitchoverCommand(d), newDeleteCommand(d),
+	}
+	return session.NewGroup(&cobra.Command{
+		Use:   "postgres",
+		Short: "Create and manage PostgreSQL servers that fail over",
+		Long: `Creates PostgreSQL servers with copies in different zones. One address leads to the primary. If it fails, a replica takes
+over, and no confirmed commit is lost.
+
+A service in a Compose file only needs "x-devctl: {postgres: NAME}". It then gets a server, a database and DATABASE_URL.`,
+		Example: `  devctl postgres create shop
+  devctl postgres connect shop
+  devctl postgres list`,
+	}, slices.Concat(own, more)...)
+}
+
+// named checks that the only argument is a server, or with databases also SERVER/DATABASE.
+func named(databases bool) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if err := session.Exactly("NAME")(cmd, args); err != nil {
+			return err
+		}
+		if server, _, both := strings.Cut(args[0], "/"); both && !databases {
+			return session.Usagef(cmd, "%.80q is not the name of a server: this command takes a whole server, such as %.40q", args[0], server)
+		}
+		if err := api.CheckPostgres(args[0]); err != nil {
+			return session.Usagef(cmd, "%s", err)
+		}
+		return nil
+	}
+}
+
+// withStack connects to the controllers of the selected stack. endpoint is its address for clients.
+func withStack(ctx context.Context, d *session.Session, use func(s ops.Stack, endpoint string) error) error {
+	c, out, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	show := d.Display()
+	defer show.Close()
+	return use(d.Stack(c), out.Endpoint.Address)
+}
+
+func newListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the PostgreSQL servers",
+		Long:    "Lists the PostgreSQL servers with their state, their nodes and their address. It includes those of Compose files.",
+		Example: `  devctl postgres list
+  devctl postgres list -o json`,
+		Args: session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
+				st, err := s.Status(cmd.Context())
+				if err != nil {
+					return err
+				}
+				return writeServers(d, format, endpoint, st.Postgres)
+			})
+		},
+	}
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newShowCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var secrets bool
+	cmd := &cobra.Command{
+		Use:   "show NAME[/DATABASE]",
+		Short: "Show the state and the URL of a PostgreSQL server",
+		Long: `Shows the copies and the databases of a server, and the URL for clients. The password is hidden unless you use
+--show-secrets. Without a database, the URL leads to the one that is named like the server.`,
+		Example: `  devctl postgres show shop
+  pg_dump "$(devctl postgres show shop -o json --show-secrets | jq -r .url)"`,
+		Args:              named(true),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
+				server, err := s.API.Postgres(cmd.Context(), args[0])
+				if err != nil {
+					return err
+				}
+				return writeServer(d, format, newServerView(endpoint, server, secrets))
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show the password")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newConnectCommand(d *session.Session) *cobra.Command {
+	var superuser bool
+	cmd := &cobra.Command{
+		Use:   "connect NAME[/DATABASE] [ARG...]",
+		Short: "Open psql for a PostgreSQL server",
+		Long: `Opens psql as the owner of a database, or runs it with the given arguments. You do not need to install it, because it
+runs on the primary's node.`,
+		Example: `  devctl postgres connect shop
+  devctl postgres connect shop -c 'SELECT now()'
+  devctl postgres connect shop < dump.sql
+  devctl postgres connect --superuser shop -c 'CREATE EXTENSION pg_buffercache'`,
+		Args:              func(cmd *cobra.Command, args []string) error { return named(true)(cmd, args[:min(1, len(args))]) },
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runConnect(cmd.Context(), d, args[0], superuser, args[1:])
+		},
+	}
+	cmd.Flags().BoolVar(&superuser, "superuser", false, "log in as the superuser, for example to create extensions")
+	cmd.Flags().SetInterspersed(false) // flags after NAME belong to psql
+	return cmd
+}
+
+func runConnect(ctx context.Context, d *session.Session, name string, superuser bool, args []string) error {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	server, err := c.Postgres(ctx, name)
+	if err != nil {
+		return err
+	}
+	primary, leads := server.Primary()
+	if !leads || !server.HasDatabase(server.Database) {
+		return ops.WithNext(fmt.Errorf("connect to PostgreSQL server %s: %s", server.Name, server.Problem()), d.Command("postgres show "+server.Name)+" shows its state")
+	}
+	user := server.Database
+	if superuser {
+		user = postgres.Superuser
+	}
+	if len(args) > 0 && args[0] == "--" {
+		args = args[1:]
+	}
+	enter := nodecmd.EnterContainer(d, postgres.Container(server.PostgresServer, primary.Number), "--env=PGUSER="+user, "--env=PGDATABASE="+server.Database)
+	return nodecmd.RunOnNode(ctx, d, primary.Node, slices.Concat(enter, []string{"psql"}, args))
+}
+
+func newSwitchoverCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	var node string
+	cmd := &cobra.Command{
+		Use:   "switchover NAME",
+		Short: "Make a replica the primary",
+		Long: `Makes a replica the primary, and waits until the server's address leads to it. Commits pause for some seconds, and
+clients must reconnect. No commit is lost, also with --async. The old primary becomes a replica.`,
+		Example: `  devctl postgres switchover shop
+  devctl postgres switchover shop --to worker-2`,
+		Args:              named(false),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
+				server, err := s.Switchover(cmd.Context(), args[0], node, endpoint, timeout)
+				if err != nil {
+					return err
+				}
+				return writeServer(d, format, newServerView(endpoint, server, false))
+			})
+		},
+	}
+	cmd.Flags().StringVar(&node, "to", "", "`node` of the new primary; without it, any replica that is in sync")
+	session.MustRegister(cmd, "to", session.CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string { return ops.NodeNames(spec) }))
+	session.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait for the new primary")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func newDeleteCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:     "delete NAME",
+		Aliases: []string{"rm"},
+		Short:   "Delete a PostgreSQL server and its data",
+		Long: `Deletes a server with all its databases, after you have confirmed it. It waits until the name is free again. It refuses
+while a service of a Compose file names the server.`,
+		Example: `  devctl postgres delete shop
+  devctl postgres delete shop --yes`,
+		Args:              named(false),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+			return runDelete(cmd.Context(), d, args[0], timeout, format)
+		}),
+	}
+	session.AddTimeout(cmd, &timeout, 5*time.Minute, "how long to wait until the data is deleted")
+	session.AddFormat(cmd, &format)
+	return cmd
+}
+
+func runDelete(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
+	c, out, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	server, err := c.Postgres(ctx, name)
+	if err != nil {
+		return err
+	}
+	gone := newServerView(out.Endpoint.Address, server, false)
+	question := fmt.Sprintf("Delete PostgreSQL server %s, with all data in %s?", name, strings.Join(gone.Databases, ", "))
+	if err := session.Confirm(ctx, d, question); err != nil {
+		return err
+	}
+	show := d.Display()
+	defer show.Close()
+	if err := d.Stack(c).DeletePostgres(ctx, server.PostgresServer, timeout); err != nil {
+		return err
+	}
+	gone.State, gone.Problem, gone.Primary, gone.Copies = "deleted", "", "", []api.PostgresCopy{}
+	return output.Write(d.Streams.Out, format, gone, func(io.Writer) error { return nil })
+}

@@ -1,0 +1,114 @@
+package postgrescmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/stacks"
+)
+
+// serverView is a PostgreSQL server in the output of commands.
+type serverView struct {
+	Name      string             `json:"name"`
+	State     string             `json:"state"` // starting | running | degraded | down | deleting
+	Problem   string             `json:"problem,omitempty"`
+	URL       string             `json:"url"`
+	Address   string             `json:"address"`
+	Port      int                `json:"port"`
+	Version   int                `json:"version"`
+	Memory    stacks.Size        `json:"memory"`
+	Async     bool               `json:"async"`
+	Primary   string             `json:"primary,omitempty"` // its node
+	Copies    []api.PostgresCopy `json:"copies"`
+	Databases []string           `json:"databases"`
+	Created   time.Time          `json:"created"`
+}
+
+func newServerView(endpoint string, s api.PostgresAccess, secrets bool) serverView {
+	if !secrets {
+		s.Password = "xxxxx"
+	}
+	primary, leads := s.Primary()
+	v := serverView{
+		Name: s.Name, State: "running", Problem: s.Problem(), URL: s.URL(endpoint, s.Database, s.Password), Address: endpoint, Port: s.Port,
+		Version: s.Version, Memory: stacks.Size(s.Memory), Async: s.Async, Primary: primary.Node, Copies: s.Copies, Created: s.Created,
+	}
+	for _, db := range s.Databases {
+		v.Databases = append(v.Databases, db.Name)
+	}
+	switch {
+	case s.Deleted:
+		v.State, v.Problem = "deleting", ""
+	case !s.HasDatabase(s.Name):
+		v.State = "starting"
+	case !leads:
+		v.State = "down"
+	case v.Problem != "":
+		v.State = "degraded"
+	}
+	return v
+}
+
+// commits says when a commit is confirmed.
+func (v serverView) commits() string {
+	switch {
+	case len(v.Copies) < 2:
+		return "on one disk, because there is no replica"
+	case v.Async:
+		return "asynchronous: a failover may lose the last ones"
+	case len(v.Copies) == 2:
+		return "synchronous; on one disk while the replica is away"
+	}
+	return "synchronous"
+}
+
+func writeServer(d *session.Session, format output.Format, v serverView) error {
+	return output.Write(d.Streams.Out, format, v, func(w io.Writer) error {
+		g := output.NewGrid()
+		g.Row("url", v.URL)
+		g.Row("state", v.State)
+		if v.Problem != "" {
+			g.Row("problem", v.Problem)
+		}
+		g.Row("version", fmt.Sprint(v.Version))
+		g.Row("memory", v.Memory.String())
+		g.Row("commits", v.commits())
+		g.Row("databases", strings.Join(v.Databases, ", "))
+		for _, c := range v.Copies {
+			g.Row(fmt.Sprint("copy ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
+		}
+		return g.Write(w)
+	})
+}
+
+func writeServers(d *session.Session, format output.Format, endpoint string, servers []api.PostgresServer) error {
+	all := []serverView{}
+	for _, s := range servers {
+		all = append(all, newServerView(endpoint, api.PostgresAccess{PostgresServer: s, Database: s.Name}, false))
+	}
+	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
+		if len(all) == 0 {
+			_, err := fmt.Fprintf(w, "There are no PostgreSQL servers yet. %s creates one.\n", d.Command("postgres create NAME"))
+			return err
+		}
+		g := output.NewGrid("NAME", "STATE", "MEMORY", "PRIMARY", "REPLICAS", "ADDRESS", "DATABASES")
+		for _, v := range all {
+			var replicas []string
+			for _, c := range v.Copies {
+				if c.State == api.CopyReplica {
+					replicas = append(replicas, c.Node)
+				} else if !c.InSync() {
+					replicas = append(replicas, c.Node+" ("+c.State+")")
+				}
+			}
+			g.Row(v.Name, v.State, v.Memory.String(), v.Primary, strings.Join(replicas, ", "), view.JoinPort(v.Address, v.Port), strings.Join(v.Databases, ", "))
+		}
+		return g.Write(w)
+	})
+}

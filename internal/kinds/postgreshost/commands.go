@@ -1,0 +1,90 @@
+package postgreshost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	sd "github.com/coreos/go-systemd/v22/daemon"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/liveness"
+	"devctl/internal/etcd/bridge"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/pki"
+	"devctl/internal/postgres"
+)
+
+var commands = []kind.Command{
+	{Use: "postgres-bridge MAINS", Help: "lead the Patronis of this node to etcd (nodes with volumes)", Run: runBridge},
+	{Use: "await-postgres ADDRESS", Help: "wait until a copy of a PostgreSQL server runs (nodes with volumes)", Run: await},
+	{Use: "release-postgres UNIT NAME", Help: "let a replica take over from a primary that has ended (nodes with volumes)", Run: release},
+}
+
+func runBridge(ctx context.Context, c kind.Call) error {
+	ca, err := os.ReadFile(filepath.Join(api.PKIDir, "ca.crt"))
+	if err != nil {
+		return err
+	}
+	config, err := pki.StoredClientTLS(string(ca), api.NodePKIDir, "node")
+	if err != nil {
+		return err
+	}
+	var mains []api.Peer
+	for address := range strings.SplitSeq(c.Args[0], ",") {
+		mains = append(mains, api.Peer{Address: address})
+	}
+	var listeners []net.Listener
+	for _, address := range postgres.BridgeAddresses() {
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			return err
+		}
+		listeners = append(listeners, l)
+	}
+	if _, err := sd.SdNotify(false, sd.SdNotifyReady); err != nil {
+		return err
+	}
+	return bridge.Serve(ctx, listeners, discovery.Endpoints(mains), config, postgres.Account)
+}
+
+// await returns when Patroni reports that PostgreSQL runs. systemd would also wait for it after the container has ended.
+func await(ctx context.Context, c kind.Call) error {
+	monitor, err := strconv.Atoi(os.Getenv("MAINPID"))
+	for err == nil && liveness.Fetch(ctx, "http://"+c.Args[0]+"/health", "") != nil {
+		if errors.Is(syscall.Kill(monitor, 0), syscall.ESRCH) {
+			return errors.New("the container has ended")
+		}
+		err = backoff.Sleep(ctx, 500*time.Millisecond)
+	}
+	return err
+}
+
+// release runs after systemd has ended all processes of the copy.
+func release(ctx context.Context, c kind.Call) error {
+	account, found := postgres.Account(c.Args[0])
+	if !found {
+		return fmt.Errorf("%s has no account at the bridge", c.Args[0])
+	}
+	return postgres.Release(ctx, account, postgres.BridgeAddresses(), c.Args[1])
+}
+
+func probe(node api.Identity, a api.Assignment) liveness.Probe {
+	switch {
+	case a.Unit == postgres.BridgeName:
+		return liveness.Ask("tcp", postgres.BridgeAddresses()[0], "GET /version HTTP/1.0\r\n\r\n")
+	case part(a) > 0 && a.Instance != nil:
+		port := postgres.APIPortOf(a.Instance.Ports[clientPort])
+		return liveness.Ask("tcp", net.JoinHostPort(node.Address, strconv.Itoa(port)), "GET /health HTTP/1.0\r\n\r\n")
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package postgreshost
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/postgres"
+)
+
+// obstacles returns why a service cannot get its database, or why a server would lose its nodes or its data.
+func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+	named := withDatabases(slices.Clone(d.Postgres), d.Services)
+	for _, service := range d.Services {
+		if why := withoutDatabase(d, named, service); why != "" {
+			out = append(out, service.Name+" cannot get its database: "+why)
+		}
+	}
+	for _, s := range d.Postgres {
+		if why := unfit(d, s); why != "" && !s.Deleted {
+			out = append(out, "PostgreSQL server "+s.Name+" "+why)
+		}
+	}
+	return out
+}
+
+func withoutDatabase(d api.Deployment, servers []api.PostgresServer, service api.Service) string {
+	name, _ := api.SplitPostgres(service.Postgres)
+	switch err := api.CheckPostgres(service.Postgres); {
+	case service.Postgres == "":
+	case err != nil:
+		return err.Error()
+	case !On(d):
+		return "the nodes have no PostgreSQL yet (an admin must run `devctl up`)"
+	case len(Hosts(d)) == 0:
+		return "the stack has no disks (devctl:nodes.data.disk)"
+	case !slices.ContainsFunc(servers, func(s api.PostgresServer) bool { return s.Name == name }):
+		return fmt.Sprintf("a stack has at most %d PostgreSQL servers (SERVER/DATABASE uses one of them)", api.MaxPostgresServers)
+	}
+	return ""
+}
+
+func unfit(d api.Deployment, s api.PostgresServer) string {
+	for _, user := range api.VolumeUsers(d.Services) {
+		if slices.ContainsFunc(user.Volumes, func(v api.Volume) bool { return s.Owns(v.Name) }) {
+			return "has a volume that service " + user.Name + " would mount"
+		}
+	}
+	switch rest, hosts := staying(d, s), len(Hosts(d)); {
+	case !On(d):
+		return fmt.Sprintf("would stop, because no service names a database (add `%s: {}` to the spec; after that, `devctl postgres delete %s` can delete it)", Setting, s.Name)
+	case s.Version != postgres.Version:
+		return fmt.Sprintf("has data of version %d, and this devctl runs version %d (use the devctl that created it to dump its data)", s.Version, postgres.Version)
+	case len(rest) == len(s.Copies):
+	case s.Founder == 0 && !slices.ContainsFunc(rest, api.PostgresCopy.InSync):
+		return fmt.Sprintf("would keep no copy that is in sync (`devctl postgres update %s --replicas N` adds copies)", s.Name)
+	case !s.Grows && hosts <= s.Replicas:
+		return fmt.Sprintf("needs %d %ss (run `devctl postgres update %s --replicas %d` first)", 1+s.Replicas, d.VolumeHost(), s.Name, max(0, hosts-1))
+	}
+	return ""
+}

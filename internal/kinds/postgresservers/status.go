@@ -1,0 +1,48 @@
+package postgresservers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// status has a row for each server. A server's problems do not make the stack unhealthy, as with the stack's own services.
+func status(v kind.View) (st kind.Status) {
+	for _, s := range Key.In(v.Values).All {
+		if s.Deleted {
+			continue
+		}
+		subject := "PostgreSQL server " + s.Name
+		var copies []string
+		for _, c := range s.Copies {
+			copies = append(copies, c.State+" on "+c.Node)
+		}
+		st.Rows = append(st.Rows, api.KindStatus{Name: "postgres", Text: fmt.Sprintf("%s at port %d: %s", s.Name, s.Port, strings.Join(copies, ", "))})
+		if problem := s.Problem(); problem != "" {
+			st.Warnings = append(st.Warnings, fmt.Sprintf("%s: %s; see why: devctl logs %s", subject, problem, s.Service()))
+		}
+		primary, leads := s.Primary()
+		if !leads || slices.ContainsFunc(s.Copies, lags) {
+			st.Lagging = append(st.Lagging, s.Service())
+		}
+		line := kind.Line{About: "postgres/" + s.ID, Event: api.Event{Level: kind.Warning, Message: subject + " has no primary"}}
+		if leads {
+			line.Event = api.Event{Level: kind.Info, Node: primary.Node, Message: subject + " has its primary on " + primary.Node}
+		}
+		st.Lines = append(st.Lines, line)
+	}
+	return st
+}
+
+func lags(c api.PostgresCopy) bool { return !c.InSync() }
+
+// needs keeps a node while its copy is in sync and another one is not. Replacing a node whose own copy lags may be the repair.
+func needs(st api.Status, node string) (bool, error) {
+	return slices.ContainsFunc(st.Postgres, func(s api.PostgresServer) bool {
+		own, _ := s.CopyOn(node)
+		return !s.Deleted && own.InSync() && slices.ContainsFunc(s.Copies, lags)
+	}), nil
+}

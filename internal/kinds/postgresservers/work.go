@@ -1,0 +1,134 @@
+package postgresservers
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/postgres"
+)
+
+const (
+	workPause = time.Second
+	// workTimeout limits the work for one server, so that a primary that hangs does not hold up the others for long.
+	workTimeout = 30 * time.Second
+	// startPatience is how long a replica may try to start without the primary's WAL. Until it has started, it does not say which it needs.
+	startPatience = 5 * time.Minute
+)
+
+// repairs is what the leader remembers between two rounds of work.
+type repairs struct {
+	kind.Leader
+	stalled map[string]time.Time // since when, by the copy's volume
+	errors  map[string]string    // the last one by the server's ID, so that it is logged once
+}
+
+// work does what needs a connection to the copies. It rests while no server lacks anything.
+func (k keeper) work(ctx context.Context, l kind.Leader) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-k.lacking:
+		}
+		r := repairs{Leader: l, stalled: map[string]time.Time{}, errors: map[string]string{}}
+		for r.round(ctx) {
+			if err := backoff.Sleep(ctx, workPause); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// round looks after each server once. It reports whether one may still lack something.
+func (r repairs) round(ctx context.Context) (again bool) {
+	now, err := r.Look(ctx)
+	if err != nil {
+		return true
+	}
+	for _, s := range Key.In(now.Values).All {
+		if s.Deleted || s.Problem() == "" {
+			continue
+		}
+		again = true
+		if err := r.mend(ctx, now, s); err != nil && ctx.Err() == nil && err.Error() != r.errors[s.ID] {
+			r.errors[s.ID] = err.Error()
+			r.Log.Warn("cannot complete a PostgreSQL server, retrying", "server", s.Name, "error", err)
+		}
+	}
+	return again
+}
+
+func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
+	ctx, cancel := context.WithTimeout(ctx, workTimeout)
+	defer cancel()
+	cluster, err := observe(ctx, r.Controller, now, &s)
+	primary, leads := s.Primary()
+	if err != nil || !leads || s.Founder > 0 {
+		return err
+	}
+	node, _ := now.Node(primary.Node)
+	admin := postgres.Admin{Server: s.PostgresServer, Secret: s.Secret}
+	for _, c := range s.Copies {
+		if err := r.recopy(ctx, now, admin, cluster, c, node.Address); err != nil {
+			return fmt.Errorf("repair the copy on %s: %w", c.Node, err)
+		}
+	}
+	// The first clients wait for a replica. Their commits would otherwise be on one disk.
+	replicated := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
+	if !replicated && len(s.Copies) > 1 && !s.HasDatabase(s.Name) {
+		return nil
+	}
+	return r.createDatabases(ctx, admin, node.Address)
+}
+
+// recopy gives a replica new data if it cannot catch up. primary is the address of the primary's node.
+func (r repairs) recopy(ctx context.Context, now kind.State, admin postgres.Admin, cluster postgres.Cluster, c api.PostgresCopy, primary string) (err error) {
+	volume := admin.Server.Volume(c.Number)
+	position, stalled := cluster.Stalled(c.Number)
+	node, live := now.Node(c.Node)
+	if !stalled || !live {
+		delete(r.stalled, volume)
+		return nil
+	}
+	if r.stalled[volume].IsZero() {
+		r.stalled[volume] = time.Now()
+	}
+	hopeless := time.Since(r.stalled[volume]) > startPatience
+	if position > 0 && !hopeless {
+		hopeless, err = admin.LacksWAL(ctx, primary, position)
+	}
+	if err != nil || !hopeless {
+		return err
+	}
+	delete(r.stalled, volume)
+	r.Log.Info("a replica cannot catch up, copying the data again", "server", admin.Server.Name, "node", c.Node)
+	return admin.Recopy(ctx, node.Address)
+}
+
+func (r repairs) createDatabases(ctx context.Context, admin postgres.Admin, primary string) error {
+	s := admin.Server
+	for at, db := range s.Databases {
+		if s.HasDatabase(db.Name) {
+			continue
+		}
+		if err := admin.CreateDatabase(ctx, primary, db.Name); err != nil {
+			return fmt.Errorf("create database %s: %w", db.Name, err)
+		}
+		err := Key.Update(ctx, r.Store, func(all *List) error {
+			stored, err := all.Find(s.Name)
+			if err == nil && stored.ID == s.ID && at < len(stored.Databases) && stored.Databases[at].Name == db.Name {
+				stored.Databases[at].Archive = s.Archive
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

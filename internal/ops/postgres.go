@@ -1,0 +1,148 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/clouds"
+	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/ops/compose"
+	"devctl/internal/postgres"
+	"devctl/stacks"
+)
+
+// Databases is the part of the controllers' API for PostgreSQL servers.
+type Databases interface {
+	Postgres(ctx context.Context, name string) (api.PostgresAccess, error)
+	CreatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
+	UpdatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
+	Switchover(ctx context.Context, req api.SwitchoverRequest) error
+	DeletePostgres(ctx context.Context, name string) error
+}
+
+// ForImages returns a copy of the spec that knows which images the stack needs. A local stack keeps PostgreSQL after its last service
+// has stopped using it. Several machines may deploy a stack on a cloud, so only its spec can say that.
+func (own Services) ForImages(spec *stacks.Spec) *stacks.Spec {
+	spec = compose.WithServices(*spec, own.Environ())
+	last, _ := own.readRecord(spec.Stack) // there may be none
+	if last.Deployment != nil && postgreshost.On(*last.Deployment) && clouds.Driver(spec.Provider).HostImages {
+		settings := map[string]any{postgreshost.Setting: new(true)}
+		maps.Copy(settings, spec.Settings)
+		spec.Settings = settings
+	}
+	return spec
+}
+
+// awaitPostgres asks until lacks returns "". until says what the command waits for.
+func (s Stack) awaitPostgres(ctx context.Context, name, until string, timeout time.Duration, lacks func(context.Context) string) error {
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for last := "the controllers do not respond"; ; {
+		problem := lacks(limited)
+		if problem == "" {
+			return nil
+		}
+		if limited.Err() == nil {
+			last = problem
+		}
+		s.Show.Wait(name + " (" + last + ")")
+		select {
+		case <-limited.Done():
+			err := errors.Join(ctx.Err(), fmt.Errorf("wait until PostgreSQL server %s %s: %s", name, until, last))
+			return WithNext(err, "the stack continues by itself: %s shows the state, and %s why", "status", "logs "+api.PostgresServer{Name: name}.Service())
+		case <-s.After(pollEvery):
+		}
+	}
+}
+
+// AwaitPostgres waits until all copies of a server run as requested, and its address leads to the primary.
+func (s Stack) AwaitPostgres(ctx context.Context, name, endpoint string, timeout time.Duration) (now api.PostgresAccess, err error) {
+	err = s.awaitPostgres(ctx, name, "is ready", timeout, func(ctx context.Context) string {
+		if now, err = s.API.Postgres(ctx, name); err != nil {
+			return err.Error()
+		}
+		if problem := now.Problem(); problem != "" || !now.Applied {
+			return cmp.Or(problem, "its copies change one at a time")
+		}
+		return s.unreachable(ctx, now, endpoint)
+	})
+	return now, err
+}
+
+// unreachable says why a server's address does not lead to its primary, or returns "". It is silent if a firewall may drop the
+// connection: this machine need not be one of the clients.
+func (s Stack) unreachable(ctx context.Context, server api.PostgresAccess, endpoint string) string {
+	err := postgres.Ping(ctx, server.URL(endpoint, server.Database, server.Password))
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		s.Say("Port %d of the endpoint does not answer this machine. On a cloud, only the addresses in devctl:endpoint.clientCidrs or portCidrs.postgres reach it.", server.Port)
+	} else if err != nil {
+		return "its address does not lead to the primary yet"
+	}
+	return ""
+}
+
+// Switchover makes the replica on a node the primary of a server, or any replica if node is "". It waits until clients reach it.
+func (s Stack) Switchover(ctx context.Context, name, node, endpoint string, timeout time.Duration) (api.PostgresAccess, error) {
+	now, err := s.API.Postgres(ctx, name)
+	if err != nil {
+		return now, err
+	}
+	if node == "" {
+		at := slices.IndexFunc(now.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
+		if at < 0 {
+			return now, WithNext(fmt.Errorf("switch the primary of %s: it has no replica that is in sync", name), "%s lists its copies", "postgres show "+name)
+		}
+		node = now.Copies[at].Node
+	}
+	if err := s.API.Switchover(ctx, api.SwitchoverRequest{Name: now.Name, Node: node}); err != nil {
+		return now, err
+	}
+	s.Show.Start("Switching the primary of " + now.Name + " to " + node)
+	before := now.PostgresServer
+	err = s.awaitPostgres(ctx, now.Name, "has its primary on "+node, timeout, func(ctx context.Context) string {
+		if now, err = s.API.Postgres(ctx, name); err != nil {
+			return err.Error()
+		}
+		if primary, _ := now.Primary(); primary.Node != node {
+			return node + " has not taken over yet"
+		}
+		for _, c := range before.Copies {
+			if same, _ := now.Copy(c.Number); c.InSync() && !same.InSync() {
+				return "the copy on " + c.Node + " does not follow yet"
+			}
+		}
+		return s.unreachable(ctx, now, endpoint)
+	})
+	if err == nil {
+		s.Show.Done("The primary of " + now.Name + " is on " + node)
+	}
+	return now, err
+}
+
+// DeletePostgres deletes a server. It waits until the data is gone, and the name is free again.
+func (s Stack) DeletePostgres(ctx context.Context, server api.PostgresServer, timeout time.Duration) error {
+	if err := s.API.DeletePostgres(ctx, server.Name); err != nil {
+		return err
+	}
+	s.Show.Start("Deleting PostgreSQL server " + server.Name)
+	err := s.awaitPostgres(ctx, server.Name, "is deleted", timeout, func(ctx context.Context) string {
+		st, err := s.API.Status(ctx)
+		if err != nil {
+			return err.Error()
+		}
+		if slices.ContainsFunc(st.Postgres, func(other api.PostgresServer) bool { return other.ID == server.ID }) {
+			return "its nodes still have data"
+		}
+		return ""
+	})
+	if err == nil {
+		s.Show.Done("Deleted PostgreSQL server " + server.Name)
+	}
+	return err
+}

@@ -1,0 +1,103 @@
+package postgres
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"devctl/api"
+)
+
+// Prefix returns the start of all keys of a server in etcd.
+func Prefix(s api.PostgresServer) string { return api.KeyRoot + "patroni/" + s.ID + "/" }
+
+// Keys returns the start of the keys that its Patronis use now.
+func Keys(s api.PostgresServer) string { return Prefix(s) + s.Archive + "/" }
+
+// Names of Patroni's keys, after Keys.
+const (
+	SettingsKey   = "config"
+	SwitchoverKey = "failover"
+	leaderKey     = "leader"
+)
+
+// Cluster is what the Patronis of a server have stored in etcd.
+type Cluster struct {
+	Settings    Settings
+	Initialized bool // it has data
+
+	leader  string
+	voters  []string // the replicas that confirm commits
+	members map[string]report
+}
+
+// report is what a Patroni says about its copy.
+type report struct {
+	Role        string `json:"role"`
+	State       string `json:"state"`
+	Replication string `json:"replication_state"`
+	Position    int64  `json:"xlog_location"`
+}
+
+// ReadCluster decodes the values of a server's Keys. Nodes write them, so it takes an invalid value for a missing one.
+func ReadCluster(values map[string][]byte) Cluster {
+	c := Cluster{Initialized: len(values["initialize"]) > 0, leader: string(values[leaderKey]), members: map[string]report{}}
+	var sync struct {
+		Leader string `json:"leader"`
+		Voters string `json:"sync_standby"`
+	}
+	_ = json.Unmarshal(values[SettingsKey], &c.Settings)
+	if json.Unmarshal(values["sync"], &sync) == nil && sync.Leader == c.leader && sync.Voters != "" {
+		c.voters = strings.Split(sync.Voters, ",")
+	}
+	for key, value := range values {
+		var r report
+		if name, found := strings.CutPrefix(key, "members/"); found && json.Unmarshal(value, &r) == nil {
+			c.members[name] = r
+		}
+	}
+	return c
+}
+
+// State returns the state of a copy whose node responds.
+func (c Cluster) State(number int) string {
+	name := member(number)
+	own, known := c.members[name]
+	inSync := slices.Contains(c.voters, name)
+	if c.Settings.Synchronous == "off" {
+		inSync = c.members[c.leader].Position-own.Position <= maxLag
+	}
+	switch {
+	case !known, own.State == "stopped", own.State == "crashed", strings.HasSuffix(own.State, "failed"):
+		return api.CopyDown
+	case own.State != "running":
+		return api.CopySyncing
+	case name == c.leader && own.Role == "primary":
+		return api.CopyPrimary
+	case own.Replication == "streaming" && inSync:
+		return api.CopyReplica
+	}
+	return api.CopySyncing
+}
+
+// Leader returns the number of the copy that has the primary's lock, or 0.
+func (c Cluster) Leader() int {
+	number, _ := strconv.Atoi(strings.TrimPrefix(c.leader, memberPrefix)) // 0 after an error
+	return number
+}
+
+// Stalled reports whether a replica runs or starts, and gets nothing from the primary. Its position in the WAL is 0 while it starts.
+func (c Cluster) Stalled(number int) (position int64, stalled bool) {
+	own := c.members[member(number)]
+	return own.Position, number != c.Leader() && (own.State == "running" || own.State == "starting") && own.Replication != "streaming"
+}
+
+// Switchover returns the value of SwitchoverKey that lets one copy take over from another.
+func Switchover(from, to int) []byte {
+	text, _ := json.Marshal(struct { // it is plain data
+		From string `json:"leader"`
+		To   string `json:"member"`
+	}{member(from), member(to)})
+	return text
+}
