@@ -83,6 +83,8 @@ type Service struct {
 	// Trigger is set if the service does not run all the time. Instances is then 0.
 	Trigger *Trigger `json:"trigger,omitempty"`
 	Control Control  `json:"control,omitzero"`
+	// Postgres names its database, see SplitPostgres.
+	Postgres string `json:"postgres,omitempty"`
 }
 
 // Trigger says when a service runs that ends by itself: at fixed times, or when instances of other services go up or down.

@@ -20,6 +20,8 @@ type Status struct {
 	Kinds    []KindStatus    `json:"kinds,omitempty"`
 	Folders  []FolderStatus  `json:"folders,omitempty"`
 	Scaling  []Scaling       `json:"scaling,omitempty"`
+	// Postgres are the PostgreSQL servers.
+	Postgres []PostgresServer `json:"postgres,omitempty"`
 	// Certificate is the one that expires next.
 	Certificate CertificateStatus `json:"certificate,omitzero"`
 	// PostgresBackups are those of the PostgreSQL servers that run.

@@ -170,6 +170,8 @@ type Deployment struct {
 	Runs []Run `json:"-"`
 	// Servers are the Redis servers on request. The controllers add them.
 	Servers []RedisServer `json:"-"`
+	// Postgres are the PostgreSQL servers. The controllers add them.
+	Postgres []PostgresServer `json:"-"`
 	// Sizes are the bytes of memory for services, on the workers and data nodes with disks that respond. The controllers add them.
 	Sizes map[string]int64 `json:"-"`
 	// Silent are those of these nodes that do not respond. The controllers add them.
@@ -368,6 +370,8 @@ type Assigned struct {
 	Sizes   map[string]int64  `json:"sizes,omitempty"`   // as in a deployment
 	Drained []string          `json:"drained,omitempty"` // as in a deployment
 	Scaled  Scaled            `json:"scaled,omitzero"`   // as in a deployment
+	// Postgres is as in a deployment.
+	Postgres []PostgresServer `json:"postgres,omitempty"`
 	// ShardData and ShardUses are as in a deployment.
 	ShardData int64            `json:"shardData,omitempty"`
 	ShardUses map[int]ShardUse `json:"shardUses,omitempty"`
@@ -386,7 +390,7 @@ type Assigned struct {
 // Certified reports whether something shows clients the certificate of the endpoint.
 func (a Assigned) Certified() bool {
 	d, shows := a.Deployment, func(s Service) bool { return s.Certificate == EndpointCertificate || len(s.Sites) > 0 }
-	return len(a.Servers) > 0 || d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, shows))
+	return len(a.Servers)+len(a.Postgres) > 0 || d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, shows))
 }
 
 // DeployRequest is the body of PUT /v1/deployment.

@@ -15,12 +15,13 @@ const portCIDRsKey = "devctl:endpoint.portCidrs"
 
 // Names of devctl's own ports in portCidrs. Their numbers can change, and an outdated number would open them to other clients.
 const (
-	nameRedis   = "redis"
-	nameServers = "redisServers"
+	nameRedis    = "redis"
+	nameServers  = "redisServers"
+	namePostgres = "postgres"
 )
 
 // namesOfRules are the names in portCidrs by kind.Port.Name.
-var namesOfRules = map[string]string{"redis": nameRedis, "shards": nameRedis, "servers": nameServers}
+var namesOfRules = map[string]string{"redis": nameRedis, "shards": nameRedis, "servers": nameServers, "postgres": namePostgres}
 
 // nameOfSetting returns the name in portCidrs for a key such as devctl:page.port.
 func nameOfSetting(key string) string {
@@ -29,7 +30,7 @@ func nameOfSetting(key string) string {
 }
 
 func portNames() []string {
-	names := []string{nameRedis, nameServers}
+	names := []string{nameRedis, nameServers, namePostgres}
 	for _, setting := range kinds.Settings() {
 		if strings.HasSuffix(setting.Key, ".port") {
 			names = append(names, nameOfSetting(setting.Key))

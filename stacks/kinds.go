@@ -93,10 +93,17 @@ func (s *Spec) kindSettings() map[string]json.RawMessage {
 	return out
 }
 
+// kindImages returns the images that the kinds of services need for the spec and for its own services.
+func (s *Spec) kindImages() []kind.Image {
+	d := s.wanted()
+	d.Services = s.Composed
+	return kinds.Images(d)
+}
+
 // Images returns the images of this stack: the usual ones in set, and those of the kinds of services that it uses.
 func (s *Spec) Images(set *images.Set) (*images.Set, error) {
 	var others []images.Extra
-	for _, image := range kinds.Images(s.wanted()) {
+	for _, image := range s.kindImages() {
 		if image.Sources != nil {
 			others = append(others, images.Extra{Name: image.Name, Sources: image.Sources, Suite: image.Suite})
 		}
@@ -107,7 +114,7 @@ func (s *Spec) Images(set *images.Set) (*images.Set, error) {
 // LoadImages is images.Load for this stack.
 func (s *Spec) LoadImages(bin fs.FS) (*images.Set, error) {
 	set, err := images.Load(bin, s.Packages)
-	if err != nil || !slices.ContainsFunc(kinds.Images(s.wanted()), func(i kind.Image) bool { return i.Sources != nil }) {
+	if err != nil || !slices.ContainsFunc(s.kindImages(), func(i kind.Image) bool { return i.Sources != nil }) {
 		return set, err // hashing the programs again would delay each command
 	}
 	return s.Images(set)
@@ -116,7 +123,7 @@ func (s *Spec) LoadImages(bin fs.FS) (*images.Set, error) {
 // RoleImages returns the names of the images that the machines of each role may download.
 func (s *Spec) RoleImages() map[api.Role][]string {
 	out := map[api.Role][]string{api.RoleMain: {images.Etcd}}
-	for _, image := range kinds.Images(s.wanted()) {
+	for _, image := range s.kindImages() {
 		out[image.Role] = append(out[image.Role], image.Name)
 	}
 	return out

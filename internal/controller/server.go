@@ -219,7 +219,7 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 	}
 	if s.deployment != nil {
 		out.Sizes, out.Drained, out.ShardData = s.target().Sizes, s.drained(), s.deployment.LargestShard(s.nodes)
-		out.ShardUses, out.Folders = api.ShardUses(s.nodes), s.target().Folders
+		out.ShardUses, out.Folders, out.Postgres = api.ShardUses(s.nodes), s.target().Folders, s.target().Postgres
 	}
 	if s.worked != nil {
 		out.Worked = s.worked.Services

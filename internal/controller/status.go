@@ -55,6 +55,7 @@ func (s state) status(stack string, now time.Time) api.Status {
 		st.Endpoint.Holder = holders[0]
 	}
 	st.Services, st.Kinds, st.Folders = s.services(), judged.Rows, judged.Folders
+	st.Postgres = kind.Complete(d, s.values).Postgres
 	if s.worked != nil {
 		st.Rollback = s.worked.Undone
 	}

@@ -50,6 +50,8 @@ func (s state) checkMove(req api.MoveRequest) error {
 	switch {
 	case s.deployment == nil || s.deployed != req.Deployed || !s.allOn(req.Names, req.From):
 		return errors.New("the deployment or the volumes have changed meanwhile")
+	case slices.ContainsFunc(s.target().Postgres, func(p api.PostgresServer) bool { return slices.ContainsFunc(req.Names, p.Owns) }):
+		return errors.New("a copy of a PostgreSQL server does not move: `devctl postgres update NAME --replicas N` adds and removes copies")
 	case slices.ContainsFunc(req.Names, s.replicates):
 		return fmt.Errorf("volume %s is replicated, so each %s has a copy and nothing has to move", req.Names[0], s.deployment.VolumeHost())
 	case !slices.ContainsFunc(s.deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.To }):

@@ -11,6 +11,8 @@ import (
 	"devctl/internal/kinds/folders"
 	"devctl/internal/kinds/front"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgresservers"
 	"devctl/internal/kinds/redisbackups"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/kinds/redishost"
@@ -29,6 +31,8 @@ var All = []kind.Kind{
 	front.Kind,
 	redishost.Kind,
 	redisservers.Kind,
+	postgreshost.Kind,
+	postgresservers.Kind,
 	redisbackups.Kind,
 	volumebackups.Kind,
 	folders.Kind,
@@ -90,7 +94,7 @@ func Lacks(st api.Status) (out string) {
 // Needs reports whether a service cannot do without the node now. The error says why waiting will not help.
 func Needs(st api.Status, node api.Identity) (bool, error) {
 	for _, k := range All {
-		if k.Needs != nil && k.Role == node.Role {
+		if k.Needs != nil && cmp.Or(k.Role, node.Role) == node.Role {
 			if needed, err := k.Needs(st, node.Name); needed {
 				return true, err
 			}

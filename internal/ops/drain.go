@@ -59,7 +59,7 @@ var serverVolume = regexp.MustCompile("^" + api.CopyVolumes + "$")
 func (s Stack) mayHaveServers(ctx context.Context, node string) bool {
 	now, err := ask(ctx, s.API.Assignments)
 	for name, location := range now.Volumes {
-		if on, _ := api.SplitLocation(location); on == node && serverVolume.MatchString(name) || now.Folders.Named(name).On(node).Complete {
+		if on, _ := api.SplitLocation(location); on == node && (serverVolume.MatchString(name) || api.IsPostgres(name)) || now.Folders.Named(name).On(node).Complete {
 			return true
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
@@ -206,7 +207,8 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		}
 		base.AddServices(&before, before.Services)
 		spec.AddServices(&after, after.Services)
-		now.Deployment = &before
+		before.Postgres = postgreshost.Arrange(before)
+		now.Deployment, now.Postgres = &before, before.Postgres
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
@@ -243,7 +245,9 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 	for _, n := range now.Silent {
 		want.Silent = append(want.Silent, n.Name)
 	}
+	want.Postgres = now.Postgres
 	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before)}
+	want.Postgres = postgreshost.Arrange(want)
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.Services
 	if now.Deployment != nil {

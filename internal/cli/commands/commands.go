@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/backupcmd"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/nodecmd"
+	"devctl/internal/cli/postgrescmd"
 	"devctl/internal/cli/rediscmd"
 	"devctl/internal/cli/secretcmd"
 	"devctl/internal/cli/servicecmd"
@@ -147,7 +148,7 @@ func commands(d *session.Session) []*cobra.Command {
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
 			statuscmd.NewVerifyCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
-			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d)}},
+			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d), postgrescmd.NewPostgresCommand(d)}},
 		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), configcmd.NewRenderCommand(d)}},
 		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d)}},
 	}

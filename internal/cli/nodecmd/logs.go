@@ -175,6 +175,9 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 	for _, s := range st.Services {
 		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Name, Instances: s.Instances, Trigger: s.Trigger}})
 	}
+	for _, s := range st.Postgres {
+		from.services = append(from.services, compose.Service{Service: api.Service{Name: s.Service()}})
+	}
 	from.read = func(ctx context.Context, req api.LogsRequest, stdout, _ io.Writer) (int, error) {
 		return 0, c.Logs(ctx, req, stdout)
 	}

@@ -14,6 +14,7 @@ var accessible = []string{
 	"deploy", "status", "logs", "run", "forward", "service list", "service show", "service mark",
 	"service restart", "service stop", "service start", "history", "rollback",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send",
+	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres delete",
 }
 
 // bindAccess selects the stack that the file of --access is for.

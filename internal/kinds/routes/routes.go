@@ -29,7 +29,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	})
 	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
 	front := frontOf(d, services)
-	routes := slices.Concat(withoutSSH(d, services), ofKinds(d), toEndpoint(d, current))
+	routes := slices.Concat(withoutSSH(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
 	out = relays(d, reachable)
 	shared := append(hosts(reachable), networkMap(d, current, own, routes)...)
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
@@ -37,7 +37,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	}
 	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(front.ServicesFiles(routes, ports), shared)}
 	if len(d.Disks) > 0 {
-		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(append(unpublished(routes), toServers(d, current, ports)...), haproxy.Servers{}), shared)
+		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(slices.Concat(unpublished(routes), toServers(d, current, ports), atEndpoint(d, toPrimaries(d))), haproxy.Servers{}), shared)
 	}
 	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}
 	public := ""
@@ -66,7 +66,7 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 	var out []schedule.Instance
 	for _, a := range current {
 		node, expected := nodes[a.Node]
-		if a.Instance == nil || a.Once() || !expected || api.IsRedisServer(a.Service) {
+		if a.Instance == nil || a.Once() || !expected || api.IsRedisServer(a.Service) || api.IsPostgres(a.Service) {
 			continue
 		}
 		ports, found := stays[[2]string{a.Node, a.Unit}]

@@ -39,12 +39,14 @@ type extension struct {
 	Certificate string `json:"certificate"`
 	// Login is the name of a secret for the registry of the image.
 	Login string `json:"login"`
+	// Postgres is SERVER or SERVER/DATABASE.
+	Postgres *string `json:"postgres"`
 }
 
 // examples are valid values of all keys of an extension.
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
-	"host": "wiki.example.com", "port": "8080", "timeout": "5m", "watch": "[SERVICE]",
+	"host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
@@ -108,6 +110,9 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	out.Singleton = e.Singleton.value
 	if e.Certificate != "" {
 		out.Certificate = l.certificate(path+".certificate", *out, e.Certificate)
+	}
+	if e.Postgres != nil {
+		out.Postgres = l.postgres(path+".postgres", s, *e.Postgres)
 	}
 	if e.Login != "" {
 		out.Login = l.login(path+".login", s, e.Login)

@@ -29,6 +29,8 @@ type Listener struct {
 	// Certificate is set if the published ports only accept TLS. It contains placeholders.
 	Certificate string
 	Instances   []Instance
+	// PrimaryPort is set if only the primary among the instances gets clients. Each says at this port whether it is.
+	PrimaryPort int
 }
 
 // Instance is where an instance of a service answers.
@@ -53,6 +55,9 @@ func (l Listener) servers() string {
 	if len(l.Instances) == 1 { // checks would not change where clients go
 		// It tries once per second. The instance may take 10 seconds only to stop.
 		return "    retries 30\n" + serverLine(l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
+	}
+	if l.PrimaryPort > 0 {
+		return l.primary()
 	}
 	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
 	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
