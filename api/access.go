@@ -38,14 +38,17 @@ type Access struct {
 	Role    AccessRole `json:"role"`
 	Created time.Time  `json:"created"`
 	Expires time.Time  `json:"expires"`
+	// SSHKeys let an admin log in to cloud machines: public keys, one per line. Unlike a list, this keeps the type comparable.
+	SSHKeys string `json:"sshKeys,omitempty"`
 }
 
 // AccessRequest is the body of POST /v1/access.
 type AccessRequest struct {
 	Name    string     `json:"name"`
 	Role    AccessRole `json:"role"`
-	Seconds int        `json:"seconds"` // how long it is valid
-	CSR     string     `json:"csr"`     // PEM; the common name is UserPrefix and the user's name
+	Seconds int        `json:"seconds"`           // how long it is valid
+	CSR     string     `json:"csr"`               // PEM; the common name is UserPrefix and the user's name
+	SSHKeys string     `json:"sshKeys,omitempty"` // as in Access
 }
 
 // AccessResponse is the response of POST /v1/access.
@@ -110,6 +113,9 @@ func ParseLogsRequest(r *http.Request) (LogsRequest, error) {
 func (c *Client) Grant(ctx context.Context, req AccessRequest) (AccessResponse, error) {
 	var out AccessResponse
 	err := c.call(ctx, http.MethodPost, PathAccess, req, &out)
+	if RefusedField(err) == "sshKeys" {
+		err = &Error{Status: http.StatusConflict, Message: "the controllers are too old for the SSH keys of users", Hint: "`devctl up` says how to replace their nodes."}
+	}
 	return out, wrap("grant access to "+req.Name, err)
 }
 

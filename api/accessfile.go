@@ -20,6 +20,8 @@ type AccessFile struct {
 	CACert      string   `json:"caCert"`
 	Cert        string   `json:"cert"`
 	Key         string   `json:"key"`
+	// Nodes are the private addresses of nodes by name, for users with SSH keys. A main node with another one has left Controllers.
+	Nodes map[string]string `json:"nodes,omitempty"`
 }
 
 // ParseAccess decodes an AccessFile. file is its name in errors.

@@ -140,6 +140,9 @@ func Run(outer context.Context, c Config) error {
 			g.Go(func() error { return k.Attend(ctx, n) })
 		}
 	}
+	if c.Platform.Cloud() {
+		g.Go(func() error { return followSSHKeys(ctx, cli, c.Log, board.reporter()) })
+	}
 	if c.Identity.Role == api.RoleMain {
 		g.Go(func() error { return promote(ctx, c, ca) })
 	}

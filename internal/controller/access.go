@@ -104,6 +104,10 @@ func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 	case validity < shortestAccess || validity > longestAccess:
 		return bad("access cannot last %v: use at least %v, and at most %v", validity, shortestAccess, longestAccess)
 	}
+	keys, err := c.sshKeysOf(r.Context(), req)
+	if err != nil {
+		return err
+	}
 	now := time.Now()
 	certificate, err := c.authority.Sign(req.CSR, pki.Profile{
 		CommonName: api.UserPrefix + req.Name, Organization: orgUser, Client: true, Validity: validity,
@@ -113,7 +117,7 @@ func (c *controller) postAccess(w http.ResponseWriter, r *http.Request) error {
 	}
 	block, _ := pem.Decode([]byte(certificate)) // Sign has just encoded it
 	p := granted{
-		Access:      api.Access{Name: req.Name, Role: req.Role, Created: now.UTC().Truncate(time.Second), Expires: now.Add(validity).UTC().Truncate(time.Second)},
+		Access:      api.Access{Name: req.Name, Role: req.Role, SSHKeys: keys, Created: now.UTC().Truncate(time.Second), Expires: now.Add(validity).UTC().Truncate(time.Second)},
 		Certificate: api.HashOf(string(block.Bytes)), Issuer: c.issuer(),
 	}
 	err = update(r.Context(), c.etcd, discovery.AccessKey, func(all *[]granted) error {

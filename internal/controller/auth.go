@@ -86,6 +86,7 @@ func grants(name string, role api.Role, assignments []api.Assignment) []grant {
 	out := []grant{
 		{key: discovery.NodeKey(name), write: true},
 		prefix(discovery.AssignmentsOf(name)),
+		prefix(discovery.SSHKeysKey),
 	}
 	if role != api.RoleMain {
 		out = append(out, prefix(discovery.SharedPrefix))

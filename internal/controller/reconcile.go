@@ -122,7 +122,7 @@ func (l *leader) reconcile(ctx context.Context) (settled bool, err error) {
 		news, errs = append(news, told...), append(errs, err)
 		told, err = l.keepRuns(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
-		errs = append(errs, l.keepCertificate(ctx, s))
+		errs = append(errs, l.keepCertificate(ctx, s), l.publishSSHKeys(ctx, s))
 		told, err = l.keepSpares(ctx, &s)
 		news, errs = append(news, told...), append(errs, err)
 		told, err = l.assign(ctx, &s)

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/agent/sshd"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
 // unitCommands returns the commands that the units of all kinds of services run.
 func unitCommands() []kind.Command {
-	all := slices.Clone(copyCommands)
+	all := append(slices.Clone(copyCommands), sshd.Command)
 	for _, k := range kinds.All {
 		all = append(all, k.Commands...)
 	}

@@ -19,7 +19,7 @@ type AccessFile api.AccessFile
 
 // Outputs returns the stack's outputs, as far as the file has them.
 func (f AccessFile) Outputs() *stacks.Outputs {
-	return &stacks.Outputs{Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key, Endpoint: stacks.EndpointOutput{Address: f.Endpoint}}
+	return &stacks.Outputs{Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key, Nodes: f.Nodes, Endpoint: stacks.EndpointOutput{Address: f.Endpoint}}
 }
 
 // ReadAccess reads a file that Grant wrote. It refuses one that has expired.
@@ -59,11 +59,15 @@ func (s Stack) Grant(ctx context.Context, req api.AccessRequest, out *stacks.Out
 	if err != nil {
 		return api.Access{}, err
 	}
+	var nodes map[string]string
+	if granted.SSHKeys != "" {
+		nodes = out.Nodes
+	}
 	text := json.NewEncoder(f)
 	text.SetIndent("", "  ")
 	if err := text.Encode(AccessFile{
 		Format: version.AccessFormat, Stack: s.Name, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
-		CACert: out.CACert, Cert: granted.Certificate, Key: key,
+		CACert: out.CACert, Cert: granted.Certificate, Key: key, Nodes: nodes,
 	}); err != nil {
 		return api.Access{}, fmt.Errorf("write the access of %s: %w", req.Name, err)
 	}

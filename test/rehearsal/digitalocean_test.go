@@ -11,7 +11,7 @@ import (
 func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
 	// These are the guide's scopes, except those that only the provider needs.
 	user := cloud.Token("droplet:create", "droplet:read", "droplet:update", "droplet:delete", "tag:read", "tag:delete",
-		"block_storage:read", "firewall:read", "image:read", "project:read", "reserved_ip:read", "spaces_key:read", "vpc:read")
+		"block_storage:read", "domain:read", "firewall:read", "image:read", "project:read", "reserved_ip:read", "spaces_key:read", "vpc:read")
 	return provider{
 		spec: `  devctl:provider: digitalocean
   devctl:digitalocean: {region: ` + dosim.Region + `, coreos: {url: "https://images.test/coreos.qcow2.gz"}, ` + settings + `}
@@ -38,7 +38,7 @@ func TestDigitalOcean(t *testing.T) {
 func TestDigitalOceanWithPool(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		p := digitalOcean(l, dosim.New(l), "")
-		p.needsUp, p.skip = true, []string{"firewall", "verify", "autoscale", "backup", "restore", "etcd", "recover"}
+		p.needsUp, p.skip = true, []string{"firewall", "verify", "ssh-keys", "autoscale", "backup", "restore", "etcd", "recover"}
 		rehearse(l, p)
 	})
 }

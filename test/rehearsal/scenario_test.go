@@ -87,6 +87,7 @@ type step struct {
 var steps = []step{
 	{"firewall", (*scenario).checkFirewall},
 	{"verify", func(s *scenario) { s.T.Log(s.Devctl("verify")) }},
+	{"ssh-keys", (*scenario).sshKeys},
 	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
 	{"lose-data", func(s *scenario) { s.loseNode(s.volumeNode()) }},
 	{"lose-main", func(s *scenario) { s.loseNode(s.waitHealthy().Etcd.Leader) }},

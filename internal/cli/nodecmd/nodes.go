@@ -155,7 +155,7 @@ func ExecOn(d *session.Session, spec *stacks.Spec) ops.Exec {
 		if exec := d.Driver(spec.Provider).Exec; exec != nil {
 			return exec(ctx, spec.Stack, node, process.Options{Argv: argv, Stdin: in, Stdout: out, Stderr: errs})
 		}
-		s, err := sessionOn(ctx, d, spec, node)
+		s, err := sessionOn(ctx, d, node)
 		if err != nil {
 			return 0, err
 		}
@@ -169,13 +169,22 @@ func NewSSHCommand(d *session.Session) *cobra.Command {
 		Use:   "ssh NODE",
 		Short: "Open a shell on a node",
 		Long: `Opens a login shell on a node as root, and exits with its exit code. Without a terminal, the shell reads commands
-from stdin. On clouds, this uses your SSH client and your key in devctl:sshKeys.`,
+from stdin. On clouds, this uses your SSH client and your key in devctl:sshKeys, or the one that you got with
+"devctl access grant --ssh-key". With such a key, it also works with --access.`,
 		Example: `  devctl ssh data-1
   echo 'systemctl is-system-running' | devctl ssh main-1`,
 		Args:              session.Exactly("NODE"),
 		ValidArgsFunction: session.CompleteNodes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return RunOnNode(cmd.Context(), d, args[0], []string{"/bin/bash", "--login"})
+			shell := []string{"/bin/bash", "--login"}
+			switch {
+			case d.Global.Access == "":
+				return RunOnNode(cmd.Context(), d, args[0], shell)
+			case d.Access.SSHKeys == "":
+				return ops.WithNext(fmt.Errorf("the access of %s has no SSH key", d.Access.Name),
+					"ask an admin of the stack for a new file from `devctl access grant --role admin --ssh-key FILE`")
+			}
+			return runOnMachine(cmd.Context(), d, args[0], shell, nil)
 		},
 	}
 }
@@ -197,7 +206,7 @@ func RunOnNode(ctx context.Context, d *session.Session, node string, argv []stri
 	}
 	exec := d.Driver(spec.Provider).Exec
 	if exec == nil {
-		return runOnMachine(ctx, d, spec, node, argv, env)
+		return runOnMachine(ctx, d, node, argv, env)
 	}
 	if err := ops.CheckNode(spec.Stack, node, ops.NodeNames(spec)); err != nil {
 		return ops.WithNext(err, "%s shows the nodes", "status")
@@ -230,12 +239,12 @@ func ended(ctx context.Context, node string, argv []string, code int, err error,
 }
 
 // runOnMachine is RunOnNode for clouds.
-func runOnMachine(ctx context.Context, d *session.Session, spec *stacks.Spec, node string, argv, env []string) error {
-	s, err := sessionOn(ctx, d, spec, node)
+func runOnMachine(ctx context.Context, d *session.Session, node string, argv, env []string) error {
+	s, err := sessionOn(ctx, d, node)
 	if err != nil {
 		return err
 	}
-	const next = "the spec must have your SSH key in devctl:sshKeys and your address in devctl:adminCidrs"
+	const next = "your SSH key must be in devctl:sshKeys or in your access, and your address in devctl:adminCidrs"
 	var prefix []string
 	if len(env) > 0 { // process lists and sudo's log show arguments, so the variables go through a file that only root can read
 		var file strings.Builder
@@ -252,12 +261,12 @@ func runOnMachine(ctx context.Context, d *session.Session, spec *stacks.Spec, no
 }
 
 // sessionOn returns how SSH reaches a node on a cloud.
-func sessionOn(ctx context.Context, d *session.Session, spec *stacks.Spec, node string) (s remote.Session, err error) {
+func sessionOn(ctx context.Context, d *session.Session, node string) (s remote.Session, err error) {
 	home, err := host.DataDir(d.Getenv)
 	if err != nil {
 		return s, err
 	}
-	c, out, err := d.Reach(ctx, spec.Stack)
+	c, out, err := d.Controllers(ctx)
 	if err != nil {
 		return s, err
 	}

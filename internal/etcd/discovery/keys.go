@@ -22,6 +22,7 @@ const (
 	ServicesKey       = root + "services"     // which services from Compose files worked last
 	RunsKey           = root + "runs"         // services that run once; only for controllers
 	AccessKey         = root + "access"       // who may use the controllers, only for them
+	SSHKeysKey        = root + "ssh-keys"     // string: the authorized_keys file with the keys of users
 	PasswordsKey      = root + "passwords"    // passwords that are being replaced; only for controllers
 	RevokedKey        = root + "revoked"      // nodes whose certificates were revoked; only for main nodes
 	DrainedKey        = root + "drained"      // IDs of drained machines by node; only for controllers

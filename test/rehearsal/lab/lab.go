@@ -52,7 +52,8 @@ func newLab(t *testing.T, provider string) *Lab {
 	home := t.TempDir()
 	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack, "DEVCTL_YES=true")
 	l.installProvider(home, provider)
-	l.startAgent(home)
+	key, agent := l.StartAgent(Stack)
+	l.SSHKey, l.Env = key, append(l.Env, agent)
 	l.Write("Pulumi.yaml", "name: rehearsal\nruntime: go\nstackConfigDir: stacks\n")
 	return l
 }
@@ -67,16 +68,17 @@ func (l *Lab) installProvider(home, name string) {
 		fmt.Sprintf("#!/bin/sh\necho %d\nexec tail --follow --pid=$PPID /dev/null\n", served.Ports[name]), 0o755)
 }
 
-// startAgent starts an SSH agent with a new key.
-func (l *Lab) startAgent(home string) {
+// StartAgent starts an SSH agent with a new key. It returns the public key, and the variable that leads to the agent.
+func (l *Lab) StartAgent(user string) (public, variable string) {
+	home := l.T.TempDir()
 	key, socket := filepath.Join(home, "key"), filepath.Join(home, "agent")
-	program.Must(l.T, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", Stack, "-f", key)
+	program.Must(l.T, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", user, "-f", key)
 	program.Start(l.T, "ssh-agent", "-D", "-a", socket)
 	poll.Until(l.T, "the SSH agent", func() error {
 		_, err := program.Output("env", "SSH_AUTH_SOCK="+socket, "ssh-add", key)
 		return err
 	})
-	l.SSHKey, l.Env = program.Must(l.T, "ssh-keygen", "-y", "-f", key), append(l.Env, "SSH_AUTH_SOCK="+socket)
+	return program.Must(l.T, "ssh-keygen", "-y", "-f", key), "SSH_AUTH_SOCK=" + socket
 }
 
 // Check ends the test if there is an error.

@@ -1,0 +1,84 @@
+package controller
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/api/sshkeys"
+	"devctl/internal/etcd/discovery"
+)
+
+// sshKeysOf returns the checked keys of a request for access.
+func (c *controller) sshKeysOf(ctx context.Context, req api.AccessRequest) (string, error) {
+	if req.SSHKeys == "" {
+		return "", nil
+	}
+	if req.Role != api.Admin {
+		return "", &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("the role %s cannot have SSH keys, because they give root on all nodes", req.Role),
+			Hint: "Use --role admin, or leave out --ssh-key."}
+	}
+	keys, err := sshkeys.Parse(req.SSHKeys)
+	if err != nil {
+		return "", &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("the SSH keys of %s are invalid: %v", req.Name, err)}
+	}
+	s, err := c.read(ctx)
+	if err != nil {
+		return "", c.unavailable(ctx, err)
+	}
+	var old []string
+	for _, n := range s.nodes {
+		if n.Version == api.FirstVersion { // its agent would not install a key, and its controller would not remove one
+			old = append(old, n.Name)
+		}
+	}
+	if len(old) > 0 {
+		return "", &api.Error{Status: http.StatusConflict, Message: "these nodes are too old for the SSH keys of users: " + listed(old),
+			Hint: "`devctl up` says how to replace them."}
+	}
+	return keys, nil
+}
+
+// publishSSHKeys stores the keys of the users who have access now, for the agents. These cannot read the list of users. Local
+// nodes have no SSH server.
+func (l *leader) publishSSHKeys(ctx context.Context, s state) error {
+	if !s.deployment.Endpoint.Platform.Cloud() {
+		return nil
+	}
+	all, err := l.granted(ctx)
+	if err != nil {
+		return err
+	}
+	var users []api.Access
+	for _, p := range all {
+		users = append(users, p.Access)
+	}
+	keys := sshkeys.Authorized(users)
+	if keys == s.sshKeys {
+		return nil
+	}
+	text, _ := json.Marshal(keys) // it is a string
+	if err := l.write(ctx, clientv3.OpPut(discovery.SSHKeysKey, string(text))); err != nil {
+		return fmt.Errorf("store the SSH keys of users: %w", err)
+	}
+	return nil
+}
+
+// sshKeyProblems names the nodes that have not installed the published keys.
+func (s state) sshKeyProblems() []string {
+	var behind []string
+	want := sshkeys.Version(s.sshKeys)
+	for _, n := range s.nodes {
+		if n.SSHKeys != want {
+			behind = append(behind, n.Name)
+		}
+	}
+	if len(behind) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the SSH keys of users are not up to date on %s; if this lasts, see `devctl logs NODE devctl-ssh-keys`", listed(behind))}
+}
