@@ -124,7 +124,7 @@ func (c *Cluster) register(ctx *pulumi.Context, s *Spec, cloud components.Cloud,
 		}
 	}
 	c.Outputs = c.outputs(s, exported{authority, secrets, serviceKey.Result, artifacts, configs})
-	return nil
+	return c.addRecords(ctx, s, cloud)
 }
 
 // nodeGroup registers the machines of one role, with the arguments that all groups share. The groups do not depend on

@@ -19,16 +19,21 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 		return components.Endpoint{}, err
 	}
 	if c.options.HostedZone != "" {
-		_, err := route53.NewRecord(ctx, "endpoint", &route53.RecordArgs{
-			ZoneId:  pulumi.String(c.options.HostedZone),
-			Name:    pulumi.String(args.Domain),
-			Type:    pulumi.String("A"),
-			Ttl:     pulumi.Int(components.NameTTL),
-			Records: pulumi.StringArray{ip.PublicIp},
-		}, c.child(ctx))
-		if err != nil {
+		if err := c.Record(ctx, "endpoint", args.Domain, ip.PublicIp); err != nil {
 			return components.Endpoint{}, err
 		}
 	}
 	return components.Endpoint{Address: ip.PublicIp, ID: ip.AllocationId}, nil
+}
+
+// Record implements components.Namer. Route 53 refuses it if the name has an A record.
+func (c *Cloud) Record(ctx *pulumi.Context, resource, name string, address pulumi.StringInput) error {
+	_, err := route53.NewRecord(ctx, resource, &route53.RecordArgs{
+		ZoneId:  pulumi.String(c.options.HostedZone),
+		Name:    pulumi.String(name),
+		Type:    pulumi.String("A"),
+		Ttl:     pulumi.Int(components.NameTTL),
+		Records: pulumi.StringArray{address},
+	}, c.child(ctx))
+	return err
 }

@@ -21,21 +21,26 @@ func (c *Cloud) Endpoint(ctx *pulumi.Context, args components.EndpointArgs) (com
 	if err != nil {
 		return components.Endpoint{}, err
 	}
-	if zone := c.options.HostedZone; zone != "" {
-		name, below := strings.CutSuffix(args.Domain, "."+zone)
-		if !below {
-			name = "@" // the zone itself
-		}
-		_, err := do.NewDnsRecord(ctx, "endpoint", &do.DnsRecordArgs{
-			Domain: pulumi.String(zone),
-			Name:   pulumi.String(name),
-			Type:   pulumi.String("A"),
-			Ttl:    pulumi.Int(components.NameTTL),
-			Value:  ip.IpAddress,
-		}, components.Child(ctx))
-		if err != nil {
+	if c.options.HostedZone != "" {
+		if err := c.Record(ctx, "endpoint", args.Domain, ip.IpAddress); err != nil {
 			return components.Endpoint{}, err
 		}
 	}
 	return components.Endpoint{Address: ip.IpAddress, ID: ip.IpAddress}, nil
+}
+
+// Record implements components.Namer. If the name has an A record, DigitalOcean keeps both.
+func (c *Cloud) Record(ctx *pulumi.Context, resource, name string, address pulumi.StringInput) error {
+	name, below := strings.CutSuffix(name, "."+c.options.HostedZone)
+	if !below {
+		name = "@" // the zone itself
+	}
+	_, err := do.NewDnsRecord(ctx, resource, &do.DnsRecordArgs{
+		Domain: pulumi.String(c.options.HostedZone),
+		Name:   pulumi.String(name),
+		Type:   pulumi.String("A"),
+		Ttl:    pulumi.Int(components.NameTTL),
+		Value:  address,
+	}, components.Child(ctx))
+	return err
 }

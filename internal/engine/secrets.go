@@ -56,6 +56,15 @@ func (s *Stack) Secret(ctx context.Context, key string) (string, error) {
 	return strings.TrimSuffix(string(value), "\n"), nil
 }
 
+// ReopenSecrets lets Secret and Basis read the values that a removed stack has kept. For that, it creates an empty state.
+func (s *Stack) ReopenSecrets(ctx context.Context) error {
+	kept, err := s.Secrets()
+	if err == nil && len(kept) > 0 && !s.Exists() {
+		_, err = s.workspace(ctx, true)
+	}
+	return err
+}
+
 // RemoveSecret deletes a value saved by SetSecret, also after the stack was removed.
 func (s *Stack) RemoveSecret(ctx context.Context, key string) error {
 	stack, err := s.workspace(ctx, true)

@@ -23,6 +23,7 @@ type State interface {
 	Exists() bool
 	Basis(ctx context.Context, keyOutput string) (engine.Basis, error)
 	Adopt(ctx context.Context, found []engine.Existing) error
+	Disown(ctx context.Context, gone []engine.Existing) error
 	DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 }
 
@@ -82,6 +83,7 @@ func (l Leftovers) read(ctx context.Context) (saved, error) {
 
 // Adopt adds resources to the state that an interrupted update has created, but not saved. The next run then continues with them.
 // Otherwise it would create them again, or fail because their names are taken. It only names resources whose owner is not known.
+// It removes the DNS records from the state that somebody else has taken over.
 //
 // Set all before the stack is destroyed. It then also names a second address, see driver.Account.
 func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err error) {
@@ -95,14 +97,22 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 	cloud, err := l.Account(ctx, l.Spec, cmp.Or(state.token(l.Spec.Provider), l.Token))
 	var found []driver.Resource
 	var doubtful []driver.Unmarked
+	var z zone
 	if err == nil {
 		found, err = cloud.Unsaved(ctx, l.Spec, state.id, state.resources)
 	}
 	if err == nil {
+		z, err = readZone(ctx, l.Spec, cloud, state.resources)
+	}
+	if err == nil {
+		found = append(found, z.unsaved(l.Spec)...)
 		doubtful, err = cloud.Unmarked(ctx, l.Spec, slices.Concat(state.resources, found), all)
 	}
 	if err != nil {
 		return nil, WithNext(fmt.Errorf("look for resources of an interrupted update, nothing was changed: %w", err), "try again")
+	}
+	if err := l.disownRecords(ctx, z); err != nil {
+		return nil, err
 	}
 	for _, r := range doubtful {
 		unmarked = append(unmarked, r.Name)

@@ -37,6 +37,8 @@ type setting struct {
 	images    map[string]string // tags of the services' images
 	published []int             // ports of the stack's own services
 	authority stacks.Authority
+	hosts     []string        // of its own services
+	records   map[string]bool // as in a spec
 }
 
 // withImage returns the setting with another image of a service.
@@ -130,7 +132,10 @@ func (s *stack) spec(v setting) *stacks.Spec {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	spec.Published, spec.Authority = v.published, v.authority
+	spec.Published, spec.Authority, spec.Records = v.published, v.authority, v.records
+	for _, host := range v.hosts {
+		spec.Composed = append(spec.Composed, api.Service{Name: "web", Sites: []api.Site{{Host: host, Port: 80}}})
+	}
 	return spec
 }
 

@@ -152,6 +152,17 @@ func (c Client) ReservedIPs(ctx context.Context) ([]godo.ReservedIP, error) {
 	})
 }
 
+// AllRecords returns the records of a zone. Their names are relative to it.
+func (c Client) AllRecords(ctx context.Context, zone string) (all []godo.DomainRecord, exists bool, err error) {
+	all, err = list(c, "DNS records of "+zone, func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {
+		return api.Domains.Records(ctx, zone, page)
+	})
+	if errors.Is(err, statusError(http.StatusNotFound)) {
+		return nil, false, nil
+	}
+	return all, err == nil, err
+}
+
 // Records returns the A records of a full name. There are none if the account does not have the zone.
 func (c Client) Records(ctx context.Context, zone, name string) ([]godo.DomainRecord, error) {
 	found, err := list(c, "DNS records", func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {

@@ -132,6 +132,7 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 		if err != nil {
 			return nil, err
 		}
+		spec.Records = answers[bool](outputs["records"])
 		last, _ := outputs["packages"].(string)
 		s.deployment.Packages = ops.ChangedPackages(spec, last)
 	}
@@ -227,16 +228,18 @@ func noState(ctx context.Context, o engine.Options) (string, error) {
 
 // lookups returns the cloud's answers that the last update saved.
 func lookups(ctx context.Context, o engine.Options) (map[string]string, error) {
-	known := map[string]string{}
 	outputs, err := lastOutputs(ctx, o)
-	if err != nil {
-		return nil, err
+	return answers[string](outputs["images"]), err
+}
+
+// answers returns the values of an output that is a map.
+func answers[T any](output any) map[string]T {
+	known := map[string]T{}
+	all, _ := output.(map[string]any)
+	for question, answer := range all {
+		known[question], _ = answer.(T)
 	}
-	answers, _ := outputs["images"].(map[string]any)
-	for question, answer := range answers {
-		known[question], _ = answer.(string)
-	}
-	return known, nil
+	return known
 }
 
 // lastOutputs returns the outputs of the last update that contain no secrets.

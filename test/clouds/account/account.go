@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -216,8 +217,9 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 			template := object{"vpc_uuid": t.Inputs.Get("dropletTemplate").AsMap().Get("vpcUuid").AsString()}
 			lists["autoscale_pools"] = append(lists["autoscale_pools"], object{"id": t.ID, "name": name, "droplet_template": template})
 		case "DnsRecord":
-			if name+"."+input(t, "domain") == r.FormValue("name") {
-				lists["domain_records"] = append(lists["domain_records"], object{"id": json.Number(t.ID), "data": input(t, "value")})
+			full := strings.TrimPrefix(name+"."+input(t, "domain"), "@.")
+			if kind == "domains/"+input(t, "domain")+"/records" && cmp.Or(r.FormValue("name"), full) == full && cmp.Or(r.FormValue("type"), input(t, "type")) == input(t, "type") {
+				lists["domain_records"] = append(lists["domain_records"], object{"id": json.Number(t.ID), "name": name, "type": input(t, "type"), "data": input(t, "value")})
 			}
 		case "SpacesKey":
 			lists["keys"] = append(lists["keys"], object{"name": name, "access_key": t.ID})
@@ -268,12 +270,36 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 		return Element("Buckets", answer), true
 	}
 	if strings.HasSuffix(r.URL.Path, "/rrset") {
-		return items("ResourceRecordSets", "Record", "name", r.Form.Get("name"), func(t standin.Thing) string {
-			return Element("ResourceRecordSet", Element("Name", input(t, "name")+".")+Element("Type", input(t, "type"))+
-				Element("ResourceRecords>ResourceRecord>Value", t.Inputs.Get("records").AsArray().Get(0).AsString()))
-		}), true
+		return a.recordSets(r.Form), true
 	}
 	return "", a.tagsOf("TagSet", "Tag", "SpacesBucket", strings.TrimPrefix(r.URL.Path, "/")) != nil
+}
+
+// Zone is the name of the account's zone in Route 53.
+const Zone = "example.com"
+
+// recordSets lists the records in Route 53 from a name and a type on. Its pages are short, so that callers must follow them.
+func (a account) recordSets(query url.Values) string {
+	const pageSize = 3
+	type set struct{ name, kind, value string }
+	all := []set{{Zone + ".", "NS", "ns.example.net."}, {Zone + ".", "SOA", "ns.example.net. admin.example.net. 1 7200 900 1209600 86400"}}
+	for _, t := range a.world.Things() {
+		if shortType(t.Type) == "Record" {
+			all = append(all, set{input(t, "name") + ".", input(t, "type"), t.Inputs.Get("records").AsArray().Get(0).AsString()})
+		}
+	}
+	order := func(a, b set) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind)) }
+	slices.SortFunc(all, order)
+	first, _ := slices.BinarySearchFunc(all, set{name: query.Get("name"), kind: query.Get("type")}, order)
+	var sets, more string
+	for i, s := range all[first:] {
+		if i == pageSize {
+			more = Element("IsTruncated", true) + Element("NextRecordName", s.name) + Element("NextRecordType", s.kind)
+			break
+		}
+		sets += Element("ResourceRecordSet", Element("Name", s.name)+Element("Type", s.kind)+Element("ResourceRecords>ResourceRecord>Value", s.value))
+	}
+	return Element("ResourceRecordSets", sets) + more
 }
 
 // describeRule returns an item for each source of a rule, in another order than the program's.

@@ -52,6 +52,7 @@ func (c *Cloud) api() http.Handler {
 		{"DELETE /v2/droplets/autoscale/{id}/dangerous", "droplet:delete", c.poolDeletion(true)},
 		{"POST /v2/reserved_ips/{address}/actions", "reserved_ip:update", call(c.assign)},
 		{"GET /v2/reserved_ips", "reserved_ip:read", lists},
+		{"GET /v2/domains/{zone}/records", "domain:read", lists},
 		{"GET /v2/firewalls", "firewall:read", lists},
 		{"GET /v2/images", "image:read", lists},
 		{"GET /v2/projects", "project:read", lists},
