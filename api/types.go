@@ -128,6 +128,8 @@ type NodeRecord struct {
 	Layers bool `json:"layers,omitempty"`
 	// Shares is set if the agent can fetch the contents of shared files. Older agents need them in their assignments.
 	Shares bool `json:"shares,omitempty"`
+	// SSHKeys identifies the keys of users that the node has installed. It is empty without any.
+	SSHKeys string `json:"sshKeys,omitempty"`
 	// EndpointLosses is how often the virtual IP has left this node in the last minutes, while its agent ran.
 	EndpointLosses int `json:"endpointLosses,omitempty"`
 }

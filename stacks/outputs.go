@@ -44,6 +44,8 @@ type Outputs struct {
 	PublishedUDP []int `json:"publishedUdp,omitempty"`
 	// UsesUDP is set if the firewall lets nodes send UDP to the instances of services.
 	UsesUDP bool `json:"usesUdp,omitempty"`
+	// Records say for each host of a cloud stack's services whether it has a DNS record from the stack.
+	Records map[string]bool `json:"records,omitempty"`
 	// Reader is the access key that signs the URLs of private files in the stack's bucket, where machines have no permissions
 	// of their own. It can only read this bucket.
 	Reader *AccessKey `json:"reader,omitempty"` // secret

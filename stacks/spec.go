@@ -59,6 +59,8 @@ type Spec struct {
 	UsesUDP bool `json:"-"`
 	// Packages are the Debian packages in the images, if they were written down. They are in their own file.
 	Packages images.Packages `json:"-"`
+	// Records say for the hosts that were looked up in the cloud's zone whether the stack gives them a DNS record, see HasRecord.
+	Records map[string]bool `json:"-"`
 	// Authority is not in the stack file either.
 	Authority Authority `json:"-"`
 	// Recovered are the secrets of a lost stack, by their names in a deployment. The program uses them instead of random ones.

@@ -220,6 +220,14 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 	if err != nil {
 		return nil, err
 	}
+	if spec != nil && spec.HasHostsAndZone() {
+		if err = opened.ReopenSecrets(ctx); err != nil { // for the cloud's token
+			return nil, err
+		}
+		if err = d.LeftoversOf(stack, spec, opened).ChooseRecords(ctx); err != nil { // the program reads the spec when it runs
+			return nil, err
+		}
+	}
 	if spec != nil && opened.Exists() {
 		// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
 		before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(serving, d, stack) })

@@ -250,7 +250,7 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 	st.Certificate, st.Scaling = certificates[0], s.scalingStatus()
 	// Add these last, because they do not make the stack unhealthy. No roll waits for somebody's service, for a backup, for
 	// more memory, or for a certificate.
-	st.Problems = slices.Concat(st.Problems, s.serviceProblems(), s.judge().Warnings, c.warnings(s, now), certificateProblems(certificates, now))
+	st.Problems = slices.Concat(st.Problems, s.serviceProblems(), s.judge().Warnings, c.warnings(s, now), s.sshKeyProblems(), certificateProblems(certificates, now))
 	httpbody.WriteJSON(w, http.StatusOK, st)
 	return nil
 }

@@ -56,6 +56,7 @@ type state struct {
 	passwords   passwords
 	replacing   int64 // etcd's revision of the passwords that are being replaced
 	revoked     revocations
+	sshKeys     string             // as published
 	joined      map[string]string  // by elastic worker: the address from which it has joined
 	endpoint    pki.Pair           // certificate of the load balancers for clients; empty if there is none yet
 	changes     []*mvccpb.KeyValue // by users, without an event yet
@@ -72,6 +73,7 @@ func (c *controller) read(ctx context.Context) (state, error) {
 		discovery.DeploymentKey: &s.deployment, discovery.ToldKey: &s.told, discovery.ServicesKey: &s.worked, discovery.RunsKey: &s.runs,
 		discovery.PlacementKey: &s.placement, discovery.PasswordsKey: &s.passwords, discovery.RevokedKey: &s.revoked, discovery.ToldSeqKey: &seq,
 		discovery.DrainedKey: &s.drains, discovery.SparesKey: &s.spares, discovery.ScalingKey: &s.scaling, discovery.JoinedKey: &s.joined,
+		discovery.SSHKeysKey: &s.sshKeys,
 	}
 	endpointKey := discovery.SecretKey(api.SecretEndpoint)
 	own := []clientv3.Op{

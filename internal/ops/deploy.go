@@ -71,6 +71,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
 			return last, false, err
 		}
+		d.warnOfNewHosts(services, slices.Collect(maps.Keys(d.Outputs.Records)))
 		maps.Copy(req.Secrets, vault.Values)
 		req.Secrets[api.SecretServiceKey] = string(vault.Key)
 	}
@@ -163,6 +164,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	if err != nil {
 		return last, false, err
 	}
+	d.warnOfNewHosts(services, api.Hosts(now.Deployment.Services)) // without a deployment, there was a refusal
 	req := api.ServicesRequest{Services: services, Secrets: vault.Values, Base: now.Deployed}
 	return d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.DeployServices(ctx, req) })
 }

@@ -146,7 +146,7 @@ func (c *fakeCluster) DeleteRedis(_ context.Context, name string) error {
 }
 
 func (c *fakeCluster) Grant(_ context.Context, req api.AccessRequest) (api.AccessResponse, error) {
-	p := api.Access{Name: req.Name, Role: req.Role, Created: Time, Expires: Time.Add(time.Duration(req.Seconds) * time.Second)}
+	p := api.Access{Name: req.Name, Role: req.Role, SSHKeys: req.SSHKeys, Created: Time, Expires: Time.Add(time.Duration(req.Seconds) * time.Second)}
 	c.users = append(c.users, p)
 	return api.AccessResponse{Access: p, Certificate: "certificate"}, c.Refuse
 }

@@ -2,14 +2,19 @@ package secretcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/api/sshkeys"
+	"devctl/internal/base/textfile"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 )
@@ -34,6 +39,7 @@ Access ends by itself. You can revoke it earlier.`,
 func newAccessGrantCommand(d *session.Session) *cobra.Command {
 	var role, file string
 	var validity time.Duration
+	var keyFiles []string
 	var roles []string
 	for _, r := range api.AccessRoles() {
 		roles = append(roles, string(r))
@@ -42,20 +48,55 @@ func newAccessGrantCommand(d *session.Session) *cobra.Command {
 		Use:   "grant NAME",
 		Short: "Write a file that lets a user use the stack",
 		Long: `Writes a file that lets a user use the stack. Send it over a safe channel, because anyone with the file has the
-access. If the user already has access, the old file no longer works.`,
+access. If the user already has access, the old file and the old SSH keys no longer work.
+
+With --ssh-key, an admin can also log in to all machines of a cloud stack, as root. The keys work within seconds and
+end with the access. No machine is replaced.`,
 		Example: `  devctl access grant alice
-  devctl access grant bob@example.com --role operator --for 720h --file bob.json`,
+  devctl access grant bob@example.com --role operator --for 720h --file bob.json
+  devctl access grant carol --role admin --ssh-key carol.pub`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runAccessGrant(cmd.Context(), d, api.AccessRequest{Name: args[0], Role: api.AccessRole(role), Seconds: int(validity / time.Second)}, file)
+			keys, err := readSSHKeys(keyFiles)
+			if err != nil {
+				return session.Usagef(cmd, "%v", err)
+			}
+			return runAccessGrant(cmd.Context(), d, api.AccessRequest{Name: args[0], Role: api.AccessRole(role), Seconds: int(validity / time.Second), SSHKeys: keys}, file)
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", string(api.Viewer), strings.Join(roles, "|"))
 	session.MustRegister(cmd, "role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().DurationVar(&validity, "for", 8*time.Hour, "how long the access lasts")
 	cmd.Flags().StringVar(&file, "file", "", "file to write; by default STACK-NAME.json")
+	cmd.Flags().StringArrayVar(&keyFiles, "ssh-key", nil, "`FILE` with public SSH keys of an admin; repeatable")
 	return cmd
+}
+
+// readSSHKeys returns the public keys in the files. It checks them here, so that a private key never leaves this machine.
+func readSSHKeys(files []string) (all string, failed error) {
+	for _, file := range files {
+		var keys string
+		text, err := textfile.HeadOf(file)
+		if err == nil {
+			text, err = textfile.Decode(text)
+		}
+		if err == nil {
+			keys, err = sshkeys.Parse(string(text))
+		}
+		if all += keys; err != nil {
+			name, _, _ := strings.Cut(file, "\n") // it may be the content of a key by mistake
+			failed = errors.Join(failed, fmt.Errorf("--ssh-key %s: %w", name, withoutPath(err)))
+		}
+	}
+	return all, failed
+}
+
+func withoutPath(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
 }
 
 func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessRequest, file string) error {
@@ -73,6 +114,18 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 	}
 	d.Say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, d.Global.Stack,
 		granted.Expires.Local().Format(time.DateTime), d.Program, session.Quoted(file))
+	if granted.SSHKeys == "" {
+		return nil
+	}
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	if d.Driver(spec.Provider).Exec != nil {
+		d.Say("The SSH keys have no effect here, because the nodes of this stack run no SSH server.")
+		return nil
+	}
+	d.Say("In a few seconds, the SSH keys work on all machines:\n  %s --access %s ssh main-1", d.Program, session.Quoted(file))
 	return nil
 }
 
@@ -81,7 +134,7 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List who has access",
-		Long:  `Lists the users who have access to the stack, their roles, and when the access ends.`,
+		Long:  `Lists the users who have access to the stack, their roles, when the access ends, and how many SSH keys they have.`,
 		Example: `  devctl access list
   devctl access list -o json`,
 		Args: session.Exactly(),
@@ -100,9 +153,10 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 					_, err := fmt.Fprintln(w, "No other user has access.")
 					return err
 				}
-				g := output.NewGrid("NAME", "ROLE", "CREATED", "EXPIRES")
+				g := output.NewGrid("NAME", "ROLE", "CREATED", "EXPIRES", "SSH KEYS")
 				for _, one := range all {
-					g.Row(one.Name, string(one.Role), one.Created.Local().Format(time.DateTime), one.Expires.Local().Format(time.DateTime))
+					g.Row(one.Name, string(one.Role), one.Created.Local().Format(time.DateTime), one.Expires.Local().Format(time.DateTime),
+						strconv.Itoa(strings.Count(one.SSHKeys, "\n")))
 				}
 				_, err := io.WriteString(w, strings.Join(g.Lines(), "\n")+"\n")
 				return err
@@ -119,7 +173,7 @@ func newAccessRevokeCommand(d *session.Session) *cobra.Command {
 		Use:   "revoke NAME",
 		Short: "End the access of a user or a node",
 		Long: `Ends the access of a user, or of a worker or data node, within seconds. This includes requests and connections that
-are open.
+are open, and the user's SSH keys and sessions.
 
 A node that you revoke cannot join again, but its services keep running. Replace its machine, and then use --renew:
 it lets the new machine join. If only a copy of the node's certificate was stolen, use --renew at once. The node gets

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
 
@@ -77,6 +78,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		return err
 	}
 	defer env.Close()
+	if spec != nil { // an interrupted update may have created records for its hosts
+		spec = compose.WithPorts(*spec, d.Environ())
+	}
 	left, err := work.Run(ctx, env, d.LeftoversOf(stack, spec, env), func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
 		show := d.Display()
 		defer show.Close()

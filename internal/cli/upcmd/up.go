@@ -240,6 +240,9 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 		}
 	}
 	lines := append([]string{head + "."}, reach.Lines()...)
+	if records := ops.MissingRecords(out); len(records) > 0 {
+		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
+	}
 	if names := ops.Outdated(st.Nodes); len(names) > 0 {
 		lines = append(lines, "", s.Warn(ops.OutdatedText(names)+"."))
 		for _, line := range renewal(d, spec.Provider, st.Nodes) {
