@@ -73,6 +73,7 @@ func Secrets() []Secret {
 				"DigitalOcean adds droplet:read, which shows the workers' keys of every stack in the team that does not set manageDroplets."),
 		digitalocean(facts.FleetToken, SecretNamespace+":"+facts.FleetToken,
 			"Only with manageDroplets: API token with which the controllers create and delete droplets. It works for all droplets of the team."),
+		loginSecret,
 	}
 }
 
@@ -102,7 +103,7 @@ func secretNames() []string {
 // Secrets returns the secrets of this stack.
 func (s *Spec) Secrets() []Secret {
 	return slices.DeleteFunc(Secrets(), func(secret Secret) bool {
-		return !secret.on(s.Provider) || secret.Key == facts.FleetToken && !s.ManagesMachines()
+		return !secret.on(s.Provider) || secret.Key == facts.FleetToken && !s.ManagesMachines() || secret.Key == loginSecret.Key && s.LoginIssuer() == ""
 	})
 }
 
@@ -239,7 +240,9 @@ func SecretsExample() []byte {
 	section := ""
 	for _, s := range Secrets() {
 		heading := "Passwords, for every provider. devctl generates those that you leave out."
-		if !s.Generated {
+		if s.Key == loginSecret.Key {
+			heading = "The login, for every provider."
+		} else if !s.Generated {
 			heading = "Credentials for stacks on " + strings.Join(s.Providers, ", ") + ". You can set the names in capitals as environment variables instead."
 		}
 		if heading != section {

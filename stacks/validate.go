@@ -36,6 +36,7 @@ func (l *loader) validate() {
 	l.validatePorts()
 	l.validateClients()
 	l.validateEgress()
+	l.validateLogin()
 }
 
 func (l *loader) validateGroups() {

@@ -44,6 +44,7 @@ type cluster struct {
 	apis      []string // host:port of the controllers
 	page      string   // URL of the last controller's web page
 	mrRedis   string   // and of its interface for mr-redis
+	login     string   // and of its login
 	snapshots snapshot.Dir
 	backups   backup.Place
 	workers   Workers
@@ -158,7 +159,7 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 	}
 	c.apis = append(c.apis, l.Addr().String())
 	pages := map[int]net.Listener{}
-	for port, url := range map[int]*string{api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis} {
+	for port, url := range map[int]*string{api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis, api.LoginPort: &c.login} {
 		if pages[port], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			c.t.Fatal(err)
 		}

@@ -77,6 +77,9 @@ type Update struct {
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
 func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
 	update = Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
+	if err := checkLoginProvider(ctx, u.Previewer.Spec); err != nil {
+		return Update{}, err
+	}
 	if _, err := u.Leftovers.AdoptSuccessors(ctx); err != nil {
 		return Update{}, err
 	}

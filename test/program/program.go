@@ -12,7 +12,14 @@ import (
 // Start starts a program that stops when the test ends. Its output goes to a file that is shown if the test fails.
 func Start(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
+	return StartWith(t, nil, name, args...)
+}
+
+// StartWith is Start for a program that inherits files, from descriptor 3 on.
+func StartWith(t *testing.T, files []*os.File, name string, args ...string) *exec.Cmd {
+	t.Helper()
 	cmd := exec.Command(name, args...)
+	cmd.ExtraFiles = files
 	log, err := os.CreateTemp(t.TempDir(), "log")
 	if err != nil {
 		t.Fatal(err)

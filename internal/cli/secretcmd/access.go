@@ -33,7 +33,7 @@ Access ends by itself. You can revoke it earlier.`,
 		Example: `  devctl access grant alice --role viewer --for 8h
   devctl --access local-alice.json status
   devctl access revoke alice`,
-	}, newAccessGrantCommand(d), newAccessListCommand(d), newAccessRevokeCommand(d))
+	}, newAccessGrantCommand(d), newAccessListCommand(d), newAccessRevokeCommand(d), newAccessLinkCommand(d), newAccessLogoutCommand(d))
 }
 
 func newAccessGrantCommand(d *session.Session) *cobra.Command {

@@ -22,6 +22,8 @@ type Cluster interface {
 	Forward(ctx context.Context, to api.ForwardRequest) (io.ReadWriteCloser, error)
 	Access(ctx context.Context) ([]api.Access, error)
 	Revoke(ctx context.Context, name string, renew bool) error
+	LoginLink(ctx context.Context, req api.LinkRequest) (api.Link, error)
+	Logout(ctx context.Context, req api.LogoutRequest) (api.LogoutResponse, error)
 	Health(ctx context.Context) (api.Health, error)
 }
 

@@ -134,6 +134,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	l.projectConflicts(out)
 	l.portConflicts(out, spec)
 	l.refuseVolumes(out, spec)
+	l.refuseAuths(out, spec)
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}

@@ -1,0 +1,51 @@
+package login
+
+import (
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/signin"
+)
+
+// followPause is the time between two reads of the sessions. Agents only rewrite files twice a minute, which is too slow for a logout.
+const followPause = 2 * time.Second
+
+// attend tells the node's proxy which sessions are valid, until ctx ends. Without etcd, the proxy keeps those that it has.
+func attend(ctx context.Context, n kind.Node) error {
+	failing := false
+	for range backoff.Ticks(ctx, followPause) {
+		err := follow(ctx, n)
+		if err != nil && !failing && ctx.Err() == nil {
+			n.Log.Warn("cannot update the sessions of the login, retrying", "error", err)
+		}
+		failing = err != nil
+	}
+	return context.Cause(ctx)
+}
+
+func follow(ctx context.Context, n kind.Node) error {
+	if _, err := os.Stat(signin.SessionsFile); err != nil {
+		return nil // no service needs a login
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*followPause)
+	defer cancel()
+	valid, err := n.Secret(ctx, signin.SecretSessions)
+	if err != nil {
+		return err
+	}
+	return haproxy.SetPatterns(ctx, api.ServicesProxySocket, signin.SessionsFile, strings.Fields(valid))
+}
+
+// renews spares the proxy a reload if only the sessions have changed.
+func renews(a api.Assignment, before string, after api.File) bool {
+	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == signin.SessionsFile)
+}
+
+// renew does nothing, because attend has given the proxy these sessions or later ones.
+func renew(context.Context, kind.Node, api.Assignment, []api.File) error { return nil }

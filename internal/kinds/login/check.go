@@ -1,0 +1,70 @@
+package login
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/proxy/signin"
+)
+
+// maxItems limits each list of an Auth.
+const maxItems = 1000
+
+const domain = `[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?){0,9}`
+
+var (
+	validEmail  = regexp.MustCompile(`^[a-z0-9._%+'=-]{1,64}@` + domain + `$`)
+	validDomain = regexp.MustCompile(`^` + domain + `$`)
+	validGroup  = regexp.MustCompile(`^[^\p{C}]{1,255}$`)
+)
+
+// Problems returns why a service cannot have its Auth. Each completes a sentence that starts with the name of this key.
+func Problems(s api.Service, provider signin.Provider) (out []string) {
+	if s.Auth == nil {
+		return nil
+	}
+	if len(s.Sites) == 0 {
+		out = append(out, "only works for a service with x-devctl.host")
+	}
+	for _, p := range s.Ports {
+		ofSite := slices.ContainsFunc(s.Sites, func(site api.Site) bool { return s.PortOf(site) == p.Target })
+		likelyWeb := p.HTTP || p.Target == api.HTTPSPort || slices.Contains(api.WebPorts, p.Target)
+		if p.Published > 0 && (ofSite || likelyWeb) {
+			out = append(out, fmt.Sprintf("does not protect the published port %d: move port %d from ports to expose", p.Published, p.Target))
+		}
+	}
+	check := func(key string, items []string, valid *regexp.Regexp, example string) {
+		if len(items) > maxItems {
+			out = append(out, fmt.Sprintf("has %d %s, must have at most %d", len(items), key, maxItems))
+			return
+		}
+		for _, item := range items {
+			if !valid.MatchString(item) {
+				out = append(out, fmt.Sprintf("has %.80q under %s, must be like %s", item, key, example))
+			}
+		}
+	}
+	check("emails", s.Auth.Emails, validEmail, "alice@example.com")
+	check("domains", s.Auth.Domains, validDomain, "example.com")
+	check("groups", s.Auth.Groups, validGroup, "developers")
+	if provider.Public() && !s.Auth.Limited() {
+		out = append(out, fmt.Sprintf("would admit anyone with an account at %s: limit it, for example with {domains: [example.com]}", provider.Issuer))
+	}
+	return out
+}
+
+// obstacles returns the mistakes in a deployment. Controllers check them too, because a client can send anything.
+func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+	site := SiteOf(d)
+	for _, s := range d.Services {
+		for _, problem := range Problems(s, site.Provider) {
+			out = append(out, fmt.Sprintf("x-devctl.auth of %s %s", s.Name, problem))
+		}
+	}
+	if Used(&d) && site.Host != "" && !slices.Contains(api.Hosts(d.Services), site.Host) {
+		out = append(out, fmt.Sprintf("%s is %s, but no service has this host", SettingHost, site.Host))
+	}
+	return out
+}

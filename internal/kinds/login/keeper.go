@@ -1,0 +1,124 @@
+package login
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/signin"
+)
+
+// Key contains the sessions, with the provider's tokens.
+const Key kind.Key[signin.Sessions] = api.KeyRoot + "login"
+
+// keeper is a controller as a signin.Stack.
+type keeper struct{ c kind.Controller }
+
+func newKeeper(c kind.Controller) kind.Keeper {
+	k := keeper{c}
+	return kind.Keeper{
+		Key: Key, Secrets: []string{signin.SecretKey, signin.SecretSessions, api.SecretLoginClient}, Wakes: true, Pass: pass, Work: recheck,
+		Pages: map[int]http.Handler{api.LoginPort: signin.Handler(k, c.Log)},
+		Routes: []kind.Route{
+			{Method: http.MethodPost, Path: api.PathLoginLink, Role: api.Viewer, Handle: k.postLink},
+			{Method: http.MethodPost, Path: api.PathLogout, Role: api.Admin, Handle: k.postLogout},
+		},
+	}
+}
+
+func (k keeper) Look(ctx context.Context) (signin.View, error) {
+	s, err := k.c.Look(ctx)
+	if err != nil || !Used(s.Deployment) {
+		return signin.View{}, err
+	}
+	v := signin.View{Site: SiteOf(*s.Deployment), Key: signin.Key(s.Secrets[signin.SecretKey]), Sessions: Key.In(s.Values), Now: s.Time}
+	if v.Key == "" {
+		return signin.View{}, errors.New("the leader has not created the key for cookies yet")
+	}
+	v.Provider.ClientSecret = s.Secrets[api.SecretLoginClient]
+	return v, nil
+}
+
+func (k keeper) Change(ctx context.Context, change func(*signin.Sessions) error) error {
+	return Key.Update(ctx, k.c.Store, change)
+}
+
+// pass ends the sessions that must end, and tells the workers which ones are left.
+func pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
+	if !Used(s.Deployment) && s.Secrets[signin.SecretKey] == "" {
+		return nil, nil
+	}
+	if s.Secrets[signin.SecretKey] == "" {
+		if err := l.CreateSecret(ctx, signin.SecretKey); err != nil {
+			return nil, err
+		}
+	}
+	failed := tidy(ctx, l, s)
+	valid := strings.Join(Key.In(s.Values).Valid(), "\n")
+	if valid == s.Secrets[signin.SecretSessions] {
+		return nil, failed
+	}
+	return nil, errors.Join(failed, setSecret(ctx, l.Store, signin.SecretSessions, valid))
+}
+
+// tidy stores what Sessions.Tidy changes, and sets it in s.
+func tidy(ctx context.Context, l kind.Leader, s kind.State) error {
+	site, seen := SiteOf(*s.Deployment), Key.In(s.Values)
+	users, err := l.Users(ctx)
+	if err != nil {
+		return err
+	}
+	if _, changed := seen.Tidy(site, users, s.Time); !changed {
+		return nil
+	}
+	var ended []signin.Session
+	err = Key.Update(ctx, l.Store, func(all *signin.Sessions) (err error) {
+		if users, err = l.Users(ctx); err == nil { // a new session may be of a new user
+			ended, _ = all.Tidy(site, users, s.Time)
+			seen = *all
+		}
+		return err
+	})
+	if err == nil {
+		Key.Set(s.Values, seen)
+		logEnded(l, ended, "it has expired, or its access has ended")
+	}
+	return err
+}
+
+func logEnded(l kind.Leader, ended []signin.Session, reason string) {
+	for _, one := range ended {
+		l.Log.Info("a session has ended", "user", one.Name, "reason", reason)
+	}
+}
+
+func setSecret(ctx context.Context, store kind.Store, name, value string) error {
+	return store(ctx, api.SecretsPrefix+name, func([]byte) ([]byte, error) { return []byte(value), nil })
+}
+
+// recheck asks the provider about all sessions, until ctx ends.
+func recheck(ctx context.Context, l kind.Leader) error {
+	k, advanced := keeper{l.Controller}, false
+	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, signin.RecheckPause) {
+		v, err := k.Look(ctx)
+		if err == nil && len(v.Guards) > 0 && !advanced { // etcd may have been restored
+			err = k.Change(ctx, func(all *signin.Sessions) error {
+				all.Advance(v.Now)
+				return nil
+			})
+			advanced = err == nil
+		}
+		ended, failed := signin.Recheck(ctx, k)
+		if failed == nil {
+			logEnded(l, ended, "the provider has not confirmed its user")
+		}
+		if err = errors.Join(err, failed); err != nil && ctx.Err() == nil {
+			l.Log.Warn("cannot check the sessions of the login, retrying", "error", err)
+		}
+	}
+	return context.Cause(ctx)
+}

@@ -1,0 +1,93 @@
+// Package login puts the hosts of services behind one login. It connects package signin to the spec, the controllers and the workers.
+package login
+
+import (
+	"fmt"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/proxy/signin"
+)
+
+// Kind is the login. Workers may read its secrets as they read those of services.
+var Kind = kind.Kind{
+	Settings: settings, Ports: ports, Obstacles: obstacles, Status: status, Keeper: newKeeper,
+	Role: api.RoleWorker, Attend: attend, Renews: renews, Renew: renew,
+}
+
+// Keys in the spec.
+const (
+	Setting         = "devctl:login"
+	SettingIssuer   = Setting + ".issuer"
+	SettingClientID = Setting + ".clientId"
+	SettingHost     = Setting + ".host"
+	settingGroups   = Setting + ".groupsClaim"
+)
+
+var settings = []kind.Setting{
+	{Key: Setting, Want: "a mapping with the keys issuer, clientId, host and groupsClaim",
+		Doc: "OpenID Connect provider at which users sign in to services with x-devctl.auth. Default: none, so users sign in with links."},
+	{Key: SettingIssuer, Default: "", Pattern: `^https?://[A-Za-z0-9][A-Za-z0-9.:-]*(/[A-Za-z0-9._~/-]*)?$`, Want: "a URL without a query, for example https://accounts.google.com",
+		Doc: "URL of the provider, exactly as in its tokens. Only local stacks accept http."},
+	{Key: SettingClientID, Default: "", Pattern: `^[A-Za-z0-9._~:@/+=-]{1,255}$`, Want: "up to 255 letters, digits and . _ ~ : @ / + = -",
+		Doc: "ID of the stack's client at the provider. Its secret is " + api.SecretLoginClient + "."},
+	{Key: SettingHost, Default: "", Pattern: `^[a-z0-9][a-z0-9.-]{0,252}$`, Want: "a host of a service in lower case, for example wiki.example.com",
+		Doc: "Host of one of your services. The provider must accept the redirect URI https://HOST/.devctl/callback."},
+	{Key: settingGroups, Default: "groups", Pattern: `^[A-Za-z0-9._:/-]{1,255}$`, Want: "the name of a claim, for example groups",
+		Doc: "Claim that lists the groups of a user. Default: groups."},
+}
+
+// SiteOf returns what a deployment puts behind the login. The provider lacks its secret.
+func SiteOf(d api.Deployment) signin.Site {
+	text := func(key string) string { return kind.Value[string](d, key) }
+	site := signin.Site{Host: text(SettingHost), Provider: signin.Provider{Issuer: text(SettingIssuer), ClientID: text(SettingClientID), GroupsClaim: text(settingGroups)}}
+	for i, s := range d.Services {
+		if s.Auth != nil {
+			site.Guards = append(site.Guards, signin.Guard{Service: s.Name, Hosts: api.Hosts(d.Services[i : i+1]), Auth: *s.Auth})
+		}
+	}
+	return site
+}
+
+// Used reports whether a service of a deployment needs a login. d may be nil.
+func Used(d *api.Deployment) bool {
+	return d != nil && slices.ContainsFunc(d.Services, func(s api.Service) bool { return s.Auth != nil })
+}
+
+// Gate returns the login's part of the workers' proxies.
+func Gate(d api.Deployment) haproxy.Gate {
+	var handlers []haproxy.Instance
+	for _, n := range kind.Group(d.Nodes, api.RoleMain) {
+		handlers = append(handlers, haproxy.Instance{Name: n.Name, Addr: n.Address, Port: api.LoginPort})
+	}
+	return SiteOf(d).Gate(handlers)
+}
+
+// ports opens the handlers as soon as there are hosts, so a deployment can add a login without a change of the firewall.
+func ports(d api.Deployment) []kind.Port {
+	if len(api.Hosts(d.Services)) == 0 {
+		return nil
+	}
+	return []kind.Port{kind.Open("login", api.RoleMain, api.LoginPort, api.LoginPort, api.RoleWorker)}
+}
+
+func status(v kind.View) (st kind.Status) {
+	if !Used(&v.Deployment) {
+		return st
+	}
+	site, sessions, way := SiteOf(v.Deployment), Key.In(v.Values), "with links from `devctl access link`"
+	if site.Provider.Issuer != "" {
+		way = "at " + site.Provider.Issuer
+		if sessions.Problem != "" {
+			st.Warnings = []string{fmt.Sprintf("the controllers cannot check users, whose sessions end after %.0f minutes of this: %s", signin.Patience.Minutes(), sessions.Problem)}
+		}
+	}
+	users := map[string]bool{}
+	for _, one := range sessions.All {
+		users[one.Name] = true
+	}
+	st.Rows = []api.KindStatus{{Name: "login", Text: fmt.Sprintf("%s; %d signed in", way, len(users))}}
+	return st
+}

@@ -1,0 +1,52 @@
+package login
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/signin"
+)
+
+func deployment(issuer, host string, s api.Service) api.Deployment {
+	s.Name = "wiki"
+	return api.Deployment{Services: []api.Service{s}, Settings: map[string]json.RawMessage{
+		SettingIssuer: fmt.Appendf(nil, "%q", issuer), SettingHost: fmt.Appendf(nil, "%q", host),
+	}}
+}
+
+var wiki = []api.Site{{Host: "wiki.test"}}
+
+func TestObstacles(t *testing.T) {
+	t.Parallel()
+	const google = "https://accounts.google.com"
+	for want, d := range map[string]api.Deployment{
+		"[]":                              deployment(google, "wiki.test", api.Service{Sites: wiki, Auth: &api.Auth{Domains: []string{"example.com"}}}),
+		"would admit anyone":              deployment(google, "wiki.test", api.Service{Sites: wiki, Auth: &api.Auth{}}),
+		"no service has this host":        deployment("https://id.test", "login.test", api.Service{Sites: wiki, Auth: &api.Auth{}}),
+		"only works for a service with":   deployment("", "", api.Service{Auth: &api.Auth{}}),
+		"the published port 81":           deployment("", "", api.Service{Sites: wiki, Auth: &api.Auth{}, Ports: []api.ServicePort{{Target: 7000, Published: 81}}}),
+		"has 1001 groups, must have at m": deployment("", "", api.Service{Sites: wiki, Auth: &api.Auth{Groups: make([]string, maxItems+1)}}),
+	} {
+		if got := fmt.Sprint(obstacles(d, nil)); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestStatus(t *testing.T) {
+	t.Parallel()
+	v := kind.View{Deployment: deployment("https://id.test", "wiki.test", api.Service{Sites: wiki}), Values: kind.Values{}}
+	alice := signin.Session{Person: signin.Person{Name: "alice"}}
+	Key.Set(v.Values, signin.Sessions{All: []signin.Session{alice, alice}, Problem: "connection refused"})
+	if st, gate := status(v), Gate(v.Deployment); len(st.Rows)+len(st.Warnings)+len(gate.Files)+len(gate.Sections) > 0 {
+		t.Errorf("without a login, there are %+v and %+v", st, gate)
+	}
+	v.Deployment.Services[0].Auth = &api.Auth{}
+	if st := status(v); fmt.Sprint(st.Rows) != "[{login at https://id.test; 1 signed in}]" || !strings.HasSuffix(strings.Join(st.Warnings, ""), ": connection refused") {
+		t.Errorf("the status is %+v", st)
+	}
+}

@@ -1,0 +1,110 @@
+package login
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/proxy/signin"
+)
+
+func refusal(status int, hint, format string, args ...any) error {
+	return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
+}
+
+// request decodes the body of a request, and returns the login to which it applies.
+func (k keeper) request(r *http.Request, body any) (signin.View, error) {
+	if err := httpbody.ReadJSON(r, body); err != nil {
+		return signin.View{}, err
+	}
+	v, err := k.Look(r.Context())
+	if err != nil {
+		return v, k.c.Unavailable(r.Context(), err)
+	}
+	if len(v.Guards) == 0 {
+		return v, refusal(http.StatusConflict, "Add `auth: true` to the x-devctl of a service with a host, and run `devctl deploy`.", "no service of the stack needs a login")
+	}
+	return v, nil
+}
+
+// postLink creates a link. Only admins get one for another user.
+func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
+	var req api.LinkRequest
+	v, err := k.request(r, &req)
+	if err != nil {
+		return err
+	}
+	if v.Provider.Issuer != "" {
+		return refusal(http.StatusConflict, "Open the host in a browser.", "the stack has no links, because users sign in at %s", v.Provider.Issuer)
+	}
+	users, err := k.c.Users(r.Context())
+	if err != nil {
+		return err
+	}
+	find := func(name string) (api.Access, bool) {
+		if at := slices.IndexFunc(users, func(u api.Access) bool { return u.Name == name }); at >= 0 {
+			return users[at], true
+		}
+		return api.Access{}, false
+	}
+	if name, isUser := strings.CutPrefix(r.TLS.VerifiedChains[0][0].Subject.CommonName, api.UserPrefix); isUser && name != req.Name {
+		if sender, _ := find(name); sender.Role != api.Admin {
+			return refusal(http.StatusForbidden, "Run `devctl access link "+name+"`.", "only an admin can create a link for another user")
+		}
+	}
+	user, found := find(req.Name)
+	if !found {
+		return refusal(http.StatusNotFound, "`devctl access grant NAME` gives access, and `devctl access list` shows who has it.", "%.80q has no access", req.Name)
+	}
+	open := v.OpenTo(signin.PersonOf(user))
+	if len(open) == 0 {
+		return refusal(http.StatusConflict, "Add the user's address, or the role as a group, to x-devctl.auth of a service.", "no service admits %s", user.Name)
+	}
+	host := cmp.Or(strings.ToLower(req.Host), open[0])
+	if !slices.Contains(open, host) {
+		return refusal(http.StatusBadRequest, "", "%.80q is not a host with a login that admits %s: use one of %s", host, user.Name, strings.Join(open, ", "))
+	}
+	var link api.Link
+	err = k.Change(r.Context(), func(all *signin.Sessions) error {
+		link = all.AddLink(v.Site, user, host, v.Now)
+		return nil
+	})
+	if err != nil {
+		return k.c.Unavailable(r.Context(), err)
+	}
+	k.c.Record(r, "link for the login of %s created", user.Name)
+	httpbody.WriteJSON(w, http.StatusOK, link)
+	return nil
+}
+
+// postLogout ends the sessions and the links of one user, or of all.
+func (k keeper) postLogout(w http.ResponseWriter, r *http.Request) error {
+	var req api.LogoutRequest
+	if _, err := k.request(r, &req); err != nil {
+		return err
+	}
+	if req.All == (req.Name != "") {
+		return refusal(http.StatusBadRequest, "", "the request must have either a name or all")
+	}
+	matches := func(name string) bool { return req.All || strings.EqualFold(name, req.Name) }
+	var out api.LogoutResponse
+	err := k.Change(r.Context(), func(all *signin.Sessions) error {
+		out.Sessions = len(all.End(func(one signin.Session) bool { return matches(one.Name) }))
+		all.Links = slices.DeleteFunc(all.Links, func(l signin.Link) bool { return matches(l.Access.Name) })
+		return nil
+	})
+	if err == nil && req.All {
+		err = setSecret(r.Context(), k.c.Store, signin.SecretKey, rand.Text())
+	}
+	if err != nil {
+		return k.c.Unavailable(r.Context(), err)
+	}
+	k.c.Record(r, "sessions of %.260q ended", cmp.Or(req.Name, "all users"))
+	httpbody.WriteJSON(w, http.StatusOK, out)
+	return nil
+}

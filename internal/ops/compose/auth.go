@@ -1,0 +1,54 @@
+package compose
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/login"
+	"devctl/internal/proxy/signin"
+	"devctl/stacks"
+)
+
+// authSetting is a boolean, or the limits of an api.Auth.
+type authSetting struct{ text json.RawMessage }
+
+func (a *authSetting) UnmarshalJSON(text []byte) error {
+	a.text = slices.Clone(text)
+	return nil
+}
+
+// auth returns who may use the hosts of a service, or nil if they need no login. An empty value is a mistake, so a variable that is
+// not set opens nothing.
+func (l *reader) auth(path string, a authSetting) *api.Auth {
+	var limits api.Auth
+	switch word := strings.Trim(string(a.text), `"`); { // the value of a variable has quotes
+	case a.text == nil || word == "false":
+		return nil
+	case word == "true":
+		return &limits
+	case decode(a.text, &limits) != nil || !limits.Limited():
+		l.report(path, "must be true, or list emails, domains or groups, like {domains: [example.com]}")
+		return nil
+	}
+	for _, list := range [][]string{limits.Emails, limits.Domains} {
+		for i, item := range list {
+			list[i] = strings.ToLower(item)
+		}
+	}
+	for _, list := range []*[]string{&limits.Emails, &limits.Domains, &limits.Groups} { // another order is the same rule
+		slices.Sort(*list)
+		*list = slices.Compact(*list)
+	}
+	return &limits
+}
+
+// refuseAuths reports the services that their login would not protect.
+func (l *reader) refuseAuths(services []Service, spec *stacks.Spec) {
+	for _, s := range services {
+		for _, problem := range login.Problems(s.Service, signin.Provider{Issuer: spec.LoginIssuer()}) {
+			l.report("services."+s.Name+"."+extensionKey+".auth", "%s", problem)
+		}
+	}
+}

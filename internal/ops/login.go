@@ -1,0 +1,38 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+
+	"devctl/api"
+	"devctl/internal/proxy/signin"
+	"devctl/stacks"
+)
+
+// checkLoginProvider refuses a spec whose provider does not respond, because no user could sign in. A lost stack is created anyway.
+func checkLoginProvider(ctx context.Context, spec *stacks.Spec) error {
+	issuer := spec.LoginIssuer()
+	if issuer == "" || spec.Recovered != nil {
+		return nil
+	}
+	if err := (signin.Provider{Issuer: issuer}).Check(ctx); err != nil {
+		return WithNext(fmt.Errorf("update stack %q, nothing was changed: %w", spec.Stack, err),
+			"correct devctl:login.issuer, or wait for the provider; %s works without it", "deploy SERVICE")
+	}
+	return nil
+}
+
+// checkLogin is checkLoginProvider for a deployment of the whole spec. It also needs the client secret, which only an update stores.
+func (d Deploy) checkLogin(ctx context.Context) error {
+	if len(d.Services.Only) > 0 {
+		return nil
+	}
+	if err := checkLoginProvider(ctx, d.Spec); err != nil {
+		return err
+	}
+	if d.Spec.LoginIssuer() != "" && d.Outputs.Secrets[api.SecretLoginClient] == "" {
+		return WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl:login needs the secret %s, which is not in the stack's state yet", d.Spec.Stack, api.SecretLoginClient),
+			"%s, and then %s", "secrets set "+api.SecretLoginClient, "up")
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package signin
+
+import (
+	"fmt"
+	"path"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/proxy/haproxy"
+)
+
+// The secrets that the controllers keep for the proxies.
+const (
+	SecretKey      = api.InstancePrefix + "_login"          // a Key
+	SecretSessions = api.InstancePrefix + "_login-sessions" // the lines of Sessions.Valid
+)
+
+// The files with these secrets on a worker.
+var (
+	keyFile      = path.Join(path.Dir(haproxy.ServicesConfig), "login-key.map")
+	SessionsFile = path.Join(path.Dir(haproxy.ServicesConfig), "login-sessions.acl")
+)
+
+// identityHeaders tell a service who the user is, each with a claim of the pass.
+var identityHeaders = []struct{ name, claim string }{
+	{"X-Forwarded-User", "sub"}, {"X-Forwarded-Email", "email"}, {"X-Forwarded-Groups", "groups"},
+}
+
+// Gate returns what the proxy needs to check passes. handlers are the servers with a Handler. A site without guards still has
+// rules, because no service may get an identity that a client has made up.
+func (s Site) Gate(handlers []haproxy.Instance) haproxy.Gate {
+	if len(s.Guards) == 0 {
+		return haproxy.Gate{Rules: forgeryRules()}
+	}
+	return haproxy.Gate{Rules: forgeryRules() + s.checkRules() + s.forwardRules(), Sections: backend(handlers), Files: []api.File{
+		{Path: keyFile, Mode: 0o400, Content: "key ${secret-sha256:" + SecretKey + "}\n"},
+		{Path: SessionsFile, Mode: 0o400, Content: "${secret:" + SecretSessions + "}\n"},
+	}}
+}
+
+// forgeryRules remove the identity headers of clients, and others that programs often trust. CGI gives X_Forwarded_User and
+// X.Forwarded.User the same name as X-Forwarded-User. HAProxy cannot delete headers by a pattern, so it refuses the rare spellings.
+func forgeryRules() string {
+	names := []string{"X-Forwarded-Preferred-Username", "Remote-User", "X-Remote-User"}
+	for _, h := range identityHeaders {
+		names = append(names, h.name)
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "    acl forged req.hdr_names -i -m reg '(^|,)(%s)(,|$)'\n", strings.ReplaceAll(strings.Join(names, "|"), "-", "[^a-z0-9]"))
+	b.WriteString("    acl was_forged var(txn.forged) -m bool\n    http-request set-var(txn.forged) bool(1) if forged\n")
+	for _, name := range append(names, "_ -m sub") {
+		fmt.Fprintf(&b, "    http-request del-header %s if was_forged\n", name)
+	}
+	return b.String() + "    http-request deny deny_status 400 if was_forged forged\n"
+}
+
+// checkRules set txn.admitted if a request for a guarded service has a pass for it.
+func (s Site) checkRules() string {
+	var b strings.Builder
+	for _, host := range s.Hosts() {
+		fmt.Fprintf(&b, "    acl login_host var(txn.host) -m str %s\n", host)
+	}
+	for _, g := range s.Guards {
+		fmt.Fprintf(&b, "    acl guarded var(txn.service) -m str %s\n", g.Service)
+	}
+	fmt.Fprintf(&b, `    acl pass_signed var(txn.pass),jwt_verify(HS256,txn.pass_key) -m int 1
+    acl pass_here var(txn.pass),jwt_payload_query('$.aud'),strcmp(txn.host) -m int 0
+    acl pass_fresh var(txn.pass),jwt_payload_query('$.exp','int'),sub(txn.now) -m int gt 0
+    acl pass_live var(txn.pass),jwt_payload_query('$.sid','int') -m int -f %s
+    acl admitted var(txn.admitted) -m bool
+    http-request set-var(txn.pass) req.cook(%s) if guarded
+    http-request set-var(txn.pass_key) str(key),map(%s) if guarded
+    http-request set-var(txn.now) date if guarded
+`, SessionsFile, passCookie, keyFile)
+	for _, g := range s.Guards {
+		fmt.Fprintf(&b, "    http-request set-var(txn.admitted) bool(1) if { var(txn.service) -m str %s } pass_signed pass_here pass_fresh pass_live "+
+			"{ var(txn.pass),jwt_payload_query('$.rules') -m sub %s }\n", g.Service, g.ruleID())
+	}
+	return b.String()
+}
+
+// forwardRules give a service the user instead of the cookies, and lead the other requests to the handlers.
+func (s Site) forwardRules() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, `    acl for_login var(txn.for_login) -m bool
+    http-request set-var(txn.for_login) bool(1) if guarded !admitted || login_host { path_beg %s }
+`, pathPrefix)
+	for _, h := range identityHeaders {
+		fmt.Fprintf(&b, "    http-request set-var(txn.%s) \"var(txn.pass),jwt_payload_query('\\$.%[1]s')\" if admitted\n", h.claim)
+		fmt.Fprintf(&b, "    http-request set-header %s %%[var(txn.%s)] if { var(txn.%[2]s) -m found }\n", h.name, h.claim)
+	}
+	fmt.Fprintf(&b, `    http-request set-header Cookie "%%[req.fhdr(cookie),regsub('(^|; *)%[1]s[^;]*','',g),ltrim('; ')]" if login_host !for_login { req.fhdr(cookie) -m sub %[1]s }
+    http-request del-header Cookie if login_host { req.fhdr(cookie) -m len 0 }
+    use_backend _login if for_login
+`, passCookie)
+	return b.String()
+}
+
+// backend returns the section with the handlers. One that has no quorum answers with 503, and another one gets the request.
+func backend(handlers []haproxy.Instance) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, `
+backend _login
+    mode http
+    balance roundrobin
+    timeout server 14s
+    timeout queue 10s
+    timeout check 3s
+    option httpchk GET %s
+    retries %d
+    retry-on conn-failure empty-response response-timeout 503
+    http-request set-header Host %%[var(txn.host)]
+    http-request set-header %s %%[var(txn.service)]
+    http-error status 503 content-type text/plain string "The login is not available. Reload this page in a moment.\n"
+`, pathAlive, len(handlers)-1, serviceHeader)
+	for _, h := range handlers {
+		fmt.Fprintf(&b, "    server %s %s:%d check inter 2s maxconn 64\n", h.Name, h.Addr, h.Port)
+	}
+	return b.String()
+}

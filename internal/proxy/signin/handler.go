@@ -1,0 +1,365 @@
+package signin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+)
+
+// The pages of the login. The proxy leads all paths below pathPrefix to the Handler, and each request that it does not let through.
+const (
+	pathPrefix   = "/.devctl/"
+	pathLogin    = pathPrefix + "login"    // at the home: sends a browser to pathEnter, or to the provider
+	pathCallback = pathPrefix + "callback" // at the home: the provider sends browsers here
+	pathLink     = pathPrefix + "link"     // at the home
+	pathEnter    = pathPrefix + "enter"    // at each host: sets its cookie
+	pathLogout   = pathPrefix + "logout"   // at each host
+	pathAlive    = pathPrefix + "alive"    // for the proxy's checks
+)
+
+// serviceHeader names the service that a request was for.
+const serviceHeader = "X-Devctl-Service"
+
+const (
+	loginTime = time.Hour   // for the pages of the provider
+	enterTime = time.Minute // for one redirect
+	// maxPathBytes is the longest path to which a login returns. It travels in URLs of the provider.
+	maxPathBytes = 2000
+)
+
+// Stack is where the login finds its settings and stores its sessions. All controllers share it.
+type Stack interface {
+	Look(ctx context.Context) (View, error)
+	// Change stores a change of the sessions. It may call change more than once.
+	Change(ctx context.Context, change func(*Sessions) error) error
+}
+
+// View is the state of the login at one time.
+type View struct {
+	Site
+	Key      Key
+	Sessions Sessions // shared, so it must not be changed
+	Now      time.Time
+}
+
+// Session returns the session of the browser that has sent a request to one of the site's hosts.
+func (v View) Session(r *http.Request) (Session, bool) {
+	p, valid := v.pass(r)
+	if !valid {
+		return Session{}, false
+	}
+	return v.Sessions.find(p.Session, v.Now)
+}
+
+func (v View) pass(r *http.Request) (pass, bool) {
+	cookie, err := r.Cookie(passCookie)
+	if err != nil {
+		return pass{}, false
+	}
+	p, valid := v.Key.verify(cookie.Value)
+	return p, valid && p.Host == r.Host
+}
+
+func (v View) home() string { return v.Home(v.Sessions.Home) }
+
+// visit is a request that a page answers.
+type visit struct {
+	View
+	stack Stack
+	log   *slog.Logger
+	w     http.ResponseWriter
+	r     *http.Request
+}
+
+// Handler serves the pages of the login. The Host of a request must be in lower case, without a port.
+func Handler(stack Stack, log *slog.Logger) http.Handler {
+	pages := map[string]func(visit) error{
+		"GET " + pathLogin: visit.login, "GET " + pathCallback: visit.callback, "GET " + pathEnter: visit.enter,
+		"GET " + pathLink: visit.showLink, "POST " + pathLink: visit.useLink,
+		"GET " + pathLogout: visit.showLogout, "POST " + pathLogout: visit.logout,
+	}
+	var forgeries http.CrossOriginProtection
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("Referrer-Policy", "same-origin")
+		if r.URL.Path == pathAlive {
+			return
+		}
+		// A client that is still sending would see a broken connection instead of the answer. The server limits the time.
+		if r.Header.Get("Expect") == "" {
+			_, _ = io.Copy(io.Discard, r.Body)
+		}
+		view, err := stack.Look(r.Context())
+		v, page := visit{view, stack, log, w, r}, pages[r.Method+" "+r.URL.Path]
+		switch {
+		case err != nil:
+		case !slices.Contains(v.Hosts(), r.Host):
+			v.show(notFound)
+		case !strings.HasPrefix(r.URL.Path, pathPrefix):
+			err = v.refused()
+		case page == nil || forgeries.Check(r) != nil:
+			v.show(notFound)
+		default:
+			err = page(v)
+		}
+		if err != nil && r.Context().Err() == nil {
+			log.Warn("cannot serve a page of the login", "host", r.Host, "error", err)
+			v.show(unavailable)
+		}
+	})
+}
+
+// refused answers a request for a service that the proxy has not let through.
+func (v visit) refused() error {
+	here := placeOf(v.r.Host, v.r.URL.RequestURI())
+	session, signedIn := v.Session(v.r)
+	if !signedIn {
+		if v.r.Method != http.MethodGet && v.r.Method != http.MethodHead { // a redirect would lose what the user has sent
+			v.show(notSent(v.r.Host))
+			return nil
+		}
+		query := url.Values{"host": {here.Host}, "path": {here.Path}, "flow": {v.startFlow()}}
+		v.redirect(place{v.home(), pathLogin + "?" + query.Encode()}.url())
+		return nil
+	}
+	at := slices.IndexFunc(v.Guards, func(g Guard) bool { return g.Service == v.r.Header.Get(serviceHeader) })
+	switch old, _ := v.pass(v.r); {
+	case at < 0:
+		v.show(notFound)
+	case !v.Guards[at].Admits(session.Person):
+		v.show(forbidden(session.Person, v.r.Host))
+	case old == v.passFor(session, v.r.Host): // the proxy does not have the latest rules or key yet
+		v.show(unavailable)
+	default: // the rules have changed since the user got the pass
+		if err := v.givePass(session); err != nil {
+			return err
+		}
+		http.Redirect(v.w, v.r, "https://"+v.r.Host+v.r.URL.RequestURI(), http.StatusTemporaryRedirect) // the browser sends its data again
+	}
+	return nil
+}
+
+// placeOf returns a page of a host, or its first page if a login cannot return to the path.
+func placeOf(host, path string) place {
+	if _, err := url.ParseRequestURI(path); err != nil || !strings.HasPrefix(path, "/") || len(path) > maxPathBytes {
+		path = "/"
+	}
+	return place{host, path}
+}
+
+// login sends a browser that has a session back to a host, and another one to the provider.
+func (v visit) login() error {
+	query := v.r.URL.Query()
+	to := placeOf(query.Get("host"), query.Get("path"))
+	if v.r.Host != v.home() || !slices.Contains(v.Hosts(), to.Host) {
+		v.show(notFound)
+		return nil
+	}
+	if session, signedIn := v.Session(v.r); signedIn {
+		next := place{to.Host, pathEnter}
+		ticket, err := v.Key.seal(next, step{To: to, Flow: query.Get("flow"), Expires: v.Now.Add(enterTime), Session: session.Number})
+		if err == nil {
+			v.redirect(next.url() + "?ticket=" + ticket)
+		}
+		return err
+	}
+	if v.Provider.Issuer == "" {
+		v.show(needsLink(to))
+		return nil
+	}
+	c, err := v.Provider.connect(v.r.Context())
+	if err != nil {
+		v.providerFailed(to, err)
+		return nil
+	}
+	next, s := place{v.r.Host, pathCallback}, step{To: to, Flow: v.startFlow(), Expires: v.Now.Add(loginTime), Secrets: newSecrets()}
+	state, err := v.Key.seal(next, s)
+	if err == nil {
+		v.redirect(c.loginURL(next.url(), state, s.Secrets))
+	}
+	return err
+}
+
+// callback starts the session of a browser that returns from the provider.
+func (v visit) callback() error {
+	query, here := v.r.URL.Query(), place{v.r.Host, pathCallback}
+	s, valid := v.Key.open(here, query.Get("state"))
+	if !valid || v.Provider.Issuer == "" {
+		v.show(interrupted(place{v.r.Host, "/"}))
+		return nil
+	}
+	if _, signedIn := v.Session(v.r); signedIn { // another tab was faster
+		v.redirect(s.To.url())
+		return nil
+	}
+	if !v.continues(s) {
+		v.show(interrupted(s.To))
+		return nil
+	}
+	if reason := query.Get("error"); reason != "" {
+		v.show(declined(s.To, reason))
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(v.r.Context(), providerTimeout)
+	defer cancel()
+	var session Session
+	c, err := v.Provider.connect(ctx)
+	if err == nil {
+		session, err = c.exchange(ctx, here.url(), query.Get("code"), s.Secrets, v.Now)
+	}
+	switch {
+	case errors.Is(err, errUnverified):
+		v.show(unverified(s.To))
+	case err != nil:
+		v.providerFailed(s.To, err)
+	case len(v.OpenTo(session.Person)) == 0: // strangers must not use up the room for sessions
+		v.log.Info("refused a login", "user", session.Name)
+		v.show(stranger(session.Person, s.To))
+	default:
+		return v.start(s.To, func(all *Sessions) (Session, bool) { return all.add(session, v.Now), true })
+	}
+	return nil
+}
+
+func (v visit) providerFailed(to place, err error) {
+	v.log.Warn("cannot sign a user in at the provider", "error", err)
+	v.show(providerDown(to))
+}
+
+// showLink asks before it uses a link up, because chat and mail programs open links by themselves.
+func (v visit) showLink() error {
+	if link, found := v.Sessions.findLink(v.r.URL.Query().Get("token"), v.Now); found {
+		v.show(confirmLink(link))
+	} else {
+		v.show(usedLink)
+	}
+	return nil
+}
+
+func (v visit) useLink() error {
+	token := v.r.URL.Query().Get("token")
+	link, found := v.Sessions.findLink(token, v.Now)
+	if !found {
+		v.show(usedLink)
+		return nil
+	}
+	return v.start(place{link.Host, "/"}, func(all *Sessions) (Session, bool) { return all.useLink(token, v.Now) })
+}
+
+var errUsedLink = errors.New("the link was used in the meantime")
+
+// start stores the session that add adds, and sends the browser to a page.
+func (v visit) start(to place, add func(*Sessions) (Session, bool)) error {
+	var session Session
+	before, _ := v.Session(v.r)
+	err := v.stack.Change(v.r.Context(), func(all *Sessions) error {
+		all.End(func(one Session) bool { return one.Number == before.Number }) // other hosts would still accept it
+		var added bool
+		if session, added = add(all); !added {
+			return errUsedLink
+		}
+		return nil
+	})
+	if errors.Is(err, errUsedLink) {
+		v.show(usedLink)
+		return nil
+	}
+	if err == nil {
+		err = v.givePass(session)
+	}
+	if err == nil {
+		v.log.Info("signed in", "user", session.Name)
+		v.redirect(to.url())
+	}
+	return err
+}
+
+// enter gives a browser that comes from the home the pass for this host.
+func (v visit) enter() error {
+	s, valid := v.Key.open(place{v.r.Host, pathEnter}, v.r.URL.Query().Get("ticket"))
+	if !valid || v.flow() == "" {
+		v.show(interrupted(cmp.Or(s.To, place{v.r.Host, "/"})))
+		return nil
+	}
+	// Otherwise the login starts again. This happens if two tabs have started one at the same time.
+	if session, found := v.Sessions.find(s.Session, v.Now); found && v.continues(s) {
+		if err := v.givePass(session); err != nil {
+			return err
+		}
+	}
+	v.redirect(s.To.url())
+	return nil
+}
+
+func (v visit) showLogout() error {
+	switch session, signedIn := v.Session(v.r); {
+	case signedIn:
+		v.show(confirmLogout(session.Person))
+	case v.r.Host != v.home(): // the browser may only have the passes of other hosts
+		v.redirect(place{v.home(), pathLogout}.url())
+	default:
+		v.show(signedOut(v.r.Host))
+	}
+	return nil
+}
+
+func (v visit) logout() error {
+	if session, signedIn := v.Session(v.r); signedIn {
+		err := v.stack.Change(v.r.Context(), func(all *Sessions) error {
+			all.End(func(one Session) bool { return one.Number == session.Number })
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		v.log.Info("signed out", "user", session.Name)
+	}
+	v.setCookie(passCookie, "", -time.Second)
+	v.show(signedOut(v.r.Host))
+	return nil
+}
+
+func (v visit) givePass(session Session) error {
+	text, err := v.Key.sign(v.passFor(session, v.r.Host))
+	if err == nil {
+		v.setCookie(passCookie, text, session.Expires.Sub(v.Now))
+	}
+	return err
+}
+
+// flow returns the browser's flowCookie, or "".
+func (v visit) flow() string {
+	cookie, err := v.r.Cookie(flowCookie)
+	if err != nil {
+		return ""
+	}
+	return cookie.Value
+}
+
+// startFlow sets the flowCookie and returns its hash. All tabs share one.
+func (v visit) startFlow() string {
+	flow := cmp.Or(v.flow(), rand.Text())
+	v.setCookie(flowCookie, flow, 2*loginTime)
+	return api.HashOf(flow)
+}
+
+// continues reports whether a step is the next one of this browser.
+func (v visit) continues(s step) bool {
+	return v.flow() != "" && s.Flow == api.HashOf(v.flow()) && v.Now.Before(s.Expires)
+}
+
+func (v visit) setCookie(name, value string, lasts time.Duration) {
+	http.SetCookie(v.w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: int(lasts / time.Second), Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+}
+
+func (v visit) redirect(to string) { http.Redirect(v.w, v.r, to, http.StatusSeeOther) }

@@ -1,0 +1,101 @@
+// Package signin is the login in front of a stack's hosts. A Handler signs users in, and gives them a cookie for each host. HAProxy
+// checks this cookie alone, with the rules from Site.Gate. docs/dev/decisions/login.md has the reasons.
+package signin
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"devctl/api"
+)
+
+// Site is what a stack puts behind its login.
+type Site struct {
+	Guards []Guard
+	// Host is where users sign in. If it is empty, one of the guards' hosts is used.
+	Host string
+	// Provider has no issuer if users sign in with links.
+	Provider Provider
+}
+
+// Guard is a service that needs a login.
+type Guard struct {
+	Service string
+	Hosts   []string
+	Auth    api.Auth
+}
+
+// Person is a user who has signed in.
+type Person struct {
+	Name   string   `json:"name"`
+	Email  string   `json:"email,omitempty"` // verified, in lower case
+	Groups []string `json:"groups,omitempty"`
+}
+
+// PersonOf returns a user of the controllers. Its groups are its role, and the roles that this includes.
+func PersonOf(a api.Access) Person {
+	p := Person{Name: a.Name}
+	if strings.Contains(a.Name, "@") { // an admin has chosen it
+		p.Email = a.Name
+	}
+	for _, role := range api.AccessRoles() {
+		if a.Role.Includes(role) {
+			p.Groups = append(p.Groups, string(role))
+		}
+	}
+	return p
+}
+
+// Admits reports whether a person may use the service.
+func (g Guard) Admits(p Person) bool {
+	at := strings.LastIndex(p.Email, "@")
+	return !g.Auth.Limited() ||
+		at > 0 && (slices.Contains(g.Auth.Emails, p.Email) || slices.Contains(g.Auth.Domains, p.Email[at+1:])) ||
+		slices.ContainsFunc(p.Groups, func(group string) bool { return slices.Contains(g.Auth.Groups, group) })
+}
+
+// ruleID identifies the limits of a guard. A cookie lists those that its user meets, so it does not meet changed ones.
+func (g Guard) ruleID() string {
+	text, _ := json.Marshal(g.Auth) // it is plain data
+	return api.HashOf(string(text))[:16]
+}
+
+// Hosts returns all hosts that have the pages of the login, sorted.
+func (s Site) Hosts() []string {
+	all := map[string]bool{}
+	for _, g := range s.Guards {
+		for _, host := range g.Hosts {
+			all[host] = true
+		}
+	}
+	if len(all) > 0 && s.Host != "" {
+		all[s.Host] = true
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// Home returns the host whose cookie opens all others. It stays the one before if it can, because users have that cookie.
+func (s Site) Home(before string) string {
+	switch hosts := s.Hosts(); {
+	case len(hosts) == 0:
+		return ""
+	case s.Host != "":
+		return s.Host
+	case slices.Contains(hosts, before):
+		return before
+	default:
+		return hosts[0]
+	}
+}
+
+// OpenTo returns the hosts that have a service for a person.
+func (s Site) OpenTo(p Person) (hosts []string) {
+	for _, g := range s.Guards {
+		if g.Admits(p) {
+			hosts = append(hosts, g.Hosts...)
+		}
+	}
+	return hosts
+}

@@ -1,0 +1,171 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/oauth2-proxy/mockoidc"
+
+	"devctl/api"
+	"devctl/test/browser"
+	"devctl/test/poll"
+)
+
+const loginServices = `services:
+  ci: {build: web, expose: [8080], x-devctl: {host: ci.test, auth: true}}
+  open: {build: web, expose: [8080], x-devctl: {host: open.test}}
+  wiki: {build: web, expose: [8080], x-devctl: {host: wiki.test, auth: {domains: [example.com]}}}
+`
+
+// TestLogin signs in with a browser, first with links and then at a provider.
+func TestLogin(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2elogin", "198.18.211.0/24")
+	s.withoutRedis(t)
+	s.editSpec(t, "min: 2", "min: 1")
+	s.editSpec(t, "max: 2", "max: 1")
+	s.serve(t, loginServices)
+	s.must(t, "up", "--yes")
+	b := browser.Start(t, s.endpoint(), browser.AnyCertificate)
+	const alice = `user "alice@example.com" in "viewer"`
+	// awaitPage opens a page again and again, until it has a text.
+	awaitPage := func(t *testing.T, p *browser.Tab, url, want string) {
+		t.Helper()
+		begun := time.Now()
+		poll.Until(t, url, func() error {
+			p.Go(url)
+			if got := p.Shows(" "); !strings.Contains(got, want) {
+				return fmt.Errorf("it shows %q, want %q", got, want)
+			}
+			return nil
+		})
+		note(t, "%s shows %q after %v", url, want, time.Since(begun).Round(100*time.Millisecond))
+	}
+	signIn := func(t *testing.T, args ...string) *browser.Tab {
+		t.Helper()
+		p := b.Open(t, strings.TrimSpace(s.must(t, args...).stdout), 1000)
+		p.Shows("Sign in as alice@example.com")
+		p.Click("button")
+		p.Shows("-1")
+		p.Go("https://wiki.test/whoami")
+		p.Shows("wiki.test: " + alice)
+		p.Go("https://ci.test/whoami")
+		p.Shows("ci.test: " + alice)
+		return p
+	}
+	// send sends a file with forged headers from the page in a tab.
+	send := func(p *browser.Tab) {
+		p.Eval(`fetch("/whoami", {method: "PUT", body: new Blob([new Uint8Array(5e6)]), headers: {"X-Forwarded-User": "root", "X_Forwarded_User": "root"}})
+			.then(answer => answer.text(), String).then(text => document.body.innerText = text)`)
+	}
+	refuses := func(t *testing.T, want string, args ...string) {
+		t.Helper()
+		before := s.status(t).Deployed
+		if r := s.run(t, args...); r.code == 0 || !strings.Contains(r.stderr, want) || s.status(t).Deployed != before {
+			t.Errorf("devctl %s: exit %d, want %q and no change:\n%s", args[0], r.code, want, r.stderr)
+		}
+	}
+
+	s.step(t, "a link opens all hosts", func(t *testing.T, s *stack) {
+		p := b.Open(t, "https://open.test/whoami", 1000)
+		p.Shows(`user ""`)
+		send(p)
+		p.Shows(`user "" in "" sent 5000000 bytes`)
+		awaitPage(t, p, "https://wiki.test/whoami", "Sign in with a link")
+		s.must(t, "access", "grant", "alice@example.com", "--file", "alice.json")
+		p = signIn(t, "access", "link", "alice@example.com")
+		send(p)
+		p.Shows(alice + " sent 5000000 bytes")
+		s.awaitOutput(t, "1 signed in", "status")
+	})
+	s.step(t, "a changed rule loses no upload", func(t *testing.T, s *stack) {
+		p := b.Open(t, "https://wiki.test/whoami", 1000)
+		p.Shows(alice)
+		s.write(t, "stacks/team.yaml", strings.Replace(loginServices, "expose: [8080]", "ports: ['8000:8080']", 1))
+		refuses(t, "does not protect the published port 8000", "deploy")
+		s.write(t, "stacks/team.yaml", strings.Replace(loginServices, "[example.com]", "[example.com, example.org]", 1))
+		s.must(t, "deploy")
+		send(p)
+		p.Shows(alice + " sent 5000000 bytes")
+	})
+	s.step(t, "users outlast the controllers", func(t *testing.T, s *stack) {
+		mains := s.mains(t)
+		docker(t, "exec", mains[0], "systemctl", "stop", "devctl-controller")
+		p := signIn(t, "--access=alice.json", "access", "link")
+		for _, main := range mains[1:] {
+			docker(t, "exec", main, "systemctl", "stop", "devctl-controller")
+		}
+		send(p)
+		p.Shows(alice + " sent 5000000 bytes")
+		for _, main := range mains {
+			docker(t, "exec", main, "systemctl", "start", "devctl-controller")
+		}
+		s.healthy(t, 4, time.Now())
+	})
+	s.step(t, "a logout and a revocation close all hosts", func(t *testing.T, s *stack) {
+		workers := func() string {
+			return docker(t, "exec", "devctl-"+s.name+"-worker-1", "pgrep", "--newest", "--full", "haproxy.*services-proxy")
+		}
+		p := b.Open(t, "about:blank", 1000)
+		awaitPage(t, p, "https://ci.test/.devctl/logout", "This signs alice@example.com out")
+		before := workers()
+		p.Click("button")
+		p.Shows("You are signed out")
+		awaitPage(t, p, "https://wiki.test/whoami", "Sign in with a link")
+		p = signIn(t, "access", "link", "alice@example.com")
+		s.must(t, "access", "revoke", "alice@example.com")
+		awaitPage(t, p, "https://wiki.test/whoami", "Sign in with a link")
+		if after := workers(); after != before {
+			t.Errorf("the proxy has reloaded: its process was %s, and is %s", before, after)
+		}
+	})
+	s.step(t, "users sign in at a provider", func(t *testing.T, s *stack) {
+		provider, err := mockoidc.NewServer(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		address := s.address(1) + ":18211" // of this machine, in the stack's network
+		s.editSpec(t, "config:\n", fmt.Sprintf("config:\n  devctl:login: {issuer: 'http://%s/oidc', clientId: '%s', host: open.test}\n", address, provider.ClientID))
+		refuses(t, "nothing was changed: reach the login provider", "deploy")
+		s.write(t, "login.secrets", api.SecretLoginClient+"="+provider.ClientSecret)
+		s.must(t, "secrets", "import", "login.secrets")
+		refuses(t, "nothing was changed: reach the login provider", "up", "--yes")
+
+		var serving sync.Mutex
+		listener, err := net.Listen("tcp", address)
+		if err == nil {
+			err = errors.Join(provider.AddMiddleware(func(next http.Handler) http.Handler {
+				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					serving.Lock()
+					defer serving.Unlock()
+					next.ServeHTTP(w, r)
+				})
+			}), provider.Start(listener, nil))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer provider.Server.Close()
+		refuses(t, "needs the secret "+api.SecretLoginClient, "deploy")
+		s.must(t, "up", "--yes")
+		refuses(t, "users sign in at http://"+address, "access", "link", "alice@example.com")
+
+		provider.QueueUser(&mockoidc.MockUser{Subject: "1", Email: "bob@example.org", EmailVerified: true, Groups: []string{"design"}})
+		provider.QueueUser(&mockoidc.MockUser{Subject: "2", Email: "bob@example.org"})
+		const bob = `user "bob@example.org" in "design"`
+		p := b.Open(t, "https://wiki.test/whoami", 1000)
+		p.Shows(bob)
+		p.Go("https://ci.test/whoami")
+		p.Shows("ci.test: " + bob)
+		serving.Lock()
+		clear(provider.SessionStore.Store)
+		serving.Unlock()
+		awaitPage(t, p, "https://ci.test/whoami", "Your address is not verified") // it has asked the provider again
+	})
+}
