@@ -75,6 +75,7 @@ type Service struct {
 	Ports    []ServicePort `json:"ports,omitempty"`
 	UDP      []ServicePort `json:"udp,omitempty"` // like Ports, which are for TCP
 	Sites    []Site        `json:"sites,omitempty"`
+	Auth     *Auth         `json:"auth,omitempty"` // nil if the sites need no login
 	// Certificate is the placeholder of a certificate and its key. The published ports then only accept TLS.
 	Certificate string       `json:"certificate,omitempty"`
 	Health      *HealthCheck `json:"health,omitempty"`

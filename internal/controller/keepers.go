@@ -32,7 +32,7 @@ func keepersOf(c kind.Controller) (out []kind.Keeper) {
 func (c *controller) forKeepers() kind.Controller {
 	return kind.Controller{
 		Log: c.log, Store: storeIn(c.etcd), Secret: c.secret, CreateSecret: c.createSecret, Backups: c.place, Record: c.record, Unavailable: c.unavailable,
-		Archives: kinds.Archives, Nodes: c.agents,
+		Archives: kinds.Archives, Nodes: c.agents, Users: c.usersWithAccess,
 		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
 			found, err := discovery.List(ctx, c.etcd, prefix)
 			return found.Values, err

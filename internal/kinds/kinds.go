@@ -11,6 +11,7 @@ import (
 	"devctl/internal/kinds/folders"
 	"devctl/internal/kinds/front"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/login"
 	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/kinds/postgresservers"
 	"devctl/internal/kinds/redisbackups"
@@ -29,6 +30,7 @@ var All = []kind.Kind{
 	routes.Kind,
 	routes.Network,
 	front.Kind,
+	login.Kind,
 	redishost.Kind,
 	redisservers.Kind,
 	postgreshost.Kind,

@@ -21,7 +21,7 @@ var names = []struct {
 		homes: []string{
 			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/containers", "internal/kinds/rediscluster",
 			"internal/kinds/redisservers", "internal/kinds/redisbackups", "internal/kinds/redishost", "internal/kinds/routes", "internal/kinds/schedule",
-			"internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
+			"internal/kinds/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
 			"api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
 			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",

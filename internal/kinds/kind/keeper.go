@@ -62,6 +62,8 @@ type Controller struct {
 	Archives func(api.Deployment) []Archive
 	// Nodes sends requests to nodes, with the controller's certificate.
 	Nodes http.RoundTripper
+	// Users returns who has access to the controllers now.
+	Users func(ctx context.Context) ([]api.Access, error)
 	// Record tells users who has changed something.
 	Record func(r *http.Request, format string, args ...any)
 	// Unavailable turns an error of etcd into the answer for a client.

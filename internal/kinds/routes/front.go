@@ -5,6 +5,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/front"
+	"devctl/internal/kinds/login"
 	"devctl/internal/proxy/haproxy"
 )
 
@@ -13,7 +14,7 @@ func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
 	if !front.Used(d.Services) {
 		return haproxy.Front{}
 	}
-	out := haproxy.Front{Certificates: front.Certificates(d), Thumbprint: front.Thumbprint(d), Trusted: d.Endpoint.TrustedProxies}
+	out := haproxy.Front{Certificates: front.Certificates(d), Thumbprint: front.Thumbprint(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
 	for _, s := range d.Services {
 		for _, wanted := range s.Sites {
 			wanted.Port = s.PortOf(wanted)

@@ -35,6 +35,7 @@ type extension struct {
 	Egress    []string    `json:"egress"`
 	Host      *hosts      `json:"host"`
 	Port      *loose[int] `json:"port"`
+	Auth      authSetting `json:"auth"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
 	// Login is the name of a secret for the registry of the image.
@@ -46,7 +47,7 @@ type extension struct {
 // examples are valid values of all keys of an extension.
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
-	"host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
+	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
@@ -97,6 +98,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 		l.report(path+".watch", "is empty: name a service, or turn this one off with profiles")
 	}
 	l.sites(out, e)
+	out.Auth = l.auth(path+".auth", e.Auth)
 	if e.Check != nil {
 		out.Check = l.check(path+".check", *out, *e.Check)
 		if l.ends(s.Name) || out.Health != nil {
