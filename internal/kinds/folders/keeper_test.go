@@ -95,6 +95,25 @@ func TestNext(t *testing.T) {
 	}
 }
 
+func TestCopyIsOnlyDeletedWhenItRests(t *testing.T) {
+	t.Parallel()
+	const runs, discards = "folder-uploads.service", "app-uploads_run-discard.service"
+	for _, tc := range []struct{ copies, has, want string }{
+		{"A+ B-", runs, ""}, {"A+ B-", "", discards}, {"A+? B-", "", ""}, {"A B-", discards, ""}, {"A+", discards, ""}, {"A+", "", runs},
+	} {
+		d, got := sharing(2), ""
+		d.Folders = api.Folders{folder(true, tc.copies)}
+		for _, u := range place(d, []api.Assignment{{Node: "worker-2", Unit: tc.has}}) {
+			if u.Node == "worker-2" {
+				got += u.Unit
+			}
+		}
+		if got != tc.want {
+			t.Errorf("%+v: the second node gets %q", tc, got)
+		}
+	}
+}
+
 func TestObstacles(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

@@ -75,7 +75,7 @@ func place(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
 				return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && a.Unit == unit })
 			}
 			switch c := f.On(n.Name); {
-			case c.Leaving && !has(units.FolderName(f.Name)):
+			case c.Leaving && !has(units.FolderName(f.Name)) && slices.ContainsFunc(f.Copies, api.FolderCopy.Ready):
 				out = append(out, discard(d, f, n))
 			case !c.Leaving && !has(units.DiscardName(f.Name)) && (c.Node != "" || wanted(d, f.Name)):
 				out = append(out, copyOn(d, f, n))

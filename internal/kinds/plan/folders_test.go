@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
 )
 
 // replicated returns three workers with complete copies, and a service that mounts the folder.
@@ -41,6 +44,35 @@ func TestInstancesFollowCompleteCopies(t *testing.T) {
 		if got := placesOf(apply(current, Assignments(with(replicated(1), tc.change), current)), "web")[1]; got != tc.want {
 			t.Errorf("%s: the instance is on %s, want %s", name, got, tc.want)
 		}
+	}
+}
+
+// TestFolderOnDisks checks a new folder on a cloud, as a preview shows it.
+func TestFolderOnDisks(t *testing.T) {
+	t.Parallel()
+	d := withDisks()
+	d.Services, d.Runs, d.Images.Others = replicated(2).Services, nil, "localhost/devctl/syncthing:1"
+	all := apply(nil, Assignments(d, nil))
+	var copies []string
+	for _, a := range all {
+		if a.Unit != units.FolderName("uploads") {
+			continue
+		}
+		copies = append(copies, a.Node)
+		disk := d.Disks[a.Node].ID
+		download := all[slices.IndexFunc(all, func(b api.Assignment) bool { return b.Node == a.Node && b.Unit == a.Needs })]
+		if !units.IsImage(download.Unit) || download.Needs != units.DiskName(disk) || !strings.Contains(a.Text, units.RequireDisk(disk)) {
+			t.Errorf("the copy on %s does not wait for its disk and its image: %+v", a.Node, a)
+		}
+	}
+	if got, want := fmt.Sprint(copies, placesOf(all, "web"), Obstacles(d, nil)), "[data-1 data-2 data-3] map[1:data-1 2:data-2] []"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	open := func(p kind.Port) bool {
+		return p.Role == api.RoleData && p.Protocol == "" && p.First <= 28000 && p.Last >= 28000+api.MaxFolders && slices.Contains(p.From, api.RoleData)
+	}
+	if !slices.ContainsFunc(kinds.Ports(d), open) {
+		t.Error("the firewall keeps the copies apart")
 	}
 }
 
