@@ -15,7 +15,8 @@ import (
 // Both services are users without rights. wiki has an instance in each zone, and mail has only one.
 const foldersFile = `x-user: &user
   image: %s
-  entrypoint: [sleep, infinity]
+  entrypoint: [env]
+  command: [sleep, infinity]
   user: '70:71'
   stop_signal: SIGKILL
   volumes: ['uploads:/uploads']
@@ -112,6 +113,7 @@ func TestReplicatedFolders(t *testing.T) {
 	s.step(t, "a plain volume keeps its files", func(t *testing.T, _ *stack) {
 		s.replicate(t, true)
 		s.says(t, 0, "folder-uploads", "preview")
+		s.says(t, 1, "need new images", "deploy", "--yes")
 		s.must(t, "up", "--yes")
 		s.synced(t, 1)
 		s.sees(t, "wiki-2", "a")
@@ -141,6 +143,15 @@ func TestReplicatedFolders(t *testing.T) {
 			t.Errorf("the new disk has %q", got)
 		}
 	})
+	s.step(t, "the worker with the volume is removed", func(t *testing.T, _ *stack) {
+		if !soaking() {
+			t.Skip("it is slow: run `make soak`")
+		}
+		s.must(t, "scale", "workers", "1", "--yes")
+		s.sees(t, "mail", "a", "b", "c")
+		s.must(t, "scale", "workers", "2", "--yes")
+		s.synced(t, 3)
+	})
 	s.step(t, "a restore reaches all copies", func(t *testing.T, _ *stack) {
 		s.must(t, "exec", "wiki-1", "--", "sh", "-c", "cd /uploads; rm a; echo wrong >b; echo d >d; echo e >e")
 		s.synced(t, 4)
@@ -162,7 +173,7 @@ func TestReplicatedFolders(t *testing.T) {
 	s.step(t, "it becomes a plain volume", func(t *testing.T, _ *stack) {
 		s.add(t, "wiki-2", "e")
 		s.replicate(t, false)
-		s.must(t, "up", "--yes")
+		s.must(t, "deploy", "--yes")
 		s.sees(t, "wiki-2", "a", "b", "c", "d", "e")
 		v := s.volume(t)
 		for _, node := range []string{"worker-1", "worker-2"} {

@@ -31,8 +31,9 @@ var OnDataNodes = kind.Kind{Role: api.RoleData, Attend: attend, Needs: needs}
 // Key contains what the controllers know about the folders.
 const Key kind.Key[api.Folders] = api.KeyRoot + "folders"
 
+// wantedImages keeps an image that the stack already has. When the last folder is no longer replicated, its copies still have work to do.
 func wantedImages(d api.Deployment) (out []kind.Image) {
-	if len(api.FolderNames(d.Services...)) == 0 {
+	if len(api.FolderNames(d.Services...)) == 0 && d.Images.Ref(image) == "" {
 		return nil
 	}
 	for _, role := range []api.Role{api.RoleWorker, api.RoleData} {
