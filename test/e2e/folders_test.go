@@ -147,9 +147,14 @@ func TestReplicatedFolders(t *testing.T) {
 		if !soaking() {
 			t.Skip("it is slow: run `make soak`")
 		}
-		s.must(t, "scale", "workers", "1", "--yes")
+		resize := func(from, to string) {
+			s.editSpec(t, "min: "+from, "min: "+to)
+			s.editSpec(t, "max: "+from, "max: "+to)
+			s.must(t, "up", "--yes")
+		}
+		resize("2", "1")
 		s.sees(t, "mail", "a", "b", "c")
-		s.must(t, "scale", "workers", "2", "--yes")
+		resize("1", "2")
 		s.synced(t, 3)
 	})
 	s.step(t, "a restore reaches all copies", func(t *testing.T, _ *stack) {
