@@ -96,7 +96,7 @@ func (s *Spec) kindSettings() map[string]json.RawMessage {
 // kindImages returns the images that the kinds of services need for the spec and for its own services.
 func (s *Spec) kindImages() []kind.Image {
 	d := s.wanted()
-	d.Services = s.Composed
+	d.Services, d.Images = s.Composed, s.LastImages
 	return kinds.Images(d)
 }
 

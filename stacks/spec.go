@@ -53,6 +53,8 @@ type Spec struct {
 	Published []int `json:"-"`
 	// Composed are these services.
 	Composed []api.Service `json:"-"`
+	// LastImages are those of a local stack's last deployment. New machines only get the images that a kind still asks for.
+	LastImages api.ServiceImages `json:"-"`
 	// PublishedUDP is the same for UDP.
 	PublishedUDP []int `json:"-"`
 	// UsesUDP is set if a service has a UDP port, even one that is not published.

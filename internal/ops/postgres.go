@@ -31,6 +31,9 @@ type Databases interface {
 func (own Services) ForImages(spec *stacks.Spec) *stacks.Spec {
 	spec = compose.WithServices(*spec, own.Environ())
 	last, _ := own.readRecord(spec.Stack) // there may be none
+	if last.Deployment != nil && clouds.Driver(spec.Provider).HostImages {
+		spec.LastImages = last.Deployment.Images
+	}
 	if last.Deployment != nil && postgreshost.On(*last.Deployment) && clouds.Driver(spec.Provider).HostImages {
 		settings := map[string]any{postgreshost.Setting: new(true)}
 		maps.Copy(settings, spec.Settings)

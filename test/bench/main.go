@@ -41,6 +41,7 @@ var parts = []part{
 	{"ports", (*bench).ports},
 	{"crowd", (*bench).crowd},
 	{"reshard", (*bench).reshard},
+	{"folders", (*bench).folders},
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},
 	{"fleet", (*bench).fleet},
