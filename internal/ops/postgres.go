@@ -42,6 +42,16 @@ func (own Services) ForImages(spec *stacks.Spec) *stacks.Spec {
 	return spec
 }
 
+// clonable reports whether a volume is a copy of a PostgreSQL server whose other copies are all in sync, and keep their disks.
+func (all Volumes) clonable(v Volume, losses []Loss) bool {
+	atRisk := func(c api.PostgresCopy) bool {
+		return c.Node != v.Node && (!c.InSync() || slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == api.DiskPrefix+c.Node }))
+	}
+	return slices.ContainsFunc(all.now.Postgres, func(s api.PostgresServer) bool {
+		return s.Owns(v.Name) && len(s.Copies) > 1 && !slices.ContainsFunc(s.Copies, atRisk)
+	})
+}
+
 // awaitPostgres asks until lacks returns "". until says what the command waits for.
 func (s Stack) awaitPostgres(ctx context.Context, name, until string, timeout time.Duration, lacks func(context.Context) string) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)

@@ -59,7 +59,8 @@ func (c Copy) config() string {
 namespace: %[2]s
 scope: %[3]q
 name: %[4]s
-log: {deduplicate_heartbeat_logs: true, format: "%%(levelname)s: %%(message)s"}
+# The main loop would log a line each second.
+log: {format: "%%(levelname)s: %%(message)s", loggers: {patroni.__main__: WARNING}}
 
 etcd3:
   hosts: [%[5]s]
@@ -81,10 +82,9 @@ postgresql:
   pgpass: %[13]s/pgpass
   use_unix_socket: true
   use_unix_socket_repl: true
-  # Channel binding proves that the other end of the TLS connection knows the password.
   authentication:
-    superuser: {username: %[14]s, password: %[15]q, sslmode: require, channel_binding: require}
-    replication: {username: %[16]s, password: %[17]q, sslmode: require, channel_binding: require}
+    superuser: {username: %[14]s, password: %[15]q, sslmode: require}
+    replication: {username: %[16]s, password: %[17]q, sslmode: require}
   pg_hba:
     - local all all trust
     - local replication all trust
@@ -109,7 +109,7 @@ postgresql:
     max_slot_wal_keep_size: %[21]s
     archive_mode: "on"
     archive_timeout: 60
-    archive_command: "pgbackrest --config=%[22]s/pgbackrest.conf archive-push %%p && touch -r %%p %[22]s/ready/%%f"
+    archive_command: "pgbackrest --config=%[22]s/pgbackrest.conf --stanza=db archive-push %%p && touch -r %%p %[22]s/ready/%%f"
 `, s.Name, path.Clean(Prefix(s)), s.Archive, member(c.Number), strings.Join(BridgeAddresses(), ", "),
 		UnitName(s, c.Number), Placeholder(s, patroniUser), hostPort(c.Address, APIPort(s)), patroniUser, hostPort(c.Address, Port(s)),
 		DataDir(s), Bin, sockets, Superuser, Placeholder(s, Superuser),

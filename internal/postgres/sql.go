@@ -26,5 +26,5 @@ func LoginSQL(secret, user string) string {
 	}
 	stored, encode := sha256.Sum256(sign("Client Key")), base64.StdEncoding.EncodeToString
 	verifier := fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", rounds, encode(salt[:16]), encode(stored[:]), encode(sign("Server Key")))
-	return fmt.Sprintf("ALTER ROLE %s LOGIN PASSWORD %s;\n", identifier(user), literal(verifier))
+	return fmt.Sprintf("ALTER ROLE %s LOGIN PASSWORD %s;", identifier(user), literal(verifier))
 }

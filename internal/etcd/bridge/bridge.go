@@ -60,6 +60,9 @@ func New(members *clientv3.Client, accounts Accounts) http.Handler {
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q}`, version.Version)
 	})
+	mux.HandleFunc("POST /v3/cluster/member/list", func(w http.ResponseWriter, r *http.Request) { // clients only reach the bridge
+		fmt.Fprintln(w, encode(&pb.MemberListResponse{Members: []*pb.Member{{ClientURLs: []string{"http://" + r.Host}}}}))
+	})
 	mux.HandleFunc("POST /v3/auth/authenticate", b.authenticate)
 	mux.Handle("POST /v3/kv/range", unary(b, kv.Range))
 	mux.Handle("POST /v3/kv/put", unary(b, kv.Put))

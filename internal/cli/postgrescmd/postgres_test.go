@@ -1,0 +1,48 @@
+package postgrescmd_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/cli/clitest"
+)
+
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Database = api.PostgresAccess{Database: "shop", Password: "hidden", PostgresServer: api.PostgresServer{
+		Name: "shop", Port: 32000, Replicas: 1, Databases: []api.PostgresDatabase{{Name: "shop"}},
+		Copies: []api.PostgresCopy{{Number: 1, Node: "worker-1", Zone: "a", State: api.CopyPrimary}, {Number: 2, Node: "worker-2", Zone: "b", State: api.CopyDown}},
+	}}
+	w.Cluster.DatabaseRefusal = &api.Error{Status: http.StatusPreconditionFailed, Message: "the nodes have no PostgreSQL yet"}
+	for _, c := range []struct {
+		args string
+		code int
+		want string
+	}{
+		{"list", 0, "There are no PostgreSQL servers yet"},
+		{"show shop", 0, "postgresql://shop:xxxxx@"},
+		{"show shop", 0, "its copy on worker-2 is down"},
+		{"show shop -o json", 0, `"state": "degraded"`},
+		{"show shop --show-secrets", 0, "postgresql://shop:hidden@"},
+		{"show other", 1, "there is no PostgreSQL server other"},
+		{"switchover shop", 1, "no replica that is in sync"},
+		{"create shop", 1, "run the command with --yes"},
+		{"create a';DROP", 2, "is not a name"},
+		{"create shop --memory 0", 2, "--memory"},
+		{"connect", 2, "NAME"},
+		{"update shop", 2, "is missing"},
+		{"delete shop/reports --yes", 2, "takes a whole server"},
+		{"delete shop", 2, "needs confirmation"},
+	} {
+		r := w.Run(strings.Fields("postgres " + c.args)...)
+		if r.Want(t, c.code); !strings.Contains(r.Out+r.Err, c.want) {
+			t.Errorf("%s: got %+v, want %q", c.args, r, c.want)
+		}
+	}
+	if sent := w.Cluster.DatabaseRequests; len(sent) != 1 || sent[0] != (api.PostgresRequest{Name: "shop", Memory: 512 << 20, Version: 17}) {
+		t.Errorf("the controllers got %+v", sent)
+	}
+}
