@@ -77,7 +77,7 @@ f:11:15: devctl:egress.1-65535[0]: is 0.0.0.0/0, must be one address (/32) or a 
       85: []
       85/udp: []`: `
 f:8:7: devctl:endpoint.portCidrs.mr-redis: unknown port: did you mean mrRedis?
-f:9:7: devctl:endpoint.portCidrs.70000: is not a port from 1 to 65535, must be like 587, 514/udp or 9000-9100, or one of redis, redisServers, page, mrRedis
+f:9:7: devctl:endpoint.portCidrs.70000: is not a port from 1 to 65535, must be like 587, 514/udp or 9000-9100, or one of redis, redisServers, postgres, page, mrRedis
 f:10:7: devctl:endpoint.portCidrs.7010: must leave out 7010: use the key redis for it
 f:11:7: devctl:endpoint.portCidrs.7020: must leave out 7020: devctl:adminCidrs says who reaches it
 f:12:7: devctl:endpoint.portCidrs.30005: must leave out 30000-31999: use the key redisServers for it
