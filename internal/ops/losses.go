@@ -300,7 +300,7 @@ func (s Stack) checkDisksUnused(ctx context.Context, losses []Loss) error {
 		if err != nil {
 			return fmt.Errorf("%s %s, nothing was changed: %w", l.Action, l.Name, err)
 		}
-		if i := slices.IndexFunc(volumes.All, func(v Volume) bool { return v.Node == node && !v.survives(losses) }); i >= 0 {
+		if i := slices.IndexFunc(volumes.All, func(v Volume) bool { return v.Node == node && !v.survives(losses) && !volumes.clonable(v, losses) }); i >= 0 {
 			name := volumes.All[i].Name
 			return WithNext(fmt.Errorf("%s %s, nothing was changed: it contains volume %s", l.Action, l.Name, name),
 				"%s saves it, and %s deletes it", "volume backup "+name+" FILE", "volume rm "+name)

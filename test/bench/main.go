@@ -42,6 +42,8 @@ var parts = []part{
 	{"crowd", (*bench).crowd},
 	{"reshard", (*bench).reshard},
 	{"folders", (*bench).folders},
+	{"postgres-failover", (*bench).postgresFailover},
+	{"postgres-throughput", (*bench).postgresThroughput},
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},
 	{"fleet", (*bench).fleet},

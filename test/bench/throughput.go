@@ -178,6 +178,10 @@ func (b *bench) startMinimal(node string, primaries []string) error {
 	for i, address := range primaries {
 		config += fmt.Sprintf("    server primary%d %s check\n", i+1, address)
 	}
+	return b.startHAProxy(node, config)
+}
+
+func (b *bench) startHAProxy(node, config string) error {
 	_, err := b.onNode(node, fmt.Sprintf(`set -e
 . /run/devctl/platform.env
 printf %%s '%s' >/run/%[2]s.cfg

@@ -165,6 +165,7 @@ func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 	both := slices.Concat(l.earlier, all)
 	publish(&moved, both)
 	d := moved.Deployment(api.ServiceImages{}, nil)
+	d.Services = moved.Composed
 	for _, protocol := range []string{"tcp", "udp"} {
 		owners, suffix := kinds.TakenPorts(d), ""
 		if protocol == "udp" {
