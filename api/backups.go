@@ -77,6 +77,8 @@ type Backup struct {
 	Size int64     `json:"size"` // bytes
 	// Volumes is how many volumes of services it has.
 	Volumes int `json:"volumes,omitempty"`
+	// Postgres is how many PostgreSQL servers it has.
+	Postgres int `json:"postgres,omitempty"`
 }
 
 // BackupTask is a backup or restore in progress, or a finished one.
@@ -91,7 +93,9 @@ type BackupTask struct {
 	Writing bool `json:"writing,omitempty"`
 	// Volumes is how many volumes a finished backup has.
 	Volumes int `json:"volumes,omitempty"`
-	// Missing says which Redis servers or volumes a finished backup lacks, and why.
+	// Postgres is how many PostgreSQL servers it has.
+	Postgres int `json:"postgres,omitempty"`
+	// Missing says which servers or volumes a finished backup lacks, and why.
 	Missing string `json:"missing,omitempty"`
 	// Problem is why the task failed or makes no progress.
 	Problem string `json:"problem,omitempty"`

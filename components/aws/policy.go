@@ -3,10 +3,13 @@ package aws
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"devctl/api"
 	"devctl/components"
 	"devctl/images"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/postgreshost"
 )
 
 // document is an IAM policy. Maps are encoded in the order of their keys, so the text of a policy never changes by
@@ -70,7 +73,15 @@ func endpointPolicy(o Options) string {
 			Sid: "Backups", Effect: "Allow", Principal: "*", Action: []string{"s3:GetObject", "s3:PutObject"}, Resource: []string{objectsARN(o.Backups, "")},
 		})
 	}
+	if listsBackups(o) {
+		statements = append(statements, statement{Sid: "FindWAL", Effect: "Allow", Principal: "*", Action: []string{"s3:ListBucket"}, Resource: []string{bucketARN(o.Backups)}})
+	}
 	return policy(statements...)
+}
+
+// listsBackups reports whether main nodes must list a part of the backups. Only the names of PostgreSQL's files say what a restore needs.
+func listsBackups(o Options) bool {
+	return o.Backups != "" && slices.Contains(o.RoleImages[api.RoleData], postgreshost.Image)
 }
 
 // rolePolicy returns the permissions of a role's machines. allocation is the ID of the endpoint's Elastic IP.
@@ -128,6 +139,12 @@ func rolePolicy(o Options, stack string, role api.Role, allocation string, more 
 					Condition: map[string]map[string][]string{"Null": {"s3:if-none-match": {"false"}}},
 				},
 			)
+		}
+		if listsBackups(o) {
+			statements = append(statements, statement{
+				Sid: "FindWAL", Effect: "Allow", Action: []string{"s3:ListBucket"}, Resource: []string{bucketARN(o.Backups)},
+				Condition: map[string]map[string][]string{"StringLike": {"s3:prefix": {stack + "/" + backup.LogDir + "/*"}}},
+			})
 		}
 	case api.RoleWorker:
 		statements = append(statements,

@@ -198,3 +198,21 @@ func TestDiskRights(t *testing.T) {
 		}
 	}
 }
+
+// TestPostgresRights checks that PostgreSQL only adds the right of main nodes to list its folder.
+func TestPostgresRights(t *testing.T) {
+	t.Parallel()
+	o := Options{Region: "eu-central-1", CIDR: "10.10.0.0/16", Bucket: "machines", Backups: "kept", RoleImages: map[api.Role][]string{}}
+	without := rolePolicy(o, "prod", api.RoleMain, "")
+	o.RoleImages[api.RoleData] = []string{"postgres"}
+	more := `,{"Sid":"FindWAL","Effect":"Allow","Action":["s3:ListBucket"],"Resource":["arn:aws:s3:::kept"],"Condition":{"StringLike":{"s3:prefix":["prod/postgres/*"]}}}]}`
+	if with, want := rolePolicy(o, "prod", api.RoleMain, ""), strings.TrimSuffix(without, "]}")+more; with != want {
+		t.Errorf("main nodes may\n%s\nwant\n%s", with, want)
+	}
+	if strings.Contains(rolePolicy(o, "prod", api.RoleData, ""), "kept") {
+		t.Error("data nodes reach the backups")
+	}
+	if got := endpointPolicy(o); !strings.Contains(got, `"Action":["s3:ListBucket"],"Resource":["arn:aws:s3:::kept"]`) {
+		t.Errorf("the VPC's way to S3 is %s", got)
+	}
+}

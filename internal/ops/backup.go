@@ -140,7 +140,7 @@ func (s Stack) SaveBackup(ctx context.Context, dir backup.Dir, now time.Time, ti
 	}, func(ctx context.Context, info *backup.Info) (err error) {
 		info.Secrets, err = s.API.BackupSecrets(ctx)
 		return err
-	}, s.addVolumes(dir))
+	}, s.addPostgres(dir), s.addVolumes(dir))
 	if err == nil {
 		err = dir.Prune(backup.Rule{Keep: savedKeep}, info.Name)
 	}

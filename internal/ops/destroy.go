@@ -34,6 +34,8 @@ type Destroyable interface {
 type Destroyed struct {
 	Found   bool          // there was something to remove
 	Backups []backup.Info // on this machine
+	// Archives is set if this machine has archives of its PostgreSQL servers.
+	Archives bool
 	// UsedTags are tags that other resources have. UncheckedTags may be such tags; users can delete them in Console.
 	UsedTags, UncheckedTags []string
 	Console                 string
@@ -77,10 +79,13 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, ope
 		return done, err
 	}
 	done.Backups, err = x.Host.Backups.List(ctx, x.Stack)
+	if err == nil {
+		done.Archives, err = x.hasArchives(ctx)
+	}
 	switch {
 	case err != nil:
 		err = WithNext(fmt.Errorf("the stack is destroyed, but backups may be in %s: %w", x.Host.Backups.Where(x.Stack), err), "%s shows them", "backup list")
-	case len(done.Backups) == 0:
+	case len(done.Backups) == 0 && !done.Archives:
 		err = x.Host.Backups.Remove(ctx, x.Stack)
 	}
 	return done, err

@@ -66,6 +66,9 @@ func (d Deploy) rebuild(ctx context.Context, req api.DeployRequest) (api.DeployR
 	if err = d.Stack.fillKeys(limited, d.Rebuild.From, st.Backups.Restore, d.Rebuild.Timeout); err == nil {
 		err = d.Stack.fillVolumes(limited, d.Rebuild.From, d.Rebuild.Keys, req.Deployment)
 	}
+	if err == nil {
+		err = d.Stack.fillPostgres(limited, d.Rebuild.From, d.Rebuild.Keys)
+	}
 	if err != nil {
 		return req, &NextError{Err: err, Next: "no service has started: run the same command again to continue"}
 	}

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/engine"
+	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/kinds/volumebackups"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -40,12 +42,15 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 		return r, nil, err
 	case begun != "" && name != "" && name != begun:
 		return r, nil, WithNext(fmt.Errorf("stack %q may already have a part of backup %s", l.Spec.Stack, begun), "continue with that one, or run %s first", "destroy")
-	case begun != "":
-		name = begun
 	}
 	r.Keys = l.Keys
-	if r.From, err = l.Backups.Choose(ctx, name, nil); err != nil {
+	if r.From, err = l.Backups.Choose(ctx, cmp.Or(begun, name), nil); err != nil {
 		return r, nil, &NextError{Err: err, Next: "name a backup that %s shows, or use --from for those of another stack", Commands: []string{"backup list"}}
+	}
+	if name == "" {
+		if r.From, err = l.catchUp(ctx, r.From); err != nil {
+			return r, nil, err
+		}
 	}
 	if err := l.checkRoom(r.From.Info); err != nil {
 		return r, nil, err
@@ -61,7 +66,10 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 		return r, nil, err
 	}
 	l.Show.Start("Checking backup " + r.From.Name)
-	if err := backup.Verify(ctx, files, r.From.Info); err != nil {
+	if err = backup.Verify(ctx, files, r.From.Info); err == nil {
+		err = l.verifyPostgres(ctx, files, r.From.Info)
+	}
+	if err != nil {
 		return r, nil, WithNext(err, "try again, or name another backup that %s shows", "backup list")
 	}
 	l.Show.Done("Checked backup " + r.From.Name)
@@ -120,11 +128,14 @@ func (l Lost) checkRoom(b backup.Info) error {
 	if key := clusterSetting(l.Spec, b); key != "" {
 		needs = append(needs, key)
 	}
-	if len(b.Volumes)+len(b.Servers) > 0 && !compose.HasDisks(l.Spec) {
+	if len(b.Volumes)+len(b.Servers)+len(b.Postgres) > 0 && !compose.HasDisks(l.Spec) {
 		needs = append(needs, "devctl:nodes.data.disk")
 	}
 	if len(b.Volumes) > 0 && !BacksUpVolumes(l.Spec) {
 		needs = append(needs, volumebackups.Setting)
+	}
+	if len(b.Postgres) > 0 && !l.Services.RunsPostgres(l.Spec) {
+		needs = append(needs, postgreshost.Setting)
 	}
 	if len(needs) == 0 {
 		return nil
@@ -155,12 +166,17 @@ func (l Lost) checkWhole(b backup.Info) (empty []string, err error) {
 	return empty, WithNext(err, "name another backup that %s shows, or add --partial to start without this data", "backup list")
 }
 
-// unseal returns the secrets in a backup, with its key. It also checks that this machine has the keys of the volumes.
+// unseal returns the secrets in a backup, with its key. It also checks that this machine has the keys of the volumes and of PostgreSQL.
 func (l Lost) unseal(b backup.Info) (map[string]string, error) {
 	const next = "give your copy of this file with --key"
 	for _, v := range b.Volumes {
 		if _, err := l.Keys.read(v.KeyID); err != nil {
 			return nil, WithNext(fmt.Errorf("find the key of volume %s: %w", v.Name, err), next)
+		}
+	}
+	for _, p := range b.Postgres {
+		if _, err := l.Keys.read(p.KeyID); err != nil {
+			return nil, WithNext(fmt.Errorf("find the key of PostgreSQL server %s: %w", p.Server, err), next)
 		}
 	}
 	if b.Secrets == nil || l.NewSecrets {

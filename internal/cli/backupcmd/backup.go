@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -26,11 +27,11 @@ const (
 func NewBackupCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "backup",
-		Short: "Back up and restore Redis and volumes",
+		Short: "Back up and restore Redis, PostgreSQL and volumes",
 		Long: `Copies the data of every shard from a replica in sync, and restores it into an empty stack. The number of shards
 may be different there. Each shard is copied as it is at one moment, but not all shards at the same moment.
-A backup also contains the servers from "devctl redis create" and from mr-redis. With devctl:volumeBackups in the
-spec, it contains the volumes of your services too.
+A backup also contains the servers from "devctl redis create" and from mr-redis, and the PostgreSQL servers. With
+devctl:volumeBackups in the spec, it contains the volumes of your services too.
 
 The controllers take backups as devctl:backups says:
 
@@ -68,7 +69,7 @@ func newBackupSaveCommand(d *session.Session) *cobra.Command {
 		Short: "Save a backup on this machine",
 		Long: `Writes a backup to devctl's data folder, in backups/STACK, which keeps the last 28. You can copy that folder
 elsewhere, or to the data folder of another machine: "list" and "restore" find backups there. Only you can read the
-files, and only those of volumes are encrypted.`,
+files, and only those of volumes and PostgreSQL are encrypted.`,
 		Example: `  devctl backup save
   devctl -s prod backup save --timeout 1h`,
 		Args: session.Exactly(),
@@ -96,7 +97,7 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 
 func newBackupRestoreCommand(d *session.Session) *cobra.Command {
 	var latest bool
-	var servers, volumes []string
+	var only selection
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "restore NAME",
@@ -110,6 +111,9 @@ and with its old port if that is free. With --server, it restores nothing else.
 Volumes are replaced in place after you have confirmed it, and their services restart. The replaced data stays in
 another volume until you remove that. With --volume, it restores nothing else.
 
+PostgreSQL servers are replaced too after you have confirmed it, and missing ones are created. With --postgres, it
+restores nothing else. "devctl postgres restore" restores one to any time.
+
 If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,
 		Example: `  devctl backup restore --latest
   devctl backup restore 20261121T075600.123Z
@@ -120,15 +124,19 @@ If a restore fails or is interrupted, run it again with the same backup. It then
 			if latest == (len(args) == 1) {
 				return session.Usagef(cmd, "give either the name of a backup or --latest")
 			}
-			if len(servers) > 0 && len(volumes) > 0 {
+			if len(only.servers) > 0 && len(only.volumes) > 0 {
 				return session.Usagef(cmd, "give either --server or --volume")
 			}
-			return runBackupRestore(cmd, d, append(args, "")[0], servers, volumes, timeout)
+			if len(only.postgres) > 0 && len(only.servers)+len(only.volumes) > 0 {
+				return session.Usagef(cmd, "give --postgres without --server and --volume")
+			}
+			return runBackupRestore(cmd, d, append(args, "")[0], only, timeout)
 		},
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
-	cmd.Flags().StringArrayVar(&servers, "server", nil, "only restore the Redis server with this `name`; can be repeated")
-	cmd.Flags().StringArrayVar(&volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
+	cmd.Flags().StringArrayVar(&only.servers, "server", nil, "only restore the Redis server with this `name`; can be repeated")
+	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
+	cmd.Flags().StringArrayVar(&only.postgres, "postgres", nil, "only restore the PostgreSQL server with this `name`; can be repeated")
 	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
@@ -159,7 +167,7 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 		}
 		g := output.NewGrid("NAME", "AGE", "SHARDS", "SERVERS", "KEYS", "SIZE", "WHERE")
 		for _, b := range all {
-			g.Row(b.Name, view.Age(d.Now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(len(b.Servers)), fmt.Sprint(b.Keys), view.KiB(b.Size), b.Where)
+			g.Row(b.Name, view.Age(d.Now().Sub(b.Time)), fmt.Sprint(len(b.Shards)), fmt.Sprint(len(b.Servers)+len(b.Postgres)), fmt.Sprint(b.Keys), view.KiB(b.Size), b.Where)
 		}
 		return g.Write(w)
 	})
@@ -185,11 +193,11 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 		return err
 	}
 	show.Close()
-	if done.Keys == 0 && done.Volumes == 0 {
+	if done.Keys == 0 && done.Volumes+done.Postgres == 0 {
 		d.Say("Stack %s has no keys, so there is nothing to back up.", spec.Stack)
 		return nil
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.Contents(done.Keys, done.Volumes), backups.KeptIn())
+	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.Contents(done.Keys, done.Volumes, done.Postgres), backups.KeptIn())
 	return nil
 }
 
@@ -212,7 +220,7 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 	if err != nil {
 		return err
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes)), dir)
+	d.Say("Backup %s of stack %s has %s. It is in %s. Keep it secret.", info.Name, spec.Stack, view.Contents(info.Keys(), len(info.Volumes), len(info.Postgres)), dir)
 	if info.LacksCluster() {
 		return ops.WithNext(errors.New(info.Lacks()), "save another one when %s shows that the change is done", "status")
 	}
@@ -222,21 +230,34 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 	return nil
 }
 
-func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, servers, volumes []string, timeout time.Duration) error {
-	ctx := cmd.Context()
+// selection names the only parts of a backup to restore. At most one list is set.
+type selection struct{ servers, volumes, postgres []string }
+
+// choose returns the backup, without the volumes and PostgreSQL servers that stay as they are.
+func (only selection) choose(ctx context.Context, from ops.Catalog, name string) (ops.Stored, error) {
+	switch {
+	case len(only.volumes) > 0:
+		return from.ChooseVolumes(ctx, name, only.volumes)
+	case len(only.postgres) > 0:
+		return from.ChoosePostgres(ctx, name, only.postgres)
+	}
+	info, err := from.Choose(ctx, name, only.servers)
+	if len(only.servers) > 0 {
+		info.Volumes, info.Postgres = nil, nil
+	}
+	return info, err
+}
+
+func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only selection, timeout time.Duration) error {
+	ctx, servers := cmd.Context(), only.servers
 	backups, err := backupsOf(d)
 	if err != nil {
 		return err
 	}
 	spec := backups.Spec
-	var info ops.Stored
-	if len(volumes) > 0 {
-		info, err = backups.ChooseVolumes(ctx, name, volumes)
-	} else if info, err = backups.Choose(ctx, name, servers); len(servers) > 0 {
-		info.Volumes = nil
-	}
+	info, err := only.choose(ctx, backups, name)
 	if err == nil {
-		err = confirmVolumes(cmd, d, info)
+		err = confirmRestore(cmd, d, info)
 	}
 	if err != nil {
 		return err
@@ -250,6 +271,11 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, serve
 	show := d.Display()
 	defer show.Close()
 	keys, err := d.Stack(c).Restore(ctx, info, servers, timeout)
+	if err == nil {
+		err = restorePostgres(ctx, d.Stack(c), backups, info, timeout)
+	} else if len(info.Postgres) > 0 {
+		d.Say("No PostgreSQL server was changed. %s restores only these.", d.Command(postgresCommand(info)))
+	}
 	if err != nil {
 		if len(info.Volumes) > 0 {
 			d.Say("No volume was changed. %s restores only the volumes.", d.Command(volumesCommand(info)))
@@ -261,7 +287,7 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, serve
 		return err
 	}
 	show.Close()
-	d.Say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, view.Contents(keys, len(info.Volumes)))
+	d.Say("Restored backup %s into stack %s: %s.", info.Name, spec.Stack, view.Contents(keys, len(info.Volumes), len(info.Postgres)))
 	for _, name := range replaced {
 		d.Say("The replaced data stays until you run %s.", d.Command("volume rm "+name))
 	}
@@ -284,6 +310,9 @@ func describeRebuild(d *session.Session, r ops.Rebuild, empty []string) string {
 	}
 	if len(b.Servers) > 0 {
 		g.Row("  Redis servers", fmt.Sprintf("%d, with %s", len(b.Servers), view.KeyCount(b.Keys-b.Cluster().Keys())))
+	}
+	for _, p := range b.Postgres {
+		g.Row("  PostgreSQL "+p.Server, "as of "+api.ExactTime(p.Time))
 	}
 	if len(b.Volumes) > 0 {
 		g.Row("  Volumes", strings.Join(volumeNames(b), ", "))

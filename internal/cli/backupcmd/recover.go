@@ -34,7 +34,8 @@ func NewRecoverCommand(d *session.Session) *cobra.Command {
 		Short: "Create a lost stack again from its spec and a backup",
 		Long: `Creates the stack as "up" does, with the data and the generated secrets of its latest backup, or of the named one.
 It needs no state. It first checks the whole backup, shows a plan and asks for confirmation. Services only start
-when Redis, the Redis servers and the volumes have their data. Until then, the stack takes no backups.
+when Redis, the Redis servers, PostgreSQL and the volumes have their data. Until then, the stack takes no backups.
+PostgreSQL comes back with its last archived commit. If you name a backup, it comes back as it was then.
 
 It refuses a stack that still exists, and never replaces data. If it fails or is interrupted, run it again.
 
@@ -44,7 +45,7 @@ With --from, it uses the backups of another stack, which may have been on anothe
 - its folder in a bucket: aws://REGION/BUCKET/STACK or digitalocean://REGION/BUCKET/STACK
 - a folder that "backup save" has written, with a slash in its path
 
-Volumes and secrets need the lost stack's key. If this machine does not have it, give your copy with --key.`,
+Volumes, PostgreSQL and secrets need the lost stack's key. If this machine does not have it, give your copy with --key.`,
 		Example: `  devctl recover
   devctl recover 20261121T075600.123Z --key prod.key
   devctl recover -s laptop --from prod

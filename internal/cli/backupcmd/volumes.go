@@ -29,16 +29,20 @@ func volumeNames(from ops.Stored) (names []string) {
 	return names
 }
 
-// confirmVolumes asks before a restore replaces volumes.
-func confirmVolumes(cmd *cobra.Command, d *session.Session, from ops.Stored) error {
-	if len(from.Volumes) == 0 {
+// confirmRestore asks before a restore replaces volumes or PostgreSQL servers.
+func confirmRestore(cmd *cobra.Command, d *session.Session, from ops.Stored) error {
+	names := volumeNames(from)
+	for _, p := range from.Postgres {
+		names = append(names, "PostgreSQL server "+p.Server)
+	}
+	if len(names) == 0 {
 		return nil
 	}
 	if err := session.MayAsk(cmd, d); err != nil {
 		return err
 	}
 	return session.Confirm(cmd.Context(), d, fmt.Sprintf("Replace %s with the data from %s ago, and restart the services? The present data is kept.",
-		strings.Join(volumeNames(from), ", "), view.Age(d.Now().Sub(from.Time))))
+		strings.Join(names, ", "), view.Age(d.Now().Sub(from.Time))))
 }
 
 // volumesCommand returns the command that only restores the volumes of a backup.

@@ -25,10 +25,23 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	}
 	refusal, _ := errors.AsType[*api.Error](err)
 	switch {
-	case !ops.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || refusal != nil && refusal.Status == http.StatusNotFound): // old controllers have no key
+	case err == nil && file == "":
+	case !ops.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || refusal != nil && refusal.Status == http.StatusNotFound) && // old controllers have no key
+		!d.Services().RunsPostgres(spec):
 	case err != nil:
 		d.Say("%sthis machine may lack the key for the backups: %s.", d.ErrStyle().Warn("warning: "), err)
-	case file != "":
+	default:
 		d.Say("The key for the backups is in %s. Keep a copy elsewhere: a new stack needs it for their volumes and secrets.", file)
+	}
+}
+
+// ArchivePostgres brings the last commits of all PostgreSQL servers into the backups, if the stack is up.
+func (d *Session) ArchivePostgres(ctx context.Context, spec *stacks.Spec) {
+	if !d.Services().RunsPostgres(spec) {
+		return
+	}
+	if c, _, err := d.Reach(ctx, spec.Stack); err == nil {
+		defer c.Close()
+		d.Stack(c).ArchivePostgres(ctx)
 	}
 }

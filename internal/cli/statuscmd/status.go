@@ -166,6 +166,9 @@ func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	for _, k := range st.Kinds {
 		lines = append(lines, fmt.Sprintf("%-9s %s", k.Name, k.Text))
 	}
+	for _, b := range st.PostgresBackups {
+		lines = append(lines, "archive   "+b.Server+": "+b.Summary(now))
+	}
 	lines = append(lines, view.ShardLines(st, s)...)
 	if len(st.Services) > 0 {
 		lines = append(lines, "")

@@ -73,6 +73,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		return err
 	}
 	defer release()
+	if spec != nil {
+		d.ArchivePostgres(ctx, spec)
+	}
 	env, err := d.Open(ctx, stack, nil, nil)
 	if err != nil {
 		return err
@@ -92,6 +95,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	switch {
 	case len(left.Backups) > 0:
 		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups))
+	case left.Archives:
+		d.Say("Removed stack %s. Its PostgreSQL servers are in %s.\n  %s and %s restore one.\n  docker volume rm %s removes all backups.",
+			stack, d.Host.Backups.Where(stack), d.Command("up"), d.Command("postgres restore NAME --to latest"), d.Host.BackupVolume(stack))
 	case len(left.UsedTags) > 0:
 		d.Say("Removed stack %s. These tags stay, because other resources have them: %s.", stack, strings.Join(left.UsedTags, ", "))
 	case len(left.UncheckedTags) > 0:

@@ -193,12 +193,12 @@ func openURL(out *stacks.Outputs, port int) string {
 // BackupsLeft says where the backups of a destroyed stack are, and what to do with them.
 func BackupsLeft(d *session.Session, stack string, all []backup.Info) string {
 	what := "Its Redis data"
-	if len(all[0].Volumes) > 0 {
+	if len(all[0].Volumes)+len(all[0].Postgres) > 0 {
 		what = "Its data"
 	}
 	return what + fmt.Sprintf(" is in %s in %s, the latest %s old with %s.\n"+
 		"  %s and %s restore it.\n  docker volume rm %s removes all backups.",
-		ops.Count(len(all), "backup", "backups"), d.Host.Backups.Where(stack), Age(d.Now().Sub(all[0].Time)), Contents(all[0].Keys(), len(all[0].Volumes)),
+		ops.Count(len(all), "backup", "backups"), d.Host.Backups.Where(stack), Age(d.Now().Sub(all[0].Time)), Contents(all[0].Keys(), len(all[0].Volumes), len(all[0].Postgres)),
 		d.Command("up"), d.Command("backup restore --latest"), d.Host.BackupVolume(stack))
 }
 
@@ -206,7 +206,7 @@ func BackupsLeft(d *session.Session, stack string, all []backup.Info) string {
 func BackupText(b api.BackupStatus, now time.Time) string {
 	text := "none of Redis"
 	if b.Last != nil {
-		text = fmt.Sprintf("%s ago (%s, %s)", Age(now.Sub(b.Last.Time)), Contents(b.Last.Keys, b.Last.Volumes), KiB(b.Last.Size))
+		text = fmt.Sprintf("%s ago (%s, %s)", Age(now.Sub(b.Last.Time)), Contents(b.Last.Keys, b.Last.Volumes, b.Last.Postgres), KiB(b.Last.Size))
 		if b.Last.Volumes == 0 {
 			text = "Redis " + text
 		}

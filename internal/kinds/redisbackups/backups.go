@@ -12,6 +12,8 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgresbackups"
+	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/kinds/rediscluster"
 	"devctl/internal/kinds/redisservers"
 	"devctl/internal/kinds/volumebackups"
@@ -163,8 +165,8 @@ func (l *leader) saveOrRestore(ctx context.Context) error {
 	switch s.backupWork(now) {
 	case scheduleBackup:
 		return l.note(ctx, func(b *api.BackupStatus) {
-			if b.Checked.IsZero() && volumebackups.On(*s.Deployment) {
-				b.Checked = now // the fresh volumes of a new stack must not become the latest backup before a restore
+			if b.Checked.IsZero() && (volumebackups.On(*s.Deployment) || postgreshost.On(*s.Deployment)) {
+				b.Checked = now // the fresh data of a new stack must not become the latest backup before a restore
 			} else if !b.Backup.Running() {
 				b.Backup = &api.BackupTask{Backup: backup.Name(now), Begun: now}
 			}
@@ -247,8 +249,8 @@ func (l *leader) conclude(t *api.BackupTask, err error) {
 func (l *leader) concludeBackup(b *api.BackupStatus, name string, info backup.Info, now time.Time, err error) {
 	if err == nil {
 		b.Checked, b.BackupProblem, b.LacksCluster = now, info.Lacks(), info.LacksCluster()
-		if len(info.Files()) > 0 {
-			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size(), Volumes: len(info.Volumes)}
+		if len(info.Files())+len(info.Postgres) > 0 {
+			b.Last = &api.Backup{Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size(), Volumes: len(info.Volumes), Postgres: len(info.Postgres)}
 		}
 	}
 	if b.Backup == nil || b.Backup.Backup != name {
@@ -257,7 +259,7 @@ func (l *leader) concludeBackup(b *api.BackupStatus, name string, info backup.In
 	l.conclude(b.Backup, err)
 	switch {
 	case err == nil:
-		b.Backup.Keys, b.Backup.Volumes, b.Backup.Missing = info.Keys(), len(info.Volumes), info.Lacks()
+		b.Backup.Keys, b.Backup.Volumes, b.Backup.Postgres, b.Backup.Missing = info.Keys(), len(info.Volumes), len(info.Postgres), info.Lacks()
 	case !b.Backup.Running():
 		b.BackupProblem = fmt.Sprintf("backup %s failed: %s", name, err)
 	}
@@ -314,7 +316,7 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 		return info, nil // complete, but the last leader could not record it
 	}
 	keys, err := countKeys(ctx, l.Controller, s)
-	if !moving(err) && (err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 && !volumebackups.On(*s.Deployment)) {
+	if !moving(err) && (err != nil || keys == 0 && len(s.servers)+len(l.Archives(*s.Deployment)) == 0 && !volumebackups.On(*s.Deployment) && !postgresbackups.Any(s.State)) {
 		return backup.Info{}, err
 	}
 	volumes := volumebackups.Taker{Send: volumebackups.Relay{Controller: l.Controller}.Send, Deployment: *s.Deployment, Locations: s.Volumes, To: store}
@@ -330,7 +332,7 @@ func (l *leader) backUp(ctx context.Context, s state, task api.BackupTask) (back
 	}, func(ctx context.Context, info *backup.Info) (err error) {
 		info.Secrets, err = sealSecrets(ctx, l.Controller)
 		return err
-	}, volumes.Add)
+	}, postgresbackups.Points(l.Controller), volumes.Add)
 	if errors.Is(err, ErrEmpty) {
 		return backup.Info{}, nil
 	}

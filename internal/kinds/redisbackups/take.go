@@ -79,7 +79,7 @@ func Take(ctx context.Context, from Source, to backup.Store, name string, progre
 	switch {
 	case err != nil:
 		return backup.Info{}, err
-	case info.Keys() > 0, len(info.Volumes) > 0, slices.ContainsFunc(info.Archives, func(a backup.Archive) bool { return !a.Empty }):
+	case info.Keys() > 0, len(info.Volumes)+len(info.Postgres) > 0, slices.ContainsFunc(info.Archives, func(a backup.Archive) bool { return !a.Empty }):
 		return info, to.Finish(ctx, info)
 	case len(info.Missing) > 0:
 		return backup.Info{}, lacking(info)

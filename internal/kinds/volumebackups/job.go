@@ -1,14 +1,13 @@
 package volumebackups
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 
 	"devctl/internal/backup"
+	"devctl/internal/kinds/nodejob"
 )
 
 // Step is what a job does. Only Swap and Fill change a volume.
@@ -73,11 +72,11 @@ func (send Sender) Run(ctx context.Context, job Job, data func(io.Writer) error)
 
 // open does a job, and returns its result and the rest of the answer.
 func (send Sender) open(ctx context.Context, job Job, data func(io.Writer) error) (r result, rest io.ReadCloser, err error) {
-	answer, err := send(ctx, func() (io.ReadCloser, error) { return job.body(data), nil })
+	answer, err := send(ctx, func() (io.ReadCloser, error) { return nodejob.Body(job, data), nil })
 	if err != nil {
 		return r, nil, err
 	}
-	in, err := readLine(answer, &r)
+	in, err := nodejob.ReadLine(answer, &r)
 	if err == nil && r.Error != "" {
 		err = errors.New(r.Error)
 	}
@@ -91,26 +90,4 @@ func (send Sender) open(ctx context.Context, job Job, data func(io.Writer) error
 type readCloser struct {
 	io.Reader
 	io.Closer
-}
-
-func (j Job) body(data func(io.Writer) error) io.ReadCloser {
-	r, w := io.Pipe()
-	go func() {
-		err := json.NewEncoder(w).Encode(j)
-		if err == nil && data != nil {
-			err = data(w)
-		}
-		w.CloseWithError(err)
-	}()
-	return r
-}
-
-// readLine decodes the first line, and returns the rest.
-func readLine(r io.Reader, into any) (io.Reader, error) {
-	in := bufio.NewReaderSize(r, 256<<10)
-	line, err := in.ReadSlice('\n')
-	if err != nil {
-		return nil, fmt.Errorf("the transfer broke off: %w", err)
-	}
-	return in, json.Unmarshal(line, into)
 }

@@ -2,28 +2,20 @@ package volumebackups
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"sync"
-	"time"
-
-	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"devctl/api"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/pki"
+	"devctl/internal/kinds/nodejob"
 )
 
 // node does the jobs of one node.
@@ -36,42 +28,15 @@ type node struct {
 }
 
 func serve(ctx context.Context, c kind.Call) error {
-	ca, err := os.ReadFile(filepath.Join(api.PKIDir, "ca.crt"))
-	if err != nil {
-		return err
-	}
-	config, err := pki.StoredServerTLS(string(ca), api.NodePKIDir, "node")
-	if err != nil {
-		return err
-	}
-	l, err := tls.Listen("tcp", net.JoinHostPort(c.Args[1], strconv.Itoa(api.VolumeBackupsPort)), config)
-	if err != nil {
-		return err
-	}
-	web := &http.Server{
-		Handler:           &node{dir: api.VolumesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log},
-		ReadHeaderTimeout: 5 * time.Second,
-		ErrorLog:          slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug), // scans and bad certificates
-	}
-	defer context.AfterFunc(ctx, func() { _ = web.Close() })()
-	if _, err := sd.SdNotify(true, sd.SdNotifyReady); err != nil { // podman must not find the socket
-		return err
-	}
-	if err := web.Serve(l); ctx.Err() == nil {
-		return err
-	}
-	return context.Cause(ctx)
+	n := &node{dir: api.VolumesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log}
+	return nodejob.Serve(ctx, c.Args[1], api.VolumeBackupsPort, n, c.Log)
 }
 
 func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !slices.Equal(r.TLS.VerifiedChains[0][0].Subject.Organization, []string{"devctl:controller"}) {
-		http.Error(w, "only controllers may send jobs", http.StatusForbidden)
-		return
-	}
 	var job Job
 	var out result
 	var received string
-	data, err := readLine(r.Body, &job)
+	data, err := nodejob.ReadLine(r.Body, &job)
 	if err == nil {
 		err = errors.Join(job.check(), n.checkDisk(job.Disk))
 	}
@@ -79,8 +44,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		received, err = n.receive(job.Volumes[0].Name, data)
 		defer os.RemoveAll(received)
 	}
-	_, _ = io.Copy(io.Discard, r.Body)        // otherwise the controller sees a broken connection, and not the cause
-	_ = http.NewResponseController(w).Flush() // it only waits a short time for the headers
+	nodejob.Accept(w, r)
 	n.busy.Lock()
 	defer n.busy.Unlock()
 	if err == nil {
@@ -100,7 +64,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (n *node) do(ctx context.Context, job Job, received string) (out result, err error) {
-	ctx, stop := n.whileRoom(ctx)
+	ctx, stop := nodejob.Disk(n.dir).WhileRoom(ctx)
 	defer stop()
 	switch v := job.Volumes[0]; job.Step {
 	case Snapshot:

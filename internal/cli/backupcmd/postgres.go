@@ -1,0 +1,157 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+)
+
+// NewPostgresRestoreCommand returns `postgres restore`.
+func NewPostgresRestoreCommand(d *session.Session) *cobra.Command {
+	var to, as string
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "restore NAME --to TIME",
+		Short: "Restore a server to a point in time",
+		Long: `Restores all databases of a server as they were at a time. TIME needs its zone, as in 2026-11-21T07:56:00Z or
+"2026-11-21 08:56:00+01". It can also be "15m ago", or "latest" for the last commit in the backups.
+
+The server keeps running until the restored data is complete. Then its copies restart with that data, at the same
+address and with the same passwords. The replaced data stays in the backups, so another restore brings it back.
+
+A server that was deleted, or that belonged to a destroyed stack of this name, is created again. With --as, the data
+goes into a new server instead.`,
+		Example: `  devctl postgres restore wiki --to "15m ago"
+  devctl postgres restore wiki --to 2026-11-21T07:56:00Z --as wiki-old
+  devctl postgres restore wiki --to latest`,
+		Args: session.Exactly("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			at, err := parseTarget(to, d.Now())
+			if err == nil {
+				err = checkServerName(args[0])
+			}
+			if err == nil && as != "" {
+				err = checkServerName(as)
+			}
+			if err != nil {
+				return session.Usagef(cmd, "%v", err)
+			}
+			return runPostgresRestore(cmd, d, args[0], as, at, timeout)
+		},
+	}
+	cmd.Flags().StringVar(&to, "to", "", "restore the commits up to this `TIME`")
+	cmd.Flags().StringVar(&as, "as", "", "restore into a new server with this `NAME`")
+	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
+	return cmd
+}
+
+func checkServerName(name string) error {
+	if strings.Contains(name, "/") {
+		return fmt.Errorf("%.80q names a database, but a restore is for a whole server", name)
+	}
+	return api.CheckPostgres(name)
+}
+
+// parseTarget returns the time that --to names, or the zero time for the latest one.
+func parseTarget(text string, now time.Time) (time.Time, error) {
+	if text == "latest" {
+		return time.Time{}, nil
+	}
+	at, valid := parseTime(text, now)
+	switch {
+	case !valid || at.Year() < 2000:
+		return at, fmt.Errorf(`--to is %.80q, must be a time with its zone (%s), a time such as "15m ago", or "latest"`, text, now.UTC().Format(time.RFC3339))
+	case at.After(now.Add(time.Minute)): // the stack's clocks decide about the rest
+		return at, fmt.Errorf("--to is in the future: it is now %s", now.UTC().Format(time.RFC3339))
+	}
+	return at, nil
+}
+
+func parseTime(text string, now time.Time) (_ time.Time, valid bool) {
+	if span, relative := strings.CutSuffix(text, " ago"); relative {
+		age, err := time.ParseDuration(span)
+		return now.Add(-age), err == nil
+	}
+	text = strings.Replace(strings.Replace(text, " UTC", "Z", 1), " ", "T", 1)
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"} {
+		for _, clock := range []string{time.TimeOnly, "15:04"} {
+			if at, err := time.Parse(time.DateOnly+"T"+clock+zone, text); err == nil {
+				return at, true
+			}
+		}
+	}
+	return time.Time{}, false
+}
+
+func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string, to time.Time, timeout time.Duration) error {
+	home, err := host.DataDir(d.Getenv)
+	if err != nil {
+		return err
+	}
+	c, _, err := d.Controllers(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	plan, err := d.Stack(c).PlanPostgresRestore(cmd.Context(), name, as, to)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if err := confirmReplace(cmd, d, plan); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+	defer cancel()
+	show := d.Display()
+	defer show.Close()
+	if err := d.Stack(c).RestorePostgres(ctx, plan, ops.BackupKeysOf(home, d.Global.Stack)); err != nil {
+		return err
+	}
+	show.Close()
+	d.Say("PostgreSQL server %s has the data of %s.", plan.Name, api.ExactTime(plan.From.Time))
+	if as != "" {
+		d.Say("Its databases have their old names: %s opens one.", d.Command("postgres connect "+as+"/"+name))
+	}
+	return nil
+}
+
+// confirmReplace asks before a restore replaces the data of a server.
+func confirmReplace(cmd *cobra.Command, d *session.Session, plan ops.PostgresRestore) error {
+	if plan.Replace == "" {
+		return nil
+	}
+	if err := session.MayAsk(cmd, d); err != nil {
+		return err
+	}
+	if plan.Unsaved != nil {
+		d.Say("%sthe backups may lack the last commits of the present data: %s.", d.ErrStyle().Warn("warning: "), plan.Unsaved)
+	}
+	return session.Confirm(cmd.Context(), d, fmt.Sprintf("Replace all databases of PostgreSQL server %s with the data of %s, and restart it? The present data stays in the backups.",
+		plan.Name, api.ExactTime(plan.From.Time)))
+}
+
+func postgresNames(from ops.Stored) (names []string) {
+	for _, p := range from.Postgres {
+		names = append(names, p.Server)
+	}
+	return names
+}
+
+// postgresCommand returns the command that only restores the PostgreSQL servers of a backup.
+func postgresCommand(from ops.Stored) string {
+	return "backup restore " + from.Name + " --postgres " + strings.Join(postgresNames(from), " --postgres ")
+}
+
+func restorePostgres(ctx context.Context, s ops.Stack, backups ops.Catalog, from ops.Stored, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return ops.WithNext(s.ReplacePostgres(ctx, from, ops.BackupKeysOf(backups.Home, backups.Spec.Stack)), "%s tries again", postgresCommand(from))
+}

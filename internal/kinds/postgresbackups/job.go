@@ -1,0 +1,102 @@
+package postgresbackups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/nodejob"
+	"devctl/internal/postgres/pgbackrest"
+)
+
+// step is what a job does. None changes the data of a server that runs.
+type step string
+
+const (
+	checkVolume step = "check"   // fails until the copy has its volume
+	nextFile    step = "next"    // answers with the oldest file in the outboxes, if there is one
+	markLog     step = "mark"    // lets the primary archive its commits now
+	takeBase    step = "base"    // answers with a new base backup
+	restoreData step = "restore" // restores data into the folder of a new archive
+)
+
+// job is one step for one copy of a server.
+type job struct {
+	Step   step               `json:"step"`
+	Server api.PostgresServer `json:"server"`
+	Copy   api.PostgresCopy   `json:"copy"`
+	// Stored is the last file of nextFile, once the backups have it.
+	Stored *pgbackrest.File `json:"stored,omitempty"`
+	// Tidy lets nextFile delete the data that a restore has replaced.
+	Tidy    bool        `json:"tidy,omitempty"`
+	Restore *restoreJob `json:"restore,omitempty"`
+}
+
+type restoreJob struct {
+	pgbackrest.Replay
+	Image   string `json:"image"`
+	SQL     string `json:"sql"`
+	Archive string `json:"archive"`
+}
+
+// result is the first line of a node's answer.
+type result struct {
+	Error string           `json:"error,omitempty"`
+	File  *pgbackrest.File `json:"file,omitempty"` // for takeBase, its last segment
+	Time  time.Time        `json:"time,omitzero"`  // of markLog
+}
+
+// jobTimeout is the time limit for a step that moves at most one segment.
+const jobTimeout = time.Minute
+
+// run does a job. data writes what follows it, and use reads what follows the result. Both may be nil.
+func (j job) run(ctx context.Context, c kind.Controller, s kind.State, data func(io.Writer) error, use func(result, io.Reader) error) error {
+	node, live := s.Node(j.Copy.Node)
+	if !live {
+		return fmt.Errorf("%s does not respond", j.Copy.Node)
+	}
+	if j.Step != takeBase && j.Step != restoreData {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, jobTimeout)
+		defer cancel()
+	}
+	answer, err := nodejob.Send(ctx, c.Nodes, node.Address, api.PostgresBackupsPort, nodejob.Body(j, data))
+	if err != nil {
+		return fmt.Errorf("ask %s: %w", node.Name, err)
+	}
+	defer answer.Close()
+	var r result
+	rest, err := nodejob.ReadLine(answer, &r)
+	if err == nil && r.Error != "" {
+		err = errors.New(r.Error)
+	}
+	if err != nil {
+		return fmt.Errorf("on %s: %w", node.Name, err)
+	}
+	if use == nil {
+		return nil
+	}
+	return use(r, rest)
+}
+
+// onPrimary does a job on a server's primary.
+func onPrimary(ctx context.Context, c kind.Controller, s kind.State, server api.PostgresServer, do step, use func(result, io.Reader) error) error {
+	primary, found := server.Primary()
+	if !found {
+		return errors.New("it has no primary")
+	}
+	return job{Step: do, Server: server, Copy: primary}.run(ctx, c, s, nil, use)
+}
+
+// mark lets a server archive its commits now, and returns the time on its primary.
+func mark(ctx context.Context, c kind.Controller, s kind.State, server api.PostgresServer) (at time.Time, err error) {
+	err = onPrimary(ctx, c, s, server, markLog, func(r result, _ io.Reader) error {
+		at = r.Time
+		return nil
+	})
+	return at, err
+}

@@ -1,0 +1,129 @@
+package postgresbackups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+)
+
+// Marker makes the present state of a server restorable.
+type Marker struct {
+	// Mark is api.Client.MarkPostgres, and State returns the server's part of the status.
+	Mark  func(ctx context.Context, server string) (time.Time, error)
+	State func(ctx context.Context, server string) (api.PostgresBackups, error)
+}
+
+// Flush returns a point with all commits so far, once the backups have it.
+func (m Marker) Flush(ctx context.Context, server api.PostgresServer) (wal.Point, error) {
+	at, err := m.Mark(ctx, server.Name)
+	for err == nil {
+		var b api.PostgresBackups
+		b, err = m.State(ctx, server.Name)
+		switch r, started := b.Latest(); {
+		case err != nil:
+		case b.Off:
+			err = backup.ErrNoPlace
+		case started && r.Archive == server.Archive && !r.Until.Before(at):
+			point := wal.End(r)
+			if point.Time = at.UTC(); at.Before(r.From) {
+				point.Time = r.From
+			}
+			return point, nil
+		case b.Problem != "":
+			err = errors.New(b.Problem)
+		default:
+			err = backoff.Sleep(ctx, 500*time.Millisecond)
+		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = errors.New("its last commits have not reached the backups in time")
+	}
+	return wal.Point{}, err
+}
+
+// flushTimeout is how long a backup waits for one server.
+const flushTimeout = 5 * time.Minute
+
+// Any reports whether a stack has servers that belong into its backups.
+func Any(s kind.State) bool { return len(running(s)) > 0 }
+
+// Points returns what adds the present time of each server to a backup, and notes those that are missing.
+func Points(c kind.Controller) func(context.Context, *backup.Info) error {
+	return keeper{Controller: c}.addPoints
+}
+
+func (k keeper) addPoints(ctx context.Context, info *backup.Info) error {
+	s, err := k.Look(ctx)
+	if err != nil {
+		return err
+	}
+	m := Marker{
+		Mark: k.mark,
+		State: func(ctx context.Context, server string) (api.PostgresBackups, error) {
+			s, err := k.Look(ctx)
+			return stateOf(s, server), err
+		},
+	}
+	for _, one := range running(s) {
+		limited, cancel := context.WithTimeout(ctx, flushTimeout)
+		if point, err := m.Flush(limited, one.PostgresServer); err != nil {
+			info.Miss(backup.MissingPostgres+one.Name, err)
+		} else {
+			info.Postgres = append(info.Postgres, point)
+		}
+		cancel()
+	}
+	return context.Cause(ctx)
+}
+
+// Choose returns the point for a time among the ranges of one server. The zero time stands for the latest one.
+func Choose(ranges []api.PostgresRange, t time.Time) (wal.Point, error) {
+	if len(ranges) == 0 {
+		return wal.Point{}, errors.New("it has no backups")
+	}
+	for _, r := range slices.Backward(ranges) {
+		if point := wal.End(r); t.IsZero() {
+			return point, nil
+		} else if r.Has(t) {
+			point.Time = t.UTC()
+			return point, nil
+		}
+	}
+	return wal.Point{}, fmt.Errorf("%s is outside its backups. %s", api.ExactTime(t), Describe(ranges))
+}
+
+// Describe lists ranges, one in each line.
+func Describe(ranges []api.PostgresRange) string {
+	text := "These times can be restored:"
+	for _, r := range ranges {
+		text += "\n  " + r.String()
+	}
+	return text
+}
+
+// CatchUp returns a backup with the latest point of each server that its stack had then, or has had since.
+func CatchUp(info backup.Info, ranges []api.PostgresRange) backup.Info {
+	info.Postgres, info.Missing = slices.Clone(info.Postgres), maps.Clone(info.Missing)
+	for _, r := range ranges {
+		if info.Secrets == nil || r.KeyID != info.Secrets.KeyID { // of another stack with this name
+			continue
+		}
+		switch at := slices.IndexFunc(info.Postgres, func(p wal.Point) bool { return p.Server == r.Server }); {
+		case at >= 0 && r.Until.After(info.Postgres[at].Time):
+			info.Postgres[at] = wal.End(r)
+		case at < 0 && (r.Until.After(info.Time) || info.Missing[backup.MissingPostgres+r.Server] != ""):
+			info.Postgres = append(info.Postgres, wal.End(r))
+			delete(info.Missing, backup.MissingPostgres+r.Server)
+		}
+	}
+	return info
+}

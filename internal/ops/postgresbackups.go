@@ -1,0 +1,279 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/kinds/postgresbackups"
+	"devctl/internal/kinds/postgreshost"
+	"devctl/stacks"
+)
+
+// PostgresArchives is the part of the controllers' API for the backups of PostgreSQL.
+type PostgresArchives interface {
+	PostgresRanges(ctx context.Context, server string) ([]api.PostgresRange, error)
+	MarkPostgres(ctx context.Context, server string) (time.Time, error)
+	PostgresBase(ctx context.Context, server string) (io.ReadCloser, error)
+	RestorePostgres(ctx context.Context, open func() (io.ReadCloser, error)) error
+}
+
+// RunsPostgres reports whether the spec or the services ask for PostgreSQL.
+func (own Services) RunsPostgres(spec *stacks.Spec) bool {
+	return slices.Contains(own.ForImages(spec).RoleImages()[api.RoleData], postgreshost.Image)
+}
+
+func findPostgres(st api.Status, name string) (api.PostgresServer, bool) {
+	at := slices.IndexFunc(st.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
+	if at < 0 {
+		return api.PostgresServer{}, false
+	}
+	return st.Postgres[at], true
+}
+
+// flushTimeout is how long a command waits until the backups have the last commits of a server.
+const flushTimeout = 2 * time.Minute
+
+func (s Stack) flushPostgres(ctx context.Context, server api.PostgresServer) error {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	_, err := postgresbackups.Marker{Mark: s.API.MarkPostgres, State: func(ctx context.Context, server string) (api.PostgresBackups, error) {
+		st, err := s.API.Status(ctx)
+		return st.BackupsOfPostgres(server), err
+	}}.Flush(ctx, server)
+	return err
+}
+
+// ArchivePostgres brings the last commits of the named servers into the backups, or those of all servers. It comes before their data is
+// deleted, which must work in a broken stack too, so it only warns.
+func (s Stack) ArchivePostgres(ctx context.Context, names ...string) {
+	st, _ := ask(ctx, s.API.Status) // without an answer, it has no servers
+	for _, b := range st.PostgresBackups {
+		server, found := findPostgres(st, b.Server)
+		if !found || b.Off || server.Archive == postgresbackups.Waiting || len(names) > 0 && !slices.Contains(names, b.Server) {
+			continue
+		}
+		if err := s.flushPostgres(ctx, server); err != nil && ctx.Err() == nil {
+			s.Say("warning: the backups may lack the last commits of PostgreSQL server %s: %s.", b.Server, err)
+		}
+	}
+}
+
+// PostgresRestore is the plan to restore one server.
+type PostgresRestore struct {
+	postgresbackups.Restore
+	// Unsaved is why the backups may lack the last commits of the data that the restore replaces.
+	Unsaved error
+
+	files    backup.LogReader // nil if the controllers read them
+	verified bool
+}
+
+// PlanPostgresRestore finds a time in the backups of a server, which may be gone. The zero time stands for the latest one. as names a
+// new server for the data, or is "".
+func (s Stack) PlanPostgresRestore(ctx context.Context, name, as string, to time.Time) (none PostgresRestore, err error) {
+	st, err := s.Status(ctx)
+	if err != nil {
+		return none, err
+	}
+	r := PostgresRestore{Restore: postgresbackups.Restore{Name: cmp.Or(as, name)}}
+	if target, exists := findPostgres(st, r.Name); exists && target.Archive != postgresbackups.Waiting {
+		if r.Replace = target.Archive; as != "" {
+			return none, WithNext(fmt.Errorf("there already is a PostgreSQL server %s", as), "give --as another name")
+		}
+	}
+	source, runs := findPostgres(st, name)
+	if runs {
+		r.Unsaved = s.flushPostgres(ctx, source) // the time may be after the end of the archive
+	}
+	ranges, err := s.API.PostgresRanges(ctx, name)
+	if err != nil {
+		return none, err
+	}
+	if r.From, err = postgresbackups.Choose(ranges, to); err != nil {
+		return none, fmt.Errorf("cannot restore PostgreSQL server %s: %w", name, err)
+	}
+	if to.IsZero() && r.From.ID == r.Replace && r.Unsaved == nil {
+		return none, fmt.Errorf("PostgreSQL server %s already has its latest commit, so --to needs a time. %s", name, postgresbackups.Describe(ranges))
+	}
+	return r, nil
+}
+
+// RestorePostgres restores a server, and waits until its clients can use it.
+func (s Stack) RestorePostgres(ctx context.Context, r PostgresRestore, keys BackupKeys) error {
+	s.Show.Start(fmt.Sprintf("Restoring PostgreSQL server %s to %s", r.Name, api.ExactTime(r.From.Time)))
+	data, err := r.open(ctx, keys)
+	if err == nil {
+		err = s.API.RestorePostgres(ctx, func() (io.ReadCloser, error) { return r.Body(data), nil })
+	}
+	if err != nil {
+		return fmt.Errorf("restore PostgreSQL server %s: %w", r.Name, err)
+	}
+	return s.awaitRestored(ctx, r.Name)
+}
+
+// open completes the request. It returns what writes the data, unless the controllers read it.
+func (r *PostgresRestore) open(ctx context.Context, keys BackupKeys) (data func(io.Writer) error, err error) {
+	key, err := keys.read(r.From.KeyID)
+	if r.files == nil {
+		if err == nil { // otherwise the controllers may have it
+			r.Key = key
+		}
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find its key: %w", err)
+	}
+	codec, err := postgresbackups.NewCodec(key)
+	if err != nil {
+		return nil, err
+	}
+	contents, data, err := codec.Open(ctx, r.files, r.From)
+	if r.Contents = &contents; err == nil && !r.verified {
+		err = data(io.Discard) // the client would take it for an error of the network, and try again
+	}
+	return data, err
+}
+
+func (s Stack) awaitRestored(ctx context.Context, name string) error {
+	_, err := s.wait(ctx, wait{who: "PostgreSQL server " + name, until: "it runs with the restored data", timeout: healTimeout, fits: func(st api.Status) bool {
+		server, _ := findPostgres(st, name)
+		_, leads := server.Primary()
+		return leads && !slices.ContainsFunc(server.Databases, func(db api.PostgresDatabase) bool { return !server.HasDatabase(db.Name) })
+	}})
+	if err != nil {
+		return WithNext(err, "the data is restored: %s shows why the server does not run", "logs "+api.PostgresServer{Name: name}.Service())
+	}
+	s.Show.Done("Restored PostgreSQL server " + name)
+	return nil
+}
+
+func (b Stored) postgresRestore(p wal.Point) PostgresRestore {
+	return PostgresRestore{Restore: postgresbackups.Restore{Name: p.Server, From: p}, files: b.files, verified: b.verified}
+}
+
+// ReplacePostgres gives the servers of a backup the data of its time. It creates those that are missing.
+func (s Stack) ReplacePostgres(ctx context.Context, from Stored, keys BackupKeys) error {
+	for _, p := range from.Postgres {
+		st, err := s.Status(ctx)
+		if err != nil {
+			return err
+		}
+		r := from.postgresRestore(p)
+		server, _ := findPostgres(st, p.Server)
+		r.Replace = server.Archive
+		if err := s.RestorePostgres(ctx, r, keys); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fillPostgres is ReplacePostgres for a Rebuild. Servers with data stay as they are, so it can be repeated.
+func (s Stack) fillPostgres(ctx context.Context, from Stored, keys BackupKeys) error {
+	for _, p := range from.Postgres {
+		err := s.RestorePostgres(ctx, from.postgresRestore(p), keys)
+		if refusal, refused := errors.AsType[*api.Error](err); refused && refusal.Status == http.StatusPreconditionFailed {
+			err = s.awaitRestored(ctx, p.Server)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ChoosePostgres returns the named backup, or else the latest one with all of the servers. It leaves out everything else.
+func (c Catalog) ChoosePostgres(ctx context.Context, name string, servers []string) (Stored, error) {
+	all, err := c.List(ctx)
+	if err != nil {
+		return Stored{}, err
+	}
+	for _, b := range all {
+		b.Info = backup.Info{Name: b.Name, Time: b.Time, Postgres: slices.DeleteFunc(b.Postgres, func(p wal.Point) bool { return !slices.Contains(servers, p.Server) })}
+		lacks := func(server string) bool {
+			return !slices.ContainsFunc(b.Postgres, func(p wal.Point) bool { return p.Server == server })
+		}
+		if (name == "" || b.Name == name) && !slices.ContainsFunc(servers, lacks) {
+			return b, nil
+		}
+	}
+	return Stored{}, WithNext(errors.New("there is no such backup with these PostgreSQL servers"), "%s shows the servers in each backup", "backup list -o json")
+}
+
+// addPostgres returns what adds a base backup of each server to a backup on this machine.
+func (s Stack) addPostgres(dir backup.Dir) func(context.Context, *backup.Info) error {
+	return func(ctx context.Context, info *backup.Info) error {
+		now, err := s.API.Assignments(ctx)
+		if err != nil || now.Deployment == nil || !postgreshost.On(*now.Deployment) {
+			return err
+		}
+		key, err := s.API.BackupKey(ctx)
+		if err != nil {
+			return err
+		}
+		codec, err := postgresbackups.NewCodec(key)
+		if err != nil {
+			return err
+		}
+		for _, server := range slices.DeleteFunc(now.Postgres, func(s api.PostgresServer) bool { return s.Deleted }) {
+			if point, err := s.saveBase(ctx, codec, dir, server.Name); err != nil {
+				info.Miss(backup.MissingPostgres+server.Name, err)
+			} else {
+				info.Postgres = append(info.Postgres, point)
+			}
+		}
+		return context.Cause(ctx)
+	}
+}
+
+func (s Stack) saveBase(ctx context.Context, codec postgresbackups.Codec, dir backup.Dir, server string) (wal.Point, error) {
+	answer, err := s.API.PostgresBase(ctx, server)
+	if err != nil {
+		return wal.Point{}, err
+	}
+	defer answer.Close()
+	return codec.SaveBase(ctx, dir, answer)
+}
+
+// hasArchives reports whether this machine has archives of a stack's PostgreSQL servers. They may be older than its first backup.
+func (x Destroy) hasArchives(ctx context.Context) (bool, error) {
+	if x.Host.ReadBackups == nil {
+		return false, nil
+	}
+	all, err := x.Host.ReadBackups(x.Stack).Entries(ctx, "")
+	return len(all) > 0, err
+}
+
+// catchUp gives a backup the latest commits of its stack's PostgreSQL servers.
+func (l Lost) catchUp(ctx context.Context, b Stored) (Stored, error) {
+	if len(b.Postgres) == 0 && !l.Services.RunsPostgres(l.Spec) {
+		return b, nil
+	}
+	files, err := l.Backups.reader(ctx, b)
+	if err != nil {
+		return b, err
+	}
+	all, err := files.Entries(ctx, "")
+	b.Info = postgresbackups.CatchUp(b.Info, wal.Ranges(all))
+	return b, err
+}
+
+// verifyPostgres reads all that the restores of a backup's servers need.
+func (l Lost) verifyPostgres(ctx context.Context, files backup.LogReader, b backup.Info) error {
+	for _, p := range b.Postgres {
+		r := PostgresRestore{Restore: postgresbackups.Restore{From: p}, files: files}
+		if _, err := r.open(ctx, l.Keys); err != nil {
+			return fmt.Errorf("check PostgreSQL server %s: %w", p.Server, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package e2e
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestPostgresBackups restores a server with a replica: in place, after `delete`, and after `destroy`.
+func TestPostgresBackups(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2epitr", "198.18.218.0/24")
+	s.withoutRedis(t)
+	s.editSpec(t, "count: 3", "count: 1")
+	s.editSpec(t, "config:\n", "config:\n  devctl:postgres: {}\n")
+	s.must(t, "up", "--yes")
+	s.must(t, "postgres", "create", "shop")
+	sql := func(t *testing.T, database, statement string) string {
+		t.Helper()
+		return strings.TrimSpace(s.must(t, "postgres", "connect", database, "--", "-Atqc", statement).stdout)
+	}
+	want := func(t *testing.T, database, words string) {
+		t.Helper()
+		if got := sql(t, database, "SELECT string_agg(word, ' ' ORDER BY word) FROM words"); got != words {
+			t.Fatalf("%s has %q, want %q", database, got, words)
+		}
+	}
+	fails := func(t *testing.T, want string, args ...string) {
+		t.Helper()
+		if r := s.run(t, args...); r.code == 0 || !strings.Contains(r.stderr, want) {
+			t.Fatalf("%v: got %+v, want an error with %q", args, r, want)
+		}
+	}
+	url := func(t *testing.T) string {
+		t.Helper()
+		var server struct{ URL string }
+		if err := json.Unmarshal([]byte(s.must(t, "postgres", "show", "shop", "-o", "json", "--show-secrets").stdout), &server); err != nil {
+			t.Fatal(err)
+		}
+		return server.URL
+	}
+	firstURL := url(t)
+	sql(t, "shop", "CREATE TABLE words AS SELECT 'a' AS word")
+	s.must(t, "backup", "create")
+	s.must(t, "postgres", "switchover", "shop")
+	sql(t, "shop", "INSERT INTO words VALUES ('b')")
+	beforeDrop := sql(t, "shop", "SELECT now()")
+	sql(t, "shop", "DROP TABLE words; CREATE TABLE words AS SELECT 'z' AS word")
+	afterDrop := sql(t, "shop", "SELECT now()")
+
+	s.step(t, "bad requests change nothing", func(t *testing.T, s *stack) {
+		fails(t, "is outside its backups", "postgres", "restore", "shop", "--to", "24h ago", "--yes")
+		fails(t, "has no backups", "postgres", "restore", "other", "--to", "latest", "--yes")
+		fails(t, "needs confirmation", "postgres", "restore", "shop", "--to", beforeDrop)
+		want(t, "shop", "z")
+	})
+	s.step(t, "a restore brings a dropped table back", func(t *testing.T, s *stack) {
+		s.must(t, "postgres", "restore", "shop", "--to", beforeDrop, "--yes")
+		want(t, "shop", "a b")
+		s.must(t, "backup", "create")
+		for _, command := range [][]string{{"status"}, {"postgres", "show", "shop"}} {
+			if out := s.must(t, command...).stdout; !regexp.MustCompile(`Z to \S+Z, archived \w+ ago`).MatchString(out) {
+				t.Errorf("%v lacks the range:\n%s", command, out)
+			}
+		}
+	})
+	if soaking() {
+		s.step(t, "the replaced data goes into a new server", func(t *testing.T, s *stack) {
+			s.must(t, "postgres", "restore", "shop", "--to", afterDrop, "--as", "replaced")
+			want(t, "replaced/shop", "z")
+			s.must(t, "postgres", "delete", "replaced", "--yes")
+		})
+		s.step(t, "a backup on this machine has the server", func(t *testing.T, s *stack) {
+			s.must(t, "backup", "save")
+			sql(t, "shop", "DELETE FROM words")
+			s.must(t, "backup", "restore", "--latest", "--postgres", "shop", "--yes")
+			want(t, "shop", "a b")
+		})
+	}
+	s.step(t, "a deleted server comes back with its last commit", func(t *testing.T, s *stack) {
+		sql(t, "shop", "INSERT INTO words VALUES ('c')")
+		s.must(t, "postgres", "delete", "shop", "--yes")
+		s.must(t, "postgres", "restore", "shop", "--to", "latest")
+		want(t, "shop", "a b c")
+	})
+	s.step(t, "a destroyed stack comes back with its last commit", func(t *testing.T, s *stack) {
+		sql(t, "shop", "INSERT INTO words VALUES ('d')")
+		s.must(t, "destroy", "--yes")
+		t.Log(s.must(t, "recover", "--yes").stderr)
+		want(t, "shop", "a b c d")
+		if got := url(t); got != firstURL {
+			t.Errorf("the URL is %s, want %s", got, firstURL)
+		}
+	})
+	if soaking() {
+		s.step(t, "a new stack with another key restores an old time", func(t *testing.T, s *stack) {
+			s.must(t, "destroy", "--yes")
+			s.must(t, "up", "--yes")
+			s.must(t, "postgres", "create", "shop")
+			s.must(t, "postgres", "restore", "shop", "--to", afterDrop, "--yes")
+			want(t, "shop", "z")
+		})
+	}
+}
