@@ -12,6 +12,7 @@ import (
 	"devctl/internal/kinds/front"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/postgresbackups"
 	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/kinds/postgresservers"
 	"devctl/internal/kinds/redisbackups"
@@ -35,6 +36,7 @@ var All = []kind.Kind{
 	redisservers.Kind,
 	postgreshost.Kind,
 	postgresservers.Kind,
+	postgresbackups.Kind,
 	redisbackups.Kind,
 	volumebackups.Kind,
 	folders.Kind,

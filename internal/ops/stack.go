@@ -19,6 +19,7 @@ import (
 type Controllers interface {
 	Servers
 	Databases
+	PostgresArchives
 	Controls
 	Status(ctx context.Context) (api.Status, error)
 	Assignments(ctx context.Context) (api.Assigned, error)

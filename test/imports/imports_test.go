@@ -120,6 +120,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/postgreshost/arrange.go", "the same state is the same plan"},
 	{"internal/kinds/postgreshost/services.go", "the same state is the same plan"},
 	{"internal/kinds/postgreshost/units.go", "the same state is the same plan"},
+	{"internal/backup/wal", "controllers, stores and devctl must read the same from the same names"},
 	{"internal/postgres/config.go", "renders configuration"},
 	{"internal/postgres/units.go", "renders units"},
 	{"internal/redis/units.go", "renders units"},

@@ -17,6 +17,7 @@ import (
 // fakeCluster returns prepared answers. Each status request gets the next status, and the last one is repeated.
 type fakeCluster struct {
 	fakeDatabases
+	fakeArchives
 	Live      []api.Identity
 	Requested []api.RedisServer
 

@@ -108,7 +108,13 @@ func newShowCommand(d *session.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return writeServer(d, format, newServerView(endpoint, server, secrets))
+				st, err := s.Status(cmd.Context())
+				if err != nil {
+					return err
+				}
+				v := newServerView(endpoint, server, secrets)
+				v.Backups = new(st.BackupsOfPostgres(server.Name))
+				return writeServer(d, format, v)
 			})
 		},
 	}
@@ -202,7 +208,7 @@ func newDeleteCommand(d *session.Session) *cobra.Command {
 		Aliases: []string{"rm"},
 		Short:   "Delete a PostgreSQL server and its data",
 		Long: `Deletes a server with all its databases, after you have confirmed it. It waits until the name is free again. It refuses
-while a service of a Compose file names the server.`,
+while a service of a Compose file names the server. Its backups stay, and "postgres restore" brings it back.`,
 		Example: `  devctl postgres delete shop
   devctl postgres delete shop --yes`,
 		Args:              named(false),
@@ -233,6 +239,7 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 	}
 	show := d.Display()
 	defer show.Close()
+	d.Stack(c).ArchivePostgres(ctx, name)
 	if err := d.Stack(c).DeletePostgres(ctx, server.PostgresServer, timeout); err != nil {
 		return err
 	}

@@ -28,6 +28,8 @@ type serverView struct {
 	Copies    []api.PostgresCopy `json:"copies"`
 	Databases []string           `json:"databases"`
 	Created   time.Time          `json:"created"`
+	// Backups are only set by show.
+	Backups *api.PostgresBackups `json:"backups,omitempty"`
 }
 
 func newServerView(endpoint string, s api.PostgresAccess, secrets bool) serverView {
@@ -82,6 +84,9 @@ func writeServer(d *session.Session, format output.Format, v serverView) error {
 		g.Row("databases", strings.Join(v.Databases, ", "))
 		for _, c := range v.Copies {
 			g.Row(fmt.Sprint("copy ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
+		}
+		if v.Backups != nil {
+			g.Row("backups", v.Backups.Summary(d.Now()))
 		}
 		return g.Write(w)
 	})

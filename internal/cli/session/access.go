@@ -14,7 +14,7 @@ var accessible = []string{
 	"deploy", "status", "logs", "run", "ssh", "forward", "service list", "service show", "service mark",
 	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send",
-	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres delete",
+	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres restore", "postgres delete",
 }
 
 // bindAccess selects the stack that the file of --access is for.

@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/nodejob"
 	"devctl/units"
 )
 
@@ -65,7 +64,7 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 	}
 	defer body.Close()
 	var job Job
-	rest, err := readLine(body, &job)
+	rest, err := nodejob.ReadLine(body, &job)
 	if err != nil {
 		return nil, err
 	}
@@ -89,15 +88,11 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 		}
 		return backup.ErrNoPlace
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+net.JoinHostPort(address, strconv.Itoa(api.VolumeBackupsPort)), job.body(data))
-	if err != nil {
-		return nil, err
-	}
-	resp, err := c.Nodes.RoundTrip(req)
+	answer, err := nodejob.Send(ctx, c.Nodes, address, api.VolumeBackupsPort, nodejob.Body(job, data))
 	if err != nil {
 		return nil, fmt.Errorf("send it to %s: %w", job.Node, err)
 	}
-	return resp.Body, nil
+	return answer, nil
 }
 
 // complete sets the disk and the users of a job, and returns the address of its node.

@@ -1,8 +1,6 @@
 package volumebackups
 
 import (
-	"archive/tar"
-	"bufio"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -14,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/kinds/nodejob"
 )
 
 // restoring is the work folder of a restore. A restored snapshot only has its ID as a name there when it is complete.
@@ -29,47 +28,25 @@ func (n *node) receive(volume string, data io.Reader) (work string, err error) {
 		return "", err
 	}
 	plain, err := gzip.NewReader(data)
+	if err == nil {
+		err = n.unpack(filepath.Join(work, "repo"), plain)
+	}
 	if err != nil {
 		return work, fmt.Errorf("read the backup: %w", err)
 	}
-	for in := bufio.NewReader(plain); err == nil; {
-		if _, err = in.Peek(1); errors.Is(err, io.EOF) {
-			return work, nil
-		} else if err == nil {
-			err = n.unpack(filepath.Join(work, "repo"), tar.NewReader(in))
-		}
-	}
-	return work, fmt.Errorf("read the backup: %w", err)
+	return work, nil
 }
 
-func (n *node) unpack(folder string, files *tar.Reader) error {
-	for {
-		header, err := files.Next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		case n.full():
-			return errFull
-		case !filepath.IsLocal(header.Name):
-			return fmt.Errorf("invalid file name %q", header.Name)
-		case header.Typeflag != tar.TypeReg:
-			continue
-		}
-		name := filepath.Join(folder, header.Name)
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			return err
-		}
-		f, err := os.Create(name)
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(f, files)
-		if err := errors.Join(err, f.Close()); err != nil {
-			return err
-		}
+func (n *node) unpack(folder string, tars io.Reader) error {
+	if err := os.Mkdir(folder, 0o700); err != nil {
+		return err
 	}
+	into, err := os.OpenRoot(folder)
+	if err != nil {
+		return err
+	}
+	defer into.Close()
+	return nodejob.Disk(n.dir).Unpack(into, tars)
 }
 
 func (n *node) staged(v backup.Volume) string {
