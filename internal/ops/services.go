@@ -313,6 +313,9 @@ func checkWatchers(ctx context.Context, store ImageStore, services []api.Service
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
 func checkPorts(spec *stacks.Spec, services []api.Service, out *stacks.Outputs) error {
 	for _, s := range services {
+		if !clouds.Driver(spec.Provider).OpenPorts && len(s.Sites) > 0 && len(out.Records) == 0 {
+			return WithNext(fmt.Errorf("deploy service %s: the firewall does not let clients reach hosts yet", s.Name), "%s opens their ports", "up")
+		}
 		for _, p := range s.UDP {
 			if !clouds.Driver(spec.Provider).OpenPorts && (!out.UsesUDP || p.Published > 0 && !slices.Contains(out.PublishedUDP, p.Published)) {
 				return WithNext(fmt.Errorf("deploy service %s: the firewall still blocks its port %d/udp", s.Name, cmp.Or(p.Published, p.Target)), "%s opens it", "up")

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -181,12 +182,13 @@ func (b *bench) startMinimal(node string, primaries []string) error {
 	return b.startHAProxy(node, config)
 }
 
-func (b *bench) startHAProxy(node, config string) error {
+// startHAProxy starts it with a configuration, and more options for podman.
+func (b *bench) startHAProxy(node, config string, options ...string) error {
 	_, err := b.onNode(node, fmt.Sprintf(`set -e
 . /run/devctl/platform.env
 printf %%s '%s' >/run/%[2]s.cfg
 podman run --detach --rm --replace --name %[2]s --cgroups "$PODMAN_CGROUPS" --network host --ulimit host --log-driver none \
-	--volume /run/%[2]s.cfg:/haproxy.cfg:ro %[3]s -f /haproxy.cfg`, config, minimalName, b.images.Deployed().HAProxy))
+	--volume /run/%[2]s.cfg:/haproxy.cfg:ro %[4]s %[3]s -f /haproxy.cfg`, config, minimalName, b.images.Deployed().HAProxy, strings.Join(options, " ")))
 	return err
 }
 

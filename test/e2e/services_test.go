@@ -484,10 +484,18 @@ func compile(t *testing.T, output, folder string) {
 // load sends requests until stop is called, half of them over connections that stay open. It fails the test for each
 // request that fails.
 func load(t *testing.T, url string) (stop func()) {
+	var all []*http.Client
+	for i := range 4 {
+		all = append(all, &http.Client{Transport: &http.Transport{DisableKeepAlives: i%2 == 0}, Timeout: poll.Limit})
+	}
+	return loadWith(t, url, all...)
+}
+
+// loadWith is load with these clients. Each second one keeps its connections.
+func loadWith(t *testing.T, url string, all ...*http.Client) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
-	for i := range 4 {
-		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: i%2 == 0}, Timeout: poll.Limit}
+	for i, client := range all {
 		clients.Go(func() {
 			count := 0
 			for ; ctx.Err() == nil; count++ {

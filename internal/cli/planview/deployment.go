@@ -57,7 +57,7 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	if names := d.interrupted(); len(names) > 0 && NoticeReconnect.worse(g.Notice) {
 		g.Notice, g.Why = NoticeReconnect, "clients of "+strings.Join(names, ", ")+" reconnect, and wait while the only instance restarts"
 	}
-	if why := cmp.Or(lockout(d.EntranceBefore, d.EntranceAfter), closedPort(d.ServicesBefore, d.ServicesAfter)); why != "" {
+	if why := cmp.Or(lockout(d.EntranceBefore, d.EntranceAfter), closedPort(d.ServicesBefore, d.ServicesAfter), closedHost(d.ServicesBefore, d.ServicesAfter)); why != "" {
 		g.Notice, g.Why = NoticeOutage, why
 	}
 	d.addResharding(&g)
@@ -109,6 +109,17 @@ func closedPort(before, after []api.Service) string {
 			return fmt.Sprintf("port %d of the endpoint refuses clients without TLS", port)
 		case !tls && old[port]:
 			return fmt.Sprintf("port %d of the endpoint refuses clients with TLS", port)
+		}
+	}
+	return ""
+}
+
+// closedHost is lockout for the hosts of services.
+func closedHost(before, after []api.Service) string {
+	stay := api.Hosts(after)
+	for _, host := range api.Hosts(before) {
+		if !slices.Contains(stay, host) {
+			return "https://" + host + " no longer responds"
 		}
 	}
 	return ""

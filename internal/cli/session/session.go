@@ -80,6 +80,7 @@ type Session struct {
 	// Credentials checks this machine's credentials for the stack's cloud.
 	Credentials func(ctx context.Context, spec *stacks.Spec) error
 	Checks      func() []host.Check
+	Trust       host.Trust
 }
 
 // Environment is one stack as the engine sees it.

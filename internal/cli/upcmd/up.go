@@ -240,6 +240,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 		}
 	}
 	lines := append([]string{head + "."}, reach.Lines()...)
+	lines = append(lines, beforeBrowsing(d, spec, out, st)...)
 	if records := ops.MissingRecords(out); len(records) > 0 {
 		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Row is the name of the front's row in the status.
-const Row = "certificates"
+const Row = "https"
 
 func status(v kind.View) (st kind.Status) {
 	hosts := api.Hosts(v.Deployment.Services)
@@ -33,7 +33,7 @@ func status(v kind.View) (st kind.Status) {
 		}
 		st.Lines = append(st.Lines, kind.Line{About: "host " + host, Event: event})
 	}
-	text := fmt.Sprintf("%d/%d from %s", issued, len(hosts), nameOf(from.directory))
+	text := fmt.Sprintf("%d/%d certificates from %s", issued, len(hosts), nameOf(from.directory))
 	if issued > 0 {
 		text += ", valid until " + first.UTC().Format(time.DateOnly)
 	}

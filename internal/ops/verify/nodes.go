@@ -71,6 +71,9 @@ func (t Trial) ports(ctx context.Context) (string, error) {
 			}
 		}
 	}
+	if slices.ContainsFunc(t.status.Services, func(s api.ServiceStatus) bool { return len(s.URLs) > 0 }) {
+		errs = append(errs, t.reach(ctx, t.Spec.Endpoint.PortCIDRs.KeyOfTCP(api.HTTPSPort), api.HTTPSPort))
+	}
 	if len(errs) == 0 {
 		return "", skipped("no service publishes a TCP port")
 	}

@@ -1,0 +1,111 @@
+package upcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/kinds/front"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/internal/pki"
+	"devctl/stacks"
+)
+
+func NewTrustCommand(d *session.Session) *cobra.Command {
+	var undo bool
+	cmd := &cobra.Command{
+		Use:   "trust",
+		Short: "Let this machine's browsers open the hosts of a local stack",
+		Long: `Adds the hosts of a local stack's services to /etc/hosts, and the stack's CA to the system, Chrome and Firefox. Run it as
+yourself: it uses sudo for the system's files. Run it again after you add a host, or create the stack again.
+
+This machine then accepts the CA for any name, and the stack's state and main nodes have its key. --undo removes
+everything, also after the stack is gone.`,
+		Example: "  devctl trust\n  devctl trust --undo",
+		Args:    session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !undo {
+				return runTrust(cmd.Context(), d)
+			}
+			if err := d.Trust.Set(cmd.Context(), host.Sites{Stack: d.Global.Stack}); err != nil {
+				return fmt.Errorf("remove the hosts and the CA of stack %q: %w", d.Global.Stack, err)
+			}
+			d.Say("This machine has neither the hosts nor the CA of stack %s.", d.Global.Stack)
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&undo, "undo", false, "remove the stack's hosts and CA from this machine")
+	return cmd
+}
+
+func runTrust(ctx context.Context, d *session.Session) error {
+	spec, out, err := d.Standing(ctx)
+	if err != nil {
+		return err
+	}
+	if d.Driver(spec.Provider).Host == nil {
+		return fmt.Errorf("stack %q runs on a cloud, where its hosts have DNS records and their own certificates", spec.Stack)
+	}
+	c, err := d.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	st, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	sites := sitesOf(spec, out, st)
+	if len(sites.Hosts) == 0 {
+		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.test} to a service, and run %s", "up")
+	}
+	switch err := d.Trust.Set(ctx, sites); {
+	case errors.Is(err, host.ErrNoCertutil):
+		return ops.WithNext(fmt.Errorf("programs such as curl can open the hosts, but %w", err), "then run %s again", "trust")
+	case err != nil:
+		return fmt.Errorf("add the hosts and the CA of stack %q: %w", spec.Stack, err)
+	}
+	d.Say("This machine now opens https://%s. Restart a browser that runs.", strings.Join(sites.Hosts, ", https://"))
+	return nil
+}
+
+// sitesOf returns the hosts in a status. It checks them again, because root writes them into a file.
+func sitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
+	sites := host.Sites{Stack: spec.Stack, Address: out.Endpoint.Address, CA: string(pki.Bundle(out.CACert).Signer())}
+	for _, s := range st.Services {
+		for _, url := range s.URLs {
+			if site, err := front.ParseSite(strings.TrimPrefix(url, "https://")); err == nil && !slices.Contains(sites.Hosts, site.Host) {
+				sites.Hosts = append(sites.Hosts, site.Host)
+			}
+		}
+	}
+	return sites
+}
+
+// beforeBrowsing returns lines about what the URLs of hosts still need, or nothing.
+func beforeBrowsing(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status) []string {
+	sites := sitesOf(spec, out, st)
+	switch {
+	case len(sites.Hosts) == 0:
+	case d.Driver(spec.Provider).Host == nil:
+		if at := slices.IndexFunc(st.Kinds, func(k api.KindStatus) bool { return k.Name == front.Row }); at >= 0 {
+			return []string{"", "HTTPS: " + st.Kinds[at].Text + ". Browsers get a new one within a minute."}
+		}
+	case !d.Trust.Has(sites):
+		return []string{"", "To open the https URLs on this machine, run this once:", "  " + d.Command("trust")}
+	}
+	return nil
+}
+
+// remindOfTrust says that the names of a destroyed stack still hide those in DNS.
+func remindOfTrust(d *session.Session, stack string) {
+	if d.Trust.Knows(stack) {
+		d.Say("This machine still has the stack's hosts and CA: %s removes them.", d.Command("trust --undo"))
+	}
+}
