@@ -107,6 +107,7 @@ func realDeps(s session.Streams) *session.Session {
 		return clouds.Buckets(d.InSession(ctx), cloud, region, d.AccessKey)
 	}
 	d.Newest = updates.Public()
+	d.Trust = host.Trust{Root: "/", Home: d.Getenv("HOME")}
 	d.List, d.State = d.ListStacks, d.OpenState
 	d.Checks = func() []host.Check { return d.Doctor().Checks() }
 	return d

@@ -39,6 +39,7 @@ var parts = []part{
 	{"idle-servers", (*bench).serversIdle},
 	{"busy", (*bench).busy},
 	{"ports", (*bench).ports},
+	{"sites", (*bench).sites},
 	{"crowd", (*bench).crowd},
 	{"reshard", (*bench).reshard},
 	{"folders", (*bench).folders},

@@ -149,7 +149,7 @@ func commands(d *session.Session) []*cobra.Command {
 			statuscmd.NewVerifyCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
 			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d), postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))}},
-		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), configcmd.NewRenderCommand(d)}},
+		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), upcmd.NewTrustCommand(d), configcmd.NewRenderCommand(d)}},
 		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d)}},
 	}
 	var all []*cobra.Command

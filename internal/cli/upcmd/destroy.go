@@ -112,6 +112,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	default:
 		d.Say("Nothing to destroy: stack %s is not up.", stack)
 	}
+	remindOfTrust(d, stack)
 	if opts.purgeCache {
 		if err := d.Host.Purge(ctx); err != nil {
 			return fmt.Errorf("remove cached images: %w", err)
