@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgreshost"
 )
 
 const portCIDRsKey = "devctl:endpoint.portCidrs"
@@ -86,7 +87,7 @@ func (l *loader) validateClients() {
 	}
 }
 
-// OpenToAll returns a warning for each way to Redis that the whole internet can use.
+// OpenToAll returns a warning for each way to Redis or PostgreSQL that the whole internet can use.
 func (s *Spec) OpenToAll() (out []Problem) {
 	// No organization has more than a /8.
 	huge := func(cidr string) bool { return netip.MustParsePrefix(cidr).Bits() < 8 }
@@ -96,6 +97,7 @@ func (s *Spec) OpenToAll() (out []Problem) {
 	}{
 		{nameRedis, "the Redis Cluster", s.Redis.Shards > 0},
 		{nameServers, "the Redis servers on request", s.Nodes.Data.Disk > 0},
+		{namePostgres, "the PostgreSQL servers", postgreshost.Wanted(s.onCloud())},
 		{"page", "the page, which creates Redis servers without a login", s.Page.Port > 0},
 		{"mrRedis", "mr-redis, which creates Redis servers without a login", s.MrRedis.Port > 0},
 	} {
