@@ -61,7 +61,7 @@ func (s Site) checkRules() string {
 		fmt.Fprintf(&b, "    acl login_host var(txn.host) -m str %s\n", host)
 	}
 	for _, g := range s.Guards {
-		fmt.Fprintf(&b, "    acl guarded var(txn.service) -m str %s\n", g.Service)
+		fmt.Fprintf(&b, "%s    acl guarded var(txn.service) -m str %s\n", g.comment(), g.Service)
 	}
 	fmt.Fprintf(&b, `    acl pass_signed var(txn.pass),jwt_verify(HS256,txn.pass_key) -m int 1
     acl pass_here var(txn.pass),jwt_payload_query('$.aud'),strcmp(txn.host) -m int 0
@@ -76,6 +76,23 @@ func (s Site) checkRules() string {
 		fmt.Fprintf(&b, "    http-request set-var(txn.admitted) bool(1) if { var(txn.service) -m str %s } pass_signed pass_here pass_fresh pass_live "+
 			"{ var(txn.pass),jwt_payload_query('$.rules') -m sub %s }\n", g.Service, g.ruleID())
 	}
+	return b.String()
+}
+
+// comment says whom a guard admits, so a preview shows more than a changed hash. A name cannot end the line or become a placeholder.
+func (g Guard) comment() string {
+	if !g.Auth.Limited() {
+		return "    # " + g.Service + " admits all users.\n"
+	}
+	var b strings.Builder
+	list := func(what string, items []string) {
+		for _, item := range items {
+			fmt.Fprintf(&b, "    # %s admits the %s %s\n", g.Service, what, strings.ReplaceAll(forHeader(item), "$", "%24"))
+		}
+	}
+	list("address", g.Auth.Emails)
+	list("domain", g.Auth.Domains)
+	list("group", g.Auth.Groups)
 	return b.String()
 }
 

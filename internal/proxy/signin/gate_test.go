@@ -118,6 +118,14 @@ func TestProxyChecksThePass(t *testing.T) {
 	}
 }
 
+func TestGroupsStayText(t *testing.T) {
+	t.Parallel()
+	site := Site{Guards: []Guard{{Service: "ci", Auth: api.Auth{Groups: []string{"${secret:a}\n    b"}}}}}
+	if rules, want := site.Gate(nil).Rules, "    # ci admits the group %24{secret:a}%0A    b\n"; !strings.Contains(rules, want) {
+		t.Errorf("no %q in\n%s", want, rules)
+	}
+}
+
 func TestLostHandler(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, testSite())

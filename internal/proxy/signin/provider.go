@@ -32,7 +32,7 @@ type Grant struct {
 	// A grant has one of these tokens. Some providers have no refresh tokens.
 	RefreshToken string           `json:"refreshToken,omitempty"`
 	AccessToken  string           `json:"accessToken,omitempty"`
-	Style        oauth2.AuthStyle `json:"style"` // how the provider wants the client secret
+	Style        oauth2.AuthStyle `json:"style"` // how the provider accepts the client secret
 	Confirmed    time.Time        `json:"confirmed"`
 }
 
@@ -120,7 +120,7 @@ func (c client) loginURL(callback, state string, s secrets) string {
 	return c.config(callback, oauth2.AuthStyleAutoDetect).AuthCodeURL(state, options...)
 }
 
-// errUnverified refuses a user whose address could belong to somebody else.
+// errUnverified refuses a user whose address could belong to another user.
 var errUnverified = errors.New("the provider has not verified the address")
 
 // exchange returns the session for the code that a browser has brought from the provider.

@@ -48,7 +48,7 @@ func PersonOf(a api.Access) Person {
 	return p
 }
 
-// Admits reports whether a person may use the service.
+// Admits reports whether a user may use the service.
 func (g Guard) Admits(p Person) bool {
 	at := strings.LastIndex(p.Email, "@")
 	return !g.Auth.Limited() ||
@@ -76,7 +76,7 @@ func (s Site) Hosts() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// Home returns the host whose cookie opens all others. It stays the one before if it can, because users have that cookie.
+// Home returns the host whose cookie opens all others. It keeps the previous one if it can, because users have that cookie.
 func (s Site) Home(before string) string {
 	switch hosts := s.Hosts(); {
 	case len(hosts) == 0:
@@ -90,7 +90,7 @@ func (s Site) Home(before string) string {
 	}
 }
 
-// OpenTo returns the hosts that have a service for a person.
+// OpenTo returns the hosts that have a service for a user.
 func (s Site) OpenTo(p Person) (hosts []string) {
 	for _, g := range s.Guards {
 		if g.Admits(p) {
