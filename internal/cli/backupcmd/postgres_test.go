@@ -1,0 +1,89 @@
+package backupcmd_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/cli/clitest"
+	"devctl/internal/kinds/postgresbackups"
+)
+
+// withWiki returns a status with a server that runs.
+func withWiki() api.Status {
+	st := clitest.Status()
+	st.Postgres = []api.PostgresServer{{Name: "wiki", Archive: "2", Copies: []api.PostgresCopy{{Number: 1, Node: "worker-1", State: api.CopyPrimary}}}}
+	return st
+}
+
+func TestPostgresRestore(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Statuses = []api.Status{withWiki()}
+	w.Run("up", "--yes").Want(t, 0)
+	from, until := clitest.Time.Add(-2*time.Hour), clitest.Time.Add(-time.Hour)
+	w.Cluster.Ranges = []api.PostgresRange{{Server: "wiki", Archive: "1", KeyID: "ab", From: from, Until: until}}
+	restore := func(args ...string) clitest.Result { return w.Run(append([]string{"postgres", "restore"}, args...)...) }
+
+	restore("wiki").Want(t, 2, "--to")
+	restore("wiki'; DROP", "--to", "latest").Want(t, 2, "is not a name")
+	restore("wiki/pages", "--to", "latest").Want(t, 2, "a whole server")
+	restore("wiki", "--to", "90m ago").Want(t, 2, "needs confirmation")
+	restore("wiki", "--to", "3h ago", "--yes").Want(t, 1, "nothing was changed", "is outside its backups", w.Cluster.Ranges[0].String())
+	restore("shop", "--to", "latest", "--yes").Want(t, 1, "has no backups")
+	restore("shop", "--to", "latest", "--as", "wiki", "--yes").Want(t, 1, "there already is")
+	if len(w.Cluster.PostgresRestores) > 0 {
+		t.Fatalf("refused commands have sent %+v", w.Cluster.PostgresRestores)
+	}
+
+	restore("wiki", "--to", "90m ago", "--yes").Want(t, 0, "may lack the last commits", "has the data of")
+	if got := w.Cluster.PostgresRestores; len(got) != 1 || got[0].Replace != "2" || got[0].From.ID != "1" || !got[0].From.Time.Equal(from.Add(30*time.Minute)) {
+		t.Errorf("it has sent %+v", got)
+	}
+}
+
+// saveBase stores a base backup of the server wiki, as the controllers of the lost stack would.
+func saveBase(t *testing.T, to backup.LogWriter, segment int, at time.Time) wal.Point {
+	t.Helper()
+	codec, err := postgresbackups.NewCodec(lostKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	point, err := codec.SaveBase(t.Context(), to, strings.NewReader(fmt.Sprintf(
+		`{"server": {"name": "wiki", "secret": "old"}, "file": {"archive": "1", "name": "00000001%016X", "time": %q}}`+"\nfiles", segment, api.ExactTime(at))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return point
+}
+
+func TestRecoverPostgresFromAnotherCloud(t *testing.T) {
+	t.Parallel()
+	latest := clitest.Time.Add(time.Hour)
+	for name, want := range map[string]time.Time{"": latest, backup.Name(clitest.Time): clitest.Time} {
+		backups, _, serve := bucket(t, "s3://kept/prod")
+		w, command := lostWorld(t, backups, func(_ *clitest.World, b *backup.Info) { b.Postgres = []wal.Point{saveBase(t, backups, 1, clitest.Time)} })
+		saveBase(t, backups, 5, latest)
+		serve(w)
+		command = append(append(command, "--from", "digitalocean://fra1/kept/prod"), strings.Fields(name)...)
+		w.Run(command...).Want(t, 1, "nothing was changed", "devctl:postgres")
+
+		spec, err := os.ReadFile(filepath.Join(w.Dir, "stacks/Pulumi.local.yaml"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Write("stacks/Pulumi.local.yaml", strings.Replace(string(spec), "config:\n", "config:\n  devctl:postgres: {}\n", 1))
+		w.Cluster.Statuses = []api.Status{withWiki()}
+		w.Run(command...).Want(t, 0, "as of "+api.ExactTime(want), "Recovered stack local")
+		got := w.Cluster.PostgresRestores
+		if len(got) != 1 || got[0].Replace != "" || !got[0].From.Time.Equal(want) || got[0].Contents == nil || got[0].Contents.Server.Secret != "old" {
+			t.Errorf("backup %q: it has sent %+v", name, got)
+		}
+	}
+}
