@@ -140,6 +140,8 @@ type CopyStatus struct {
 	Responds bool      `json:"responds"`
 	Complete bool      `json:"complete"`
 	Lag      FolderLag `json:"lag"`
+	// InSync is set if the other complete copies confirm that this one has everything. Lag only counts what it has heard of.
+	InSync bool `json:"inSync"`
 	// Needed is set if no other complete copy has everything from this one.
 	Needed bool `json:"needed"`
 }

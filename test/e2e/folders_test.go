@@ -160,9 +160,28 @@ func TestReplicatedFolders(t *testing.T) {
 	s.step(t, "a restore reaches all copies", func(t *testing.T, _ *stack) {
 		s.must(t, "exec", "wiki-1", "--", "sh", "-c", "cd /uploads; rm a; echo wrong >b; echo d >d; echo e >e")
 		s.synced(t, 4)
-		s.must(t, "backup", "restore", "--volume", "uploads", "--yes")
+		s.must(t, "backup", "restore", "--latest", "--volume", "uploads", "--yes")
 		s.sees(t, "wiki-1", "a", "b", "c")
 		s.sees(t, "wiki-2", "a", "b", "c")
+		s.synced(t, 3)
+	})
+	s.step(t, "all copies are lost", func(t *testing.T, _ *stack) {
+		if !soaking() {
+			t.Skip("it is slow: run `make soak`")
+		}
+		prefix := "devctl-" + s.name + "-"
+		docker(t, "stop", prefix+"supervisor")
+		remove(t, prefix+"worker-1", prefix+"worker-2")
+		docker(t, "volume", "rm", prefix+"volumes-worker-1", prefix+"volumes-worker-2")
+		docker(t, "start", prefix+"supervisor")
+		s.waitStatus(t, "the services wait", func(st api.Status) error {
+			if !strings.Contains(fmt.Sprint(st.Problems), "has lost all complete copies") || !st.Healthy || st.Services[0].Ready+st.Services[1].Ready > 0 {
+				return fmt.Errorf("%+v, problems %q", st.Services, st.Problems)
+			}
+			return nil
+		})
+		s.must(t, "backup", "restore", "--latest", "--volume", "uploads", "--yes")
+		s.sees(t, "wiki-1", "a", "b", "c")
 		s.synced(t, 3)
 	})
 	s.step(t, "the stack is destroyed and recovered", func(t *testing.T, _ *stack) {

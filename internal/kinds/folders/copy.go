@@ -22,7 +22,7 @@ import (
 const (
 	lookInterval = time.Second
 	// muteLimit is how long Syncthing may not answer before the copy starts again. A large index takes time to open.
-	muteLimit = 300 // looks
+	muteLimit = 5 * time.Minute
 	// maxText limits the texts in a report, in bytes.
 	maxText = 200
 )
@@ -62,6 +62,9 @@ func (k *keeper) run(ctx context.Context) error {
 	}
 	k.caughtUp = time.Now()
 	s, err := k.read()
+	if err == nil && s.New {
+		err = os.RemoveAll(k.disk.path(api.FolderMark))
+	}
 	for err == nil {
 		s, err = k.runWith(ctx, s)
 	}
@@ -85,7 +88,7 @@ func (k *keeper) runWith(ctx context.Context, s settings) (settings, error) {
 		return s, err
 	}
 	defer p.Stop()
-	for mute := 0; ; {
+	for answered := time.Now(); ; {
 		if now, err := k.read(); err == nil { // the agent may be writing the file
 			if now.Listen != s.Listen || now.Closing != s.Closing || !slices.Equal(now.Peers, s.Peers) {
 				return now, nil
@@ -96,9 +99,9 @@ func (k *keeper) runWith(ctx context.Context, s settings) (settings, error) {
 			return s, err
 		}
 		state, err := p.State(ctx)
-		if mute++; err == nil {
-			mute, err = 0, k.publish(s, state)
-		} else if mute < muteLimit {
+		if err == nil {
+			answered, err = time.Now(), k.publish(s, state)
+		} else if time.Since(answered) < muteLimit {
 			err = p.Err()
 		}
 		if ctx.Err() != nil {

@@ -161,8 +161,9 @@ func TestStatus(t *testing.T) {
 	}{
 		"in sync":        {"A+ B+", "A+B B+A", nil, "2 of 2 copies complete, 0 files (0 KiB), worker-2 is 3 changes (2 KiB, 70 s) behind, 0 conflicts}] [] [the copy of folder uploads on worker-2 is 3"},
 		"unsent changes": {"A+ B+", "A+ B+A", []string{"worker-1"}, "2 of 2 copies"},
+		"apart":          {"A+ B+", "A+ B+", []string{"worker-1", "worker-2"}, "worker-1 may be behind"},
 		"one fills":      {"A+ B", "A+B B", []string{"worker-1"}, "[the copy of folder uploads on worker-2 is not complete yet] []"},
-		"one is silent":  {"A+? B+", ". B+", []string{"worker-2"}, "1 of 2 copies"},
+		"one is silent":  {"A+? B+", ". B+", []string{"worker-2"}, "1 of 2 copies complete, 0 files (0 KiB), worker-1 does not report"},
 		"all are lost":   {"A B", "AB BA", nil, "[] [folder uploads has lost all complete copies"},
 	} {
 		v := kind.View{Deployment: sharing(2), Nodes: reporting(tc.reports), Values: kind.Values{}}

@@ -133,7 +133,7 @@ func (w *world) step() {
 		}
 	}
 	for _, a := range w.current {
-		if !w.down[a.Node] {
+		if states[a.Node] != nil {
 			states[a.Node][a.Unit] = api.UnitStatus{Active: "active"}
 		}
 	}
@@ -297,6 +297,17 @@ func TestLive(t *testing.T) {
 	delete(w.down, three)
 	w.opens(files, one, two, three)
 	w.says("3 of 3 copies complete")
+
+	t.Log("a node that left the stack returns with its old disk")
+	all := w.d.Nodes
+	w.d.Nodes = all[:2]
+	w.step()
+	must(t, os.RemoveAll(w.file(one, "old")))
+	w.write(one, "later", "later")
+	files = w.contents(one)
+	w.reaches(files, two)
+	w.d.Nodes = all
+	w.opens(files, three)
 
 	t.Log("a conflict keeps both versions")
 	w.halt(one)

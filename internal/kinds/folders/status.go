@@ -35,8 +35,12 @@ func (r round) statusOf(f api.Folder) api.FolderStatus {
 		}
 		report := r.report(f, n.Name)
 		spare := func(other api.FolderCopy) bool { return r.report(f, other.Node).Complete && r.has(f, other, n.Name) }
+		ahead := func(other api.FolderCopy) bool {
+			return other.Node != n.Name && r.report(f, other.Node).Complete && !r.has(f, f.On(n.Name), other.Node)
+		}
 		out.Copies = append(out.Copies, api.CopyStatus{
-			Node: n.Name, Responds: report.Device != "", Complete: report.Complete, Lag: report.Lag, Needed: report.Complete && !slices.ContainsFunc(f.Copies, spare),
+			Node: n.Name, Responds: report.Device != "", Complete: report.Complete, Lag: report.Lag,
+			InSync: report.Complete && !slices.ContainsFunc(f.Copies, ahead), Needed: report.Complete && !slices.ContainsFunc(f.Copies, spare),
 		})
 		if report.Files >= out.Files && report.Device != "" {
 			out.FolderContent = report.FolderContent
@@ -56,8 +60,13 @@ func completeCopies(f api.FolderStatus) (n int) {
 func row(f api.FolderStatus) string {
 	var lags []string
 	for _, c := range f.Copies {
-		if c.Lag.Changes > 0 {
+		switch {
+		case !c.Responds:
+			lags = append(lags, c.Node+" does not report")
+		case c.Lag.Changes > 0:
 			lags = append(lags, fmt.Sprintf("%s is %s behind", c.Node, lagText(c.Lag)))
+		case !c.InSync:
+			lags = append(lags, c.Node+" may be behind")
 		}
 	}
 	if len(lags) == 0 {
@@ -114,7 +123,7 @@ func (r round) problems(f api.Folder, st api.FolderStatus) (out []string) {
 // warnings returns what needs a user.
 func (r round) warnings(f api.Folder, st api.FolderStatus) (out []string) {
 	if lost(f) && wanted(r.d, f.Name) {
-		out = append(out, fmt.Sprintf("folder %s has lost all complete copies, so its services wait: run `devctl backup restore --volume %[1]s`, "+
+		out = append(out, fmt.Sprintf("folder %s has lost all complete copies, so its services wait: run `devctl backup restore --latest --volume %[1]s`, "+
 			"or deploy it without `replicated` to go on with the files that are left", f.Name))
 	}
 	if st.Conflicts > 0 {

@@ -26,6 +26,8 @@ const (
 type settings struct {
 	Listen netip.AddrPort   `json:"listen"`
 	Peers  []syncthing.Peer `json:"peers,omitempty"`
+	// New is set while the controllers know of no copy on this node. Its disk may still have one from long ago.
+	New bool `json:"new,omitempty"`
 	// Complete is the device that is complete. After a change of the disk, the copy is another one.
 	Complete string `json:"complete,omitempty"`
 	Closing  bool   `json:"closing,omitempty"`
@@ -105,7 +107,7 @@ func settingsOf(d api.Deployment, f api.Folder, self api.Identity) settings {
 		address, _ := netip.ParseAddr(n.Address) // a preview may not know it yet
 		return netip.AddrPortFrom(address, uint16(f.Port))
 	}
-	s := settings{Listen: at(self), Closing: f.Closing}
+	s := settings{Listen: at(self), New: f.On(self.Name).Node == "", Closing: f.Closing}
 	for _, n := range d.FolderNodes() {
 		switch c := f.On(n.Name); {
 		case c.Node == "" || c.Leaving:
