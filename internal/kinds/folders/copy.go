@@ -3,6 +3,7 @@ package folders
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -91,7 +92,7 @@ func (k *keeper) runWith(ctx context.Context, s settings) (settings, error) {
 	for answered := time.Now(); ; {
 		if now, err := k.read(); err == nil { // the agent may be writing the file
 			if now.Listen != s.Listen || now.Closing != s.Closing || !slices.Equal(now.Peers, s.Peers) {
-				return now, nil
+				return now, k.doubt()
 			}
 			s = now
 		}
@@ -102,7 +103,7 @@ func (k *keeper) runWith(ctx context.Context, s settings) (settings, error) {
 		if err == nil {
 			answered, err = time.Now(), k.publish(s, state)
 		} else if time.Since(answered) < muteLimit {
-			err = p.Err()
+			err = errors.Join(p.Err(), k.doubt())
 		}
 		if ctx.Err() != nil {
 			return s, context.Cause(ctx)
@@ -149,6 +150,17 @@ func (k *keeper) publish(s settings, state syncthing.State) error {
 		r.Conflict = api.Tail(r.Conflict, maxText)
 		k.counted, k.nextCount = state.Sequence, time.Now().Add(50*time.Since(begun)) // a large folder takes long
 	}
+	return k.write(r)
+}
+
+// doubt withdraws what the report says about other copies, while Syncthing cannot confirm it.
+func (k *keeper) doubt() error {
+	r := k.last
+	r.Synced = nil
+	return k.write(r)
+}
+
+func (k *keeper) write(r api.FolderReport) error {
 	if reflect.DeepEqual(r, k.last) {
 		return nil
 	}

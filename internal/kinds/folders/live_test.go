@@ -306,6 +306,14 @@ func TestLive(t *testing.T) {
 	w.write(one, "later", "later")
 	files = w.contents(one)
 	w.reaches(files, two)
+	w.until("the others have noticed", func() error {
+		for _, node := range []string{one, two} {
+			if reports := readReports(w.runDir(node)); len(reports[0].Synced) != 1 || len(reports[0].Apart) > 0 {
+				return fmt.Errorf("%+v", reports)
+			}
+		}
+		return nil
+	})
 	w.d.Nodes = all
 	w.opens(files, three)
 
