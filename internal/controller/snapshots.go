@@ -89,6 +89,9 @@ func latestPattern(keepers []kind.Keeper) string {
 	var keys []string
 	for _, k := range keepers {
 		keys = append(keys, k.Key.String(), discovery.VolumeKey("("+k.Latest.Volumes+")"), discovery.AssignmentKey(".*", "("+k.Latest.Units+")"))
+		if k.Latest.Dropped != "" { // saveLatest has no values for them
+			keys = append(keys, k.Latest.Dropped)
+		}
 		for _, name := range k.Secrets {
 			keys = append(keys, discovery.SecretKey(name))
 		}

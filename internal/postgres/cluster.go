@@ -22,6 +22,10 @@ const (
 	leaderKey     = "leader"
 )
 
+// Roles matches the keys of all servers that say which copy leads, or may do so. With old values, Patroni would promote a copy that lacks
+// commits. Without them, the primary takes its lock again.
+const Roles = api.KeyRoot + `patroni/[^/]+/[^/]+/(leader|sync|failover|members/.*)`
+
 // Cluster is what the Patronis of a server have stored in etcd.
 type Cluster struct {
 	Settings    Settings

@@ -198,6 +198,15 @@ func TestPostgres(t *testing.T) {
 		s.step(t, "a replica misses more WAL than the primary keeps", s.missWAL)
 		s.step(t, "several faults at once", s.soak)
 	}
+	s.step(t, "one of two copies continues alone", func(t *testing.T, _ *stack) {
+		s.must(t, "postgres", "update", "shop", "--replicas", "1")
+		primary, _ := s.primary(t)
+		docker(t, "exec", primary.ID, "systemctl", "kill", "--signal=STOP", "devctl-agent") // it would start the copy again
+		docker(t, "exec", primary.ID, "systemctl", "stop", "app-shop_postgres-*")
+		s.failsOver(t, primary)
+		docker(t, "exec", primary.ID, "systemctl", "restart", "devctl-agent")
+		s.recovered(t)
+	})
 	s.step(t, "without its line, the server stays until it is deleted", func(t *testing.T, _ *stack) {
 		s.write(t, "stacks/team.yaml", "services:\n"+fmt.Sprintf(shopService, debian, ""))
 		s.must(t, "deploy", "--yes")

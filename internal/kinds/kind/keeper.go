@@ -35,7 +35,11 @@ type Keeper struct {
 
 // Latest selects volumes and units by regular expressions for their names. A restore of etcd uses their latest keys instead of the
 // snapshot's. It does the same for the keeper's Key and Secrets, from the time when these secrets exist.
-type Latest struct{ Volumes, Units string }
+type Latest struct {
+	Volumes, Units string
+	// Dropped matches whole keys that are only true for a moment. A restore deletes them.
+	Dropped string
+}
 
 // Route is one method of one path. If Handle returns nil, it has sent the response.
 type Route struct {

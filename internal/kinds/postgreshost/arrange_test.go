@@ -98,6 +98,9 @@ func TestObstacles(t *testing.T) {
 		"fewer nodes":          {withShop(stack("ab"), -1, replica, replica, primary), ""},
 		"too few nodes":        {withShop(stack("ab"), 2, primary, replica, replica), "--replicas 1"},
 		"the data would leave": {withShop(stack("a"), -1, down, primary), "no copy that is in sync"},
+		"a service has its port": {changed(stack("a", ""), func(d *api.Deployment) {
+			d.Services[0].Ports = []api.ServicePort{{Target: 80, Published: 32010}}
+		}), "publishes port 32010"},
 		"a service mounts it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Deployment) {
 			d.Services[0].Volumes = []api.Volume{{Name: d.Postgres[0].Volume(1)}}
 		}), "service app0 would mount"},

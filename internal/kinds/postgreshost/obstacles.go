@@ -16,6 +16,13 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 			out = append(out, service.Name+" cannot get its database: "+why)
 		}
 	}
+	for _, service := range d.Services {
+		for _, port := range service.Ports {
+			if On(d) && port.Published >= api.FirstPostgresPort && port.Published <= postgres.LastPort {
+				out = append(out, fmt.Sprintf("%s publishes port %d, which PostgreSQL uses (choose another one)", service.Name, port.Published))
+			}
+		}
+	}
 	for _, s := range d.Postgres {
 		if why := unfit(d, s); why != "" && !s.Deleted {
 			out = append(out, "PostgreSQL server "+s.Name+" "+why)

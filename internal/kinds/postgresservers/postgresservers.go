@@ -93,7 +93,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{Controller: c, lacking: make(chan struct{}, 1)}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work,
-		Latest: &kind.Latest{Volumes: volumeNames, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
+		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Handle: k.post},
 			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Handle: k.put},

@@ -3,10 +3,26 @@ package postgresservers
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 )
+
+func TestStallStartsAgain(t *testing.T) {
+	t.Parallel()
+	begun := time.Unix(1000, 0)
+	first := stall{}.next(7, begun)
+	for name, c := range map[string]struct {
+		position int64
+		after    time.Duration
+		again    bool
+	}{"it stays": {7, time.Second, false}, "it has moved": {8, time.Second, true}, "after an outage": {7, time.Hour, true}} {
+		if got := first.next(c.position, begun.Add(c.after)); got.since.After(begun) != c.again {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
 
 func TestOneCopyAtATime(t *testing.T) {
 	t.Parallel()

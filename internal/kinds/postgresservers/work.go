@@ -23,8 +23,24 @@ const (
 // repairs is what the leader remembers between two rounds of work.
 type repairs struct {
 	kind.Leader
-	stalled map[string]time.Time // since when, by the copy's volume
-	errors  map[string]string    // the last one by the server's ID, so that it is logged once
+	stalled map[string]stall  // by the copy's volume
+	errors  map[string]string // the last one by the server's ID, so that it is logged once
+}
+
+// stall is how long a replica has been at one position in the WAL, while a primary was there.
+type stall struct {
+	position    int64
+	since, seen time.Time
+}
+
+// next returns the stall after another look. It starts again if the replica has moved, or if the looks were interrupted, because there
+// was no primary or no etcd.
+func (s stall) next(position int64, now time.Time) stall {
+	if position != s.position || now.Sub(s.seen) > workTimeout {
+		s = stall{position: position, since: now}
+	}
+	s.seen = now
+	return s
 }
 
 // work does what needs a connection to the copies. It rests while no server lacks anything.
@@ -35,7 +51,7 @@ func (k keeper) work(ctx context.Context, l kind.Leader) error {
 			return context.Cause(ctx)
 		case <-k.lacking:
 		}
-		r := repairs{Leader: l, stalled: map[string]time.Time{}, errors: map[string]string{}}
+		r := repairs{Leader: l, stalled: map[string]stall{}, errors: map[string]string{}}
 		for r.round(ctx) {
 			if err := backoff.Sleep(ctx, workPause); err != nil {
 				return err
@@ -78,9 +94,13 @@ func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
 			return fmt.Errorf("repair the copy on %s: %w", c.Node, err)
 		}
 	}
-	// The first clients wait for a replica. Their commits would otherwise be on one disk.
+	// The first clients of a server wait for a replica, if one can come. Their commits would otherwise be on one disk.
 	replicated := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
-	if !replicated && len(s.Copies) > 1 && !s.HasDatabase(s.Name) {
+	coming := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool {
+		_, live := now.Node(c.Node)
+		return live && c != primary
+	})
+	if !replicated && coming && s.Databases[0].Archive == "" {
 		return nil
 	}
 	return r.createDatabases(ctx, admin, node.Address)
@@ -95,10 +115,8 @@ func (r repairs) recopy(ctx context.Context, now kind.State, admin postgres.Admi
 		delete(r.stalled, volume)
 		return nil
 	}
-	if r.stalled[volume].IsZero() {
-		r.stalled[volume] = time.Now()
-	}
-	hopeless := time.Since(r.stalled[volume]) > startPatience
+	r.stalled[volume] = r.stalled[volume].next(position, time.Now())
+	hopeless := time.Since(r.stalled[volume].since) > startPatience
 	if position > 0 && !hopeless {
 		hopeless, err = admin.LacksWAL(ctx, primary, position)
 	}
