@@ -189,6 +189,8 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 			case !touched, units.IsImage(p.Name): // downloaded while services run
 			case p.Kind == diff.File && strings.Contains(p.Name, units.ServicesProxyName): // it reloads them
 			case strings.Contains(p.Name, units.RelayName): // it follows the services
+			case p.Kind == diff.Unit && p.Op != diff.Removed && api.IsPostgres(p.Name):
+				notice, because = NoticeReconnect, "PostgreSQL's copies restart one at a time: commits pause for some seconds, and clients reconnect"
 			case p.Kind == kindService, strings.Contains(p.Name, api.InstancePrefix): // a service may have any name
 			default:
 				notice, because = restartNotice(p, replicas)
