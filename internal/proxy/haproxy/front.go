@@ -117,8 +117,7 @@ frontend _front
     http-request set-var(req.path) path
     http-request set-var(txn.site) var(txn.host),concat(,req.path,/),map_beg(%[6]s)
     http-request set-var(txn.service) var(txn.site),field(2,.)
-%[7]s    http-request del-header X-Forwarded-Host unless trusted
-%[8]s    use_backend %%[var(txn.site)].pool if { method GET HEAD OPTIONS }
+%[7]s%[8]s    use_backend %%[var(txn.site)].pool if { method GET HEAD OPTIONS }
     use_backend %%[var(txn.site)].h2 if %[9]s
     use_backend %%[var(txn.site)]
     default_backend _front.unknown
@@ -126,7 +125,7 @@ frontend _front
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
-`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge, sitesFile, Listener{Trusted: f.Trusted}.forwarded(), f.Gate.Rules, isGRPC)
+`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge, sitesFile, f.forwarded(), f.Gate.Rules, isGRPC)
 	written := map[string]bool{}
 	for _, s := range f.Sites {
 		if !written[s.backend()] {
@@ -137,10 +136,25 @@ backend _front.unknown
 	return b.String() + f.Gate.Sections
 }
 
+// forwarded is Listener.forwarded. It needs fewer rules for each request if all clients are alike.
+func (f Front) forwarded() string {
+	if len(f.Trusted) > 0 {
+		return Listener{Trusted: f.Trusted}.forwarded() + "    http-request del-header X-Forwarded-Host unless trusted\n"
+	}
+	return `    http-request set-header X-Forwarded-For %[src]
+    http-request set-header X-Forwarded-Proto https
+    http-request del-header X-Forwarded-Host
+`
+}
+
+// sendAgain repeats the first request of a client if its connection to the instance breaks. For later ones, HAProxy lets the client do
+// that, as after any end of an idle connection. Keeping a copy of each request would double its processor time.
+const sendAgain = "    retry-on conn-failure empty-response\n    http-request disable-l7-retry unless { http_first_req }\n"
+
 // backends returns the three ways to the instances of a site.
 //
 // A request that may change something has its own connection, for the reasons at balanceRequests. The others share connections, which is
-// much faster, and are sent again if one breaks. Checks end this when an instance refuses new connections, so even a single one has them.
+// much faster. Checks end this when an instance refuses new connections, so even a single one has them.
 func (s Site) backends() string {
 	const h2 = "    http-reuse never\n    default-server proto h2 max-reuse 0\n"
 	own, shared := "    option http-server-close\n    http-reuse never\n", "    http-reuse always\n    default-server pool-purge-delay 250ms\n"
@@ -148,7 +162,7 @@ func (s Site) backends() string {
 		own, shared = h2, h2
 	}
 	var b strings.Builder
-	for _, way := range []struct{ suffix, settings string }{{"", own}, {".pool", shared + "    retry-on conn-failure empty-response\n"}, {".h2", h2}} {
+	for _, way := range []struct{ suffix, settings string }{{"", own}, {".pool", shared + sendAgain}, {".h2", h2}} {
 		fmt.Fprintf(&b, `
 backend %s%s
     mode http

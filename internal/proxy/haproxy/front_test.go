@@ -131,6 +131,16 @@ func TestFrontRoutes(t *testing.T) {
 	}
 }
 
+func TestFrontBehindProxy(t *testing.T) {
+	t.Parallel()
+	client, _ := startFront(t, 17306, 17307, Front{Trusted: []string{"127.0.0.0/8"}, Sites: []Site{siteWith(t, "web", "a.test", "", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, r.Header["X-Forwarded-For"], r.Header["X-Forwarded-Host"])
+	})}})
+	if got, want := answer(client, "GET", "https://a.test/", ""), "200 [192.0.2.1, 127.0.0.1] [other]"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestFrontConnections checks that only requests that change nothing share connections, and that they survive the end of one.
 func TestFrontConnections(t *testing.T) {
 	t.Parallel()
@@ -160,7 +170,10 @@ func TestFrontConnections(t *testing.T) {
 		t.Errorf("GET, POST and POST came from %s, %s and %s", get, first, second)
 	}
 	broken <- true
-	from("GET")
+	from("GET") // the client sends it again
+	client.CloseIdleConnections()
+	broken <- true
+	from("GET") // HAProxy does
 	broken <- true
 	if got := answer(client, "POST", "https://a.test/", ""); got == "200 " || len(connections) > 0 {
 		t.Errorf("a broken POST was sent again: got %q", got)
