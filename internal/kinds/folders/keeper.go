@@ -59,7 +59,7 @@ func (r round) next(f api.Folder) (_ api.Folder, home string, stays bool) {
 	f.Copies = r.copies(f)
 	f.Founded = f.Founded || slices.ContainsFunc(f.Copies, func(c api.FolderCopy) bool { return r.report(f, c.Node).Complete })
 	home = r.home(f)
-	// Without a complete copy, only a user can decide to go on with what is left: by ending the replication.
+	// Without a complete copy, only a user can decide to continue with what is left: by ending the replication.
 	founds := !slices.ContainsFunc(f.Copies, isComplete) && (!f.Founded || !wanted(r.d, f.Name))
 	for i, c := range f.Copies {
 		if !c.Leaving && !c.Away && (founds && c.Node == home || r.covered(f, c)) {

@@ -40,8 +40,8 @@ func words(f api.Folder) string {
 	return strings.Join(out, " ")
 }
 
-// reporting returns a node for each word: . if it is silent, or else its device, + if that is complete, ! if it is closed, and the
-// devices that have everything from it.
+// reporting returns a node for each word, except for a dot. A word has the device, + if it is complete, and ! if it is closed. Then
+// come the devices that have everything from it.
 func reporting(reports string) (out kind.Nodes) {
 	for i, word := range strings.Fields(reports) {
 		if word == "." {
@@ -76,7 +76,7 @@ func TestNext(t *testing.T) {
 		"the volume leaves an empty disk":         {before: folder(true, "A+ B+"), home: "worker-1", reports: "C B+", want: "C B+ on worker-2"},
 		"the volume leaves a silent node":         {before: folder(true, "A+ B+"), home: "worker-1", reports: ". B+", want: "A+? B+ on worker-2"},
 		"it stays with a plain user":              {before: folder(true, "A+ B+"), home: "worker-1", reports: ". B+", removed: true, current: plain, want: "A+? B+ on worker-1"},
-		"a user goes on with what is left":        {before: folder(true, "C D"), home: "worker-1", reports: "C D", removed: true, want: "C+ D on worker-1"},
+		"a user continues with what is left":        {before: folder(true, "C D"), home: "worker-1", reports: "C D", removed: true, want: "C+ D on worker-1"},
 		"copies stay while an instance has them":  {before: folder(true, "A+ B+"), home: "worker-1", reports: "A+!B B+!A", removed: true, current: user, want: "A+ B+ on worker-1"},
 		"a copy stays until it has looked again":  {before: folder(true, "A+ B+"), home: "worker-1", reports: "A+!B B+A", removed: true, want: "A+ B+ on worker-1"},
 		"a copy stays until its changes are sent": {before: folder(true, "A+ B+"), home: "worker-1", reports: "A+!B B+!", removed: true, want: "A+ B+ on worker-1"},

@@ -124,7 +124,7 @@ func (r round) problems(f api.Folder, st api.FolderStatus) (out []string) {
 func (r round) warnings(f api.Folder, st api.FolderStatus) (out []string) {
 	if lost(f) && wanted(r.d, f.Name) {
 		out = append(out, fmt.Sprintf("folder %s has lost all complete copies, so its services wait: run `devctl backup restore --latest --volume %[1]s`, "+
-			"or deploy it without `replicated` to go on with the files that are left", f.Name))
+			"or deploy it without `replicated` to continue with the files that are left", f.Name))
 	}
 	if st.Conflicts > 0 {
 		out = append(out, fmt.Sprintf("folder %s has %s, for example %q: two nodes changed a file at once; keep one version, and delete this file",
