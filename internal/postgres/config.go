@@ -61,6 +61,7 @@ scope: %[3]q
 name: %[4]s
 # The main loop would log a line each second.
 log: {format: "%%(levelname)s: %%(message)s", loggers: {patroni.__main__: WARNING}}
+watchdog: {mode: "off"}
 
 etcd3:
   hosts: [%[5]s]

@@ -101,6 +101,9 @@ func TestObstacles(t *testing.T) {
 		"a service has its port": {changed(stack("a", ""), func(d *api.Deployment) {
 			d.Services[0].Ports = []api.ServicePort{{Target: 80, Published: 32010}}
 		}), "publishes port 32010"},
+		"a service replicates it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Deployment) {
+			d.Services[0].Folders = []api.Volume{{Name: d.Postgres[0].Volume(1)}}
+		}), "service app0 would mount"},
 		"a service mounts it": {changed(withShop(stack("a", ""), 0, primary), func(d *api.Deployment) {
 			d.Services[0].Volumes = []api.Volume{{Name: d.Postgres[0].Volume(1)}}
 		}), "service app0 would mount"},

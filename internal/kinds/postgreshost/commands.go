@@ -84,7 +84,7 @@ func probe(node api.Identity, a api.Assignment) liveness.Probe {
 		return liveness.Ask("tcp", postgres.BridgeAddresses()[0], "GET /version HTTP/1.0\r\n\r\n")
 	case part(a) > 0 && a.Instance != nil:
 		port := postgres.APIPortOf(a.Instance.Ports[clientPort])
-		return liveness.Ask("tcp", net.JoinHostPort(node.Address, strconv.Itoa(port)), "GET /health HTTP/1.0\r\n\r\n")
+		return liveness.Ask("tcp", net.JoinHostPort(node.Address, strconv.Itoa(port)), "OPTIONS /health HTTP/1.0\r\n\r\n")
 	}
 	return nil
 }

@@ -48,8 +48,8 @@ func withoutDatabase(d api.Deployment, servers []api.PostgresServer, service api
 }
 
 func unfit(d api.Deployment, s api.PostgresServer) string {
-	for _, user := range api.VolumeUsers(d.Services) {
-		if slices.ContainsFunc(user.Volumes, func(v api.Volume) bool { return s.Owns(v.Name) }) {
+	for _, user := range d.Services {
+		if slices.ContainsFunc(user.Stored(), func(v api.Volume) bool { return s.Owns(v.Name) }) {
 			return "has a volume that service " + user.Name + " would mount"
 		}
 	}
