@@ -29,9 +29,7 @@ func Problems(s api.Service, provider signin.Provider) (out []string) {
 		out = append(out, "only works for a service with x-devctl.host")
 	}
 	for _, p := range s.Ports {
-		ofSite := slices.ContainsFunc(s.Sites, func(site api.Site) bool { return s.PortOf(site) == p.Target })
-		likelyWeb := p.HTTP || p.Target == api.HTTPSPort || slices.Contains(api.WebPorts, p.Target)
-		if p.Published > 0 && (ofSite || likelyWeb) {
+		if leadsAround(s, p) {
 			out = append(out, fmt.Sprintf("does not protect the published port %d: move port %d from ports to expose", p.Published, p.Target))
 		}
 	}
@@ -53,6 +51,13 @@ func Problems(s api.Service, provider signin.Provider) (out []string) {
 		out = append(out, fmt.Sprintf("would admit anyone with an account at %s: limit it, for example with {domains: [example.com]}", provider.Issuer))
 	}
 	return out
+}
+
+// leadsAround reports whether clients could reach the pages of a service at a port, without its login.
+func leadsAround(s api.Service, p api.ServicePort) bool {
+	ofSite := slices.ContainsFunc(s.Sites, func(site api.Site) bool { return s.PortOf(site) == p.Target })
+	likelyWeb := p.HTTP || p.Target == api.HTTPSPort || slices.Contains(api.WebPorts, p.Target)
+	return p.Published > 0 && (ofSite || likelyWeb)
 }
 
 // obstacles returns the mistakes in a deployment. Controllers check them too, because a client can send anything.

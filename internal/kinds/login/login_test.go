@@ -37,6 +37,27 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
+func TestKeepAuth(t *testing.T) {
+	t.Parallel()
+	ports, staff := []api.ServicePort{{Target: 80, Published: 8000}, {Target: 22, Published: 1022}}, &api.Auth{Groups: []string{"staff"}}
+	now := []api.Service{{Name: "wiki", Sites: wiki, Auth: staff}}
+	for _, c := range []struct {
+		earlier api.Service
+		keeps   bool
+	}{
+		{api.Service{Name: "wiki", Sites: wiki, Ports: ports}, true},
+		{api.Service{Name: "wiki", Sites: []api.Site{{Host: "old.test"}}, Ports: ports, Auth: &api.Auth{}}, true},
+		{api.Service{Name: "renamed", Sites: wiki, Ports: ports}, true},
+		{api.Service{Name: "hooks", Sites: []api.Site{{Host: "wiki.test", Path: "/hooks"}}, Ports: ports}, false},
+		{api.Service{Name: "wiki", Ports: ports}, false},
+	} {
+		got := KeepAuth([]api.Service{c.earlier}, now)[0]
+		if (got.Auth == staff) != c.keeps || (got.Ports[0].Published == 0) != c.keeps || got.Ports[1] != ports[1] || ports[0].Published == 0 {
+			t.Errorf("%+v becomes %+v", c.earlier, got)
+		}
+	}
+}
+
 func TestStatus(t *testing.T) {
 	t.Parallel()
 	v := kind.View{Deployment: deployment("https://id.test", "wiki.test", api.Service{Sites: wiki}), Values: kind.Values{}}

@@ -116,6 +116,7 @@ func TestRecheck(t *testing.T) {
 		{name: "revoked", change: revoke, ends: true},
 		{name: "revoked, without refresh tokens", noRefresh: true, change: revoke, ends: true},
 		{name: "left a group", change: func(_ *lab, _ *provider, u *mockoidc.MockUser) { u.Groups = nil }, ends: true},
+		{name: "left a group, without refresh tokens", noRefresh: true, change: func(_ *lab, _ *provider, u *mockoidc.MockUser) { u.Groups = nil }, ends: true},
 		{name: "another address", change: func(_ *lab, _ *provider, u *mockoidc.MockUser) { u.Email = "a@example.org" }, ends: true},
 		{name: "outage", change: func(_ *lab, p *provider, _ *mockoidc.MockUser) { p.disturb = outage }, problem: "502 Bad Gateway"},
 		{name: "wrong client secret", change: func(_ *lab, p *provider, _ *mockoidc.MockUser) { p.ClientSecret = "new" }, problem: "invalid_client"},

@@ -113,8 +113,7 @@ func (c client) confirm(ctx context.Context, one Session, now time.Time) (Grant,
 	case err != nil:
 		return grant, err
 	case id != nil && id.Subject != grant.Subject, found.email() != "" && found.email() != one.Email,
-		found["email_verified"] != nil && !found.verified(),
-		(id != nil || found[c.GroupsClaim] != nil) && !slices.Equal(found.list(c.GroupsClaim), one.Groups):
+		found["email_verified"] != nil && !found.verified(), !slices.Equal(found.list(c.GroupsClaim), one.Groups):
 		return grant, errRevoked
 	}
 	grant.Confirmed = now
