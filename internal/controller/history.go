@@ -15,6 +15,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/login"
 	"devctl/internal/kinds/plan"
 )
 
@@ -139,7 +140,7 @@ func (c *controller) postRollback(w http.ResponseWriter, r *http.Request) error 
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no release %d", req.Number), Hint: "`devctl history` lists them."}
 	}
 	d := *s.deployment
-	d.Services = plan.OnEachWorker(all[at].Services, d.Nodes)
+	d.Services = plan.OnEachWorker(login.KeepAuth(all[at].Services, d.Services), d.Nodes)
 	for i, old := range d.Services {
 		d.Services[i].Control = plan.ControlOf(old, s.deployment.Services)
 	}

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/login"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
@@ -71,6 +72,9 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 		}
 		ports, found := stays[[2]string{a.Node, a.Unit}]
 		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
+		if s := d.Service(a.Service); s != nil && s.Auth != nil { // such a port would also lead to its new instances
+			lost = login.Unpublish(*s, lost)
+		}
 		if !found || len(lost) > 0 {
 			service := api.Service{Name: a.Service, Ports: lost, Certificate: files[haproxy.CertificateFile(a.Service)]}
 			out = append(out, schedule.Instance{Service: service, Number: a.Instance.Number, Node: node, Reach: *a.Instance})
