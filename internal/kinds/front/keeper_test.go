@@ -248,6 +248,7 @@ func TestObstacles(t *testing.T) {
 		"must have port 443":              {Endpoint: cloud, Settings: setting(directoryKey, "https://ca.test:9000/dir")},
 		"no valid certificate":            {Settings: setting(rootsKey, "-----BEGIN CERTIFICATE-----")},
 		"must be a DNS name":              {Services: with(api.Site{Host: "a.test }"})},
+		"must not end in .devctl":         {Services: with(api.Site{Host: api.ControllerName})},
 		"must have a plain path":          {Services: with(api.Site{Host: "a.test", Path: "/ x"})},
 		"which the service does not have": {Services: with(api.Site{Host: "a.test", Port: 81})},
 		"[]":                              {Endpoint: cloud, Services: with(api.Site{Host: "a.test"})},

@@ -3,6 +3,7 @@ package front
 import (
 	"errors"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,6 +47,8 @@ func checkSite(s api.Site) error {
 		return errors.New("must have no port: clients use 443, and x-devctl.port chooses the container's port")
 	case !hostName.MatchString(s.Host):
 		return errors.New("must be a DNS name with a dot, in ASCII letters, digits and dashes, for example wiki.example.com")
+	case path.Ext(s.Host) == path.Ext(api.ControllerName): // the stack's CA would certify a worker as a controller
+		return fmt.Errorf("must not end in %s, which the stack uses itself", path.Ext(s.Host))
 	case !pathName.MatchString(s.Path) || strings.Contains(s.Path+"/", "/../") || strings.Contains(s.Path+"/", "/./"):
 		return errors.New("must have a plain path in letters, digits and - . _ ~, for example example.com/api/v1")
 	}
