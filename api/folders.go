@@ -142,6 +142,14 @@ type CopyStatus struct {
 	Lag      FolderLag `json:"lag"`
 	// InSync is set if the other complete copies confirm that this one has everything. Lag only counts what it has heard of.
 	InSync bool `json:"inSync"`
-	// Needed is set if no other complete copy has everything from this one.
+	// SavedOn are the nodes of the other complete copies that have everything from this one.
+	SavedOn []string `json:"savedOn,omitempty"`
+	// Needed is set if it is complete, and there are none.
 	Needed bool `json:"needed"`
+}
+
+// Needs reports whether the folder would lose files without the copies of these nodes. It knows nothing about those that do not respond.
+func (f FolderStatus) Needs(nodes ...string) bool {
+	stays := func(node string) bool { return !slices.Contains(nodes, node) }
+	return slices.ContainsFunc(f.Copies, func(c CopyStatus) bool { return c.Complete && !stays(c.Node) && !slices.ContainsFunc(c.SavedOn, stays) })
 }

@@ -126,6 +126,9 @@ func (s Stack) Drain(ctx context.Context, losses []Loss) error {
 	fail := func(err error) error {
 		return WithNext(fmt.Errorf("move the Redis data of %s to other nodes, no machine was changed: %w", what, err), "%s shows what is missing", "status")
 	}
+	if err := s.awaitFolders(ctx, nodes); err != nil {
+		return err
+	}
 	revision, err := s.deployWithout(ctx, nodes...)
 	if err != nil {
 		return fail(err)

@@ -69,7 +69,7 @@ func (s sharedFolder) synced(t *testing.T, files int) {
 	t.Helper()
 	s.waitStatus(t, "both copies are in sync", func(st api.Status) error {
 		if len(st.Folders) != 1 || st.Folders[0].Files != files || len(st.Folders[0].Copies) != 2 ||
-			slices.ContainsFunc(st.Folders[0].Copies, func(c api.CopyStatus) bool { return !c.Complete || c.Needed }) {
+			slices.ContainsFunc(st.Folders[0].Copies, func(c api.CopyStatus) bool { return !c.InSync || c.Needed }) {
 			return fmt.Errorf("%+v, problems %q", st.Folders, st.Problems)
 		}
 		return unwell(st, 3)

@@ -123,7 +123,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 
 // FolderName reports whether a volume of this name can be replicated.
 func FolderName(name string) bool {
-	return len(name) <= api.MaxFolderName && !ofServer.MatchString(name) && !api.Volume{Name: name}.IsFile()
+	return len(name) <= api.MaxFolderName && !ofServer.MatchString(name) && !api.IsPostgres(name) && !api.Volume{Name: name}.IsFile()
 }
 
 // Capability returns the short name of a capability of Linux.

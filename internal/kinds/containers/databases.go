@@ -28,7 +28,10 @@ func DatabaseIn(image string, environment map[string]*string, target string) str
 	if own := environment["PGDATA"]; own != nil && within(*own, target) {
 		return path.Clean(target)
 	}
-	if at := slices.IndexFunc(known, func(folder string) bool { return within(target, folder) }); at >= 0 {
+	overlaps := func(folder string) bool {
+		return within(target, folder) || within(folder, target) && path.Clean(target) != "/data" // many other images use /data
+	}
+	if at := slices.IndexFunc(known, overlaps); at >= 0 {
 		return known[at]
 	}
 	return ""

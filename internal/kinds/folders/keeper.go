@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
 	"devctl/units"
 )
 
@@ -127,7 +128,7 @@ func (r round) covered(f api.Folder, c api.FolderCopy) bool {
 }
 
 // home returns the node of the folder's volume, where backups and the volume commands find it. It follows the complete copies, unless
-// an instance uses it as a plain volume.
+// an instance uses it as a plain volume. That instance's copy must be the one that stays.
 func (r round) home(f api.Folder) string {
 	now, _ := api.SplitLocation(r.d.Volumes[f.Name])
 	nodes := r.d.FolderNodes()
@@ -137,8 +138,13 @@ func (r round) home(f api.Folder) string {
 		}
 		return ""
 	}
-	plain := slices.ContainsFunc(r.current, func(a api.Assignment) bool { return a.Instance != nil && slices.Contains(a.Instance.Volumes, f.Name) })
-	if plain || f.On(now).Complete && r.live(now) && !r.units[now][units.FolderName(f.Name)].Failed() {
+	if at := slices.IndexFunc(r.current, func(a api.Assignment) bool { return a.Instance != nil && slices.Contains(a.Instance.Volumes, f.Name) }); at >= 0 {
+		return r.current[at].Node
+	}
+	if near := r.near(f.Name); f.On(near).Ready() {
+		return near
+	}
+	if f.On(now).Complete && r.live(now) && !r.units[now][units.FolderName(f.Name)].Failed() {
 		return now
 	}
 	if ready := first(func(node string) bool { return f.On(node).Ready() }); ready != "" {
@@ -148,6 +154,22 @@ func (r round) home(f api.Folder) string {
 		return now
 	}
 	return first(r.live)
+}
+
+// near returns the node of another volume that a service mounts with this folder, or "". When the replication ends, the service needs
+// both on one node. Of two replicated folders, the later name follows the earlier one.
+func (r round) near(name string) string {
+	for _, s := range r.d.Services {
+		if !schedule.Mounts(s.Stored(), name) {
+			continue
+		}
+		for _, v := range s.Stored() {
+			if node, _ := api.SplitLocation(r.d.Volumes[v.Name]); node != "" && (v.Name < name || r.d.Folders.Named(v.Name).Name == "" && v.Name != name) {
+				return node
+			}
+		}
+	}
+	return ""
 }
 
 // inUse reports whether an instance still has the folder.

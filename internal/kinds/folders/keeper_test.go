@@ -76,7 +76,7 @@ func TestNext(t *testing.T) {
 		"the volume leaves an empty disk":         {before: folder(true, "A+ B+"), home: "worker-1", reports: "C B+", want: "C B+ on worker-2"},
 		"the volume leaves a silent node":         {before: folder(true, "A+ B+"), home: "worker-1", reports: ". B+", want: "A+? B+ on worker-2"},
 		"it stays with a plain user":              {before: folder(true, "A+ B+"), home: "worker-1", reports: ". B+", removed: true, current: plain, want: "A+? B+ on worker-1"},
-		"a user continues with what is left":        {before: folder(true, "C D"), home: "worker-1", reports: "C D", removed: true, want: "C+ D on worker-1"},
+		"a user continues with what is left":      {before: folder(true, "C D"), home: "worker-1", reports: "C D", removed: true, want: "C+ D on worker-1"},
 		"copies stay while an instance has them":  {before: folder(true, "A+ B+"), home: "worker-1", reports: "A+!B B+!A", removed: true, current: user, want: "A+ B+ on worker-1"},
 		"a copy stays until it has looked again":  {before: folder(true, "A+ B+"), home: "worker-1", reports: "A+!B B+A", removed: true, want: "A+ B+ on worker-1"},
 		"a copy stays until its changes are sent": {before: folder(true, "A+ B+"), home: "worker-1", reports: "A+!B B+!", removed: true, want: "A+ B+ on worker-1"},
@@ -92,6 +92,21 @@ func TestNext(t *testing.T) {
 		if got := words(f) + " on " + home; got != tc.want || !stays {
 			t.Errorf("%s: got %s, stays %v; want %s", name, got, stays, tc.want)
 		}
+	}
+}
+
+// TestVolumeStaysWithItsService checks that the replication can end without moving a volume.
+func TestVolumeStaysWithItsService(t *testing.T) {
+	t.Parallel()
+	f, d := folder(true, "A+ B+"), sharing(2)
+	d.Volumes = map[string]string{"uploads": "worker-1", "work": "worker-2"}
+	plain := []api.Assignment{{Node: "worker-2", Instance: &api.Instance{Volumes: []string{"uploads"}}}}
+	if got := (round{d: d, current: plain, nodes: reporting("A+ B+")}).home(f); got != "worker-2" {
+		t.Errorf("the copy on %s would stay, and not that of the instance", got)
+	}
+	d.Services[0].Volumes = []api.Volume{{Name: "work"}}
+	if got := (round{d: d, nodes: reporting("A+ B+")}).home(f); got != "worker-2" {
+		t.Errorf("the volume is on %s, apart from the other one of its service", got)
 	}
 }
 

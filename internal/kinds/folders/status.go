@@ -34,14 +34,18 @@ func (r round) statusOf(f api.Folder) api.FolderStatus {
 			continue
 		}
 		report := r.report(f, n.Name)
-		spare := func(other api.FolderCopy) bool { return r.report(f, other.Node).Complete && r.has(f, other, n.Name) }
-		ahead := func(other api.FolderCopy) bool {
-			return other.Node != n.Name && r.report(f, other.Node).Complete && !r.has(f, f.On(n.Name), other.Node)
+		c := api.CopyStatus{Node: n.Name, Responds: report.Device != "", Complete: report.Complete, Lag: report.Lag, InSync: report.Complete}
+		for _, other := range f.Copies {
+			if other.Node == n.Name || !r.report(f, other.Node).Complete {
+				continue
+			}
+			c.InSync = c.InSync && r.has(f, f.On(n.Name), other.Node)
+			if r.has(f, other, n.Name) {
+				c.SavedOn = append(c.SavedOn, other.Node)
+			}
 		}
-		out.Copies = append(out.Copies, api.CopyStatus{
-			Node: n.Name, Responds: report.Device != "", Complete: report.Complete, Lag: report.Lag,
-			InSync: report.Complete && !slices.ContainsFunc(f.Copies, ahead), Needed: report.Complete && !slices.ContainsFunc(f.Copies, spare),
-		})
+		c.Needed = c.Complete && len(c.SavedOn) == 0
+		out.Copies = append(out.Copies, c)
 		if report.Files >= out.Files && report.Device != "" {
 			out.FolderContent = report.FolderContent
 		}
@@ -149,7 +153,7 @@ func (r round) warnings(f api.Folder, st api.FolderStatus) (out []string) {
 // needs keeps the machine of a copy that has files which the others lack. A stack with one copy has to do without it for a while.
 func needs(st api.Status, node string) (bool, error) {
 	return slices.ContainsFunc(st.Folders, func(f api.FolderStatus) bool {
-		return len(f.Copies) > 1 && slices.ContainsFunc(f.Copies, func(c api.CopyStatus) bool { return c.Node == node && c.Needed })
+		return len(f.Copies) > 1 && f.Needs(node)
 	}), nil
 }
 

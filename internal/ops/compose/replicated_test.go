@@ -17,8 +17,10 @@ func TestReplicatedFolders(t *testing.T) {
 		{"image: postgres, volumes: ['uploads:/var/lib/postgresql-dumps']", shared, "folder uploads at"},
 		{"image: wiki, volumes: ['uploads:/x']", "uploads: {x-devctl: {replicated: false}}", "1 volumes"},
 
-		{"image: db, volumes: ['uploads:/var/lib/postgresql/data/']", shared, "in /var/lib/postgresql, where a database"},
+		{"image: db, volumes: ['uploads:/var/lib/postgresql/data/']", shared, "at /var/lib/postgresql, where a database"},
 		{"image: db, volumes: ['uploads:/var/lib/mysql']", shared, "where a database"},
+		{"image: db, volumes: ['uploads:/bitnami']", shared, "where a database"},
+		{"image: db, volumes: ['uploads:/x']", "uploads: {name: team_postgres-a1-1, x-devctl: {replicated: true}}", "under this name"},
 		{"image: 'redis:7', volumes: ['uploads:/data']", shared, "where a database"},
 		{"image: db, volumes: ['uploads:/pg'], environment: {PGDATA: /pg/17}", shared, "where a database"},
 		{"image: wiki, volumes: ['uploads:/x'], deploy: {mode: global}", shared, "is global"},
