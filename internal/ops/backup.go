@@ -52,6 +52,8 @@ type Stored struct {
 
 	files    backup.Reader // nil if the controllers read it
 	verified bool          // all files were just read
+	// newerPostgres are the servers that a Rebuild has added to the backup.
+	newerPostgres []string
 }
 
 // Dir returns the folder with the backups on this machine.

@@ -52,17 +52,24 @@ func (s Stack) flushPostgres(ctx context.Context, server api.PostgresServer) err
 	return err
 }
 
+// isArchived reports whether a server has data, and the stack a place for its backups.
+func isArchived(st api.Status, server api.PostgresServer) bool {
+	return !server.Deleted && server.Archive != postgresbackups.Waiting && !st.BackupsOfPostgres(server.Name).Off
+}
+
 // ArchivePostgres brings the last commits of the named servers into the backups, or those of all servers. It comes before their data is
 // deleted, which must work in a broken stack too, so it only warns.
 func (s Stack) ArchivePostgres(ctx context.Context, names ...string) {
-	st, _ := ask(ctx, s.API.Status) // without an answer, it has no servers
-	for _, b := range st.PostgresBackups {
-		server, found := findPostgres(st, b.Server)
-		if !found || b.Off || server.Archive == postgresbackups.Waiting || len(names) > 0 && !slices.Contains(names, b.Server) {
+	st, err := ask(ctx, s.API.Status)
+	if err != nil && ctx.Err() == nil {
+		s.Say("warning: the backups may lack the last commits of PostgreSQL: %s.", err)
+	}
+	for _, server := range st.Postgres {
+		if !isArchived(st, server) || len(names) > 0 && !slices.Contains(names, server.Name) {
 			continue
 		}
 		if err := s.flushPostgres(ctx, server); err != nil && ctx.Err() == nil {
-			s.Say("warning: the backups may lack the last commits of PostgreSQL server %s: %s.", b.Server, err)
+			s.Say("warning: the backups may lack the last commits of PostgreSQL server %s: %s.", server.Name, err)
 		}
 	}
 }
@@ -143,8 +150,11 @@ func (r *PostgresRestore) open(ctx context.Context, keys BackupKeys) (data func(
 	return data, err
 }
 
+// cloneTimeout limits the wait for a restored server. Its replicas must first copy all data.
+const cloneTimeout = 12 * time.Hour
+
 func (s Stack) awaitRestored(ctx context.Context, name string) error {
-	_, err := s.wait(ctx, wait{who: "PostgreSQL server " + name, until: "it runs with the restored data", timeout: healTimeout, fits: func(st api.Status) bool {
+	_, err := s.wait(ctx, wait{who: "PostgreSQL server " + name, until: "it runs with the restored data", timeout: cloneTimeout, fits: func(st api.Status) bool {
 		server, _ := findPostgres(st, name)
 		_, leads := server.Primary()
 		return leads && !slices.ContainsFunc(server.Databases, func(db api.PostgresDatabase) bool { return !server.HasDatabase(db.Name) })
@@ -168,8 +178,13 @@ func (s Stack) ReplacePostgres(ctx context.Context, from Stored, keys BackupKeys
 			return err
 		}
 		r := from.postgresRestore(p)
-		server, _ := findPostgres(st, p.Server)
-		r.Replace = server.Archive
+		server, exists := findPostgres(st, p.Server)
+		if r.Replace = server.Archive; exists && isArchived(st, server) {
+			if err := s.flushPostgres(ctx, server); err != nil { // the nodes delete replaced data
+				return WithNext(fmt.Errorf("PostgreSQL server %s was not replaced, because the backups may lack its last commits: %w", p.Server, err),
+					"to give these up, run %s, or run %s and this command again", "postgres restore "+p.Server+" --to "+api.ExactTime(p.Time), "postgres delete "+p.Server)
+			}
+		}
 		if err := s.RestorePostgres(ctx, r, keys); err != nil {
 			return err
 		}
@@ -183,6 +198,9 @@ func (s Stack) fillPostgres(ctx context.Context, from Stored, keys BackupKeys) e
 		err := s.RestorePostgres(ctx, from.postgresRestore(p), keys)
 		if refusal, refused := errors.AsType[*api.Error](err); refused && refusal.Status == http.StatusPreconditionFailed {
 			err = s.awaitRestored(ctx, p.Server)
+		}
+		if err != nil && slices.Contains(from.newerPostgres, p.Server) {
+			return fmt.Errorf("%w; this server is newer than backup %s, so naming that backup leaves it out", err, from.Name)
 		}
 		if err != nil {
 			return err
@@ -263,7 +281,11 @@ func (l Lost) catchUp(ctx context.Context, b Stored) (Stored, error) {
 		return b, err
 	}
 	all, err := files.Entries(ctx, "")
+	had := len(b.Postgres)
 	b.Info = postgresbackups.CatchUp(b.Info, wal.Ranges(all))
+	for _, p := range b.Postgres[had:] {
+		b.newerPostgres = append(b.newerPostgres, p.Server)
+	}
 	return b, err
 }
 

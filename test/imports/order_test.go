@@ -9,7 +9,7 @@ import (
 // order lists the folders of the product, at the top level and in internal. Each may only import those after it.
 var order = []string{
 	"cmd", "cli", "release", "ops", "daemon", "clouds", "controller", "agent", "image", "engine",
-	"stacks", "components", "ignition", "kinds", "redis", "proxy", "etcd", "backup", "units", "images", "pki", "api", "base",
+	"stacks", "components", "ignition", "kinds", "postgres", "redis", "proxy", "etcd", "backup", "units", "images", "pki", "api", "base",
 }
 
 func rank(name string) int {

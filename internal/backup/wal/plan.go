@@ -140,7 +140,8 @@ func (x index) plan(to time.Time) (Plan, bool) {
 }
 
 // Expired returns the entries that no restore needs, if all times since the horizon and the given points have to stay. The last
-// base backup of an archive stays with its log, until the server has had a newer archive since the horizon.
+// base backup of an archive stays with its log, until the server has had a newer archive since the horizon. One with another key
+// does not count: it may belong to an empty server in a new stack.
 func Expired(all []Entry, points []Point, horizon time.Time) (out []Entry) {
 	archives, indexes := byArchive(all), map[Archive]index{}
 	for archive, entries := range archives {
@@ -157,7 +158,7 @@ func Expired(all []Entry, points []Point, horizon time.Time) (out []Entry) {
 	for archive, entries := range archives {
 		from, last := indexes[archive].baseAt(horizon), entries[len(entries)-1].Time
 		for other, x := range indexes {
-			if last.Before(horizon) && other.Server == archive.Server && x.baseAt(horizon).After(last) {
+			if last.Before(horizon) && other.Server == archive.Server && other.KeyID == archive.KeyID && x.baseAt(horizon).After(last) {
 				from = time.Time{}
 			}
 		}

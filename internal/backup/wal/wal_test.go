@@ -119,7 +119,8 @@ func TestPlan(t *testing.T) {
 func TestExpired(t *testing.T) {
 	t.Parallel()
 	const log = "w1.1@0.5 p1.1@1 b1.1@1 w1.2@2 w1.3@3 w1.4@4 p1.4@4 b1.4@4 w1.5@5"
-	successor, other := wal.Archive{Server: "wiki", ID: "2", KeyID: "cd"}, wal.Archive{Server: "shop", ID: "2", KeyID: "ab"}
+	successor, other := wal.Archive{Server: "wiki", ID: "2", KeyID: "ab"}, wal.Archive{Server: "shop", ID: "2", KeyID: "ab"}
+	ofNewStack := wal.Archive{Server: "wiki", ID: "2", KeyID: "cd"}
 	for name, tc := range map[string]struct {
 		more    []wal.Entry
 		points  []wal.Point
@@ -132,6 +133,7 @@ func TestExpired(t *testing.T) {
 		"a backup needs an older one":  {horizon: 99, points: []wal.Point{{Archive: first, Time: hour(1)}}, want: "w1.1@0.5 w1.2@2 w1.3@3"},
 		"a young successor":            {horizon: 99, more: entries(successor, "p1.1@100 b1.1@100"), want: "w1.1@0.5 p1.1@1 b1.1@1 w1.2@2 w1.3@3"},
 		"another server":               {horizon: 99, more: entries(other, "p1.1@9 b1.1@9"), want: "w1.1@0.5 p1.1@1 b1.1@1 w1.2@2 w1.3@3"},
+		"another stack":                {horizon: 99, more: entries(ofNewStack, "p1.1@9 b1.1@9"), want: "w1.1@0.5 p1.1@1 b1.1@1 w1.2@2 w1.3@3"},
 		"an old successor":             {horizon: 99, more: entries(successor, "p1.1@9 b1.1@9"), want: log},
 	} {
 		got := strings.Fields(words(wal.Expired(append(entries(first, log), tc.more...), tc.points, hour(tc.horizon))))

@@ -37,11 +37,14 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 
 // ArchivePostgres brings the last commits of all PostgreSQL servers into the backups, if the stack is up.
 func (d *Session) ArchivePostgres(ctx context.Context, spec *stacks.Spec) {
-	if !d.Services().RunsPostgres(spec) {
+	if !d.Exists(spec.Stack) || !d.Services().RunsPostgres(spec) {
 		return
 	}
-	if c, _, err := d.Reach(ctx, spec.Stack); err == nil {
-		defer c.Close()
-		d.Stack(c).ArchivePostgres(ctx)
+	c, _, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		d.Say("%sthe backups may lack the last commits of PostgreSQL: %s.", d.ErrStyle().Warn("warning: "), err)
+		return
 	}
+	defer c.Close()
+	d.Stack(c).ArchivePostgres(ctx)
 }
