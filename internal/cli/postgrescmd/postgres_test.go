@@ -12,6 +12,7 @@ import (
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
 	w.Cluster.Database = api.PostgresAccess{Database: "shop", Password: "hidden", PostgresServer: api.PostgresServer{
 		Name: "shop", Port: 32000, Replicas: 1, Databases: []api.PostgresDatabase{{Name: "shop"}},
 		Copies: []api.PostgresCopy{{Number: 1, Node: "worker-1", Zone: "a", State: api.CopyPrimary}, {Number: 2, Node: "worker-2", Zone: "b", State: api.CopyDown}},
