@@ -18,7 +18,7 @@ services:
     build: {context: ci, args: *debian}
     environment: {CI_URL: "https://ci.${DOMAIN:-team.test}/"}
     secrets: [ci-worker]
-    networks: [builds]
+    networks: [builds] # a build can reach it under any user's name, so only build code that you trust
     expose: [8010, 9989]
     x-devctl:
       host: ci.${DOMAIN:-team.test}
