@@ -42,7 +42,12 @@ func Start(t *testing.T, address string, flags ...string) *Browser {
 	if os.Getuid() == 0 {
 		cmd.Args = append(cmd.Args, "--no-sandbox") // Chromium does not start as root without it
 	}
-	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
+	sockets, err := os.MkdirTemp("", "chromium") // a socket's path has to be short, and dir contains the test's name
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(sockets) })
+	cmd.Env = append(os.Environ(), "TMPDIR="+sockets)
 	cmd.Stderr = &log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	fromTest, commands, err := os.Pipe()
