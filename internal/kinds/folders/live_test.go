@@ -302,10 +302,6 @@ func TestLive(t *testing.T) {
 	all := w.d.Nodes
 	w.d.Nodes = all[:2]
 	w.step()
-	must(t, os.RemoveAll(w.file(one, "old")))
-	w.write(one, "later", "later")
-	files = w.contents(one)
-	w.reaches(files, two)
 	w.until("the others have noticed", func() error {
 		for _, node := range []string{one, two} {
 			if reports := readReports(w.runDir(node)); len(reports[0].Synced) != 1 || len(reports[0].Apart) > 0 {
@@ -314,6 +310,11 @@ func TestLive(t *testing.T) {
 		}
 		return nil
 	})
+	// Only now: a restart during the deletion of a folder can leave that folder behind, empty.
+	must(t, os.RemoveAll(w.file(one, "old")))
+	w.write(one, "later", "later")
+	files = w.contents(one)
+	w.reaches(files, two)
 	w.d.Nodes = all
 	w.opens(files, three)
 
