@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/front"
@@ -52,8 +53,9 @@ type Stored struct {
 
 	files    backup.Reader // nil if the controllers read it
 	verified bool          // all files were just read
-	// newerPostgres are the servers that a Rebuild has added to the backup.
-	newerPostgres []string
+	// caughtUp are the points of PostgreSQL servers that a Rebuild has found after the backup. archive has them, unless files does.
+	caughtUp []wal.Point
+	archive  backup.LogReader
 }
 
 // Dir returns the folder with the backups on this machine.

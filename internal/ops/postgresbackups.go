@@ -167,7 +167,11 @@ func (s Stack) awaitRestored(ctx context.Context, name string) error {
 }
 
 func (b Stored) postgresRestore(p wal.Point) PostgresRestore {
-	return PostgresRestore{Restore: postgresbackups.Restore{Name: p.Server, From: p}, files: b.files, verified: b.verified}
+	r := PostgresRestore{Restore: postgresbackups.Restore{Name: p.Server, From: p}, files: b.files, verified: b.verified}
+	if b.archive != nil && slices.Contains(b.caughtUp, p) {
+		r.files = b.archive
+	}
+	return r
 }
 
 // ReplacePostgres gives the servers of a backup the data of its time. It creates those that are missing.
@@ -199,8 +203,8 @@ func (s Stack) fillPostgres(ctx context.Context, from Stored, keys BackupKeys) e
 		if refusal, refused := errors.AsType[*api.Error](err); refused && refusal.Status == http.StatusPreconditionFailed {
 			err = s.awaitRestored(ctx, p.Server)
 		}
-		if err != nil && slices.Contains(from.newerPostgres, p.Server) {
-			return fmt.Errorf("%w; this server is newer than backup %s, so naming that backup leaves it out", err, from.Name)
+		if err != nil && slices.Contains(from.caughtUp, p) {
+			return fmt.Errorf("%w; if you name backup %s, you only get what it has", err, from.Name)
 		}
 		if err != nil {
 			return err
@@ -276,23 +280,28 @@ func (l Lost) catchUp(ctx context.Context, b Stored) (Stored, error) {
 	if len(b.Postgres) == 0 && !l.Services.RunsPostgres(l.Spec) {
 		return b, nil
 	}
-	files, err := l.Backups.reader(ctx, b)
+	from := b
+	if l.Backups.only == nil && l.Backups.KeptIn() != "" { // a backup on this machine lacks what the controllers have archived since
+		from.files = nil
+	}
+	archive, err := l.Backups.reader(ctx, from)
 	if err != nil {
 		return b, err
 	}
-	all, err := files.Entries(ctx, "")
-	had := len(b.Postgres)
-	b.Info = postgresbackups.CatchUp(b.Info, wal.Ranges(all))
-	for _, p := range b.Postgres[had:] {
-		b.newerPostgres = append(b.newerPostgres, p.Server)
+	all, err := archive.Entries(ctx, "")
+	later := postgresbackups.CatchUp(b.Info, wal.Ranges(all))
+	b.caughtUp = slices.DeleteFunc(slices.Clone(later.Postgres), func(p wal.Point) bool { return slices.Contains(b.Postgres, p) })
+	if b.Info = later; b.files != nil {
+		b.archive = archive
 	}
 	return b, err
 }
 
 // verifyPostgres reads all that the restores of a backup's servers need.
-func (l Lost) verifyPostgres(ctx context.Context, files backup.LogReader, b backup.Info) error {
+func (l Lost) verifyPostgres(ctx context.Context, files backup.Reader, b Stored) error {
+	b.files = files
 	for _, p := range b.Postgres {
-		r := PostgresRestore{Restore: postgresbackups.Restore{From: p}, files: files}
+		r := b.postgresRestore(p)
 		if _, err := r.open(ctx, l.Keys); err != nil {
 			return fmt.Errorf("check PostgreSQL server %s: %w", p.Server, err)
 		}

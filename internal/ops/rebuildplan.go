@@ -67,7 +67,7 @@ func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string,
 	}
 	l.Show.Start("Checking backup " + r.From.Name)
 	if err = backup.Verify(ctx, files, r.From.Info); err == nil {
-		err = l.verifyPostgres(ctx, files, r.From.Info)
+		err = l.verifyPostgres(ctx, files, r.From)
 	}
 	if err != nil {
 		return r, nil, WithNext(err, "try again, or name another backup that %s shows", "backup list")

@@ -85,6 +85,7 @@ func TestPostgresBackups(t *testing.T) {
 		want(t, "shop", "a b c")
 	})
 	s.step(t, "a destroyed stack comes back with its last commit", func(t *testing.T, s *stack) {
+		s.must(t, "backup", "save") // the latest backup is not next to the archive
 		sql(t, "shop", "INSERT INTO words VALUES ('d')")
 		s.must(t, "destroy", "--yes")
 		t.Log(s.must(t, "recover", "--yes").stderr)

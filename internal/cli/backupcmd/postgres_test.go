@@ -1,6 +1,7 @@
 package backupcmd_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"devctl/internal/backup/wal"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/kinds/postgresbackups"
+	"devctl/internal/ops/host"
 )
 
 // withWiki returns a status with a server that runs.
@@ -68,22 +70,48 @@ func TestRecoverPostgresFromAnotherCloud(t *testing.T) {
 	latest := clitest.Time.Add(time.Hour)
 	for name, want := range map[string]time.Time{"": latest, backup.Name(clitest.Time): clitest.Time} {
 		backups, _, serve := bucket(t, "s3://kept/prod")
-		w, command := lostWorld(t, backups, func(_ *clitest.World, b *backup.Info) { b.Postgres = []wal.Point{saveBase(t, backups, 1, clitest.Time)} })
+		w, command := lostWorld(t, backups, func(_ *clitest.World, b *backup.Info) {
+			b.Postgres = []wal.Point{saveBase(t, backups, 1, clitest.Time)}
+		})
 		saveBase(t, backups, 5, latest)
 		serve(w)
 		command = append(append(command, "--from", "digitalocean://fra1/kept/prod"), strings.Fields(name)...)
 		w.Run(command...).Want(t, 1, "nothing was changed", "devctl:postgres")
 
-		spec, err := os.ReadFile(filepath.Join(w.Dir, "stacks/Pulumi.local.yaml"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.Write("stacks/Pulumi.local.yaml", strings.Replace(string(spec), "config:\n", "config:\n  devctl:postgres: {}\n", 1))
-		w.Cluster.Statuses = []api.Status{withWiki()}
+		turnOnPostgres(t, w)
 		w.Run(command...).Want(t, 0, "as of "+api.ExactTime(want), "Recovered stack local")
 		got := w.Cluster.PostgresRestores
 		if len(got) != 1 || got[0].Replace != "" || !got[0].From.Time.Equal(want) || got[0].Contents == nil || got[0].Contents.Server.Secret != "old" {
 			t.Errorf("backup %q: it has sent %+v", name, got)
 		}
 	}
+}
+
+// TestRecoverPostgresAfterSave has its latest backup on this machine, and later commits in the stack's own archive.
+func TestRecoverPostgresAfterSave(t *testing.T) {
+	t.Parallel()
+	home, archive, latest := t.TempDir(), backup.Dir(t.TempDir()), clitest.Time.Add(time.Hour)
+	saved := backup.Dir(filepath.Join(home, "backups", "local"))
+	w, command := lostWorld(t, saved, func(_ *clitest.World, b *backup.Info) { b.Postgres = []wal.Point{saveBase(t, saved, 1, clitest.Time)} })
+	saveBase(t, archive, 5, latest)
+	own, err := host.DataDir(w.Session.Getenv)
+	if err := errors.Join(err, os.CopyFS(own, os.DirFS(home))); err != nil {
+		t.Fatal(err)
+	}
+	w.Session.Driver("local").Host.ReadBackups = func(string) backup.Reader { return archive }
+	turnOnPostgres(t, w)
+	w.Run(command...).Want(t, 0, "as of "+api.ExactTime(latest))
+	if got := w.Cluster.PostgresRestores; len(got) != 1 || got[0].Contents == nil || got[0].Contents.Last.Number != 5 {
+		t.Errorf("it has sent %+v", got)
+	}
+}
+
+func turnOnPostgres(t *testing.T, w *clitest.World) {
+	t.Helper()
+	spec, err := os.ReadFile(filepath.Join(w.Dir, "stacks/Pulumi.local.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Write("stacks/Pulumi.local.yaml", strings.Replace(string(spec), "config:\n", "config:\n  devctl:postgres: {}\n", 1))
+	w.Cluster.Statuses = []api.Status{withWiki()}
 }

@@ -102,7 +102,7 @@ func (v Volume) replay(ctx context.Context, run Runner, r Replay) error {
 	// The server's own settings name files and replicas that are not here.
 	command := []string{
 		"sh", "-c", replayScript, "sh", path.Join(postgres.Mount, restoring), "--config_file=/dev/null", "--listen_addresses=", "--unix_socket_directories=/tmp",
-		"--hot_standby=off", "--shared_buffers=32MB", "--max_prepared_transactions=100", "--lc_messages=C", "--log_min_messages=fatal", "--log_line_prefix=",
+		"--hot_standby=off", "--shared_buffers=32MB", "--lc_messages=C", "--log_min_messages=fatal", "--log_line_prefix=",
 		"--log_min_error_statement=panic", "--recovery_target_action=promote", "--recovery_target_timeline=" + timeline,
 		"--restore_command=" + strings.Join(restoreCommand("archive-get", "%f", "%p"), " "),
 	}
