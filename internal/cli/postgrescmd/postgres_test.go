@@ -17,6 +17,7 @@ func TestCommands(t *testing.T) {
 		Name: "shop", Port: 32000, Replicas: 1, Databases: []api.PostgresDatabase{{Name: "shop"}},
 		Copies: []api.PostgresCopy{{Number: 1, Node: "worker-1", Zone: "a", State: api.CopyPrimary}, {Number: 2, Node: "worker-2", Zone: "b", State: api.CopyDown}},
 	}}
+	w.Cluster.Statuses = []api.Status{{}}
 	w.Cluster.DatabaseRefusal = &api.Error{Status: http.StatusPreconditionFailed, Message: "the nodes have no PostgreSQL yet"}
 	for _, c := range []struct {
 		args string
