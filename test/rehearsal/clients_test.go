@@ -29,6 +29,9 @@ const (
 	value  = "written at the start"
 )
 
+// stranger is an address in none of the spec's ranges.
+const stranger = network.API
+
 type outputs struct {
 	API      []string
 	CA       string
@@ -46,11 +49,15 @@ func dialer(source string) *net.Dialer {
 	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}, Timeout: 5 * time.Second}
 }
 
-// dial connects as a client that trusts the stack's certificate.
-func (o outputs) dial(ctx context.Context, protocol, address string) (net.Conn, error) {
+func (o outputs) trust() *tls.Config {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(o.CA))
-	return (&tls.Dialer{NetDialer: dialer(network.Client), Config: &tls.Config{RootCAs: roots}}).DialContext(ctx, protocol, address)
+	return &tls.Config{RootCAs: roots}
+}
+
+// dial connects as a client that trusts the stack's certificate.
+func (o outputs) dial(ctx context.Context, protocol, address string) (net.Conn, error) {
+	return (&tls.Dialer{NetDialer: dialer(network.Client), Config: o.trust()}).DialContext(ctx, protocol, address)
 }
 
 func wantText(got string, err error, want string) error {
@@ -142,7 +149,6 @@ func (s *scenario) spoilData() {
 
 // checkFirewall expects silence from closed ports. Without a firewall, a machine would accept or refuse the connection.
 func (s *scenario) checkFirewall() {
-	const stranger = network.API // in none of the spec's ranges
 	o := readOutputs(s.Lab)
 	controller, err := url.Parse(o.API[0])
 	s.Check(err)

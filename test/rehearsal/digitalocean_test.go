@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"testing"
 
+	"devctl/test/clouds/account"
 	"devctl/test/rehearsal/dosim"
 	"devctl/test/rehearsal/lab"
 )
@@ -27,7 +28,7 @@ func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
 func TestDigitalOcean(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		cloud := dosim.New(l)
-		p := digitalOcean(l, cloud, "manageDroplets: true")
+		p := digitalOcean(l, cloud, "manageDroplets: true, hostedZone: "+account.Zone)
 		p.scaling = scalesByMemory
 		p.secrets += "digitalocean-controller-token=" + cloud.Token("droplet:create", "droplet:read", "droplet:delete") + "\n"
 		rehearse(l, p)
@@ -38,7 +39,7 @@ func TestDigitalOcean(t *testing.T) {
 func TestDigitalOceanWithPool(t *testing.T) {
 	lab.Run(t, "digitalocean", func(l *lab.Lab) {
 		p := digitalOcean(l, dosim.New(l), "")
-		p.needsUp, p.skip = true, []string{"firewall", "verify", "ssh-keys", "autoscale", "backup", "restore", "etcd", "recover"}
+		p.needsUp, p.skip = true, []string{"firewall", "verify", "team", "ssh-keys", "autoscale", "backup", "restore", "etcd", "recover"}
 		rehearse(l, p)
 	})
 }

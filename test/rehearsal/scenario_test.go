@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/test/clouds/account"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/rehearsal/lab"
@@ -41,7 +42,8 @@ const nodes = 3 + 2 + 3
 
 const spec = `config:
 %[1]s
-  devctl:domain: rehearsal.test
+  devctl:domain: rehearsal.` + account.Zone + `
+  devctl:acme: {directory: none}
   devctl:nodes:
     main: {count: 3, machineType: %[2]s}
     worker: {min: 2, machineType: %[3]s, %[6]s}
@@ -75,7 +77,8 @@ volumes: {notes: {}}
 type scenario struct {
 	*lab.Lab
 	provider
-	checks map[string]func() error
+	compose string
+	checks  map[string]func() error
 }
 
 type step struct {
@@ -87,6 +90,7 @@ type step struct {
 var steps = []step{
 	{"firewall", (*scenario).checkFirewall},
 	{"verify", func(s *scenario) { s.T.Log(s.Devctl("verify")) }},
+	{"team", (*scenario).team},
 	{"ssh-keys", (*scenario).sshKeys},
 	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},
 	{"lose-data", func(s *scenario) { s.loseNode(s.volumeNode()) }},
@@ -103,7 +107,7 @@ var steps = []step{
 
 // rehearse creates a stack with data, and checks the data after each step.
 func rehearse(l *lab.Lab, p provider) {
-	s := &scenario{Lab: l, provider: p}
+	s := &scenario{Lab: l, provider: p, compose: services}
 	only := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
 	for _, name := range only {
 		if !slices.ContainsFunc(steps, func(one step) bool { return one.name == name }) {
@@ -134,10 +138,12 @@ func (s *scenario) writeSpec(worker, data string) {
 }
 
 // writeApp writes the sources of an image. It does not run as root, so it needs a volume that keeps its owner.
-func writeApp(l *lab.Lab) {
-	l.Write("stacks/app/Dockerfile", "FROM scratch\nCOPY --chown=1000:1000 root /\nUSER 1000:1000\nENTRYPOINT [\"/app\"]\n")
-	l.Write("stacks/app/root/data/empty", "")
-	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-o", filepath.Join(l.Dir, "stacks/app/root/app"), "../e2e/testdata/app")
+func writeApp(l *lab.Lab) { writeImage(l, "app", "../e2e/testdata/app") }
+
+func writeImage(l *lab.Lab, name, code string) {
+	l.Write("stacks/"+name+"/Dockerfile", "FROM scratch\nCOPY --chown=1000:1000 root /\nUSER 1000:1000\nENTRYPOINT [\"/app\"]\n")
+	l.Write("stacks/"+name+"/root/data/empty", "")
+	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-o", filepath.Join(l.Dir, "stacks", name, "root/app"), code)
 }
 
 func importSecrets(l *lab.Lab, secrets string) {
@@ -228,14 +234,14 @@ func (s *scenario) autoscale() {
 	_, err := fmt.Sscanf(s.Devctl("exec", "data-1", "--", "cat", "/proc/meminfo"), "MemTotal: %d", &kib)
 	s.Check(err)
 	large := fmt.Sprintf("services:\n  large: {build: ./app, mem_limit: %dk, deploy: {replicas: 3}}\n", kib*2/3)
-	s.Write("stacks/compose.yaml", strings.Replace(services, "services:\n", large, 1))
+	s.Write("stacks/compose.yaml", strings.Replace(s.compose, "services:\n", large, 1))
 	s.Devctl("deploy")
 	s.waitFor("three workers with an instance each", func(st api.Status) bool {
 		runs := func(u api.UnitStatus) bool { return strings.HasPrefix(u.Name, "app-large-") && u.Ready() }
 		used := slices.DeleteFunc(st.Nodes, func(n api.NodeStatus) bool { return !slices.ContainsFunc(n.Units, runs) })
 		return len(used) == 3
 	})
-	s.Write("stacks/compose.yaml", services)
+	s.Write("stacks/compose.yaml", s.compose)
 	s.Devctl("deploy")
 	s.waitHealthy()
 }

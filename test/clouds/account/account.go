@@ -217,7 +217,7 @@ func (a account) serveDigitalOcean(w http.ResponseWriter, r *http.Request, kind 
 			template := object{"vpc_uuid": t.Inputs.Get("dropletTemplate").AsMap().Get("vpcUuid").AsString()}
 			lists["autoscale_pools"] = append(lists["autoscale_pools"], object{"id": t.ID, "name": name, "droplet_template": template})
 		case "DnsRecord":
-			full := strings.TrimPrefix(name+"."+input(t, "domain"), "@.")
+			full := fullName(t)
 			if kind == "domains/"+input(t, "domain")+"/records" && cmp.Or(r.FormValue("name"), full) == full && cmp.Or(r.FormValue("type"), input(t, "type")) == input(t, "type") {
 				lists["domain_records"] = append(lists["domain_records"], object{"id": json.Number(t.ID), "name": name, "type": input(t, "type"), "data": input(t, "value")})
 			}
@@ -277,6 +277,25 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 
 // Zone is the name of the account's zone in Route 53.
 const Zone = "example.com"
+
+// Address returns the address in the A record of a name, on either cloud, or "".
+func Address(world *standin.World, name string) string {
+	for _, t := range world.Things() {
+		switch {
+		case input(t, "type") != "A":
+		case shortType(t.Type) == "Record" && input(t, "name") == name:
+			return t.Inputs.Get("records").AsArray().Get(0).AsString()
+		case shortType(t.Type) == "DnsRecord" && fullName(t) == name:
+			return input(t, "value")
+		}
+	}
+	return ""
+}
+
+// fullName returns the name of a record on DigitalOcean.
+func fullName(t standin.Thing) string {
+	return strings.TrimPrefix(input(t, "name")+"."+input(t, "domain"), "@.")
+}
 
 // recordSets lists the records in Route 53 from a name and a type on. Its pages are short, so that callers must follow them.
 func (a account) recordSets(query url.Values) string {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"devctl/internal/engine/standin"
+	"devctl/test/clouds/account"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/rehearsal/machine"
@@ -48,7 +49,9 @@ type Lab struct {
 }
 
 func newLab(t *testing.T, provider string) *Lab {
-	l := &Lab{T: t, Net: network.New(t), Store: store.New(), World: standin.NewWorld(), Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref}
+	world := standin.NewWorld()
+	zone := func(name string) string { return account.Address(world, name) }
+	l := &Lab{T: t, Net: network.New(t, zone), Store: store.New(), World: world, Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref}
 	home := t.TempDir()
 	l.Env = append(inherited("PATH", "TMPDIR", "DOCKER_HOST", "SSL_CERT_FILE"), "HOME="+home, "DEVCTL_HOME="+home, "DEVCTL_STACK="+Stack, "DEVCTL_YES=true")
 	l.installProvider(home, provider)

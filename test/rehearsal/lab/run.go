@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/metadata"
+	"devctl/stacks"
 	"devctl/test/program"
 	"devctl/test/rehearsal/machine"
 	"devctl/test/rehearsal/network"
@@ -53,7 +55,11 @@ func buildImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = docker.Close() }()
-	set := imageSet(t)
+	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any", Folders: []api.Volume{{Name: "any"}}}}} // these need more images
+	set, err := spec.Images(imageSet(t))
+	if err != nil {
+		t.Fatal(err)
+	}
 	if err := docker.BuildImages(t.Context(), set.Base, set.Services, func(line string) { t.Log(line) }); err != nil {
 		t.Fatal(err)
 	}

@@ -38,6 +38,7 @@ type Network struct {
 	CA string // PEM; it signs the certificates of Serve
 
 	authority pki.Pair
+	zone      func(name string) (address string)
 
 	mu       sync.Mutex
 	servers  map[string]net.Listener // by address
@@ -59,8 +60,9 @@ echo 1 >/proc/sys/net/ipv4/conf/default/rp_filter
 echo nameserver ` + Gateway + ` >"$0"
 mount --bind "$0" /etc/resolv.conf`
 
-// New sets up the network. It fails unless the process is from Isolated. Its servers end with the process.
-func New(t *testing.T) *Network {
+// New sets up the network. It fails unless the process is from Isolated. Its servers end with the process. zone returns the address
+// of a name in the cloud's DNS zone, or "".
+func New(t *testing.T, zone func(name string) (address string)) *Network {
 	t.Helper()
 	links, err := net.Interfaces()
 	if err != nil {
@@ -76,7 +78,7 @@ func New(t *testing.T) *Network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Network{CA: authority.Cert, authority: authority, servers: map[string]net.Listener{}, names: map[string]string{}, forwards: map[string]string{}}
+	n := &Network{CA: authority.Cert, authority: authority, zone: zone, servers: map[string]net.Listener{}, names: map[string]string{}, forwards: map[string]string{}}
 	if err := n.serveDNS(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -65,7 +66,7 @@ func (n *Network) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 	return &certificate, err
 }
 
-// serveDNS answers for the names from Serve. No other name exists.
+// serveDNS answers for the names from Serve, and those in the zone. No other name exists.
 func (n *Network) serveDNS() error {
 	socket, err := net.ListenPacket("udp", Gateway+":53")
 	if err != nil {
@@ -94,5 +95,5 @@ func (n *Network) lookUp(name string) net.IP {
 			best = pattern
 		}
 	}
-	return net.ParseIP(n.names[best])
+	return net.ParseIP(cmp.Or(n.names[best], n.zone(name)))
 }
