@@ -49,13 +49,9 @@ func (l *leader) publishSSHKeys(ctx context.Context, s state) error {
 	if !s.deployment.Endpoint.Platform.Cloud() {
 		return nil
 	}
-	all, err := l.granted(ctx)
+	users, err := l.usersWithAccess(ctx)
 	if err != nil {
 		return err
-	}
-	var users []api.Access
-	for _, p := range all {
-		users = append(users, p.Access)
 	}
 	keys := sshkeys.Authorized(users)
 	if keys == s.sshKeys {

@@ -40,14 +40,21 @@ func run(ctx context.Context, c kind.Call) error {
 	if err != nil {
 		return err
 	}
-	gone, err := install(account, keys)
+	former := c.Args[0] + ".former"
+	gone, err := install(account, keys, former)
 	if err != nil {
 		return err
 	}
 	c.Log.Info("installed the SSH keys of users", "keys", len(sshkeys.Fingerprints(string(keys))), "removed", gone)
-	if len(gone) == 0 {
-		return nil
+	if len(gone) > 0 {
+		if err := endSessions(ctx, c, gone); err != nil {
+			return err
+		}
 	}
+	return os.Remove(former)
+}
+
+func endSessions(ctx context.Context, c kind.Call, gone []string) error {
 	// Only root can write entries with _UID=0. OpenSSH 9.8 has renamed the process.
 	journal, err := c.Output(ctx, "journalctl", "--boot", "--quiet", "--output=json", "--output-fields=_PID,MESSAGE", "_UID=0", "_COMM=sshd", "_COMM=sshd-session")
 	if err != nil {
@@ -61,8 +68,9 @@ func run(ctx context.Context, c kind.Call) error {
 }
 
 // install replaces devctl's file in the folder that the sshd of Fedora CoreOS reads. Ignition has its own file there, with the keys of the
-// spec. It returns the fingerprints that are no longer in any file.
-func install(account *user.User, keys []byte) (gone []string, err error) {
+// spec. It returns the fingerprints that are no longer in any file. The file former keeps the earlier ones for the next attempt, until
+// the caller has ended their sessions and deletes it.
+func install(account *user.User, keys []byte, former string) (gone []string, err error) {
 	var owner atomicfile.Owner
 	if _, err := fmt.Sscan(account.Uid+" "+account.Gid, &owner.UID, &owner.GID); err != nil {
 		return nil, fmt.Errorf("read the IDs of user %s: %w", account.Username, err)
@@ -73,7 +81,14 @@ func install(account *user.User, keys []byte) (gone []string, err error) {
 			return nil, err
 		}
 	}
-	before := fingerprintsIn(folder)
+	noted, err := os.ReadFile(former)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	before := slices.Compact(slices.Sorted(slices.Values(append(strings.Fields(string(noted)), fingerprintsIn(folder)...))))
+	if err := atomicfile.Write(former, []byte(strings.Join(before, "\n")), 0o600); err != nil {
+		return nil, err
+	}
 	if err := atomicfile.WriteOwned(filepath.Join(folder, "devctl"), keys, 0o600, owner); err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ func TestKeysComeAndGo(t *testing.T) {
 	late, lateKey := newKey(t)
 	soon, past := time.Now().Add(6*time.Hour), time.Now().Add(-time.Minute)
 	set := func(users ...api.Access) []string {
-		gone, err := install(s.account, []byte(sshkeys.Authorized(users)))
+		gone, err := install(s.account, []byte(sshkeys.Authorized(users)), s.config+".former")
 		check(t, err)
 		return gone
 	}
@@ -120,6 +120,7 @@ func TestKeysComeAndGo(t *testing.T) {
 	owners, ownersEntry, err := s.login(owner)
 	check(t, err)
 
+	set() // an attempt that fails before it ends the sessions
 	sessions, err := sessionsOf(strings.NewReader(herEntry+ownersEntry), set())
 	if err != nil || len(sessions) != 1 {
 		t.Fatalf("the sessions of removed keys are %v, %v, in:\n%s%s", sessions, err, herEntry, ownersEntry)
