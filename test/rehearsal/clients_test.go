@@ -29,9 +29,6 @@ const (
 	value  = "written at the start"
 )
 
-// stranger is an address in none of the spec's ranges.
-const stranger = network.API
-
 type outputs struct {
 	API      []string
 	CA       string
@@ -149,6 +146,7 @@ func (s *scenario) spoilData() {
 
 // checkFirewall expects silence from closed ports. Without a firewall, a machine would accept or refuse the connection.
 func (s *scenario) checkFirewall() {
+	const stranger = network.API // in none of the spec's ranges
 	o := readOutputs(s.Lab)
 	controller, err := url.Parse(o.API[0])
 	s.Check(err)

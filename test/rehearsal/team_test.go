@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/test/clouds/account"
 	"devctl/test/poll"
+	"devctl/test/rehearsal/network"
 )
 
 const (
@@ -36,10 +37,10 @@ func (s *scenario) addWiki(hosts ...string) {
 	s.Write("stacks/compose.yaml", s.compose)
 }
 
-// browse sends a request from anywhere. Like a browser, it finds the host in DNS, and follows a redirect to HTTPS.
+// browse sends a request as a client. Like a browser, it finds the host in DNS, and follows a redirect to HTTPS.
 func (o outputs) browse(method, url, text string) (answer, instance string, err error) {
 	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{
-		DialContext: dialer(stranger).DialContext, TLSClientConfig: o.trust(), DisableKeepAlives: true,
+		DialContext: dialer(network.Client).DialContext, TLSClientConfig: o.trust(), DisableKeepAlives: true,
 	}}
 	req, err := http.NewRequest(method, url, strings.NewReader(text))
 	if err != nil {
