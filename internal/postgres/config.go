@@ -1,10 +1,13 @@
 package postgres
 
 import (
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"path"
 	"strings"
+	"sync"
+	"text/template"
 
 	"devctl/api"
 	"devctl/units"
@@ -47,79 +50,36 @@ func (c Copy) Files() []api.File {
 // sockets is the folder of PostgreSQL's socket. Only the container itself sees it.
 const sockets = "/tmp"
 
-// bootstrap lets a copy create empty data, if etcd knows of no other.
-const bootstrap = `
-bootstrap:
-  initdb: [data-checksums, {encoding: UTF8}, {locale-provider: builtin}, {locale: C.UTF-8}]
-`
+//go:embed patroni.yml.tmpl
+var configText string
+
+// configTemplate only has a bootstrap section for the founder. No other copy can create empty data.
+var configTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New(configFile).Parse(configText)) })
+
+// account is a user, with the placeholder of its password.
+type account struct{ Name, Password string }
 
 func (c Copy) config() string {
 	s, mib := c.Server, c.Server.Memory>>20
-	text := fmt.Sprintf(`# Patroni for a copy of the PostgreSQL server %[1]s. Rendered by devctl.
-namespace: %[2]s
-scope: %[3]q
-name: %[4]s
-# The main loop would log a line each second.
-log: {format: "%%(levelname)s: %%(message)s", loggers: {patroni.__main__: WARNING}}
-watchdog: {mode: "off"}
-
-etcd3:
-  hosts: [%[5]s]
-  use_proxies: true
-  username: %[6]s
-  password: %[7]q
-
-restapi:
-  listen: %[8]s
-  connect_address: %[8]s
-  authentication: {username: %[9]s, password: %[7]q}
-  request_queue_size: 64
-
-postgresql:
-  listen: %[10]s
-  connect_address: %[10]s
-  data_dir: %[11]s
-  bin_dir: %[12]s
-  pgpass: %[13]s/pgpass
-  use_unix_socket: true
-  use_unix_socket_repl: true
-  authentication:
-    superuser: {username: %[14]s, password: %[15]q, sslmode: require}
-    replication: {username: %[16]s, password: %[17]q, sslmode: require}
-  pg_hba:
-    - local all all trust
-    - local replication all trust
-    - hostssl replication %[16]s all scram-sha-256
-    - hostssl all %[14]s all scram-sha-256
-    - hostssl sameuser all all scram-sha-256
-  basebackup: {checkpoint: fast}
-  remove_data_directory_on_rewind_failure: true
-  parameters:
-    unix_socket_directories: %[13]s
-    ssl: "on"
-    ssl_cert_file: %[18]s
-    ssl_key_file: %[18]s
-    shared_buffers: %[19]dMB
-    effective_cache_size: %[20]dMB
-    # The container's /dev/shm is too small for parallel queries.
-    dynamic_shared_memory_type: sysv
-    jit: "off"
-    log_line_prefix: "%%q%%u@%%d "
-    log_checkpoints: "off"
-    # A replica that needs more than this gets a new copy instead.
-    max_slot_wal_keep_size: %[21]s
-    archive_mode: "on"
-    archive_timeout: 60
-    archive_command: "pgbackrest --config=%[22]s/pgbackrest.conf --stanza=db archive-push %%p && touch -r %%p %[22]s/ready/%%f"
-`, s.Name, path.Clean(Prefix(s)), s.Archive, member(c.Number), strings.Join(BridgeAddresses(), ", "),
-		UnitName(s, c.Number), Placeholder(s, patroniUser), hostPort(c.Address, APIPort(s)), patroniUser, hostPort(c.Address, Port(s)),
-		DataDir(s), Bin, sockets, Superuser, Placeholder(s, Superuser),
-		Replicator, Placeholder(s, Replicator), certificate, mib/4, mib*3/4,
-		keptWAL, ArchiveDir(s))
-	if s.Founder == c.Number {
-		text += bootstrap
+	user := func(name string) account { return account{name, Placeholder(s, name)} }
+	var text strings.Builder
+	err := configTemplate().Execute(&text, struct {
+		Copy
+		Namespace, Member, Unit, Bridges, API, Listen           string
+		DataDir, ArchiveDir, Bin, Sockets, Certificate, KeptWAL string
+		Patroni, Superuser, Replicator                          account
+		BuffersMiB, CacheMiB                                    int64
+	}{
+		Copy: c, Namespace: path.Clean(Prefix(s)), Member: member(c.Number), Unit: UnitName(s, c.Number),
+		Bridges: strings.Join(BridgeAddresses(), ", "), API: hostPort(c.Address, APIPort(s)), Listen: hostPort(c.Address, Port(s)),
+		DataDir: DataDir(s), ArchiveDir: ArchiveDir(s), Bin: Bin, Sockets: sockets, Certificate: certificate, KeptWAL: keptWAL,
+		Patroni: user(patroniUser), Superuser: user(Superuser), Replicator: user(Replicator),
+		BuffersMiB: mib / 4, CacheMiB: mib * 3 / 4,
+	})
+	if err != nil {
+		panic(err) // the template and the fields are constant
 	}
-	return text
+	return text.String()
 }
 
 // keptWAL is how much WAL a copy keeps for another one that is away.
