@@ -310,10 +310,7 @@ func unwell(st api.Status, nodes int) error {
 			}
 		}
 	}
-	mains := 3
-	if nodes <= mains { // see small
-		mains = 1
-	}
+	mains := len(slices.DeleteFunc(slices.Clone(st.Nodes), func(n api.NodeStatus) bool { return n.Role != api.RoleMain }))
 	if st.Etcd.Members != mains || st.Etcd.Healthy != mains || st.Etcd.Leader == "" {
 		lack("etcd %+v", st.Etcd)
 	}
