@@ -69,7 +69,7 @@ func publishThumbprint(ctx context.Context, c kind.Controller) error {
 	if err != nil {
 		return err
 	}
-	return c.Store(ctx, api.SecretsPrefix+thumbprintSecret, func([]byte) ([]byte, error) { return []byte(thumbprint), nil })
+	return c.Store.Put(ctx, api.SecretsPrefix+thumbprintSecret, []byte(thumbprint))
 }
 
 // proxies solve HTTP-01 challenges without being told of them.

@@ -102,7 +102,7 @@ func forgetUnused(ctx context.Context, l kind.Leader, s kind.State) error {
 			return nil
 		})
 		if err == nil {
-			err = l.Store(ctx, api.SecretsPrefix+secretOf(host), func([]byte) ([]byte, error) { return nil, nil })
+			err = l.Store.Put(ctx, api.SecretsPrefix+secretOf(host), nil)
 		}
 		if err != nil {
 			return fmt.Errorf("delete the certificate of %s: %w", host, err)
@@ -187,7 +187,7 @@ func orderDue(ctx context.Context, l kind.Leader) error {
 
 // keep stores a certificate from an ACME server. The agents read it within half a minute.
 func keep(ctx context.Context, store kind.Store, host string, c certificate, r record) error {
-	if err := store(ctx, api.SecretsPrefix+secretOf(host), func([]byte) ([]byte, error) { return []byte(c), nil }); err != nil {
+	if err := store.Put(ctx, api.SecretsPrefix+secretOf(host), []byte(c)); err != nil {
 		return fmt.Errorf("store the certificate of %s: %w", host, err)
 	}
 	return note(ctx, store, records{host: r})

@@ -3,6 +3,7 @@ package kind
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -47,6 +48,11 @@ type Route struct {
 	Role         api.AccessRole // the lowest role that may use it; empty for machines that join
 	Stream       bool           // the request is a file of any size, not JSON
 	Handle       func(http.ResponseWriter, *http.Request) error
+}
+
+// Refuse returns the error with which a route refuses a request. The hint says what to do next.
+func Refuse(status int, hint, format string, args ...any) error {
+	return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
 // Controller is what a keeper can use on any controller.

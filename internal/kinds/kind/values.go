@@ -25,6 +25,11 @@ type Decoder interface {
 // more than once. An error from change ends the attempt.
 type Store func(ctx context.Context, key string, change func(text []byte) ([]byte, error)) error
 
+// Put sets the text of a key, whatever it was. nil deletes the key.
+func (s Store) Put(ctx context.Context, key string, text []byte) error {
+	return s(ctx, key, func([]byte) ([]byte, error) { return text, nil })
+}
+
 func (k Key[T]) String() string { return string(k) }
 
 // In returns the key's value, or the zero value if there is none.

@@ -97,7 +97,7 @@ func logEnded(l kind.Leader, ended []signin.Session, reason string) {
 }
 
 func setSecret(ctx context.Context, store kind.Store, name, value string) error {
-	return store(ctx, api.SecretsPrefix+name, func([]byte) ([]byte, error) { return []byte(value), nil })
+	return store.Put(ctx, api.SecretsPrefix+name, []byte(value))
 }
 
 // recheck asks the provider about all sessions, until ctx ends.

@@ -13,10 +13,6 @@ import (
 	"devctl/internal/proxy/signin"
 )
 
-func refusal(status int, hint, format string, args ...any) error {
-	return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
-}
-
 // request decodes the body of a request, and returns the login to which it applies.
 func (k keeper) request(r *http.Request, body any) (signin.View, error) {
 	if err := httpbody.ReadJSON(r, body); err != nil {
@@ -27,7 +23,7 @@ func (k keeper) request(r *http.Request, body any) (signin.View, error) {
 		return v, k.c.Unavailable(r.Context(), err)
 	}
 	if len(v.Guards) == 0 {
-		return v, refusal(http.StatusConflict, "Add `auth: true` to the x-devctl of a service with a host, and run `devctl deploy`.", "no service of the stack needs a login")
+		return v, kind.Refuse(http.StatusConflict, "Add `auth: true` to the x-devctl of a service with a host, and run `devctl deploy`.", "no service of the stack needs a login")
 	}
 	return v, nil
 }
@@ -40,7 +36,7 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if v.Provider.Issuer != "" {
-		return refusal(http.StatusConflict, "Open the host in a browser.", "the stack has no links, because users sign in at %s", v.Provider.Issuer)
+		return kind.Refuse(http.StatusConflict, "Open the host in a browser.", "the stack has no links, because users sign in at %s", v.Provider.Issuer)
 	}
 	users, err := k.c.Users(r.Context())
 	if err != nil {
@@ -54,20 +50,20 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 	}
 	if name, isUser := strings.CutPrefix(r.TLS.VerifiedChains[0][0].Subject.CommonName, api.UserPrefix); isUser && name != req.Name {
 		if sender, _ := find(name); sender.Role != api.Admin {
-			return refusal(http.StatusForbidden, "Run `devctl access link "+name+"`.", "only an admin can create a link for another user")
+			return kind.Refuse(http.StatusForbidden, "Run `devctl access link "+name+"`.", "only an admin can create a link for another user")
 		}
 	}
 	user, found := find(req.Name)
 	if !found {
-		return refusal(http.StatusNotFound, "`devctl access grant NAME` gives access, and `devctl access list` shows who has it.", "%.80q has no access", req.Name)
+		return kind.Refuse(http.StatusNotFound, "`devctl access grant NAME` gives access, and `devctl access list` shows who has it.", "%.80q has no access", req.Name)
 	}
 	open := v.OpenTo(signin.PersonOf(user))
 	if len(open) == 0 {
-		return refusal(http.StatusConflict, "Add the user's address, or the role as a group, to x-devctl.auth of a service.", "no service admits %s", user.Name)
+		return kind.Refuse(http.StatusConflict, "Add the user's address, or the role as a group, to x-devctl.auth of a service.", "no service admits %s", user.Name)
 	}
 	host := cmp.Or(strings.ToLower(req.Host), open[0])
 	if !slices.Contains(open, host) {
-		return refusal(http.StatusBadRequest, "", "%.80q is not a host with a login that admits %s: use one of %s", host, user.Name, strings.Join(open, ", "))
+		return kind.Refuse(http.StatusBadRequest, "", "%.80q is not a host with a login that admits %s: use one of %s", host, user.Name, strings.Join(open, ", "))
 	}
 	var link api.Link
 	err = k.Change(r.Context(), func(all *signin.Sessions) error {
@@ -89,7 +85,7 @@ func (k keeper) postLogout(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if req.All == (req.Name != "") {
-		return refusal(http.StatusBadRequest, "", "the request must have either a name or all")
+		return kind.Refuse(http.StatusBadRequest, "", "the request must have either a name or all")
 	}
 	matches := func(name string) bool { return req.All || strings.EqualFold(name, req.Name) }
 	var out api.LogoutResponse

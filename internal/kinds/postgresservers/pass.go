@@ -102,7 +102,7 @@ func storePasswords(ctx context.Context, l kind.Leader, s Server) error {
 	stored, err := l.List(ctx, secretKeys(s))
 	for _, user := range postgres.Users(s.PostgresServer) {
 		if password := postgres.Password(s.Secret, user); err == nil && string(stored[user]) != password {
-			err = put(ctx, l.Store, secretKeys(s)+user, []byte(password))
+			err = l.Store.Put(ctx, secretKeys(s)+user, []byte(password))
 		}
 	}
 	if err != nil {
@@ -116,18 +116,14 @@ func steer(ctx context.Context, l kind.Leader, s Server, cluster postgres.Cluste
 	keys := postgres.Keys(s.PostgresServer)
 	if _, stays := s.Copy(cluster.Leader()); cluster.Leader() > 0 && !stays {
 		if at := slices.IndexFunc(s.Copies, api.PostgresCopy.InSync); at >= 0 {
-			err = put(ctx, l.Store, keys+postgres.SwitchoverKey, postgres.Switchover(cluster.Leader(), s.Copies[at].Number))
+			err = l.Store.Put(ctx, keys+postgres.SwitchoverKey, postgres.Switchover(cluster.Leader(), s.Copies[at].Number))
 		}
 	} else if wanted := postgres.SettingsOf(s.PostgresServer, cluster); wanted != cluster.Settings {
 		text, _ := json.Marshal(wanted) // it is plain data
-		err = put(ctx, l.Store, keys+postgres.SettingsKey, text)
+		err = l.Store.Put(ctx, keys+postgres.SettingsKey, text)
 	}
 	if err != nil {
 		return fmt.Errorf("configure PostgreSQL server %s: %w", s.Name, err)
 	}
 	return nil
-}
-
-func put(ctx context.Context, store kind.Store, key string, value []byte) error {
-	return store(ctx, key, func([]byte) ([]byte, error) { return value, nil })
 }

@@ -63,7 +63,7 @@ func (all List) Find(name string) (*Server, error) {
 	if at := slices.IndexFunc(all.All, func(s Server) bool { return s.Name == name && !s.Deleted }); at >= 0 {
 		return &all.All[at], nil
 	}
-	return nil, refuse(http.StatusNotFound, "`devctl postgres list` shows all.", "there is no PostgreSQL server %.80q", name)
+	return nil, kind.Refuse(http.StatusNotFound, "`devctl postgres list` shows all.", "there is no PostgreSQL server %.80q", name)
 }
 
 // arrange adds the servers and databases that the services of d name, and gives all servers their copies.
@@ -77,10 +77,6 @@ func (all *List) arrange(d api.Deployment, now time.Time) {
 		all.All = append(all.All, Server{PostgresServer: arranged})
 		all.All[at].identify(now)
 	}
-}
-
-func refuse(status int, hint, format string, args ...any) error {
-	return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
 // keeper is the part in one controller.

@@ -26,7 +26,7 @@ const (
 func change(ctx context.Context, c kind.Controller, apply func(now kind.State, all *List) error) error {
 	now, err := c.Look(ctx)
 	if err == nil && now.Deployment == nil {
-		err = refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
+		err = kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
 	}
 	if err == nil {
 		err = Key.Update(ctx, c.Store, func(all *List) error { return apply(now, all) })
@@ -55,32 +55,32 @@ func (all *List) add(now kind.State, s Server) error {
 	d := *now.Deployment
 	for _, db := range s.Databases {
 		if err := api.CheckPostgres(s.Name + "/" + db.Name); err != nil {
-			return refuse(http.StatusBadRequest, "", "%v", err)
+			return kind.Refuse(http.StatusBadRequest, "", "%v", err)
 		}
 	}
 	for _, other := range all.All {
 		switch {
 		case other.Name != s.Name:
 		case other.Deleted:
-			return refuse(http.StatusConflict, "Try again in a moment.", "the old PostgreSQL server %s is still being deleted", s.Name)
+			return kind.Refuse(http.StatusConflict, "Try again in a moment.", "the old PostgreSQL server %s is still being deleted", s.Name)
 		case other.Request != "" && other.Request == s.Request:
 			return nil
 		default:
-			return refuse(http.StatusConflict, fmt.Sprintf("`devctl postgres show %s` says how to use it.", s.Name), "there already is a PostgreSQL server %s", s.Name)
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl postgres show %s` says how to use it.", s.Name), "there already is a PostgreSQL server %s", s.Name)
 		}
 	}
 	all.AddTo(&d)
 	switch s.Port = postgreshost.FreePort(d.Postgres, s.Port); {
 	case len(postgreshost.Hosts(d)) == 0:
-		return refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "the stack has no disks for its data")
+		return kind.Refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "the stack has no disks for its data")
 	case s.Port == 0:
-		return refuse(http.StatusConflict, "`devctl postgres delete NAME` deletes one.", "the stack already has %d PostgreSQL servers", len(all.All))
+		return kind.Refuse(http.StatusConflict, "`devctl postgres delete NAME` deletes one.", "the stack already has %d PostgreSQL servers", len(all.All))
 	}
 	if err := checkLimits(d, s); err != nil {
 		return err
 	}
 	if !postgreshost.On(d) {
-		return refuse(http.StatusPreconditionFailed, fmt.Sprintf("Add `%s: {}` to the spec, and run `devctl up`.", postgreshost.Setting), "the nodes have no PostgreSQL yet")
+		return kind.Refuse(http.StatusPreconditionFailed, fmt.Sprintf("Add `%s: {}` to the spec, and run `devctl up`.", postgreshost.Setting), "the nodes have no PostgreSQL yet")
 	}
 	all.All = append(all.All, s)
 	return all.place(now, s.Name)
@@ -90,13 +90,13 @@ func (all *List) add(now kind.State, s Server) error {
 func checkLimits(d api.Deployment, s Server) error {
 	switch hosts := len(postgreshost.Hosts(d)); {
 	case s.Version != postgres.Version:
-		return refuse(http.StatusBadRequest, "", "this devctl only runs PostgreSQL %d, not %d", postgres.Version, s.Version)
+		return kind.Refuse(http.StatusBadRequest, "", "this devctl only runs PostgreSQL %d, not %d", postgres.Version, s.Version)
 	case s.Memory < minMemory || s.Memory > maxMemory:
-		return refuse(http.StatusBadRequest, "", "a copy cannot have %d MiB of memory, only %d MiB to %d GiB", s.Memory>>20, minMemory>>20, maxMemory>>30)
+		return kind.Refuse(http.StatusBadRequest, "", "a copy cannot have %d MiB of memory, only %d MiB to %d GiB", s.Memory>>20, minMemory>>20, maxMemory>>30)
 	case s.Replicas < 0 || s.Replicas > maxReplicas:
-		return refuse(http.StatusBadRequest, "", "a PostgreSQL server cannot have %d replicas, only 0 to %d", s.Replicas, maxReplicas)
+		return kind.Refuse(http.StatusBadRequest, "", "a PostgreSQL server cannot have %d replicas, only 0 to %d", s.Replicas, maxReplicas)
 	case s.Replicas >= hosts:
-		return refuse(http.StatusConflict, "Ask for fewer replicas, or add nodes to the spec and run `devctl up`.",
+		return kind.Refuse(http.StatusConflict, "Ask for fewer replicas, or add nodes to the spec and run `devctl up`.",
 			"each of the %d copies needs its own %s, and the stack has %d", 1+s.Replicas, d.VolumeHost(), hosts)
 	}
 	return nil
@@ -114,7 +114,7 @@ func (all *List) place(now kind.State, name string) error {
 	}
 	for _, c := range s.Copies {
 		if lack := schedule.Lack(d, current, c.Node); lack > 0 && schedule.Held(d, c.Node) > schedule.Held(before, c.Node) {
-			return refuse(http.StatusConflict, "Ask for less with --memory, or use larger machines.",
+			return kind.Refuse(http.StatusConflict, "Ask for less with --memory, or use larger machines.",
 				"%s has only %d MiB for a copy of %d MiB", c.Node, max(0, s.Memory-lack)>>20, s.Memory>>20)
 		}
 	}
@@ -162,10 +162,10 @@ func (k keeper) put(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		if req.Version != 0 && req.Version != s.Version {
-			return refuse(http.StatusConflict, upgradeSteps(s.Name, req.Version), "the major version of %s cannot change from %d to %d, because its files would not open", s.Name, s.Version, req.Version)
+			return kind.Refuse(http.StatusConflict, upgradeSteps(s.Name, req.Version), "the major version of %s cannot change from %d to %d, because its files would not open", s.Name, s.Version, req.Version)
 		}
 		if _, leads := s.Primary(); !leads && s.Founder == 0 && req.Replicas != nil && *req.Replicas < s.Replicas {
-			return refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl postgres show %s` lists a primary.", s.Name),
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl postgres show %s` lists a primary.", s.Name),
 				"PostgreSQL server %s has no primary now, so any copy may have its last commits", s.Name)
 		}
 		s.apply(req)
@@ -215,7 +215,7 @@ func (k keeper) describe(w http.ResponseWriter, r *http.Request, name string) er
 		return err
 	}
 	if !slices.ContainsFunc(s.Databases, func(db api.PostgresDatabase) bool { return db.Name == database }) {
-		return refuse(http.StatusNotFound, fmt.Sprintf("`devctl postgres show %s` lists them.", server), "PostgreSQL server %s has no database %.80q", server, database)
+		return kind.Refuse(http.StatusNotFound, fmt.Sprintf("`devctl postgres show %s` lists them.", server), "PostgreSQL server %s has no database %.80q", server, database)
 	}
 	httpbody.WriteJSON(w, http.StatusOK, api.PostgresAccess{
 		PostgresServer: s.PostgresServer, Database: database, Password: postgres.Password(s.Secret, database), Applied: applied(now, s),
@@ -252,11 +252,11 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 	primary, leads := s.Primary()
 	switch next, exists := s.CopyOn(req.Node); {
 	case !exists:
-		return refuse(http.StatusBadRequest, hint, "PostgreSQL server %s has no copy on %.80q", s.Name, req.Node)
+		return kind.Refuse(http.StatusBadRequest, hint, "PostgreSQL server %s has no copy on %.80q", s.Name, req.Node)
 	case !leads:
-		return refuse(http.StatusConflict, hint, "PostgreSQL server %s has no primary that could hand over", s.Name)
+		return kind.Refuse(http.StatusConflict, hint, "PostgreSQL server %s has no primary that could hand over", s.Name)
 	case !next.InSync():
-		return refuse(http.StatusConflict, hint, "the copy of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
+		return kind.Refuse(http.StatusConflict, hint, "the copy of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
 	case next != primary:
 		if err := put(r.Context(), k.Store, postgres.Keys(s.PostgresServer)+postgres.SwitchoverKey, postgres.Switchover(primary.Number, next.Number)); err != nil {
 			return k.Unavailable(r.Context(), err)
@@ -273,7 +273,7 @@ func (k keeper) delete(w http.ResponseWriter, r *http.Request) error {
 	err := change(r.Context(), k.Controller, func(now kind.State, all *List) error {
 		for _, service := range now.Deployment.Services {
 			if server, _ := api.SplitPostgres(service.Postgres); server == name && name != "" {
-				return refuse(http.StatusConflict, "Remove x-devctl.postgres from it, and run `devctl deploy`.", "service %s uses PostgreSQL server %s", service.Name, name)
+				return kind.Refuse(http.StatusConflict, "Remove x-devctl.postgres from it, and run `devctl deploy`.", "service %s uses PostgreSQL server %s", service.Name, name)
 			}
 		}
 		if slices.ContainsFunc(all.All, func(s Server) bool { return s.Name == name && s.Deleted }) { // the first answer was lost
