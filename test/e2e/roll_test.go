@@ -156,8 +156,8 @@ func (s *stack) watchElections(t *testing.T) *elections {
 // read follows the log of one node. A member logs a request before a planned failover.
 func (e *elections) read(ctx context.Context, id string) {
 	for found := false; !found && ctx.Err() == nil; { // a booting machine has no log yet
-		cmd := exec.CommandContext(ctx, "docker", "exec", id, "sh", "-c", // journalctl cannot follow a log that does not exist yet
-			"until journalctl --quiet --lines=1 | grep -q .; do sleep 0.1; done; exec journalctl --follow --no-tail --output=short-iso-precise"+
+		cmd := exec.CommandContext(ctx, "docker", "exec", id, "sh", "-c", // journalctl does not notice when a booting machine moves its log to the disk
+			"until [ -e /run/systemd/journal/flushed ]; do sleep 0.1; done; exec journalctl --follow --no-tail --output=short-iso-precise"+
 				fmt.Sprint(" --since=@", e.since.Unix()))
 		log, err := cmd.StdoutPipe()
 		if err != nil || cmd.Start() != nil {
