@@ -85,6 +85,14 @@ func (c Cluster) State(number int) string {
 	return api.CopySyncing
 }
 
+// CountsOnRemoved reports whether a copy that the server no longer has may be the only replica with a commit. No other replica takes
+// over until the primary has ruled that out.
+func (c Cluster) CountsOnRemoved(s api.PostgresServer) bool {
+	return c.Settings.Synchronous != "off" && slices.ContainsFunc(c.voters, func(voter string) bool {
+		return !slices.ContainsFunc(s.Copies, func(one api.PostgresCopy) bool { return member(one.Number) == voter })
+	})
+}
+
 // Leader returns the number of the copy that has the primary's lock, or 0.
 func (c Cluster) Leader() int {
 	number, _ := strconv.Atoi(strings.TrimPrefix(c.leader, memberPrefix)) // 0 after an error

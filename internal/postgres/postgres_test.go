@@ -90,6 +90,17 @@ func TestStates(t *testing.T) {
 	}
 }
 
+func TestCountsOnRemoved(t *testing.T) {
+	t.Parallel()
+	s := api.PostgresServer{Copies: []api.PostgresCopy{{Number: 1}, {Number: 3}}}
+	for voters, want := range map[string]bool{"": false, "copy3": false, "copy2": true, "copy2,copy3": true} {
+		now := cluster("leader", "copy1", "config", `{"synchronous_mode": "quorum"}`, "sync", `{"leader": "copy1", "sync_standby": "`+voters+`"}`)
+		if got := now.CountsOnRemoved(s); got != want {
+			t.Errorf("with the voters %q: got %v, want %v", voters, got, want)
+		}
+	}
+}
+
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	voters := cluster("leader", "copy1", "sync", `{"leader": "copy1", "sync_standby": "copy2"}`)

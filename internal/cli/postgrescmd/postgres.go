@@ -28,8 +28,8 @@ func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Comma
 	return session.NewGroup(&cobra.Command{
 		Use:   "postgres",
 		Short: "Create and manage PostgreSQL servers that fail over",
-		Long: `Creates PostgreSQL servers with copies in different zones. One address leads to the primary. If it fails, a replica takes
-over, and no confirmed commit is lost.
+		Long: `Creates PostgreSQL servers with copies in different zones. One address leads to the primary. If it fails, a replica
+takes over, and no confirmed commit is lost.
 
 A service in a Compose file only needs "x-devctl: {postgres: NAME}". It then gets a server, a database and DATABASE_URL.`,
 		Example: `  devctl postgres create shop

@@ -56,8 +56,9 @@ func newAccessLogoutCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logout [NAME]",
 		Short: "Sign a user out of all browsers",
-		Long: `Ends the sessions of a user at the services with x-devctl.auth, within seconds. NAME is a name from "devctl access list",
-or an address at the provider. The user can sign in again, unless you also revoke the access or the account.
+		Long: `Ends the sessions of a user at the services with x-devctl.auth, within seconds. NAME is a name from
+"devctl access list", or an address at the provider. The user can sign in again, unless you also revoke the access or
+the account.
 
 --all signs out all users, and replaces the key of the cookies. Logins work again after half a minute.`,
 		Example: `  devctl access logout alice@example.com

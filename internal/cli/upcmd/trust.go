@@ -23,8 +23,8 @@ func NewTrustCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trust",
 		Short: "Let this machine's browsers open the hosts of a local stack",
-		Long: `Adds the hosts of a local stack's services to /etc/hosts, and the stack's CA to the system, Chrome and Firefox. Run it as
-yourself: it uses sudo for the system's files. Run it again after you add a host, or create the stack again.
+		Long: `Adds the hosts of a local stack's services to /etc/hosts, and the stack's CA to the system, Chrome and Firefox. Run
+it as yourself: it uses sudo for the system's files. Run it again after you add a host, or create the stack again.
 
 This machine then accepts the CA for any name, and the stack's state and main nodes have its key. --undo removes
 everything, also after the stack is gone.`,

@@ -3,13 +3,13 @@ package login
 import (
 	"cmp"
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/signin"
 )
 

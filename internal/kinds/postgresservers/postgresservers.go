@@ -5,7 +5,6 @@ package postgresservers
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"

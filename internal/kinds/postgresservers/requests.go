@@ -191,26 +191,25 @@ func (k keeper) get(w http.ResponseWriter, r *http.Request) error {
 }
 
 // look returns a server as it is now.
-func (k keeper) look(ctx context.Context, name string) (kind.State, Server, error) {
-	now, err := k.Look(ctx)
-	if err != nil {
-		return now, Server{}, k.Unavailable(ctx, err)
+func (k keeper) look(ctx context.Context, name string) (now kind.State, s Server, cluster postgres.Cluster, err error) {
+	if now, err = k.Look(ctx); err != nil {
+		return now, s, cluster, k.Unavailable(ctx, err)
 	}
 	found, err := Key.In(now.Values).Find(name)
 	if err != nil {
-		return now, Server{}, err
+		return now, s, cluster, err
 	}
-	s := *found
-	if _, err := observe(ctx, k.Controller, now, &s); err != nil {
-		return now, s, k.Unavailable(ctx, err)
+	s = *found
+	if cluster, err = observe(ctx, k.Controller, now, &s); err != nil {
+		err = k.Unavailable(ctx, err)
 	}
-	return now, s, nil
+	return now, s, cluster, err
 }
 
 // describe sends a SERVER or a SERVER/DATABASE, with its password.
 func (k keeper) describe(w http.ResponseWriter, r *http.Request, name string) error {
 	server, database := api.SplitPostgres(name)
-	now, s, err := k.look(r.Context(), server)
+	now, s, cluster, err := k.look(r.Context(), server)
 	if err != nil {
 		return err
 	}
@@ -218,7 +217,8 @@ func (k keeper) describe(w http.ResponseWriter, r *http.Request, name string) er
 		return kind.Refuse(http.StatusNotFound, fmt.Sprintf("`devctl postgres show %s` lists them.", server), "PostgreSQL server %s has no database %.80q", server, database)
 	}
 	httpbody.WriteJSON(w, http.StatusOK, api.PostgresAccess{
-		PostgresServer: s.PostgresServer, Database: database, Password: postgres.Password(s.Secret, database), Applied: applied(now, s),
+		PostgresServer: s.PostgresServer, Database: database, Password: postgres.Password(s.Secret, database),
+		Applied: applied(now, s) && !cluster.CountsOnRemoved(s.PostgresServer),
 	})
 	return nil
 }
@@ -244,7 +244,7 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
-	_, s, err := k.look(r.Context(), req.Name)
+	_, s, _, err := k.look(r.Context(), req.Name)
 	if err != nil {
 		return err
 	}
@@ -258,7 +258,7 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 	case !next.InSync():
 		return kind.Refuse(http.StatusConflict, hint, "the copy of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
 	case next != primary:
-		if err := put(r.Context(), k.Store, postgres.Keys(s.PostgresServer)+postgres.SwitchoverKey, postgres.Switchover(primary.Number, next.Number)); err != nil {
+		if err := k.Store.Put(r.Context(), postgres.Keys(s.PostgresServer)+postgres.SwitchoverKey, postgres.Switchover(primary.Number, next.Number)); err != nil {
 			return k.Unavailable(r.Context(), err)
 		}
 		k.Record(r, "switchover of PostgreSQL server %s to %s requested", s.Name, next.Node)
