@@ -282,8 +282,8 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, 
 // pruneCache removes the volumes and images of versions that no stack uses.
 func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 	kind, _, _ := strings.Cut(set.Store, "artifacts-")
-	used, err := c.removeStores(ctx, kind+"artifacts-", set.Store)
-	if err != nil {
+	used, known, err := c.removeStores(ctx, kind+"artifacts-", set.Store)
+	if err != nil || !known {
 		return err
 	}
 	for _, img := range slices.Concat([]images.Image{set.Base, set.Node}, ownBases(set.Services), set.Services) {
@@ -296,8 +296,9 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 }
 
 // removeStores removes the unused artifacts volumes with the given prefix, except keep. It returns the images of those that
-// are left.
-func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) (used []string, err error) {
+// are left, and whether these are all known. The volumes of the first release do not name theirs, and its stacks need them to upgrade.
+func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) (used []string, known bool, err error) {
+	known = true
 	err = c.call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
 		found, err := c.docker.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelCache+"=true"))})
 		if err != nil {
@@ -313,11 +314,14 @@ func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) (used []s
 					return err
 				}
 			}
-			used = append(used, strings.Fields(v.Labels[labelImages])...)
+			refs, labelled := v.Labels[labelImages]
+			if used = append(used, strings.Fields(refs)...); !labelled && strings.HasPrefix(v.Name, prefix) {
+				known = false
+			}
 		}
 		return nil
 	})
-	return used, err
+	return used, known, err
 }
 
 // PurgeCache removes the unused images and artifacts volumes of all stacks.
@@ -332,11 +336,11 @@ func PurgeCache(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	used, err := c.removeStores(ctx, "devctl-artifacts-", "")
+	used, known, err := c.removeStores(ctx, "devctl-artifacts-", "")
 	if err != nil {
 		return err
 	}
-	if err := c.removeImages(ctx, images.ServicesRepository+"*"); err != nil {
+	if err := c.removeImages(ctx, images.ServicesRepository+"*"); err != nil || !known {
 		return err
 	}
 	return c.removeImages(ctx, "localhost/devctl/*", used...)

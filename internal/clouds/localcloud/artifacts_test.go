@@ -81,7 +81,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	const repository, stores = "localhost/lctest3/service", "lctest3-artifacts-"
 	t.Cleanup(func() {
-		_, err := c.removeStores(context.Background(), stores, "")
+		_, _, err := c.removeStores(context.Background(), stores, "")
 		if err := errors.Join(err, c.removeImages(context.Background(), repository)); err != nil {
 			t.Error(err)
 		}
@@ -112,6 +112,20 @@ func TestStacksWithOtherImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	ensure("1", "1", "3") // no stack has version 2
+
+	first := *shared
+	first.Store = stores + "first-release" // it does not say which images its stacks use
+	if _, err := c.docker.VolumeCreate(t.Context(), volume.CreateOptions{Name: first.Store, Labels: map[string]string{labelCache: "true"}}); err != nil {
+		t.Fatal(err)
+	}
+	err = c.withHelper(t.Context(), &first, nil, func(string) error {
+		ensure("4", "1", "3", "4")
+		ensure("5", "1", "3", "4", "5")
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // TestWaitForOwnBuild checks that the message does not blame another devctl, because the same one may hold the lock.
