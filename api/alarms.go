@@ -1,0 +1,115 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Paths of alarms.
+const (
+	PathAlarms    = "/v1/alarms"          // GET → Alarms
+	PathSilences  = "/v1/alarms/silences" // PUT SilenceRequest → Silence; DELETE ?id=ID → nothing
+	PathTestAlarm = "/v1/alarms/test"     // POST → TestAlarmResponse
+	PathGrown     = "/v1/alarms/grown"    // DELETE ?service=NAME → nothing
+)
+
+// Severities of alarms.
+const (
+	SeverityCritical = "critical"
+	SeverityWarning  = "warning"
+)
+
+// Labels tell the alarms of one rule apart, for example by node.
+type Labels map[string]string
+
+// Alarm is a rule whose condition holds now.
+type Alarm struct {
+	ID       string    `json:"id"`   // stays the same while it fires
+	Name     string    `json:"name"` // of its rule, for example NodeDown
+	Severity string    `json:"severity"`
+	Summary  string    `json:"summary"` // one sentence
+	Labels   Labels    `json:"labels,omitempty"`
+	Since    time.Time `json:"since"`
+	Silenced bool      `json:"silenced,omitempty"`
+}
+
+// Alarms is the response of GET /v1/alarms.
+type Alarms struct {
+	Enabled bool `json:"enabled"` // the stack has devctl:monitoring
+	// Problem says why Firing and Silences are unknown.
+	Problem   string    `json:"problem,omitempty"`
+	Firing    []Alarm   `json:"firing"` // critical ones first
+	Silences  []Silence `json:"silences"`
+	Rules     []string  `json:"rules"`     // the names of all rules
+	Receivers []string  `json:"receivers"` // mail, webhook or chat
+	// Grown are the numbers of instances that alarms have given to services.
+	Grown map[string]int `json:"grown,omitempty"`
+}
+
+// SilenceRequest is the body of PUT /v1/alarms/silences. It replaces a silence with the same name and labels.
+type SilenceRequest struct {
+	Name    string `json:"name"`
+	Labels  Labels `json:"labels,omitempty"` // only alarms that have all of these
+	Seconds int    `json:"seconds"`
+	Comment string `json:"comment,omitempty"`
+}
+
+// Silence stops the messages and actions of alarms for a while.
+type Silence struct {
+	ID      string    `json:"id"`
+	Name    string    `json:"name"`
+	Labels  Labels    `json:"labels,omitempty"`
+	Until   time.Time `json:"until"`
+	Comment string    `json:"comment,omitempty"`
+}
+
+// TestAlarmResponse is the response of POST /v1/alarms/test.
+type TestAlarmResponse struct {
+	Receivers []string `json:"receivers"`
+}
+
+// AlarmTrigger says which alarms run a task.
+type AlarmTrigger struct {
+	Names    []string `json:"names"`
+	Resolved bool     `json:"resolved,omitempty"` // it also runs when such an alarm ends
+	Cooldown int      `json:"cooldown"`           // seconds until it runs again for the same name and labels
+}
+
+// AlarmChange is the start or the end of an alarm.
+type AlarmChange struct {
+	Alarm
+	Resolved bool `json:"resolved,omitempty"`
+}
+
+// Alarms returns the alarms that fire now.
+func (c *Client) Alarms(ctx context.Context) (Alarms, error) {
+	var out Alarms
+	err := c.call(ctx, http.MethodGet, PathAlarms, nil, &out)
+	return out, wrap("get alarms", err)
+}
+
+// Silence stops the messages and actions of alarms for a while.
+func (c *Client) Silence(ctx context.Context, req SilenceRequest) (Silence, error) {
+	var out Silence
+	err := c.call(ctx, http.MethodPut, PathSilences, req, &out)
+	return out, wrap("silence "+req.Name, err)
+}
+
+// EndSilence ends a silence early.
+func (c *Client) EndSilence(ctx context.Context, id string) error {
+	return wrap("end a silence", c.call(ctx, http.MethodDelete, PathSilences+"?id="+url.QueryEscape(id), nil, &struct{}{}))
+}
+
+// TestAlarm raises the alarm Test for a minute.
+func (c *Client) TestAlarm(ctx context.Context) (TestAlarmResponse, error) {
+	var out TestAlarmResponse
+	err := c.call(ctx, http.MethodPost, PathTestAlarm, struct{}{}, &out)
+	return out, wrap("send a test alarm", err)
+}
+
+// Shrink removes the instances that alarms have added to a service.
+func (c *Client) Shrink(ctx context.Context, service string) error {
+	return wrap("shrink "+service, c.call(ctx, http.MethodDelete, PathGrown+"?service="+url.QueryEscape(service), nil, &struct{}{}))
+}
