@@ -85,7 +85,8 @@ type Service struct {
 	Trigger *Trigger `json:"trigger,omitempty"`
 	Control Control  `json:"control,omitzero"`
 	// Postgres names its database, see SplitPostgres.
-	Postgres string `json:"postgres,omitempty"`
+	Postgres string         `json:"postgres,omitempty"`
+	Metrics  ServiceMetrics `json:"metrics,omitzero"`
 }
 
 // Trigger says when a service runs that ends by itself: at fixed times, or when instances of other services go up or down.
@@ -95,10 +96,14 @@ type Trigger struct {
 	Watches  []string `json:"watches,omitempty"`  // names of services
 	Timeout  int      `json:"timeout"`            // seconds for each attempt
 	Attempts int      `json:"attempts"`           // until a run has failed
+	// Alarm is set if alarms run it.
+	Alarm *AlarmTrigger `json:"alarm,omitempty"`
 }
 
 // Once reports whether each version of the service runs once.
-func (t *Trigger) Once() bool { return t != nil && t.Schedule == "" && len(t.Watches) == 0 }
+func (t *Trigger) Once() bool {
+	return t != nil && t.Schedule == "" && len(t.Watches) == 0 && t.Alarm == nil
+}
 
 // Run is one run of a service with a trigger.
 type Run struct {
@@ -111,6 +116,8 @@ type Run struct {
 	Zone    string    `json:"zone,omitempty"` // of this node
 	Version string    `json:"version"`        // of the service when the run was due
 	Hold    bool      `json:"hold,omitempty"` // as in a RunRequest; the run then has no version and no result
+	// Alarm is set if an alarm has caused it.
+	Alarm *AlarmChange `json:"alarm,omitempty"`
 }
 
 // RunRequest is the body of POST /v1/run.

@@ -22,6 +22,16 @@ type NodeUsage struct {
 	Processors int              `json:"processors"`
 	Units      map[string]Usage `json:"units"`
 	Commands   int              `json:"commands,omitempty"` // of `devctl run` that run now
+	// MemorySize is in bytes. A local node has that of its host, and its host's disks. Older agents report neither.
+	MemorySize int64       `json:"memorySize,omitempty"`
+	Disks      []DiskUsage `json:"disks,omitempty"`
+}
+
+// DiskUsage is how full a file system of a node is.
+type DiskUsage struct {
+	Name string `json:"name"` // system | volumes
+	Size int64  `json:"size"` // bytes, without those that only root may use
+	Used int64  `json:"used"`
 }
 
 // Load is how many processors were busy on average.
