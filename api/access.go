@@ -85,7 +85,8 @@ func (r LogsRequest) Journalctl() []string {
 	return append([]string{"/bin/sh", "-c", `[ -n "$("$@" --lines=1)" ] || set -- "$@" --since=@0; exec "$@" --follow`, "sh"}, argv...)
 }
 
-func (r LogsRequest) query() string {
+// Query returns the request as the query of a URL.
+func (r LogsRequest) Query() string {
 	q := url.Values{"node": {r.Node}, "unit": r.Units, "lines": {strconv.Itoa(r.Lines)}, "follow": {strconv.FormatBool(r.Follow)}}
 	if !r.Since.IsZero() {
 		q.Set("since", r.Since.UTC().Format(time.RFC3339))
@@ -138,7 +139,7 @@ func (c *Client) Revoke(ctx context.Context, name string, renew bool) error {
 // Logs writes the lines of a node's journal to w.
 func (c *Client) Logs(ctx context.Context, req LogsRequest, w io.Writer) error {
 	return wrap("read the journal of "+req.Node, c.try(ctx, func(endpoint string) error {
-		resp, err := c.send(ctx, endpoint, http.MethodGet, PathLogs+"?"+req.query(), nil)
+		resp, err := c.send(ctx, endpoint, http.MethodGet, PathLogs+"?"+req.Query(), nil)
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,16 @@ type Release struct {
 	Number   int             `json:"number"`
 	Time     time.Time       `json:"time,omitzero"` // unknown if an older devctl deployed it
 	Services ServiceVersions `json:"services"`
+	// Changes are those since the release before it, if that one is still kept.
+	Changes []ServiceChange `json:"changes,omitempty"`
+}
+
+// ServiceChange is what a release does to a service.
+type ServiceChange struct {
+	Service string `json:"service"`
+	Action  string `json:"action"` // adds | changes | removes
+	// Details name the settings that differ. They have no value that could be a secret.
+	Details []string `json:"details,omitempty"`
 }
 
 // ServiceVersions has a hash of the image and the settings of each service, by name.

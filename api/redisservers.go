@@ -31,6 +31,7 @@ func EndOfBlock(port int) int {
 // Paths of the controller's API for Redis servers.
 const (
 	PathRedis     = "/v1/redis"      // POST or PUT RedisServerRequest, GET, GET ?name=NAME, DELETE ?name=NAME
+	PathRedisList = "/v1/redis/list" // GET → list of RedisServerStatus, without passwords and their hashes
 	PathRedisData = "/v1/redis/data" // GET ?name=NAME → its data, as a Redis file; POST (see RestoreServer) → nothing
 )
 

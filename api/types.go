@@ -391,8 +391,8 @@ type Assigned struct {
 
 // Certified reports whether something shows clients the certificate of the endpoint.
 func (a Assigned) Certified() bool {
-	d, shows := a.Deployment, func(s Service) bool { return s.Certificate == EndpointCertificate || len(s.Sites) > 0 }
-	return len(a.Servers)+len(a.Postgres) > 0 || d != nil && (d.Balancer.TLS != "" || slices.ContainsFunc(d.Services, shows))
+	d, shows := a.Deployment, func(s Service) bool { return s.Certificate == EndpointCertificate }
+	return len(a.Servers)+len(a.Postgres) > 0 || d != nil && (d.Balancer.TLS != "" || len(d.Hosts()) > 0 || slices.ContainsFunc(d.Services, shows))
 }
 
 // DeployRequest is the body of PUT /v1/deployment.
