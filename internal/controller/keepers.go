@@ -75,7 +75,9 @@ func (s state) forKeepers(now time.Time) kind.State {
 // keeperReads returns the reads of the keepers' keys and secrets.
 func (c *controller) keeperReads() (out []clientv3.Op) {
 	for _, k := range c.keepers {
-		out = append(out, clientv3.OpGet(k.Key.String()))
+		if k.Key != nil {
+			out = append(out, clientv3.OpGet(k.Key.String()))
+		}
 		for _, name := range k.Secrets {
 			out = append(out, clientv3.OpGet(discovery.SecretKey(name)))
 		}
@@ -93,8 +95,10 @@ func (c *controller) decodeKept(s *state, answers []*pb.ResponseOp) error {
 	}
 	s.values, s.secrets = kind.Values{}, map[string]string{}
 	for _, k := range c.keepers {
-		if err := k.Key.Decode(s.values, texts[k.Key.String()]); err != nil {
-			return err
+		if k.Key != nil {
+			if err := k.Key.Decode(s.values, texts[k.Key.String()]); err != nil {
+				return err
+			}
 		}
 		for _, name := range k.Secrets {
 			s.secrets[name] = string(texts[discovery.SecretKey(name)])

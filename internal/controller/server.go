@@ -122,13 +122,15 @@ func (c *controller) serveHTTP(w http.ResponseWriter, r *http.Request) {
 // dispatch makes the checks that all requests need, and calls the handler.
 func (c *controller) dispatch(w http.ResponseWriter, r *http.Request) error {
 	holder, org := holderOf(r)
-	if org != orgAdmin && org != orgUser && org != orgBootstrap {
+	if org != orgAdmin && org != orgUser && org != orgBootstrap && org != api.OrgMonitoring {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use this API", holder)}
 	}
-	if err := api.CheckVersion("the controller", version.Version, "devctl", api.VersionOf(r.Header)); err != nil {
-		return err
+	routes := slices.DeleteFunc(c.routes(), func(rt kind.Route) bool { return !rt.Has(r.URL.Path) })
+	if len(routes) == 0 || !routes[0].Foreign {
+		if err := api.CheckVersion("the controller", version.Version, "devctl", api.VersionOf(r.Header)); err != nil {
+			return err
+		}
 	}
-	routes := slices.DeleteFunc(c.routes(), func(rt kind.Route) bool { return rt.Path != r.URL.Path })
 	if len(routes) == 0 {
 		return &api.Error{Status: http.StatusNotFound, Message: "there is no " + r.URL.Path}
 	}
@@ -148,7 +150,7 @@ func (c *controller) dispatch(w http.ResponseWriter, r *http.Request) error {
 		r, end = c.whileAllowed(r)
 		defer end()
 	}
-	if (org == orgBootstrap) != (rt.Role == "") {
+	if (org == orgBootstrap) != (rt.Role == "") || org == api.OrgMonitoring && !rt.Scraped {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use %s", holder, rt.Path)}
 	}
 	if rt.Role != "" && !role.Includes(rt.Role) {
@@ -218,8 +220,9 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 		Passwords: s.passwords.valid(), Spares: s.expectedSpares(), Scaled: s.scaled(),
 	}
 	if s.deployment != nil {
-		out.Sizes, out.Drained, out.ShardData = s.target().Sizes, s.drained(), s.deployment.LargestShard(s.nodes)
-		out.ShardUses, out.Folders, out.Postgres = api.ShardUses(s.nodes), s.target().Folders, s.target().Postgres
+		target := s.target()
+		out.Sizes, out.Drained, out.ShardData = target.Sizes, s.drained(), s.deployment.LargestShard(s.nodes)
+		out.ShardUses, out.Folders, out.Postgres = api.ShardUses(s.nodes), target.Folders, target.Postgres
 	}
 	if s.worked != nil {
 		out.Worked = s.worked.Services

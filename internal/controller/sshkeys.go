@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/kind"
 )
 
 // sshKeysOf returns the checked keys of a request for access.
@@ -19,12 +20,12 @@ func (c *controller) sshKeysOf(ctx context.Context, req api.AccessRequest) (stri
 		return "", nil
 	}
 	if req.Role != api.Admin {
-		return "", &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("the role %s cannot have SSH keys, because they give root on all nodes", req.Role),
-			Hint: "Use --role admin, or leave out --ssh-key."}
+		return "", kind.Refuse(http.StatusBadRequest, "Use --role admin, or leave out --ssh-key.",
+			"the role %s cannot have SSH keys, because they give root on all nodes", req.Role)
 	}
 	keys, err := sshkeys.Parse(req.SSHKeys)
 	if err != nil {
-		return "", &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("the SSH keys of %s are invalid: %v", req.Name, err)}
+		return "", kind.Refuse(http.StatusBadRequest, "", "the SSH keys of %s are invalid: %v", req.Name, err)
 	}
 	s, err := c.read(ctx)
 	if err != nil {
@@ -37,8 +38,8 @@ func (c *controller) sshKeysOf(ctx context.Context, req api.AccessRequest) (stri
 		}
 	}
 	if len(old) > 0 {
-		return "", &api.Error{Status: http.StatusConflict, Message: "these nodes are too old for the SSH keys of users: " + listed(old),
-			Hint: "`devctl up` says how to replace them."}
+		return "", kind.Refuse(http.StatusConflict, "`devctl up` says how to replace them.",
+			"these nodes are too old for the SSH keys of users: %s", listed(old))
 	}
 	return keys, nil
 }

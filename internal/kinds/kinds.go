@@ -53,6 +53,16 @@ func RolloutOf(service string) (out kind.Rollout) {
 	return out
 }
 
+// RollBack returns the services of an earlier deployment, with what must stay as it is now.
+func RollBack(earlier, now []api.Service) []api.Service {
+	for _, k := range All {
+		if k.RollBack != nil {
+			earlier = k.RollBack(earlier, now)
+		}
+	}
+	return earlier
+}
+
 // ServiceOf returns the service that an assignment is part of. An older devctl did not name it.
 func ServiceOf(a api.Assignment) string {
 	switch {

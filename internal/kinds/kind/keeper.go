@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -13,7 +14,7 @@ import (
 	"devctl/internal/pki"
 )
 
-// Keeper is the part of a kind that runs in each controller. Only Key is necessary.
+// Keeper is the part of a kind that runs in each controller. Any field may be missing, but Wakes and Latest need a Key.
 type Keeper struct {
 	// Key and Secrets are read from etcd together with the rest of the State.
 	Key     Decoder
@@ -47,7 +48,14 @@ type Route struct {
 	Method, Path string
 	Role         api.AccessRole // the lowest role that may use it; empty for machines that join
 	Stream       bool           // the request is a file of any size, not JSON
+	Foreign      bool           // other programs than devctl use it, so requests need no version
+	Scraped      bool           // the stack's own Prometheus may use it
 	Handle       func(http.ResponseWriter, *http.Request) error
+}
+
+// Has reports whether the route has this path. A Path that ends in a slash has all paths below it.
+func (r Route) Has(path string) bool {
+	return path == r.Path || strings.HasSuffix(r.Path, "/") && strings.HasPrefix(path, r.Path)
 }
 
 // Refuse returns the error with which a route refuses a request. The hint says what to do next.

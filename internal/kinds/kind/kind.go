@@ -10,10 +10,11 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/liveness"
+	"devctl/internal/base/metric"
 )
 
-// Kind is a kind of service. Any field may be missing. All functions except Attend, Renew, Keeper and Commands are pure. Units, Obstacles
-// and Status get sorted nodes and assignments.
+// Kind is a kind of service. Any field may be missing. All functions except Attend, Measure, Renew, Keeper and Commands are pure.
+// Units, Obstacles and Status get sorted nodes and assignments.
 type Kind struct {
 	// Settings are its keys in the spec, each mapping before its content. Value reads them from a deployment.
 	Settings []Setting
@@ -37,6 +38,8 @@ type Kind struct {
 	Obstacles func(d api.Deployment, current []api.Assignment) []string
 	// Supports refuses a change of the deployment for which a node is too old.
 	Supports func(before, after api.Deployment, nodes Nodes) error
+	// RollBack returns the services of an earlier deployment, with what must stay as it is now.
+	RollBack func(earlier, now []api.Service) []api.Service
 	// Rollout returns how a service changes. It returns the zero value for the services of other kinds.
 	Rollout func(service string) Rollout
 	// Part returns of which part of its service's data a unit is a copy, from 1. It returns 0 for other units, and for those of other kinds.
@@ -45,6 +48,10 @@ type Kind struct {
 	Saved func(n api.NodeRecord, a api.Assignment) bool
 	// Status returns what the state of the units does not say.
 	Status func(v View) Status
+	// Metrics adds what the controllers know about the kind. Measure adds what a unit on a node says about itself, and nothing for
+	// the units of other kinds. Both only run when a client asks.
+	Metrics func(s State, st api.Status, to metric.Subject)
+	Measure func(ctx context.Context, n Node, a api.Assignment, to metric.Subject) error
 	// Lacks says what the service waits for before it serves all its data, or returns "".
 	Lacks func(st api.Status) string
 	// Needs reports whether the service cannot do without a node of Role now. The error says why waiting will not help.
