@@ -26,6 +26,8 @@ type Status struct {
 	Certificate CertificateStatus `json:"certificate,omitzero"`
 	// PostgresBackups are those of the PostgreSQL servers that run.
 	PostgresBackups []PostgresBackups `json:"postgresBackups,omitempty"`
+	// Fault is the last one that was caused on purpose.
+	Fault *Fault `json:"fault,omitempty"`
 }
 
 // CertificateStatus says when a certificate expires.

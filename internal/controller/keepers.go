@@ -32,7 +32,11 @@ func keepersOf(c kind.Controller) (out []kind.Keeper) {
 func (c *controller) forKeepers() kind.Controller {
 	return kind.Controller{
 		Log: c.log, Store: storeIn(c.etcd), Secret: c.secret, CreateSecret: c.createSecret, Backups: c.place, Record: c.record, Unavailable: c.unavailable,
-		Archives: kinds.Archives, Nodes: c.agents, Users: c.usersWithAccess,
+		Archives: kinds.Archives, Nodes: c.agents, Users: c.usersWithAccess, Needs: kinds.Needs,
+		Status: func(ctx context.Context) (api.Status, error) {
+			_, st, err := c.readStatus(ctx)
+			return st, err
+		},
 		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
 			found, err := discovery.List(ctx, c.etcd, prefix)
 			return found.Values, err

@@ -235,16 +235,23 @@ func (c *controller) assigned(ctx context.Context) (api.Assigned, error) {
 	return out, nil
 }
 
+// readStatus returns the latest state, and its status with etcd's members.
+func (c *controller) readStatus(ctx context.Context) (state, api.Status, error) {
+	s, err := c.read(ctx)
+	if err != nil {
+		return s, api.Status{}, err
+	}
+	st := s.status(c.self.Stack, s.now(c.self.Name, time.Now()))
+	err = c.addEtcd(ctx, s, &st)
+	return s, st, err
+}
+
 func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
-	s, err := c.read(r.Context())
+	s, st, err := c.readStatus(r.Context())
 	if err != nil {
 		return c.unavailable(r.Context(), err)
 	}
 	now := s.now(c.self.Name, time.Now())
-	st := s.status(c.self.Stack, now)
-	if err := c.addEtcd(r.Context(), s, &st); err != nil {
-		return c.unavailable(r.Context(), err)
-	}
 	expires, err := c.authority.Expires()
 	if err != nil {
 		return err

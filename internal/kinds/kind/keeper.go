@@ -70,6 +70,10 @@ type Controller struct {
 	Look   func(ctx context.Context) (State, error)
 	Store  Store
 	Secret func(ctx context.Context, name string) (string, error)
+	// Status returns the stack's status, without its certificates and warnings.
+	Status func(ctx context.Context) (api.Status, error)
+	// Needs asks all kinds whether they cannot do without a node now.
+	Needs func(st api.Status, node api.Identity) (bool, error)
 	// List returns the values of the keys with a prefix, by the rest of their keys.
 	List func(ctx context.Context, prefix string) (map[string][]byte, error)
 	// CreateSecret creates a random secret, unless it exists.
