@@ -18,6 +18,7 @@ import (
 type fakeCluster struct {
 	fakeDatabases
 	fakeArchives
+	fakeUsage
 	Live      []api.Identity
 	Requested []api.RedisServer
 

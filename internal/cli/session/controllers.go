@@ -25,6 +25,7 @@ type Cluster interface {
 	LoginLink(ctx context.Context, req api.LinkRequest) (api.Link, error)
 	Logout(ctx context.Context, req api.LogoutRequest) (api.LogoutResponse, error)
 	Health(ctx context.Context) (api.Health, error)
+	Usage(ctx context.Context) (map[string]api.NodeUsage, error)
 }
 
 // Reach connects to the controllers of a stack that is up. It also returns the stack's outputs.

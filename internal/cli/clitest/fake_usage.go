@@ -1,0 +1,14 @@
+package clitest
+
+import (
+	"context"
+
+	"devctl/api"
+)
+
+// fakeUsage answers requests for the nodes' counters.
+type fakeUsage struct {
+	OnUsage func() (map[string]api.NodeUsage, error)
+}
+
+func (f *fakeUsage) Usage(context.Context) (map[string]api.NodeUsage, error) { return f.OnUsage() }
