@@ -32,6 +32,8 @@ type RedisSpec struct {
 	// Endpoint is the address of the load balancers, if clients must use it for all shards. Without it, clients connect to
 	// the members directly.
 	Endpoint string `json:"endpoint,omitempty"`
+	// Open lets clients in without a login.
+	Open bool `json:"open,omitempty"`
 }
 
 // Defaults for Redis failover, in seconds.

@@ -95,7 +95,8 @@ func (s *Spec) OpenToAll() (out []Problem) {
 		key, what string
 		exists    bool
 	}{
-		{nameRedis, "the Redis Cluster", s.Redis.Shards > 0},
+		{nameRedis, "the Redis Cluster", s.Redis.Shards > 0 && !s.Redis.Open},
+		{nameRedis, "the Redis Cluster, which needs no login because of devctl:redis.open", s.Redis.Shards > 0 && s.Redis.Open},
 		{nameServers, "the Redis servers on request", s.Nodes.Data.Disk > 0},
 		{namePostgres, "the PostgreSQL servers", postgreshost.Wanted(s.onCloud())},
 		{"page", "the page, which creates Redis servers without a login", s.Page.Port > 0},

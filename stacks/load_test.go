@@ -72,7 +72,7 @@ func badSpecs() []badSpec {
 
 		// Types.
 		{"scalar for a mapping", local + "  devctl:nodes: 3\n", "3:17: devctl:nodes: is 3, must be a mapping with the keys main, worker and data", true},
-		{"empty mapping value", local + "  devctl:redis:\n", "3:16: devctl:redis: is empty, must be a mapping with the keys shards, replicas, maxmemory and failover", true},
+		{"empty mapping value", local + "  devctl:redis:\n", "3:16: devctl:redis: is empty, must be a mapping with the keys shards, replicas, maxmemory, failover and open", true},
 		{"text for a number", local + "  devctl:redis: {shards: three}\n", `3:26: devctl:redis.shards: is "three", must be a number from 3 to 64, or 0 for no Redis: Redis Cluster needs three primaries to agree on a failover`, true},
 		{"quoted number", local + "  devctl:redis: {shards: \"3\"}\n", `3:26: devctl:redis.shards: is "3", must be a number: write it without quotes`, true},
 		{"fraction", local + "  devctl:nodes: {main: {count: 3.5}}\n", "3:32: devctl:nodes.main.count: is 3.5, " + oddCount, true},

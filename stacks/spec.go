@@ -173,6 +173,7 @@ type Redis struct {
 	Replicas  int      `json:"replicas"`  // per primary
 	MaxMemory Size     `json:"maxmemory"` // per instance
 	Failover  Failover `json:"failover"`
+	Open      bool     `json:"open,omitempty"` // clients need no login
 }
 
 // Failover says when a replica takes over from a primary that does not respond.

@@ -208,8 +208,9 @@ func (s Stack) fillKeys(ctx context.Context, from Stored, last *api.BackupTask, 
 }
 
 // lockClientsOut replaces the clients' password with one that they do not know. Their first write would block the restore.
-func lockClientsOut(secrets map[string]string) {
-	secrets[api.SecretRedisApp] = api.HashOf("recovering " + secrets[api.SecretRedisAdmin])
+func lockClientsOut(req *api.DeployRequest) {
+	req.Secrets[api.SecretRedisApp] = api.HashOf("recovering " + req.Secrets[api.SecretRedisAdmin])
+	req.Deployment.Redis.Open = false
 }
 
 // clusterSetting returns the key that a spec needs for the shards of a backup, or "" if it needs none.

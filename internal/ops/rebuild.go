@@ -36,7 +36,7 @@ func (r *Rebuild) waiting(req api.DeployRequest) api.DeployRequest {
 			req.Secrets[name] = value
 		}
 	}
-	lockClientsOut(req.Secrets)
+	lockClientsOut(&req)
 	return req
 }
 

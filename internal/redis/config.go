@@ -29,7 +29,10 @@ func Files(spec api.RedisSpec, shard int, self api.Identity, valid map[string][]
 	}
 	files = []api.File{
 		file("redis.conf", config(spec, shard, self, data, path.Join(folder, "users.acl"))),
-		file("users.acl", users(valid)),
+		file("users.acl", defaultUser(spec.Open)+users(valid)),
+	}
+	if spec.Open {
+		files[0].Content += "\n# Redis would only let its own machine in.\nprotected-mode no\n"
 	}
 	return files, []api.File{{Path: data, Mode: 0o700, UID: UID, GID: GID}}
 }
@@ -127,7 +130,19 @@ func allowElection(allow bool) command {
 	return command{"CONFIG", "SET", "cluster-replica-no-failover", forbid}
 }
 
-// users returns the text of the ACL file. AUTH, HELLO and QUIT need no permission. valid is Deployment.Passwords.
+// clientRules allow every command on data, and queries of the cluster. Clients may not manage a server or block it for others.
+const clientRules = "~* &* +@all -@admin -@dangerous +info +role +sort +sort_ro +cluster|replicas +cluster|slaves"
+
+// defaultUser returns the line of the ACL file for clients without a login. Redis 7.0 also reads its log with this user's rights, and
+// would skip forbidden writes in transactions and scripts.
+func defaultUser(open bool) string {
+	if open { // old cluster clients give up without CONFIG GET, and the log contains RESTORE
+		return "user default reset on nopass sanitize-payload " + clientRules + " +config|get +restore +restore-asking\n"
+	}
+	return "user default reset off sanitize-payload ~* &* +@all\n"
+}
+
+// users returns the rest of the ACL file. AUTH, HELLO and QUIT need no permission. valid is Deployment.Passwords.
 func users(valid map[string][]string) string {
 	user := func(name, secret string, rules ...string) string {
 		hashes := valid[secret]
@@ -136,22 +151,17 @@ func users(valid map[string][]string) string {
 		}
 		return fmt.Sprintf("user %s reset on #%s %s\n", name, strings.Join(hashes, " #"), strings.Join(rules, " "))
 	}
-	// No client can log in as the default user. But Redis 7.0 reads its log with this user's rights, and would skip the writes of transactions
-	// and scripts.
-	return "user default reset off sanitize-payload ~* &* +@all\n" +
-		// The admin sees and changes the cluster, but cannot read keys. It writes keys only with RESTORE, for Restorer.
-		// openCommand needs ACL SETUSER, and allowElection needs CONFIG SET. Controllers and the nodes that hold the data
-		// have its password, and could use it to get more rights.
-		user(api.RedisUserAdmin, api.SecretRedisAdmin,
-			"+ping", "+info", "+dbsize", "+role", "+wait", "+command", "+config|get", "+config|set", "+slowlog", "+latency",
-			"+acl|setuser", "+acl|dryrun", "%W~*", "+restore", "+function|restore",
-			"+cluster", "-cluster|reset", "-cluster|flushslots", "-cluster|delslots", "-cluster|delslotsrange") +
+	// The admin sees and changes the cluster, but cannot read keys. It writes keys only with RESTORE, for Restorer.
+	// openCommand needs ACL SETUSER, and allowElection needs CONFIG SET. Controllers and the nodes that hold the data
+	// have its password, and could use it to get more rights.
+	return user(api.RedisUserAdmin, api.SecretRedisAdmin,
+		"+ping", "+info", "+dbsize", "+role", "+wait", "+command", "+config|get", "+config|set", "+slowlog", "+latency",
+		"+acl|setuser", "+acl|dryrun", "%W~*", "+restore", "+function|restore",
+		"+cluster", "-cluster|reset", "-cluster|flushslots", "-cluster|delslots", "-cluster|delslotsrange") +
 		// A replica connects to its primary as this user. openCommand adds +psync once the member owns or holds keys.
 		// Otherwise a primary that came back empty would empty its replicas.
 		user(api.RedisUserReplication, api.SecretRedisReplication, "+ping", "+replconf") +
 		// HAProxy's health check.
 		user(api.RedisUserCheck, api.SecretRedisCheck, "+ping", "+info", "+cluster|info") +
-		// Clients may use every command on data and query the cluster. They may not manage a server or block it for others.
-		user(api.RedisUserApp, api.SecretRedisApp, "~*", "&*", "+@all", "-@admin", "-@dangerous",
-			"+info", "+role", "+sort", "+sort_ro", "+cluster|replicas", "+cluster|slaves")
+		user(api.RedisUserApp, api.SecretRedisApp, clientRules)
 }
