@@ -13,6 +13,12 @@ const (
 	PathPrometheus    = "/v1/prometheus"      // followed by a path of Prometheus' API that only reads, such as /api/v1/query
 )
 
+// Values of the label job in the answer at PathMetricTargets.
+const (
+	JobNodes    = "devctl-node"
+	JobServices = "devctl-service"
+)
+
 // SettingMonitoring is the key of the spec that adds Prometheus and Alertmanager.
 const SettingMonitoring = "devctl:monitoring"
 

@@ -1,19 +1,28 @@
 package kind
 
-import "slices"
+import (
+	"cmp"
+	"slices"
 
-// Addresses returns those of the live nodes to which a unit is assigned. The nodes on which it is ready come first.
-func (s State) Addresses(unit string) []string {
-	var ready, others []string
+	"devctl/api"
+)
+
+// Addresses returns those of the live nodes to which a unit is assigned. The nodes on which it is ready come first, and among these
+// the one that has run longest.
+func (s State) Addresses(unit string) (out []string) {
+	var hosts Nodes
 	for _, a := range s.Assignments {
 		if a.Unit != unit {
 			continue
 		}
-		if n, live := s.Node(a.Node); live && s.Units[a.Node][unit].Ready() {
-			ready = append(ready, n.Address)
-		} else if live {
-			others = append(others, n.Address)
+		if n, live := s.Node(a.Node); live {
+			hosts = append(hosts, n)
 		}
 	}
-	return slices.Concat(ready, others)
+	ready := func(n api.NodeRecord) int { return Bit(s.Units[n.Name][unit].Ready()) }
+	slices.SortStableFunc(hosts, func(a, b api.NodeRecord) int { return cmp.Or(ready(b)-ready(a), a.Started.Compare(b.Started)) })
+	for _, n := range hosts {
+		out = append(out, n.Address)
+	}
+	return out
 }
