@@ -11,8 +11,8 @@ import (
 
 // accessible are the commands that need nothing but the controllers. "deploy" also needs the project.
 var accessible = []string{
-	"deploy", "status", "top", "logs", "run", "ssh", "forward", "service list", "service show", "service mark",
-	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout",
+	"deploy", "status", "console", "top", "logs", "run", "ssh", "forward", "service list", "service show", "service mark",
+	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout", "metrics show", "metrics config",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send", "redis bench",
 	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres restore", "postgres delete",
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/user"
 	"time"
@@ -20,12 +21,14 @@ type Cluster interface {
 	Mark(ctx context.Context, req api.MarkRequest) error
 	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
 	Forward(ctx context.Context, to api.ForwardRequest) (io.ReadWriteCloser, error)
+	Relay(ctx context.Context, method, uri string, body []byte) (*http.Response, error)
 	Access(ctx context.Context) ([]api.Access, error)
 	Revoke(ctx context.Context, name string, renew bool) error
 	LoginLink(ctx context.Context, req api.LinkRequest) (api.Link, error)
 	Logout(ctx context.Context, req api.LogoutRequest) (api.LogoutResponse, error)
 	Health(ctx context.Context) (api.Health, error)
 	Usage(ctx context.Context) (map[string]api.NodeUsage, error)
+	Metrics(ctx context.Context, node, unit string) (io.ReadCloser, error)
 }
 
 // Reach connects to the controllers of a stack that is up. It also returns the stack's outputs.
