@@ -1,0 +1,23 @@
+// What the console reads from the controllers. The Go package api describes the fields.
+import { get, lines } from "./api.js";
+import { Feed } from "./store.js";
+
+const eventsKept = 500;
+const getList = async (path) => (await get(path)) ?? [];
+
+export const status = new Feed(400, () => get("v1/status"));
+export const inventory = new Feed(2000, () => get("v1/inventory"));
+export const releases = new Feed(2000, () => get("v1/history"));
+export const alarms = new Feed(5000, () => get("v1/alarms"));
+export const redisServers = new Feed(1000, () => getList("v1/redis/list"));
+export const backups = new Feed(5000, () => getList("v1/backups"));
+
+// events has the latest one first. It leaves the stream after the stored events, because all tabs share six connections.
+export const events = new Feed(2000, async (known = []) => {
+  const all = [...known];
+  for await (const event of lines(`v1/events?after=${known[0]?.seq ?? 0}`)) {
+    if (!event) break;
+    all.unshift(event);
+  }
+  return all.slice(0, eventsKept);
+});

@@ -1,0 +1,64 @@
+import { change } from "../data/api.js";
+import { backups } from "../data/feeds.js";
+import { bad, ok, warn } from "../data/stack.js";
+import { bytes, count } from "../format.js";
+import { html } from "../html.js";
+import { Action } from "../parts/actions.js";
+import { ago, Badge, Card, code, Facts, Heading, link, Loaded, Problem } from "../parts/basics.js";
+import { Table } from "../parts/table.js";
+import { restorable } from "./postgres.js";
+
+const columns = {
+  Name: (backup) => code(backup.name),
+  Taken: (backup) => ago(backup.time),
+  Size: (backup) => bytes(backup.size),
+  "Redis keys": (backup) => backup.keys.toLocaleString("en"),
+  Volumes: (backup) => backup.volumes ?? 0,
+  "PostgreSQL servers": (backup) => backup.postgres ?? 0,
+};
+
+const postgresColumns = {
+  Server: ({ server }) => link("postgres", server),
+  "Restorable times": (archive) => html`${restorable(archive)}<${Problem} text=${archive.problem} />`,
+};
+
+function taskState(task) {
+  if (!task.ended) return warn(task.of ? `running: ${task.keys} of ${count(task.of, "key")}` : "running");
+  if (task.problem) return bad("failed");
+  return task.missing ? warn("incomplete") : ok("finished");
+}
+
+const progress = (task) => task && html`<${Badge} state=${taskState(task)} /> ${ago(task.ended ?? task.begun)}`;
+
+async function backUp() {
+  await change("POST", "v1/backup");
+  return "The backup has started.";
+}
+
+export function Backups({ stack }) {
+  const { last, backup, restore, backupProblem, snapshot, snapshotProblem } = stack.backups ?? {};
+  const facts = {
+    "Last complete backup": last ? ago(last.time) : "none yet",
+    "Last attempt": progress(backup),
+    "Last restore": progress(restore),
+    "Snapshot of etcd": ago(snapshot),
+  };
+  const hint = "`devctl backup list` also shows those that the controllers do not have.";
+  return html`
+    <${Heading} title="Backups">
+      <${Action} role="admin" label="Back up now" title="Back up now" look="primary" run=${backUp}>
+        <p>The controllers take a backup, as they do on their schedule.</p>
+      <//>
+    <//>
+    <${Card}>
+      <${Problem} title="Backup:" text=${backup?.problem ?? backupProblem ?? backup?.missing} />
+      <${Problem} title="Restore:" text=${restore?.problem} />
+      <${Problem} title="Snapshot:" text=${snapshotProblem} />
+      <${Facts} of=${facts} />
+    <//>
+    <${Card}>
+      <${Loaded} feed=${backups}>${(rows) => html`<${Table} rows=${rows} columns=${columns} empty="No backups" hint=${hint} />`}<//>
+    <//>
+    ${stack.postgresBackups && html`
+      <${Card} title="PostgreSQL"><${Table} rows=${stack.postgresBackups} columns=${postgresColumns} id=${({ server }) => server} /><//>`}`;
+}

@@ -1,0 +1,92 @@
+import { change } from "../data/api.js";
+import { status } from "../data/feeds.js";
+import { serviceQueries } from "../data/prometheus.js";
+import { unitsOfService, worstFirst } from "../data/stack.js";
+import { useUsage } from "../data/usage.js";
+import { bytes, contains, list, percent } from "../format.js";
+import { html, useState } from "../html.js";
+import { Action } from "../parts/actions.js";
+import { ago, Card, code, Facts, Filter, Heading, link, NotFound, several } from "../parts/basics.js";
+import { Journal } from "../parts/journal.js";
+import { stateCell, Table } from "../parts/table.js";
+import { Workload } from "../parts/units.js";
+
+const controls = {
+  restart: { label: "Restart", progress: "Restarting", text: "Its instances restart in the same order as in a deployment." },
+  stop: { label: "Stop", progress: "Stopping", text: "All of its instances stop until you start it again. Volumes are kept.", look: "danger" },
+  start: { label: "Start", progress: "Starting", text: "Its instances start again." },
+};
+
+function Control({ action, name }) {
+  const { label, progress, text, look } = controls[action];
+  async function run() {
+    await change("POST", "v1/control", { action, services: [name], base: status.value.data.deployed });
+    return `${progress} ${name}.`;
+  }
+  return html`<${Action} role="operator" label=${label} title="${label} ${name}" look=${look} run=${run}><p>${text}</p><//>`;
+}
+
+function addresses(stack, { urls = [], ports = [], udp = [] }) {
+  const site = (url) => (url.startsWith("https://") ? html`<a href=${url} target="_blank" rel="noreferrer">${url}</a>` : code(url));
+  const published = (all, suffix) => all.filter((p) => p.published).map((p) => code(`${stack.endpoint.address}:${p.published}${suffix}`));
+  return several([...urls.map(site), ...published(ports, ""), ...published(udp, "/udp")]);
+}
+
+const readiness = (service) => (service.trigger ? "task" : `${service.ready} of ${service.instances}`);
+
+export function Services({ stack }) {
+  const [filter, setFilter] = useState("");
+  const used = useUsage();
+  const columns = {
+    Name: (service) => html`${link("services", service.name)}<p><small>${service.image}</small></p>`,
+    State: stateCell,
+    Ready: readiness,
+    Address: (service) => addresses(stack, service),
+    CPU: (service) => percent(used.ofUnits(unitsOfService(stack, service.name)).cpu),
+    Memory: (service) => bytes(used.ofUnits(unitsOfService(stack, service.name)).memory),
+  };
+  const rows = stack.services.filter(({ name, image, state }) => contains([name, image, state.text].join(" "), filter));
+  const hint = filter ? "None matches the filter." : "Name a Compose file under `devctl:services` in the spec, and run `devctl deploy`.";
+  return html`
+    <${Heading} title="Services"><${Filter} label="Filter services" value=${filter} onChange=${setFilter} /><//>
+    <${Card}><${Table} rows=${worstFirst(rows)} columns=${columns} empty="No services" hint=${hint} /><//>`;
+}
+
+function Task({ task: { name, state, image, trigger, running, last } }) {
+  const facts = {
+    Image: code(image),
+    "Schedule (UTC)": code(trigger.schedule),
+    Watches: list(trigger.watches),
+    "Runs on": link("nodes", running?.node),
+    "Last run": ago(last?.ended),
+    Reason: (running ?? last)?.reason,
+  };
+  return html`
+    <${Heading} title=${name} state=${state} />
+    ${last?.error && html`<${Card} title="The last run has failed" tone="bad"><pre>${last.error}</pre><//>`}
+    <${Card}><${Facts} of=${facts} /><//>
+    <${Journal} source=${{ service: name }} />`;
+}
+
+export function Service({ stack, name }) {
+  const service = stack.services.find((service) => service.name === name);
+  if (!service) return html`<${NotFound} name=${name} />`;
+  if (service.trigger) return html`<${Task} task=${service} />`;
+  const scaling = stack.scaling?.find((scaling) => scaling.service === name);
+  const facts = {
+    Ready: readiness(service),
+    Image: code(service.image),
+    Address: addresses(stack, service),
+    "Memory limit": bytes(service.memory),
+    "CPU limit": percent(service.cpus),
+    "Follows the load": scaling && `${scaling.min} to ${scaling.max} instances`,
+    "Marked as": service.marked,
+  };
+  return html`
+    <${Heading} title=${name} state=${service.state}>
+      ${!service.stopped && html`<${Control} action="restart" name=${name} />`}
+      <${Control} action=${service.stopped ? "start" : "stop"} name=${name} />
+    <//>
+    <${Card}><${Facts} of=${facts} /><//>
+    <${Workload} stack=${stack} service=${name} queries=${serviceQueries(name)} />`;
+}

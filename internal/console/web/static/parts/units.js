@@ -1,0 +1,35 @@
+// The units of a node, or the instances of a service.
+import { unitsOfService, worstFirst } from "../data/stack.js";
+import { useUsage } from "../data/usage.js";
+import { bytes, compare, percent } from "../format.js";
+import { html } from "../html.js";
+import { href } from "../route.js";
+import { Card, link } from "./basics.js";
+import { Charts } from "./charts.js";
+import { Journal } from "./journal.js";
+import { stateCell, Table } from "./table.js";
+
+export function Units({ title, units, oneNode }) {
+  const used = useUsage();
+  const columns = {
+    Name: (unit) => html`<a href=${href("logs", `unit/${unit.name}`)}>${unit.label}</a>${unit.message && html`<pre>${unit.message}</pre>`}`,
+    State: stateCell,
+    Node: !oneNode && ((unit) => link("nodes", unit.node)),
+    CPU: (unit) => percent(used.ofUnits([unit]).cpu),
+    Memory: (unit) => bytes(used.ofUnits([unit]).memory),
+  };
+  const rows = worstFirst(units.toSorted((a, b) => compare(a.name, b.name)));
+  return html`
+    <${Card} title=${title}>
+      <${Table} rows=${rows} columns=${columns} id=${(unit) => `${unit.node}/${unit.name}`} empty="Nothing runs now" />
+    <//>`;
+}
+
+// Workload shows the instances, the charts and the logs of a service. Redis and PostgreSQL servers are services too.
+export function Workload({ stack, service, queries }) {
+  const units = unitsOfService(stack, service);
+  return html`
+    <${Units} title="Instances" units=${units} />
+    <${Charts} stack=${stack} live=${(used) => used.ofUnits(units)} queries=${queries} />
+    <${Journal} source=${{ service }} />`;
+}
