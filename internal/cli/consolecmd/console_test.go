@@ -1,0 +1,73 @@
+package consolecmd_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/internal/cli/clitest"
+	"devctl/internal/console"
+	"devctl/test/poll"
+)
+
+func TestConsole(t *testing.T) {
+	// Not parallel: a process that starts while the script is open for writing would keep it from running.
+	w := clitest.NewWorld(t)
+	w.Write("alice.json", `{"stack":"prod","name":"alice","role":"viewer","expires":"2100-01-01T00:00:00Z","controllers":["main"]}`)
+	access, browser := "--access="+filepath.Join(w.Dir, "alice.json"), filepath.Join(w.Dir, "browser")
+	if err := os.WriteFile(browser, []byte("#!/bin/sh\nprintf %s \"$1\" >\"$0.new\" && mv \"$0.new\" \"$0.url\"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	printed, out := io.Pipe()
+	w.Environ["BROWSER"], w.Session.Streams.Out = browser, out
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	ended := make(chan clitest.Result, 1)
+	go func() {
+		defer out.Close()
+		ended <- w.RunContext(ctx, access, "console")
+	}()
+	link, err := bufio.NewReader(printed).ReadString('\n')
+	if err != nil {
+		t.Fatalf("it prints no link: %+v", <-ended)
+	}
+	var opened []byte
+	poll.Until(t, "the browser starts", func() (err error) {
+		opened, err = os.ReadFile(browser + ".url")
+		return err
+	})
+	origin, code, _ := strings.Cut(string(opened), "/#code=")
+	if !strings.HasPrefix(link, origin+"/#code=") || strings.Contains(link, code) {
+		t.Fatalf("the browser gets %s, which must have another code than %s", opened, link)
+	}
+	ask := func(method, token, body string) string {
+		req, _ := http.NewRequestWithContext(ctx, method, origin+"/session", strings.NewReader(body))
+		req.Header.Set(console.Header, token)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		text, _ := io.ReadAll(resp.Body)
+		return strings.TrimSpace(string(text))
+	}
+	var token string
+	if _, err := fmt.Sscanf(ask(http.MethodPost, "none", `{"code":"`+code+`"}`), `{"token":%q}`, &token); err != nil {
+		t.Fatalf("the browser gets no token: %v", err)
+	}
+	if got := ask(http.MethodGet, token, ""); got != `{"stack":"prod","user":"alice","role":"viewer"}` {
+		t.Errorf("the session is %s", got)
+	}
+	at, _ := url.Parse(origin)
+	clitest.NewWorld(t).Run(access, "console", "--port", at.Port()).Want(t, 1, "address already in use", "chooses a free port")
+	clitest.NewWorld(t).Run("console", "--port=70000").Want(t, 2, "use 1 to 65535")
+	stop()
+	(<-ended).Want(t, 0, "Ctrl-C")
+}
