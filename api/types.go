@@ -343,6 +343,8 @@ type Assignment struct {
 	Instance *Instance `json:"instance,omitempty"`
 	// Check is set if the agent has to check the instance.
 	Check *URLCheck `json:"check,omitempty"`
+	// Metrics is set if the instance serves its own.
+	Metrics ServiceMetrics `json:"metrics,omitzero"`
 	// Reloads is set if the unit can reload its files while it runs.
 	Reloads bool `json:"reloads,omitempty"`
 	// Summaries is set if the controller that wrote the assignment can read a Summary.

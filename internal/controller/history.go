@@ -15,7 +15,6 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/login"
 	"devctl/internal/kinds/plan"
 )
 
@@ -96,7 +95,7 @@ func imagesOf(all []release) (refs []string) {
 	return slices.Compact(refs)
 }
 
-// getHistory lists the releases. Viewers may ask, so it shows no settings.
+// getHistory lists the releases. Viewers may ask, so it shows no value that could be a secret.
 func (c *controller) getHistory(w http.ResponseWriter, r *http.Request) error {
 	s, err := c.read(r.Context())
 	if err != nil {
@@ -110,8 +109,13 @@ func (c *controller) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if s.deployment != nil {
 		out.Services = versionsOf(s.deployment.Services)
 	}
+	var before release
 	for _, one := range all {
-		out.Releases = append(out.Releases, api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services)})
+		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services)}
+		if before.Number == one.Number-1 {
+			next.Changes = changesBetween(before.Services, one.Services)
+		}
+		out.Releases, before = append(out.Releases, next), one
 	}
 	httpbody.WriteJSON(w, http.StatusOK, out)
 	return nil
@@ -140,7 +144,7 @@ func (c *controller) postRollback(w http.ResponseWriter, r *http.Request) error 
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no release %d", req.Number), Hint: "`devctl history` lists them."}
 	}
 	d := *s.deployment
-	d.Services = plan.OnEachWorker(login.KeepAuth(all[at].Services, d.Services), d.Nodes)
+	d.Services = plan.OnEachWorker(kinds.RollBack(all[at].Services, d.Services), d.Nodes)
 	for i, old := range d.Services {
 		d.Services[i].Control = plan.ControlOf(old, s.deployment.Services)
 	}

@@ -55,34 +55,21 @@ func (s Stack) Volumes(ctx context.Context, exec Exec) (Volumes, error) {
 		all.disks, services = now.Deployment.Disks, now.Deployment.Services
 	}
 	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
-		v := Volume{Name: name, Services: []string{}}
+		st := now.Volume(name)
+		v := Volume{Name: name, Services: st.Services, Copies: st.Copies}
 		v.Node, v.disk = api.SplitLocation(now.Volumes[name])
 		for _, a := range now.Assignments {
 			uses := a.Instance.Mounts(name)
-			if uses {
-				v.Services = append(v.Services, a.Service)
-			}
 			// Those on other nodes write through the unit of the copy.
 			if uses && !slices.Contains(a.Instance.Folders, name) || a.Node == v.Node && (uses || a.Unit == units.FolderName(name)) {
 				v.units = append(v.units, a.Unit)
 			}
 		}
-		for _, c := range now.Folders.Named(name).Copies {
-			if c.Ready() {
-				v.Copies = append(v.Copies, c.Node)
-			}
-		}
 		for _, s := range services {
-			for _, mount := range s.Stored() {
-				if s.Trigger == nil || mount.Name != name {
-					continue
-				}
-				if v.Services = append(v.Services, s.Name); !mount.ReadOnly {
-					v.tasks = append(v.tasks, s.Name)
-				}
+			if s.Trigger != nil && slices.ContainsFunc(s.Stored(), func(m api.Volume) bool { return m.Name == name && !m.ReadOnly }) {
+				v.tasks = append(v.tasks, s.Name)
 			}
 		}
-		v.Services = slices.Compact(slices.Sorted(slices.Values(v.Services)))
 		all.All = append(all.All, v)
 	}
 	return all, WithNext(err, "%s shows more", "status")

@@ -172,6 +172,9 @@ func (l *leader) saveOrRestore(ctx context.Context) error {
 			}
 		})
 	case takeBackup:
+		if err := l.rememberLast(ctx, s); err != nil {
+			return err
+		}
 		task := *s.backups.Backup
 		info, err := l.backUp(ctx, s, task)
 		if ctx.Err() != nil {

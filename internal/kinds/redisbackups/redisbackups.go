@@ -36,6 +36,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Warnings: func(s kind.State) []string { return stateOf(s).backupProblems(s.Time) },
 		Routes: append([]kind.Route{
 			{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.postBackup},
+			{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.getList},
 			{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.getSecrets},
 			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: k.postRestore},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},

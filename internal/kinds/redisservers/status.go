@@ -45,6 +45,21 @@ func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// getList describes all Redis servers for viewers, who do not even get the hashes of passwords.
+func (k *keeper) getList(w http.ResponseWriter, r *http.Request) error {
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	out := make([]api.RedisServerStatus, len(s.servers.All))
+	for i, one := range s.servers.All {
+		out[i] = s.serverStatus(one.RedisServer)
+		out[i].Hash, out[i].Manager = "", ""
+	}
+	httpbody.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
 func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
 	if s.Deployment != nil {

@@ -1,0 +1,149 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/controller/journals"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
+)
+
+// maxJournalLines is how many old lines each node sends at most.
+const maxJournalLines = 1000
+
+// journalChoice selects the lines of a service or of a unit, or all lines of a node. A node also limits the first two.
+type journalChoice struct{ service, unit, node string }
+
+// getJournal sends the lines of all nodes in one stream, because a browser only opens a few connections.
+func (c *controller) getJournal(w http.ResponseWriter, r *http.Request) error {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	choice, req, err := parseJournalQuery(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	s, err := c.look(ctx)
+	if err != nil {
+		return c.unavailable(ctx, err)
+	}
+	if req.Units, err = choice.patterns(s); err != nil {
+		return err
+	}
+	first, _ := choice.nodes(s)
+	if len(first) == 0 {
+		return kind.Refuse(http.StatusNotFound, "`devctl status` shows the nodes.", "no node that sends heartbeats has this log")
+	}
+	merge := journals.Merge{Request: req, Open: c.openJournal, Pause: api.EventHeartbeat}
+	merge.Nodes = func(ctx context.Context) (wanted, live []string, err error) {
+		s, err := c.look(ctx)
+		wanted, live = choice.nodes(s)
+		return wanted, live, err
+	}
+	sendJournal(w, merge.Lines(ctx, first))
+	return nil
+}
+
+func parseJournalQuery(q url.Values) (choice journalChoice, req api.LogsRequest, err error) {
+	choice, req.Follow = journalChoice{q.Get("service"), q.Get("unit"), q.Get("node")}, q.Get("follow") == "true"
+	if choice == (journalChoice{}) || choice.service != "" && choice.unit != "" {
+		return choice, req, kind.Refuse(http.StatusBadRequest, "", "the request must name a node, or either a service or a unit")
+	}
+	if req.Lines, err = strconv.Atoi(cmp.Or(q.Get("lines"), "200")); err != nil || req.Lines < 0 || req.Lines > maxJournalLines {
+		return choice, req, kind.Refuse(http.StatusBadRequest, "", "lines=%.20q must be from 0 to %d", q.Get("lines"), maxJournalLines)
+	}
+	return choice, req, nil
+}
+
+// patterns returns the units for journalctl.
+func (j journalChoice) patterns(s state) ([]string, error) {
+	switch own := s.deployment.Service(j.service); {
+	case j.unit != "":
+		return []string{j.unit}, nil
+	case j.service == "":
+		return nil, nil
+	case own != nil:
+		return units.Patterns(*own), nil
+	case slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Service == j.service }): // a server on request
+		return units.Patterns(api.Service{Name: j.service}), nil
+	}
+	return nil, kind.Refuse(http.StatusNotFound, "`devctl service list` shows all.", "there is no service %.80q", j.service)
+}
+
+// nodes returns the nodes to ask, and all live ones. What runs nowhere now may have run on any of them.
+func (j journalChoice) nodes(s state) (wanted, live []string) {
+	runs := map[string]bool{}
+	for _, a := range s.assignments {
+		if j.service != "" && a.Service == j.service && !a.Once() {
+			runs[a.Node] = true
+		}
+	}
+	for node, reported := range s.units {
+		if _, found := reported[j.unit]; found {
+			runs[node] = true
+		}
+	}
+	for _, n := range s.nodes {
+		if live = append(live, n.Name); n.Name == j.node || j.node == "" && (runs[n.Name] || len(runs) == 0) {
+			wanted = append(wanted, n.Name)
+		}
+	}
+	return wanted, live
+}
+
+// openJournal asks a node's agent for lines.
+func (c *controller) openJournal(ctx context.Context, req api.LogsRequest) (io.ReadCloser, error) {
+	s, err := c.look(ctx)
+	node, live := s.node(req.Node)
+	if !live {
+		return nil, cmp.Or(err, errors.New("it sends no heartbeats"))
+	}
+	agent := net.JoinHostPort(node.Address, strconv.Itoa(api.AgentPort))
+	get, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+agent+api.PathLogs+"?"+req.Query(), nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.agents.RoundTrip(get)
+	if err != nil {
+		return nil, fmt.Errorf("ask its agent: %w", err)
+	}
+	if resp.StatusCode != http.StatusOK {
+		defer resp.Body.Close()
+		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // a part is enough
+		return nil, fmt.Errorf("its agent refuses: %s", strings.TrimSpace(string(reason)))
+	}
+	return resp.Body, nil
+}
+
+// sendJournal sends lines until they end or the client is gone. An empty line means that the server is alive.
+func sendJournal(w http.ResponseWriter, lines <-chan api.JournalLine) {
+	w.Header().Set("Content-Type", "application/jsonl")
+	out, beat := httpbody.Writer(w), time.Tick(api.EventHeartbeat)
+	for _, err := io.WriteString(out, "\n"); err == nil; {
+		if len(lines) == 0 && http.NewResponseController(w).Flush() != nil {
+			return
+		}
+		select {
+		case <-beat:
+			_, err = io.WriteString(out, "\n")
+		case line, more := <-lines:
+			if !more {
+				return
+			}
+			err = json.NewEncoder(out).Encode(line)
+		}
+	}
+}

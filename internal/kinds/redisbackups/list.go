@@ -1,0 +1,53 @@
+package redisbackups
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/kind"
+)
+
+// earlierKey contains the backups before the last one, the latest first. Main nodes may not list the place of the backups.
+const earlierKey kind.Key[[]api.Backup] = api.KeyRoot + "earlier-backups"
+
+// maxListed limits the list for stacks that keep very many backups.
+const maxListed = 100
+
+// listed returns the last backup and earlier ones, as many as the stack keeps.
+func (s state) listed(earlier []api.Backup) []api.Backup {
+	last := s.backups.Last
+	if last == nil || s.Deployment == nil {
+		return []api.Backup{}
+	}
+	all := append([]api.Backup{*last}, slices.DeleteFunc(earlier, func(b api.Backup) bool { return b.Name == last.Name })...)
+	return all[:min(len(all), max(1, s.Deployment.Backups.Keep), maxListed)]
+}
+
+// rememberLast adds the last backup to the earlier ones, before another one takes its place.
+func (l *leader) rememberLast(ctx context.Context, s state) error {
+	return earlierKey.Update(ctx, l.Store, func(earlier *[]api.Backup) error {
+		*earlier = s.listed(*earlier)
+		return nil
+	})
+}
+
+// getList lists the latest backups that the controllers have taken.
+func (k keeper) getList(w http.ResponseWriter, r *http.Request) error {
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	stored, err := k.List(r.Context(), earlierKey.String())
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	values := kind.Values{}
+	if err := earlierKey.Decode(values, stored[""]); err != nil {
+		return err
+	}
+	httpbody.WriteJSON(w, http.StatusOK, s.listed(earlierKey.In(values)))
+	return nil
+}
