@@ -26,6 +26,7 @@ func (s *Spec) LoginIssuer() string {
 }
 
 func (l *loader) validateLogin() {
+	l.validateConsole()
 	if !l.spec.source.has(login.Setting) {
 		return
 	}

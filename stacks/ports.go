@@ -19,8 +19,10 @@ func (s *Spec) Publish(services []api.Service) {
 	}
 }
 
-// Hosts returns the hosts of the stack's own services, sorted. Call Publish first.
-func (s *Spec) Hosts() []string { return api.Hosts(s.Composed) }
+// Hosts returns the hosts of the stack's own services and of its console, sorted. Call Publish first.
+func (s *Spec) Hosts() []string {
+	return api.Deployment{Services: s.Composed, Settings: s.kindSettings()}.Hosts()
+}
 
 // AddServices adds the stack's own services to its deployment. The page and mr-redis leave their ports to them, as with Publish.
 func (s *Spec) AddServices(d *api.Deployment, services []api.Service) {

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/login"
 	"devctl/internal/pki"
 )
 
@@ -35,7 +36,11 @@ const (
 
 // accessOf returns the role of the user who sends a request.
 func (c *controller) accessOf(r *http.Request) (api.AccessRole, error) {
-	certificate := r.TLS.VerifiedChains[0][0]
+	if _, visits := visitorOf(r); visits {
+		_, role, err := login.ConsoleUser(r.Context(), c.forKeepers(), r)
+		return role, err
+	}
+	certificate := certificateOf(r)
 	name := strings.TrimPrefix(certificate.Subject.CommonName, api.UserPrefix)
 	all, err := c.granted(r.Context())
 	if err != nil {

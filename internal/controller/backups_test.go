@@ -161,6 +161,10 @@ func TestBackups(t *testing.T) {
 		t.Errorf("backup %+v (-want +got):\n%s", all[0], diff)
 	}
 
+	if listed, _ := fetch[[]api.Backup](t, c.grant("alice", api.Viewer), api.PathBackupList); !cmp.Equal(listed, []api.Backup{want}) {
+		t.Errorf("a viewer gets the list %+v", listed)
+	}
+
 	restore := func(want string) api.Status {
 		t.Helper()
 		task, err := cli.Restore(t.Context(), api.RestoreRequest{Backup: all[0].Name})

@@ -63,7 +63,7 @@ const expiryNotice = 30 * 24 * time.Hour
 // expires, and client is the certificate of the request.
 func (s state) certificates(authority time.Time, client *x509.Certificate) []api.CertificateStatus {
 	all := []api.CertificateStatus{{Owner: api.OwnerAuthority, Expires: authority}}
-	if !slices.Contains(client.Subject.Organization, orgUser) { // a user's access is meant to end soon
+	if client != nil && !slices.Contains(client.Subject.Organization, orgUser) { // a user's access is meant to end soon
 		all = append(all, api.CertificateStatus{Owner: api.OwnerAdmin, Expires: client.NotAfter})
 	}
 	if expires, err := s.endpoint.Expires(); err == nil {

@@ -45,6 +45,7 @@ type cluster struct {
 	page      string   // URL of the last controller's web page
 	mrRedis   string   // and of its interface for mr-redis
 	login     string   // and of its login
+	console   string   // and of its console
 	snapshots snapshot.Dir
 	backups   backup.Place
 	workers   Workers
@@ -159,7 +160,7 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 	}
 	c.apis = append(c.apis, l.Addr().String())
 	pages := map[int]net.Listener{}
-	for port, url := range map[int]*string{api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis, api.LoginPort: &c.login} {
+	for port, url := range map[int]*string{api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis, api.LoginPort: &c.login, api.ConsolePort: &c.console} {
 		if pages[port], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			c.t.Fatal(err)
 		}

@@ -15,7 +15,6 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/login"
 	"devctl/internal/kinds/plan"
 	"devctl/units"
 )
@@ -202,7 +201,7 @@ func (l *leader) remember(ctx context.Context, s *state, w worked) error {
 // deployment.
 func (l *leader) rollBack(ctx context.Context, s *state, why api.Rollback) ([]api.Event, error) {
 	back := *s.deployment
-	back.Services = plan.OnEachWorker(login.KeepAuth(s.worked.Services, back.Services), back.Nodes) // the workers stay as they are
+	back.Services = plan.OnEachWorker(kinds.RollBack(s.worked.Services, back.Services), back.Nodes) // the workers stay as they are
 	w := worked{Services: back.Services, Undone: &why}
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()

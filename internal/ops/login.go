@@ -30,6 +30,11 @@ func (d Deploy) checkLogin(ctx context.Context) error {
 	if err := checkLoginProvider(ctx, d.Spec); err != nil {
 		return err
 	}
+	host := d.Spec.ConsoleHost()
+	if _, known := d.Outputs.Records[host]; host != "" && !known && api.Platform(d.Spec.Provider).Cloud() {
+		return WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: %s is new", d.Spec.Stack, api.SettingConsoleHost),
+			"%s opens the firewall for it, and looks after its DNS record", "up")
+	}
 	if d.Spec.LoginIssuer() != "" && d.Outputs.Secrets[api.SecretLoginClient] == "" {
 		return WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl:login needs the secret %s, which is not in the stack's state yet", d.Spec.Stack, api.SecretLoginClient),
 			"%s, and then %s", "secrets set "+api.SecretLoginClient, "up")

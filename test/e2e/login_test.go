@@ -23,6 +23,19 @@ const loginServices = `services:
   wiki: {build: web, expose: [8080], x-devctl: {host: wiki.test, auth: {domains: [example.com]}}}
 `
 
+// askConsole sends a request like "GET /session" from a page of the console, and waits until the answer has a text.
+func askConsole(p *browser.Tab, request, body, want string) {
+	method, path, _ := strings.Cut(request, " ")
+	p.Eval(fmt.Sprintf(`{
+		const shown = document.body = document.createElement("body")
+		const headers = {"Devctl-Console": "none", "Content-Type": "application/json", "X-Forwarded-User": "root"}
+		void fetch(%q, {method: %q, body: %q || undefined, headers})
+			.then(answer => answer.body.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({write: text => shown.append(text)})))
+			.catch(problem => shown.append(problem))
+	}`, path, method, body))
+	p.Shows(want)
+}
+
 // TestLogin signs in with a browser, first with links and then at a provider.
 func TestLogin(t *testing.T) {
 	t.Parallel()
@@ -125,6 +138,34 @@ func TestLogin(t *testing.T) {
 			t.Errorf("the proxy has reloaded: its process was %s, and is %s", before, after)
 		}
 	})
+	s.step(t, "the console is a host behind the login", func(t *testing.T, s *stack) {
+		s.editSpec(t, "config:\n", "config:\n  devctl:console: {host: wiki.test}\n")
+		refuses(t, "has wiki.test, as devctl:console.host does", "deploy")
+		s.editSpec(t, "{host: wiki.test}", "{host: console.test}")
+		if out := s.must(t, "up", "--yes").stdout; !strings.Contains(out, "https://console.test") {
+			t.Errorf("up does not print the console's URL:\n%s", out)
+		}
+		p := b.Open(t, "about:blank", 1000)
+		awaitPage(t, p, "https://console.test/", "Sign in with a link")
+		s.must(t, "access", "grant", "carol", "--role", "operator", "--file", "carol.json")
+		p.Go(strings.TrimSpace(s.must(t, "access", "link", "carol", "--host", "console.test").stdout))
+		p.Shows("Sign in as carol")
+		p.Click("button")
+		p.Shows("carol", "worker-1")
+		askConsole(p, "PUT /v1/drain", `{"node":"worker-1"}`, "carol has the role operator")
+		askConsole(p, "POST /v1/control", fmt.Sprintf(`{"action":"restart","services":["open"],"base":%q}`, s.status(t).Deployed), `"changed":true`)
+		askConsole(p, "GET /v1/events", "", "by carol (console at console.test)")
+		askConsole(p, "GET /v1/journal?service=open&follow=true", "", `{"node":"worker-1","time":`)
+		main := s.mains(t)[0]
+		docker(t, "exec", main, "systemctl", "stop", "devctl-controller")
+		for range s.mains(t) {
+			askConsole(p, "GET /v1/inventory", "", `"service":"wiki"`)
+		}
+		docker(t, "exec", main, "systemctl", "start", "devctl-controller")
+		s.must(t, "access", "revoke", "carol")
+		awaitPage(t, p, "https://console.test/", "Sign in with a link")
+		s.healthy(t, 4, time.Now())
+	})
 	s.step(t, "users sign in at a provider", func(t *testing.T, s *stack) {
 		provider, err := mockoidc.NewServer(nil)
 		if err != nil {
@@ -132,6 +173,7 @@ func TestLogin(t *testing.T) {
 		}
 		address := s.address(1) + ":18211" // of this machine, in the stack's network
 		s.editSpec(t, "config:\n", fmt.Sprintf("config:\n  devctl:login: {issuer: 'http://%s/oidc', clientId: '%s', host: open.test}\n", address, provider.ClientID))
+		s.editSpec(t, "{host: console.test}", "{host: console.test, viewers: ['group:design']}")
 		refuses(t, "nothing was changed: reach the login provider", "deploy")
 		s.write(t, "login.secrets", api.SecretLoginClient+"="+provider.ClientSecret)
 		s.must(t, "secrets", "import", "login.secrets")
@@ -163,6 +205,9 @@ func TestLogin(t *testing.T) {
 		p.Shows(bob)
 		p.Go("https://ci.test/whoami")
 		p.Shows("ci.test: " + bob)
+		p.Go("https://console.test/")
+		p.Shows("bob@example.org", "worker-1")
+		askConsole(p, "POST /v1/control", "{}", "bob@example.org has the role viewer")
 		serving.Lock()
 		clear(provider.SessionStore.Store)
 		serving.Unlock()

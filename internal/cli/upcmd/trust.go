@@ -78,11 +78,9 @@ func runTrust(ctx context.Context, d *session.Session) error {
 // sitesOf returns the hosts in a status. It checks them again, because root writes them into a file.
 func sitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
 	sites := host.Sites{Stack: spec.Stack, Address: out.Endpoint.Address, CA: string(pki.Bundle(out.CACert).Signer())}
-	for _, s := range st.Services {
-		for _, url := range s.URLs {
-			if site, err := front.ParseSite(strings.TrimPrefix(url, "https://")); err == nil && !slices.Contains(sites.Hosts, site.Host) {
-				sites.Hosts = append(sites.Hosts, site.Host)
-			}
+	for _, url := range st.URLs() {
+		if site, err := front.ParseSite(strings.TrimPrefix(url, "https://")); err == nil && !slices.Contains(sites.Hosts, site.Host) {
+			sites.Hosts = append(sites.Hosts, site.Host)
 		}
 	}
 	return sites

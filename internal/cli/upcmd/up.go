@@ -233,6 +233,9 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
 	head += view.IntroduceKinds(d, spec, out, st, reach, try)
 	reach.Row("  Stats page", out.StatsURL)
+	if url := st.ConsoleURL(); url != "" {
+		reach.Row("  Console", url)
+	}
 	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
 	for _, service := range st.Services {
 		for _, address := range urls(out.Endpoint.Address, service, own) {

@@ -110,7 +110,7 @@ func Refusals(d api.Deployment, services []api.Service, taken, takenUDP map[int]
 		if d.Endpoint.Platform.Cloud() && len(s.UDP) > 0 && !slices.ContainsFunc(d.Services, func(now api.Service) bool { return len(now.UDP) > 0 }) {
 			no("has the stack's first UDP port: an admin must run `devctl up`, which allows UDP in the firewall")
 		}
-		if d.Endpoint.Platform.Cloud() && len(s.Sites) > 0 && len(api.Hosts(d.Services)) == 0 {
+		if d.Endpoint.Platform.Cloud() && len(s.Sites) > 0 && len(d.Hosts()) == 0 {
 			no("has the stack's first host: an admin must run `devctl up`, which opens its ports in the firewall")
 		}
 		ports += min(max(s.MaxInstances(), 0), maxInstances) * max(1, len(s.Ports)+len(s.UDP)) * (1 + kind.Bit(schedule.ChecksFirst(s)))

@@ -19,7 +19,7 @@ import (
 // place returns the instances of all services, behind the proxies that lead to them.
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	out := redishost.Discards(d, current)
-	if len(d.Services)+len(schedule.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 {
+	if len(d.Services)+len(schedule.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
 		return append(out, disks(d, "")...)
 	}
 	d.Services = postgreshost.Connect(d)

@@ -19,7 +19,7 @@ const maxArchive = 16 << 20
 
 // archives also returns it for a stack that is being recovered. That one gets its services after its data.
 func archives(d api.Deployment) []kind.Archive {
-	if issuerOf(d).directory == "" || !Used(d.Services) && d.Backups.Recovering == "" {
+	if issuerOf(d).directory == "" || !Used(d) && d.Backups.Recovering == "" {
 		return nil
 	}
 	return []kind.Archive{{Name: Archive, Save: save, Restore: restore}}

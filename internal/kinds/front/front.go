@@ -11,17 +11,20 @@ import (
 )
 
 // Kind has no units: the proxies of the workers serve the sites.
-var Kind = kind.Kind{Settings: settings, Ports: ports, Obstacles: obstacles, Supports: supports, Status: status, Keeper: newKeeper, Archives: archives}
+var Kind = kind.Kind{
+	Settings: settings, Ports: ports, Obstacles: obstacles, Supports: supports, Status: status, Keeper: newKeeper, Archives: archives,
+	Metrics: metrics,
+}
 
-// Used reports whether a service has a site.
-func Used(services []api.Service) bool {
-	return slices.ContainsFunc(services, func(s api.Service) bool { return len(s.Sites) > 0 })
+// Used reports whether a service or the console has a host.
+func Used(d api.Deployment) bool {
+	return d.ConsoleHost() != "" || slices.ContainsFunc(d.Services, func(s api.Service) bool { return len(s.Sites) > 0 })
 }
 
 // ports have the names of published ones, so a cloud keeps its rules when a host replaces such a port. ACME servers do not say from where
 // they connect.
 func ports(d api.Deployment) []kind.Port {
-	if !Used(d.Services) {
+	if !Used(d) {
 		return nil
 	}
 	open := func(port int) kind.Port {
@@ -33,7 +36,7 @@ func ports(d api.Deployment) []kind.Port {
 }
 
 func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
-	for _, p := range Problems(d.Services) {
+	for _, p := range append(Problems(d.Services), ConsoleClashes(d.Services, d.ConsoleHost())...) {
 		out = append(out, fmt.Sprintf("service %q %s", p.Service, p.Text))
 	}
 	if problem := issuerOf(d).problem(d.Endpoint.Platform); problem != "" {
@@ -45,7 +48,7 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 // supports refuses sites while a main node would leave them out when it leads.
 func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	for _, n := range nodes {
-		if n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after.Services) {
+		if n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after) {
 			return fmt.Errorf("%s runs devctl %s, which would ignore x-devctl.host", n.Name, api.FirstVersion)
 		}
 	}
@@ -66,7 +69,7 @@ func placeholder(secret string) string { return "${secret:" + secret + "}" }
 // Certificates returns the placeholders of the certificates by host.
 func Certificates(d api.Deployment) map[string]string {
 	out := map[string]string{}
-	for _, host := range api.Hosts(d.Services) {
+	for _, host := range d.Hosts() {
 		out[host] = placeholder(secretOf(host))
 	}
 	return out

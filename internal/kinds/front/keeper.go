@@ -26,7 +26,7 @@ func newKeeper(kind.Controller) kind.Keeper {
 // pass creates the secrets that the proxies need before they get a new host, and wakes work.
 func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
 	var errs []error
-	if Used(s.Deployment.Services) && issuerOf(*s.Deployment).directory != "" && s.Secrets[thumbprintSecret] == "" {
+	if Used(*s.Deployment) && issuerOf(*s.Deployment).directory != "" && s.Secrets[thumbprintSecret] == "" {
 		errs = append(errs, publishThumbprint(ctx, l.Controller))
 	}
 	errs = append(errs, signMissing(ctx, l, s), forgetUnused(ctx, l, s))
@@ -43,7 +43,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 func signMissing(ctx context.Context, l kind.Leader, s kind.State) (err error) {
 	known, signed := key.In(s.Values), records{}
 	ordered, authority := issuerOf(*s.Deployment).directory != "", pki.Bundle(l.Authority.Cert)
-	for _, host := range api.Hosts(s.Deployment.Services) {
+	for _, host := range s.Deployment.Hosts() {
 		r := known[host]
 		if ordered && r.Directory != "" || r.Authority == authority.Fingerprint() && s.Time.Before(r.Renew) {
 			continue
@@ -90,7 +90,7 @@ func note(ctx context.Context, store kind.Store, news records) error {
 // forgetUnused deletes the certificates of former hosts. One from an ACME server stays while it is valid, because these servers limit how
 // often they issue one, and the host may come back.
 func forgetUnused(ctx context.Context, l kind.Leader, s kind.State) error {
-	hosts := api.Hosts(s.Deployment.Services)
+	hosts := s.Deployment.Hosts()
 	for host, r := range key.In(s.Values) {
 		if slices.Contains(hosts, host) || r.Directory != "" && s.Time.Before(r.Expires) ||
 			slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return needs(a, secretOf(host)) }) {
@@ -122,7 +122,7 @@ func orders(s kind.State) (hosts []string) {
 		return nil
 	}
 	from, known := issuerOf(*s.Deployment), key.In(s.Values)
-	for _, host := range api.Hosts(s.Deployment.Services) {
+	for _, host := range s.Deployment.Hosts() {
 		if r, found := known[host]; found && r.due(from, s.Time) {
 			hosts = append(hosts, host)
 		}

@@ -91,17 +91,19 @@ func Problems(services []api.Service) (out []Problem) {
 			}
 		}
 	}
-	return append(out, clashes(services)...)
+	if first := slices.IndexFunc(services, func(s api.Service) bool { return len(s.Sites) > 0 }); first >= 0 {
+		out = append(out, clashes(services, services[first].Name)...)
+	}
+	return out
 }
 
-// clashes returns the services that publish a port of the front.
-func clashes(services []api.Service) (out []Problem) {
-	first := slices.IndexFunc(services, func(s api.Service) bool { return len(s.Sites) > 0 })
+// clashes returns the services that publish a port of the front. owner has one of its hosts.
+func clashes(services []api.Service, owner string) (out []Problem) {
 	for _, s := range services {
 		for _, p := range s.Ports {
-			if first >= 0 && (p.Published == api.HTTPPort || p.Published == api.HTTPSPort) {
+			if p.Published == api.HTTPPort || p.Published == api.HTTPSPort {
 				out = append(out, Problem{Service: s.Name, Ports: true,
-					Text: fmt.Sprintf("publishes port %d, which the host of %s needs: use x-devctl.host instead, or choose another port", p.Published, services[first].Name)})
+					Text: fmt.Sprintf("publishes port %d, which the host of %s needs: use x-devctl.host instead, or choose another port", p.Published, owner)})
 			}
 		}
 	}

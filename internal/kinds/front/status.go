@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 )
 
@@ -12,7 +13,7 @@ import (
 const Row = "https"
 
 func status(v kind.View) (st kind.Status) {
-	hosts := api.Hosts(v.Deployment.Services)
+	hosts := v.Deployment.Hosts()
 	if len(hosts) == 0 {
 		return st
 	}
@@ -41,13 +42,19 @@ func status(v kind.View) (st kind.Status) {
 	return st
 }
 
+func metrics(s kind.State, _ api.Status, to metric.Subject) {
+	for _, host := range s.Deployment.Hosts() {
+		kind.AddExpiry(kind.Of(to, "host", host), key.In(s.Values)[host].Expires)
+	}
+}
+
 // warnings returns the failed orders, with what clients get meanwhile.
 func warnings(s kind.State) (out []string) {
 	if s.Deployment == nil {
 		return nil
 	}
 	from, known := issuerOf(*s.Deployment), key.In(s.Values)
-	for _, host := range api.Hosts(s.Deployment.Services) {
+	for _, host := range s.Deployment.Hosts() {
 		r := known[host]
 		f := r.failed(from)
 		if f.Count == 0 {

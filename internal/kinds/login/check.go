@@ -68,7 +68,10 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 			out = append(out, fmt.Sprintf("x-devctl.auth of %s %s", s.Name, problem))
 		}
 	}
-	if Used(&d) && site.Host != "" && !slices.Contains(api.Hosts(d.Services), site.Host) {
+	for _, m := range ConsoleMistakes(d) {
+		out = append(out, m.Key+" "+m.Text)
+	}
+	if Used(&d) && site.Host != "" && !slices.Contains(d.Hosts(), site.Host) {
 		out = append(out, fmt.Sprintf("%s is %s, but no service has this host", SettingHost, site.Host))
 	}
 	return out

@@ -35,6 +35,11 @@ func (k keeper) Look(ctx context.Context) (signin.View, error) {
 	if err != nil || !Used(s.Deployment) {
 		return signin.View{}, err
 	}
+	return viewOf(s)
+}
+
+// viewOf returns the login of a stack that uses one.
+func viewOf(s kind.State) (signin.View, error) {
 	v := signin.View{Site: SiteOf(*s.Deployment), Key: signin.Key(s.Secrets[signin.SecretKey]), Sessions: Key.In(s.Values), Now: s.Time}
 	if v.Key == "" {
 		return signin.View{}, errors.New("the leader has not created the key for cookies yet")

@@ -2,6 +2,7 @@
 package login
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,8 +14,8 @@ import (
 
 // Kind is the login. Workers may read its secrets as they read those of services.
 var Kind = kind.Kind{
-	Settings: settings, Ports: ports, Obstacles: obstacles, Status: status, Keeper: newKeeper,
-	Role: api.RoleWorker, Attend: attend, Renews: renews, Renew: renew,
+	Settings: slices.Concat(settings, consoleSettings), Ports: ports, Obstacles: obstacles, Status: status, Keeper: newKeeper,
+	Role: api.RoleWorker, Attend: attend, Renews: renews, Renew: renew, RollBack: KeepAuth,
 }
 
 // Keys in the spec.
@@ -34,7 +35,7 @@ var settings = []kind.Setting{
 	{Key: SettingClientID, Default: "", Example: "devctl", Pattern: `^[A-Za-z0-9._~:@/+=-]{1,255}$`, Want: "up to 255 letters, digits and . _ ~ : @ / + = -",
 		Doc: "ID of the stack's client at the provider. Its secret is " + api.SecretLoginClient + "."},
 	{Key: SettingHost, Default: "", Example: "wiki.example.com", Pattern: `^[a-z0-9][a-z0-9.-]{0,252}$`, Want: "a host of a service in lower case, for example wiki.example.com",
-		Doc: "Host of one of your services. The provider must accept the redirect URI https://HOST/.devctl/callback."},
+		Doc: "Host of one of your services, or of the console. The provider must accept the redirect URI https://HOST/.devctl/callback."},
 	{Key: settingGroups, Default: "groups", Pattern: `^[A-Za-z0-9._:/-]{1,255}$`, Want: "the name of a claim, for example groups",
 		Doc: "Claim that lists the groups of a user. Default: groups."},
 }
@@ -48,12 +49,16 @@ func SiteOf(d api.Deployment) signin.Site {
 			site.Guards = append(site.Guards, signin.Guard{Service: s.Name, Hosts: api.Hosts(d.Services[i : i+1]), Auth: *s.Auth})
 		}
 	}
+	if host := d.ConsoleHost(); host != "" {
+		// Links lead to the home, where the scripts of a service could read them.
+		site.Guards, site.Host = append(site.Guards, consoleGuard(d)), cmp.Or(site.Host, host)
+	}
 	return site
 }
 
-// Used reports whether a service of a deployment needs a login. d may be nil.
+// Used reports whether a service or the console needs a login. d may be nil.
 func Used(d *api.Deployment) bool {
-	return d != nil && slices.ContainsFunc(d.Services, func(s api.Service) bool { return s.Auth != nil })
+	return d != nil && (d.ConsoleHost() != "" || slices.ContainsFunc(d.Services, func(s api.Service) bool { return s.Auth != nil }))
 }
 
 // Gate returns the login's part of the workers' proxies.
@@ -67,10 +72,14 @@ func Gate(d api.Deployment) haproxy.Gate {
 
 // ports opens the handlers as soon as there are hosts, so a deployment can add a login without a change of the firewall.
 func ports(d api.Deployment) []kind.Port {
-	if len(api.Hosts(d.Services)) == 0 {
+	if len(d.Hosts()) == 0 {
 		return nil
 	}
-	return []kind.Port{kind.Open("login", api.RoleMain, api.LoginPort, api.LoginPort, api.RoleWorker)}
+	out := []kind.Port{kind.Open("login", api.RoleMain, api.LoginPort, api.LoginPort, api.RoleWorker)}
+	if d.ConsoleHost() != "" {
+		out = append(out, kind.Open("console", api.RoleMain, api.ConsolePort, api.ConsolePort, api.RoleWorker))
+	}
+	return out
 }
 
 func status(v kind.View) (st kind.Status) {
@@ -89,5 +98,8 @@ func status(v kind.View) (st kind.Status) {
 		users[one.Name] = true
 	}
 	st.Rows = []api.KindStatus{{Name: "login", Text: fmt.Sprintf("%s; %d signed in", way, len(users))}}
+	if host := v.Deployment.ConsoleHost(); host != "" {
+		st.Rows = append(st.Rows, api.KindStatus{Name: api.ConsoleRow, Text: api.Site{Host: host}.URL()})
+	}
 	return st
 }

@@ -188,7 +188,7 @@ func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 			l.choosePorts(&all[i], protocol, owners)
 		}
 	}
-	l.siteConflicts(all)
+	l.siteConflicts(all, spec.ConsoleHost())
 	l.noteMoves(all, spec)
 }
 

@@ -76,13 +76,13 @@ func ambiguous(s api.Service) bool {
 	return !s.HasPort(api.HTTPPort) && slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Target != s.Ports[0].Target })
 }
 
-// siteConflicts reports sites that are used twice, and published ports that the sites need.
-func (l *reader) siteConflicts(all []Service) {
+// siteConflicts reports sites that are used twice, and published ports that the sites or the console's host need.
+func (l *reader) siteConflicts(all []Service, console string) {
 	var plain []api.Service
 	for _, s := range slices.Concat(l.earlier, all) {
 		plain = append(plain, s.Service)
 	}
-	for _, p := range front.Problems(plain) {
+	for _, p := range append(front.Problems(plain), front.ConsoleClashes(plain, console)...) {
 		path := "services." + p.Service + "." + extensionKey + ".host"
 		if p.Ports {
 			path = "services." + p.Service + ".ports"

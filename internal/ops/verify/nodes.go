@@ -71,7 +71,7 @@ func (t Trial) ports(ctx context.Context) (string, error) {
 			}
 		}
 	}
-	if slices.ContainsFunc(t.status.Services, func(s api.ServiceStatus) bool { return len(s.URLs) > 0 }) {
+	if len(t.status.URLs()) > 0 {
 		errs = append(errs, t.reach(ctx, t.Spec.Endpoint.PortCIDRs.KeyOfTCP(api.HTTPSPort), api.HTTPSPort))
 	}
 	if len(errs) == 0 {

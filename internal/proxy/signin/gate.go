@@ -32,7 +32,13 @@ func (s Site) Gate(handlers []haproxy.Instance) haproxy.Gate {
 	if len(s.Guards) == 0 {
 		return haproxy.Gate{Rules: forgeryRules()}
 	}
-	return haproxy.Gate{Rules: forgeryRules() + s.checkRules() + s.forwardRules(), Sections: backend(handlers), Files: []api.File{
+	sections := backend(handlers)
+	for _, g := range s.Guards {
+		if g.Port > 0 {
+			sections += g.backend(handlers)
+		}
+	}
+	return haproxy.Gate{Rules: forgeryRules() + s.checkRules() + s.forwardRules(), Sections: sections, Files: []api.File{
 		{Path: keyFile, Mode: 0o400, Content: "key ${secret-sha256:" + SecretKey + "}\n"},
 		{Path: SessionsFile, Mode: 0o400, Content: "${secret:" + SecretSessions + "}\n"},
 	}}
@@ -106,10 +112,39 @@ func (s Site) forwardRules() string {
 		fmt.Fprintf(&b, "    http-request set-var(txn.%s) \"var(txn.pass),jwt_payload_query('\\$.%[1]s')\" if admitted\n", h.claim)
 		fmt.Fprintf(&b, "    http-request set-header %s %%[var(txn.%s)] if { var(txn.%[2]s) -m found }\n", h.name, h.claim)
 	}
-	fmt.Fprintf(&b, `    http-request set-header Cookie "%%[req.fhdr(cookie),regsub('(^|; *)%[1]s[^;]*','',g),ltrim('; ')]" if login_host !for_login { req.fhdr(cookie) -m sub %[1]s }
+	var except, own string
+	for _, g := range s.Guards {
+		if is := "{ var(txn.service) -m str " + g.Service + " }"; g.Port > 0 {
+			except, own = except+" !"+is, own+"    use_backend "+g.Service+" if "+is+"\n"
+		}
+	}
+	fmt.Fprintf(&b, `    http-request set-header Cookie "%%[req.fhdr(cookie),regsub('(^|; *)%[1]s[^;]*','',g),ltrim('; ')]" if login_host !for_login%[2]s { req.fhdr(cookie) -m sub %[1]s }
     http-request del-header Cookie if login_host { req.fhdr(cookie) -m len 0 }
     use_backend _login if for_login
-`, passCookie)
+`, passCookie, except)
+	return b.String() + own
+}
+
+// backend returns the section of a guard with a Port. Its streams send a line every few seconds, and must end with a lost machine.
+func (g Guard) backend(handlers []haproxy.Instance) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, `
+backend %s
+    mode http
+    balance roundrobin
+    option http-server-close
+    option http-no-delay
+    timeout server 20s
+    retries %d
+    retry-on conn-failure empty-response 503
+    compression algo gzip
+    compression type application/json text/javascript text/css
+    http-request set-header Host %%[var(txn.host)]
+    http-error status 503 content-type text/plain string "No controller answers. Reload this page in a moment.\n"
+`, g.Service, len(handlers)-1)
+	for _, h := range handlers {
+		fmt.Fprintf(&b, "    server %s %s:%d check on-marked-down shutdown-sessions\n", h.Name, h.Addr, g.Port)
+	}
 	return b.String()
 }
 

@@ -27,6 +27,9 @@ const (
 	pathAlive    = pathPrefix + "alive"    // for the proxy's checks
 )
 
+// LogoutPath is the page that signs a user out.
+const LogoutPath = pathLogout
+
 // serviceHeader names the service that a request was for.
 const serviceHeader = "X-Devctl-Service"
 

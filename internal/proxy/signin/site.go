@@ -25,6 +25,8 @@ type Guard struct {
 	Service string
 	Hosts   []string
 	Auth    api.Auth
+	// Port is set if the machines of the handlers serve it themselves, at this port. It then gets the cookies, for View.Session.
+	Port int
 }
 
 // Person is a user who has signed in.
