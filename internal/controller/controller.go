@@ -11,6 +11,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -145,16 +146,17 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		con.fleet, con.workers = c.Fleet, fleetWorkers{con}
 	}
 	con.keepers = keepers(con.forKeepers())
-	pages := map[net.Listener]http.Handler{}
+	byPort, pages := map[int]http.Handler{api.ConsolePort: con.consolePage()}, map[net.Listener]http.Handler{}
 	for _, k := range con.keepers {
-		for port, page := range k.Pages {
-			l, err := listen(port)
-			if err != nil {
-				return fmt.Errorf("listen for a web page: %w", err)
-			}
-			defer l.Close()
-			pages[l] = page
+		maps.Copy(byPort, k.Pages)
+	}
+	for port, page := range byPort {
+		l, err := listen(port)
+		if err != nil {
+			return fmt.Errorf("listen for a web page: %w", err)
 		}
+		defer l.Close()
+		pages[l] = page
 	}
 
 	g, gctx := errgroup.WithContext(ctx)

@@ -60,6 +60,8 @@ func (c *controller) routes() []kind.Route {
 		{Method: http.MethodPost, Path: api.PathAccess, Role: api.Admin, Handle: c.postAccess},
 		{Method: http.MethodGet, Path: api.PathAccess, Role: api.Admin, Handle: c.getAccess},
 		{Method: http.MethodDelete, Path: api.PathAccess, Role: api.Admin, Handle: c.deleteAccess},
+		{Method: http.MethodGet, Path: api.PathInventory, Role: api.Viewer, Handle: c.getInventory},
+		{Method: http.MethodGet, Path: api.PathJournal, Role: api.Viewer, Handle: c.getJournal},
 		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: c.getLogs},
 		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: c.getForward},
 		{Method: http.MethodGet, Path: api.PathHealth, Role: api.Viewer, Handle: c.getHealth},
@@ -182,12 +184,16 @@ func (c *controller) request(r *http.Request, v any) (state, error) {
 	return s, nil
 }
 
-// holderOf returns who the client is, according to its certificate. TLS has verified the certificate.
+// holderOf returns who the client is, according to its certificate or to its session in the console.
 func holderOf(r *http.Request) (commonName, organization string) {
-	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+	if name, visits := visitorOf(r); visits {
+		return api.UserPrefix + name, orgUser
+	}
+	certificate := certificateOf(r)
+	if certificate == nil {
 		return "", ""
 	}
-	subject := r.TLS.VerifiedChains[0][0].Subject
+	subject := certificate.Subject
 	return subject.CommonName, strings.Join(subject.Organization, ",")
 }
 
@@ -256,7 +262,7 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	certificates := s.certificates(expires, r.TLS.VerifiedChains[0][0])
+	certificates := s.certificates(expires, certificateOf(r))
 	st.Certificate, st.Scaling = certificates[0], s.scalingStatus()
 	// Add these last, because they do not make the stack unhealthy. No roll waits for somebody's service, for a backup, for
 	// more memory, or for a certificate.

@@ -23,7 +23,7 @@ var names = []struct {
 			"internal/kinds/redisservers", "internal/kinds/redisbackups", "internal/kinds/redishost", "internal/kinds/routes", "internal/kinds/schedule",
 			"internal/kinds/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
-			"api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
+			"internal/console/console.go", "api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
 			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
 			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go", "internal/ops/verify/redis.go",
 		},

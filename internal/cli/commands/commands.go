@@ -13,6 +13,7 @@ import (
 	"devctl/internal/base/version"
 	"devctl/internal/cli/backupcmd"
 	"devctl/internal/cli/configcmd"
+	"devctl/internal/cli/consolecmd"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/postgrescmd"
 	"devctl/internal/cli/rediscmd"
@@ -145,7 +146,8 @@ func commands(d *session.Session) []*cobra.Command {
 			upcmd.NewRollCommand(d), upcmd.NewScaleCommand(d), upcmd.NewDrainCommand(d), upcmd.NewOutdatedCommand(d), upcmd.NewRefreshCommand(d), upcmd.NewDestroyCommand(d),
 			backupcmd.NewBackupCommand(d), backupcmd.NewRecoverCommand(d), backupcmd.NewEtcdCommand(d),
 		}},
-		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
+		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), consolecmd.NewConsoleCommand(d),
+			statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
 			statuscmd.NewVerifyCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
 			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d), postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))}},
