@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -23,6 +25,16 @@ const (
 
 // Labels tell the alarms of one rule apart, for example by node.
 type Labels map[string]string
+
+// String returns the labels as NAME=VALUE, sorted and with spaces between them.
+func (l Labels) String() string {
+	var pairs []string
+	for name, value := range l {
+		pairs = append(pairs, name+"="+value)
+	}
+	slices.Sort(pairs)
+	return strings.Join(pairs, " ")
+}
 
 // Alarm is a rule whose condition holds now.
 type Alarm struct {
@@ -65,6 +77,9 @@ type Silence struct {
 	Comment string    `json:"comment,omitempty"`
 }
 
+// Selector returns the name and the labels, as commands take them.
+func (s Silence) Selector() string { return strings.TrimSpace(s.Name + " " + s.Labels.String()) }
+
 // TestAlarmResponse is the response of POST /v1/alarms/test.
 type TestAlarmResponse struct {
 	Receivers []string `json:"receivers"`
@@ -81,6 +96,14 @@ type AlarmTrigger struct {
 type AlarmChange struct {
 	Alarm
 	Resolved bool `json:"resolved,omitempty"`
+}
+
+// State returns firing or resolved.
+func (c AlarmChange) State() string {
+	if c.Resolved {
+		return "resolved"
+	}
+	return "firing"
 }
 
 // Alarms returns the alarms that fire now.

@@ -32,6 +32,7 @@ func (s Service) MaxInstances() int {
 type Scaled struct {
 	Instances map[string]int    `json:"instances,omitempty"` // by service
 	Moves     map[string]string `json:"moves,omitempty"`     // the next worker of instances that move now, by names such as web-1
+	Grown     map[string]int    `json:"grown,omitempty"`     // the instances that alarms have asked for, by service
 }
 
 // Scaling is the state of a number that follows the load.

@@ -30,7 +30,8 @@ type key struct {
 	// for this provider.
 	provider string
 	example  any
-	preset   any // the default of a kind's key
+	preset   any   // the default of a kind's key
+	items    []key // in a list of mappings, whose field is a slice of structs
 }
 
 const namespace = "devctl:"

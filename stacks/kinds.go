@@ -26,23 +26,51 @@ func (s *Spec) ownFields() map[string]any {
 // kindKeys returns the keys that the kinds of services declare.
 func kindKeys() (out []key) {
 	for _, one := range kinds.Settings() {
-		k := key{path: one.Key, doc: one.Doc, want: one.Want, min: one.Min, max: one.Max, pattern: one.Pattern, example: one.Default, preset: one.Default}
-		switch value := one.Default.(type) {
-		case string:
-			k.example = cmp.Or(value, one.Example)
-		case kind.Bytes:
-			k.preset, k.example, k.pattern = Size(value), Size(value).String(), patternSize
-		case time.Duration:
-			k.preset, k.example, k.pattern = Duration(value), Duration(value).String(), patternDuration
-		}
-		if k.preset != nil {
-			k.field = func(s *Spec) any {
-				return cmp.Or(s.ownFields()[k.path], s.Settings[k.path], reflect.New(reflect.TypeOf(k.preset)).Interface())
-			}
-		}
-		out = append(out, k)
+		out = append(out, keyOf(one))
 	}
 	return out
+}
+
+func keyOf(one kind.Setting) key {
+	k := key{
+		path: one.Key, doc: one.Doc, want: one.Want, min: one.Min, max: one.Max, pattern: one.Pattern, check: one.Check,
+		required: one.Required, example: one.Default, preset: one.Default,
+	}
+	switch value := one.Default.(type) {
+	case string:
+		k.example = cmp.Or(value, one.Example)
+	case []string:
+		if one.Example != "" {
+			k.example = []string{one.Example}
+		}
+	case kind.Bytes:
+		k.preset, k.example, k.pattern = Size(value), cmp.Or(one.Example, Size(value).String()), patternSize
+	case time.Duration:
+		k.preset, k.example, k.pattern = Duration(value), cmp.Or(one.Example, Duration(value).String()), patternDuration
+	}
+	if one.Items != nil {
+		example := map[string]any{}
+		for _, setting := range one.Items {
+			item := keyOf(setting)
+			k.items, example[item.path] = append(k.items, item), item.example
+		}
+		k.example = []any{example}
+	}
+	if k.preset != nil {
+		k.field = func(s *Spec) any {
+			return cmp.Or(s.ownFields()[k.path], s.Settings[k.path], reflect.New(reflect.TypeOf(k.preset)).Interface())
+		}
+	}
+	return k
+}
+
+// validateRequired reports the required keys that are missing in their mappings.
+func (l *loader) validateRequired(keys []key) {
+	for _, k := range keys {
+		if in, _ := parent(k.path); k.required && l.spec.source.has(in) && l.sound(k.path) && !l.spec.source.has(k.path) {
+			l.missing(k.path, k.want)
+		}
+	}
 }
 
 // emptySettings returns a place for each key of a kind that has no field.

@@ -157,7 +157,7 @@ func (l *loader) config(n *yaml.Node) {
 		}
 	})
 	for _, k := range keys() {
-		if k.required && k.provider == "" && !l.spec.source.has(k.path) {
+		if in, _ := parent(k.path); in == "" && k.required && k.provider == "" && !l.spec.source.has(k.path) {
 			l.report(n, k.path, "", "is missing, must be "+k.want)
 		}
 	}
@@ -224,6 +224,8 @@ func (l *loader) value(k key, n *yaml.Node) {
 			}
 		}
 		*field = items
+	default:
+		l.items(k, n)
 	}
 }
 
@@ -311,6 +313,9 @@ func (l *loader) children(mapping string) []string {
 func hint(name string, valid []string) string {
 	if near := suggest.Nearest(name, valid); near != "" {
 		return fmt.Sprintf(": did you mean %s?", near)
+	}
+	if len(valid) == 0 {
+		return ", which has no keys"
 	}
 	return "; valid: " + strings.Join(valid, ", ")
 }

@@ -41,6 +41,9 @@ func referenceTables() string {
 		switch {
 		case nested:
 			mappings += referenceRow(name, k)
+			for _, item := range k.items {
+				mappings += referenceRow(name+"[]."+item.path, item)
+			}
 		case k.field == nil:
 			mappings += fmt.Sprintf("\n## `%s`\n\n%s\n\n%s", k.path, k.doc, head)
 		default:

@@ -60,6 +60,9 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 	if k.field == nil {
 		return mapping(k.doc)
 	}
+	if k.items != nil {
+		return k.itemsSchema(initial)
+	}
 	s := &jsonschema.Schema{Description: k.doc, Examples: []any{k.example}}
 	text := s
 	switch field := k.field(initial).(type) {

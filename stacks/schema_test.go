@@ -91,6 +91,9 @@ func TestKeys(t *testing.T) {
 		if strings.HasPrefix(k.path, "devctl:login.") { // it needs all three
 			base += "  devctl:login: {issuer: 'https://other.example.com', clientId: other, host: other.example.com}\n"
 		}
+		if strings.HasPrefix(k.path, "devctl:alarms.") {
+			base += "  devctl:monitoring: {}\n  devctl:alarms: {mail: {to: [a@other.test], from: b@other.test, server: 'other.test:25'}}\n"
+		}
 		config := decodeYAML(t, base).(map[string]any)["config"].(map[string]any)
 		into, name := config, k.path
 		for top, rest, found := strings.Cut(name, "."); found; top, rest, found = strings.Cut(name, ".") {

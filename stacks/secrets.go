@@ -13,6 +13,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/base/suggest"
 	"devctl/internal/base/textfile"
+	"devctl/internal/kinds/alarms"
 )
 
 // SecretNamespace is the namespace of imported passwords in Pulumi's configuration.
@@ -59,7 +60,7 @@ func Secrets() []Secret {
 	digitalocean := func(key, config, doc string, env ...string) Secret {
 		return Secret{Key: key, Doc: doc, Config: config, Env: env, Providers: []string{ProviderDigitalOcean}, want: wantToken, pattern: tokenPattern}
 	}
-	return []Secret{
+	return append([]Secret{
 		password(api.SecretRedisAdmin, "Redis user admin: the controllers create and repair the cluster with it."),
 		password(api.SecretRedisReplication, "Redis user replication: replicas read from their primary with it."),
 		password(api.SecretRedisCheck, "Redis user check: the load balancers use it to check whether an instance is a primary."),
@@ -74,7 +75,7 @@ func Secrets() []Secret {
 		digitalocean(facts.FleetToken, SecretNamespace+":"+facts.FleetToken,
 			"Only with manageDroplets: API token with which the controllers create and delete droplets. It works for all droplets of the team."),
 		loginSecret,
-	}
+	}, alarmSecrets()...)
 }
 
 // imported returns a password that was imported for the stack, or nil.
@@ -102,7 +103,11 @@ func secretNames() []string {
 
 // Secrets returns the secrets of this stack.
 func (s *Spec) Secrets() []Secret {
+	receivers := s.AlarmSecrets()
 	return slices.DeleteFunc(Secrets(), func(secret Secret) bool {
+		if slices.Contains(alarms.Secrets, secret.Key) {
+			return !slices.Contains(receivers, secret.Key)
+		}
 		return !secret.on(s.Provider) || secret.Key == facts.FleetToken && !s.ManagesMachines() || secret.Key == loginSecret.Key && s.LoginIssuer() == ""
 	})
 }
@@ -242,6 +247,8 @@ func SecretsExample() []byte {
 		heading := "Passwords, for every provider. devctl generates those that you leave out."
 		if s.Key == loginSecret.Key {
 			heading = "The login, for every provider."
+		} else if slices.Contains(alarms.Secrets, s.Key) {
+			heading = "Receivers of alarms, for every provider."
 		} else if !s.Generated {
 			heading = "Credentials for stacks on " + strings.Join(s.Providers, ", ") + ". You can set the names in capitals as environment variables instead."
 		}

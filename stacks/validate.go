@@ -36,7 +36,9 @@ func (l *loader) validate() {
 	l.validatePorts()
 	l.validateClients()
 	l.validateEgress()
+	l.validateRequired(kindKeys())
 	l.validateLogin()
+	l.validateAlarms()
 }
 
 func (l *loader) validateGroups() {

@@ -15,6 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/plan"
 )
@@ -44,6 +45,7 @@ type runs struct {
 	Marks     map[string]string        `json:"marks,omitempty"`     // by service: the state that its watchers get
 	Last      map[string]api.RunResult `json:"last,omitempty"`      // by service
 	Succeeded map[string]string        `json:"succeeded,omitempty"` // by service: the version of the last run that did
+	Calls     []alarms.Call            `json:"calls,omitempty"`
 }
 
 // ended returns the services that run once, and whose current version has ended with success.
@@ -119,6 +121,7 @@ func (r runs) next(s state, now time.Time) (runs, []api.Event) {
 	r.versions(s, now)
 	r.schedule(s, now)
 	news = append(news, r.watch(s, now)...)
+	r.answer(s, now)
 	r.place(s)
 	return r, news
 }
@@ -281,6 +284,15 @@ func (r *runs) watch(s state, now time.Time) []api.Event {
 	}
 	r.Watched = watched
 	return news
+}
+
+// answer adds the runs for alarms that have started or ended.
+func (r *runs) answer(s state, now time.Time) {
+	var due []api.Run
+	r.Calls, due = alarms.NextCalls(r.Calls, *s.deployment, alarms.Key.In(s.values).Firing, len(r.Due), now)
+	for _, run := range due {
+		r.add(s, run)
+	}
 }
 
 // between reports whether the instance in a key of Watched is wanted, but on no node.

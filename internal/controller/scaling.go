@@ -11,6 +11,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/controller/autoscale"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/kind"
 )
 
@@ -37,7 +38,7 @@ func (s state) scales() bool {
 
 // scaled returns the decisions in the form that the planner needs.
 func (s state) scaled() api.Scaled {
-	out := api.Scaled{Moves: s.scaling.Progress.Moves}
+	out := api.Scaled{Moves: s.scaling.Progress.Moves, Grown: alarms.Key.In(s.values).Grown}
 	if len(s.scaling.Services) > 0 {
 		out.Instances = map[string]int{}
 	}

@@ -107,6 +107,9 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 	if err := d.Services.CheckRebuilt(d.Spec.Stack); err != nil {
 		return last, false, err
 	}
+	if err := d.checkReceivers(); err != nil {
+		return last, false, err
+	}
 	if err := d.checkLogin(ctx); err != nil {
 		return last, false, err
 	}

@@ -13,16 +13,19 @@ import (
 	"devctl/stacks"
 )
 
-// takeOver keeps the controllers from creating the machines that this update creates. It only warns if they do not answer,
-// because the update may be their repair.
+// takeOver keeps the controllers from creating the machines that this update creates, and from raising alarms for those that it
+// deletes. It only warns if they do not answer, because the update may be their repair.
 func (u Update) takeOver(ctx context.Context) {
+	spec := u.up.Previewer.Spec
+	watched := spec.Settings[api.SettingMonitoring] != nil
 	var nodes []string
 	for _, e := range u.events {
-		if (e.Op == engine.OpCreate || e.Op == engine.OpReplace) && resources.TypeOf(e.Type).Part == driver.PartMachine {
+		changes := e.Op == engine.OpCreate || e.Op == engine.OpReplace || e.Op == engine.OpDelete && watched
+		if changes && resources.TypeOf(e.Type).Part == driver.PartMachine {
 			nodes = append(nodes, e.Name)
 		}
 	}
-	if u.isNew || len(nodes) == 0 || !u.up.Previewer.Spec.ManagesMachines() {
+	if u.isNew || len(nodes) == 0 || !spec.ManagesMachines() && !watched {
 		return
 	}
 	if err := u.up.Last.With(ctx, func(s Stack, _ *stacks.Outputs) error { return s.takeOver(ctx, nodes) }); err != nil && ctx.Err() == nil {

@@ -230,6 +230,9 @@ func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView)
 		case len(v.Trigger.Watches) > 0:
 			head.Row("watches", strings.Join(v.Trigger.Watches, ", "))
 		}
+		if v.Trigger.Alarm != nil {
+			head.Row("alarms", strings.Join(v.Trigger.Alarm.Names, ", "))
+		}
 	}
 	if v.Stopped {
 		state = "stopped"

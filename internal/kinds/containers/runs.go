@@ -44,15 +44,29 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 		if i.Service.Environment == nil {
 			i.Service.Environment = map[string]string{}
 		}
-		// The reason contains log lines of other services. The agent must not fill in secrets there.
-		reason := strings.ReplaceAll(run.Reason, "${", "$ {")
-		maps.Copy(i.Service.Environment, map[string]string{
-			"DEVCTL_STACK": d.Stack, "DEVCTL_EVENT": strconv.FormatInt(run.Number, 10), "DEVCTL_TIME": run.Time.UTC().Format(time.RFC3339),
-			"DEVCTL_REASON": reason, "DEVCTL_ZONE": run.Zone,
-		})
+		for name, value := range variables(d.Stack, run) {
+			// They contain log lines and labels of other services. The agent must not fill in secrets there.
+			i.Service.Environment[name] = strings.ReplaceAll(value, "${", "$ {")
+		}
 		unit := units.Run(i.Service, run.Number, run.Hold)
 		ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.Service.Image, Reason: run.Reason})
+	}
+	return out
+}
+
+// variables returns what a run learns about its cause.
+func variables(stack string, run api.Run) map[string]string {
+	out := map[string]string{
+		"DEVCTL_STACK": stack, "DEVCTL_EVENT": strconv.FormatInt(run.Number, 10), "DEVCTL_TIME": run.Time.UTC().Format(time.RFC3339),
+		"DEVCTL_REASON": run.Reason, "DEVCTL_ZONE": run.Zone,
+	}
+	if a := run.Alarm; a != nil {
+		out["DEVCTL_ALARM"], out["DEVCTL_ALARM_STATE"] = a.Name, a.State()
+		out["DEVCTL_ALARM_SEVERITY"], out["DEVCTL_ALARM_SUMMARY"] = a.Severity, a.Summary
+		for _, name := range slices.Sorted(maps.Keys(a.Labels)) { // two names may only differ in case
+			out["DEVCTL_LABEL_"+strings.ToUpper(name)] = a.Labels[name]
+		}
 	}
 	return out
 }

@@ -16,11 +16,16 @@ type Setting struct {
 	Key  string // for example devctl:page.port
 	Doc  string
 	Want string // completes the sentence "must be …"
-	// Default also sets the type: int, string, []string, Bytes or time.Duration.
+	// Default also sets the type: bool, int, string, []string, Bytes, time.Duration, or a slice of structs with Items.
 	Default  any
 	Min, Max int    // of a number; Min also limits a size, a time and the length of a list
 	Pattern  string // of a string, or of each item of a list
-	Example  string // of a string whose Default is empty
+	Example  string // of a value or a list's item, if Default is empty
+	Required bool   // in its mapping
+	// Check finds what Pattern cannot. It returns "", or a text that starts with "must".
+	Check func(value string) string
+	// Items are the keys in a list of up to Max mappings: one for each field of the struct, in their order.
+	Items []Setting
 }
 
 // Bytes is a size, which users write as 5MiB.

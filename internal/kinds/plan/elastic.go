@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
 )
@@ -59,12 +60,13 @@ func ControlOf(s api.Service, running []api.Service) api.Control {
 	return running[at].Control
 }
 
-// withScaled returns the services with the numbers of instances that the load needs. Until the first decision, a service keeps
+// withScaled returns the services with the numbers of instances that the load or alarms need. Until the first decision, a service keeps
 // those that it has.
 func withScaled(d api.Deployment, current []api.Assignment) []api.Service {
 	services := slices.Clone(d.Services)
 	for i, s := range services {
 		if s.Autoscale == nil {
+			services[i].Instances = alarms.Instances(d, s, d.Scaled.Grown[s.Name])
 			continue
 		}
 		count, decided := d.Scaled.Instances[s.Name]

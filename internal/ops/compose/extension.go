@@ -30,6 +30,7 @@ type extension struct {
 	Check     *check      `json:"check"`
 	Schedule  *string     `json:"schedule"`
 	Watch     []string    `json:"watch"`
+	Alarm     *alarm      `json:"alarm"`
 	Timeout   string      `json:"timeout"`
 	Singleton loose[bool] `json:"singleton"`
 	Egress    []string    `json:"egress"`
@@ -48,6 +49,7 @@ type extension struct {
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
+	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
@@ -128,7 +130,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	if l.ends(s.Name) {
 		out.Instances, out.Trigger = 0, l.trigger(s, e)
 	} else if e.Timeout != "" {
-		l.report(path+".timeout", "only works with schedule or watch")
+		l.report(path+".timeout", "only works with schedule, watch or alarm")
 	}
 }
 
@@ -224,11 +226,11 @@ func decode(value, into any) error {
 	return d.Decode(into)
 }
 
-// triggered reports whether a service has a schedule or watches others.
+// triggered reports whether a service has a schedule, watches others, or runs for alarms.
 func (l *reader) triggered(name string) bool {
 	var e extension
 	_ = decode(l.project.Services[name].Extensions[extensionKey], &e) // extend reports it
-	return e.Schedule != nil || e.Watch != nil
+	return e.Schedule != nil || e.Watch != nil || e.Alarm != nil
 }
 
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.
@@ -281,7 +283,7 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 	}
 	policy, _ := restartOf(s)
 	return &api.Trigger{
-		Schedule: schedule, Watches: e.Watch, Attempts: l.attempts(service, policy),
+		Schedule: schedule, Watches: e.Watch, Alarm: l.alarm(path+".alarm", e), Attempts: l.attempts(service, policy),
 		Timeout: int(l.period(path+".timeout", e.Timeout, defaultTimeout).Seconds()),
 	}
 }

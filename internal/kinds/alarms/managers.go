@@ -1,0 +1,156 @@
+package alarms
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"devctl/api"
+)
+
+const (
+	callTimeout = 2 * time.Second
+	maxAnswer   = 16 << 20 // bytes
+	maxLabels   = 600      // bytes, of one alarm
+	// warmUp is how long a new Alertmanager may lack alarms. Prometheus repeats them after a minute, at its next evaluation.
+	warmUp = 100 * time.Second
+)
+
+// managers is a client of the stack's Alertmanagers.
+type managers struct {
+	transport http.RoundTripper
+	urls      []string
+}
+
+var errNoManager = errors.New("no Alertmanager responds")
+
+// call sends a request to one Alertmanager.
+func call[T any](ctx context.Context, m managers, base, method, path string, body []byte) (answer T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, base+"/api/v2/"+path, bytes.NewReader(body))
+	if err != nil {
+		return answer, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := m.transport.RoundTrip(req)
+	if err != nil {
+		return answer, err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if resp.StatusCode != http.StatusOK {
+		return answer, fmt.Errorf("%s: %.200s", resp.Status, text)
+	}
+	if err == nil && len(text) > 0 {
+		err = json.Unmarshal(text, &answer)
+	}
+	return answer, err
+}
+
+// callAll sends a request to all at once. It returns the answers, and those who gave them. It only fails if there are none.
+func callAll[T any](ctx context.Context, m managers, method, path string, body []byte) (answers []T, from managers, err error) {
+	all, errs := make([]T, len(m.urls)), make([]error, len(m.urls))
+	var calls sync.WaitGroup
+	for i, base := range m.urls {
+		calls.Go(func() { all[i], errs[i] = call[T](ctx, m, base, method, path, body) })
+	}
+	calls.Wait()
+	from.transport, err = m.transport, errNoManager
+	for i, failure := range errs {
+		if failure != nil {
+			err = fmt.Errorf("%w: %w", errNoManager, failure)
+			continue
+		}
+		answers, from.urls = append(answers, all[i]), append(from.urls, m.urls[i])
+	}
+	if len(answers) == 0 {
+		return nil, from, err
+	}
+	return answers, from, nil
+}
+
+// alert is an alarm in Alertmanager's API.
+type alert struct {
+	Fingerprint string     `json:"fingerprint,omitempty"`
+	Labels      api.Labels `json:"labels"`
+	Annotations struct {
+		Summary string `json:"summary"`
+	} `json:"annotations"`
+	StartsAt time.Time `json:"startsAt"`
+	EndsAt   time.Time `json:"endsAt"`
+	Status   struct {
+		SilencedBy []string `json:"silencedBy"`
+	} `json:"status,omitzero"`
+}
+
+// alarm translates an alert. Its texts may come from any service's metrics, and go into etcd, terminals and variables.
+func (a alert) alarm() api.Alarm {
+	out := api.Alarm{
+		ID: a.Fingerprint, Name: oneLine(a.Labels[labelName]), Severity: oneLine(a.Labels[labelSeverity]), Labels: api.Labels{},
+		Summary: oneLine(a.Annotations.Summary), Since: a.StartsAt, Silenced: len(a.Status.SilencedBy) > 0,
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(a.Labels)), func(name string) bool {
+		return name == labelName || name == labelSeverity || name == labelStack || !labelPattern.MatchString(name)
+	})
+	slices.SortStableFunc(names, func(x, y string) int { return len(a.Labels[x]) - len(a.Labels[y]) })
+	size := 0
+	for _, name := range names {
+		if size += len(name) + len(a.Labels[name]); size <= maxLabels {
+			out.Labels[name] = oneLine(a.Labels[name])
+		}
+	}
+	return out
+}
+
+// oneLine shortens a text, and replaces its control characters.
+func oneLine(text string) string {
+	text = strings.ToValidUTF8(text[:min(len(text), maxSummary)], "")
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
+
+// firing returns the alarms that any Alertmanager has, critical ones first. It also returns those who responded.
+func (m managers) firing(ctx context.Context) ([]api.Alarm, managers, error) {
+	answers, live, err := callAll[[]alert](ctx, m, http.MethodGet, "alerts", nil)
+	found := map[string]api.Alarm{}
+	for _, a := range slices.Concat(answers...) {
+		if a.Labels[labelName] != pingAlarm && !found[a.Fingerprint].Silenced {
+			found[a.Fingerprint] = a.alarm()
+		}
+	}
+	return slices.SortedFunc(maps.Values(found), func(a, b api.Alarm) int {
+		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Name, b.Name), a.Since.Compare(b.Since), cmp.Compare(a.ID, b.ID))
+	}), live, err
+}
+
+// hear asks for the alarms. If a known one is missing, it finds out whether that means its end.
+func (m managers) hear(ctx context.Context, known []api.Alarm) hearing {
+	firing, live, err := m.firing(ctx)
+	out := hearing{firing: firing, failed: err != nil, partial: true}
+	if slices.ContainsFunc(known, func(a api.Alarm) bool { return indexOf(firing, a.ID) < 0 }) {
+		type status struct {
+			Started time.Time `json:"uptime"`
+		}
+		all, _, _ := callAll[status](ctx, live, http.MethodGet, "status", nil) // without an answer, the alarm stays
+		out.partial = !slices.ContainsFunc(all, func(s status) bool { return time.Since(s.Started) > warmUp })
+	}
+	return out
+}
+
+// raise gives an alarm to all, as Prometheus does.
+func (m managers) raise(ctx context.Context, a alert) error {
+	body, _ := json.Marshal([]alert{a}) // it is plain data
+	_, _, err := callAll[struct{}](ctx, m, http.MethodPost, "alerts", body)
+	return err
+}

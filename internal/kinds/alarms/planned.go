@@ -1,0 +1,126 @@
+package alarms
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/takeover"
+	"devctl/internal/base/metric"
+	"devctl/internal/kinds/kind"
+)
+
+const (
+	// patience is how long planned work may take until it counts as a fault.
+	patience = 10 * time.Minute
+	// shortestOutage lets Prometheus see the loss of a node that is back at once.
+	shortestOutage = 45 * time.Second
+)
+
+// presence is what the leaders know about a node.
+type presence struct {
+	api.Identity
+	Machine string    `json:"machine,omitempty"`
+	Config  string    `json:"config,omitempty"`
+	Started time.Time `json:"started,omitzero"` // of its agent
+	Excused time.Time `json:"excused,omitzero"` // since when it is away as planned
+	Lost    time.Time `json:"lost,omitzero"`    // since when it is away otherwise
+}
+
+// outages returns the nodes that are gone without a plan, or were a moment ago.
+func (r Record) outages() (out []api.Identity) {
+	for _, name := range slices.Sorted(maps.Keys(r.Nodes)) {
+		if !r.Nodes[name].Lost.IsZero() {
+			out = append(out, r.Nodes[name].Identity)
+		}
+	}
+	return out
+}
+
+// planned reports whether planned work explains why members, replicas or instances are missing.
+func (r Record) planned(now time.Time) bool {
+	return now.Sub(r.Work) < patience && len(r.outages()) == 0
+}
+
+func metrics(s kind.State, _ api.Status, to metric.Subject) {
+	if !enabled(s.Deployment) {
+		return
+	}
+	r := Key.In(s.Values)
+	to.AddBool("devctl_planned_work", "Whether planned work may be in progress, and no node is lost.", r.planned(s.Time))
+	for _, n := range r.outages() {
+		node := to.With("node", n.Name).With("role", string(n.Role)).With("zone", n.Zone).With("address", n.Address)
+		node.Add("devctl_node_lost", "A node that is gone without a plan, or was a moment ago.", 1)
+	}
+}
+
+// watch notes planned work, and which nodes are lost. d has all expected nodes.
+func (r *Record) watch(s kind.State, d api.Deployment) {
+	if layout := layoutOf(*s.Deployment); layout != r.Layout {
+		r.Layout, r.Work = layout, s.Time
+	}
+	nodes := map[string]presence{}
+	for _, id := range d.Nodes {
+		p, known := r.Nodes[id.Name]
+		if p.Identity = id; !known {
+			p.Excused = s.Time // it may still boot
+		}
+		nodes[id.Name] = p.next(s, d)
+		if id.Role != api.RoleWorker || d.Workers == nil { // workers of a cloud's group have no data
+			r.Work = slices.MaxFunc([]time.Time{r.Work, nodes[id.Name].Excused}, time.Time.Compare)
+		}
+	}
+	for name, p := range r.Nodes {
+		if _, expected := nodes[name]; expected || p.Role != api.RoleWorker || d.Workers == nil {
+			continue
+		}
+		// A worker of a cloud's group never returns. It is missed until another one has taken its place.
+		p = p.next(s, d)
+		if s.Time.Sub(p.Lost) < shortestOutage || len(kind.Group(d.Nodes, api.RoleWorker)) < d.Workers.Min {
+			nodes[name] = p
+		}
+	}
+	r.Nodes = nodes
+}
+
+// layoutOf identifies a deployment without its services. Teams deploy these all day, which must not hold back alarms.
+func layoutOf(d api.Deployment) string {
+	d.Services = nil
+	text, _ := json.Marshal(d) // it is plain data
+	return api.HashOf(string(text))
+}
+
+// next returns the presence after what the state shows.
+func (p presence) next(s kind.State, d api.Deployment) presence {
+	n, live := s.Node(p.Name)
+	away, restarted := !live || n.Leaving, live && !n.Started.Equal(p.Started)
+	switch {
+	case !away && !restarted, !p.Lost.IsZero():
+	case !p.Excused.IsZero():
+		if away && s.Time.Sub(p.Excused) >= patience {
+			p.Lost = s.Time
+		}
+	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d):
+		p.Excused = s.Time
+	default:
+		p.Lost = s.Time
+	}
+	if away {
+		return p
+	}
+	p.Machine, p.Config, p.Started, p.Excused = n.ID, n.Config, n.Started, time.Time{}
+	if s.Time.Sub(p.Lost) >= shortestOutage {
+		p.Lost = time.Time{}
+	}
+	return p
+}
+
+// mayLeave reports whether a node may go without saying so. Some clouds delete machines without a shutdown, and no controller sees
+// the shutdown of the only main node.
+func (p presence) mayLeave(s kind.State, d api.Deployment) bool {
+	return slices.Contains(d.Drained, p.Name) || slices.Contains(strings.Fields(s.Secrets[takeover.Secret]), p.Machine) ||
+		p.Role == api.RoleMain && len(kind.Group(d.Nodes, api.RoleMain)) == 1
+}

@@ -1,0 +1,84 @@
+package alarms
+
+import (
+	_ "embed"
+	"slices"
+	"strconv"
+	"strings"
+	"text/template"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+// Secrets of the receivers. URLs contain tokens.
+const (
+	SecretMail    = "alarms-mail-password"
+	SecretWebhook = "alarms-webhook-url"
+	SecretChat    = "alarms-chat-url"
+	SecretPing    = "alarms-ping-url"
+)
+
+// Secrets are all that Config may have placeholders for.
+var Secrets = []string{SecretMail, SecretWebhook, SecretChat, SecretPing}
+
+// SecretsOf returns those of the Secrets that a deployment uses.
+func SecretsOf(d api.Deployment) []string {
+	config := Config(d)
+	return slices.DeleteFunc(slices.Clone(Secrets), func(name string) bool { return !strings.Contains(config, "${secret:"+name+"}") })
+}
+
+// rights lets only the nodes with an Alertmanager read the Secrets.
+func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
+	if slices.ContainsFunc(assigned, func(a api.Assignment) bool { return a.Unit == api.AlertmanagerUnit }) {
+		for _, name := range Secrets {
+			out = append(out, kind.Right{Key: api.SecretsPrefix + name})
+		}
+	}
+	return out
+}
+
+// receivers returns the names of those that get alarms.
+func receivers(d api.Deployment) []string {
+	out := []string{}
+	for _, key := range []string{settingMail, settingWebhook, settingChat} {
+		if kind.Value[bool](d, key) {
+			out = append(out, strings.TrimPrefix(key, Setting+"."))
+		}
+	}
+	return out
+}
+
+// MailPort returns the port of the mail server, or 0 if there is none.
+func MailPort(d api.Deployment) int { return portOf(kind.Value[string](d, SettingMailServer)) }
+
+// implicitTLS is the port of mail servers that start with TLS, and so do not offer STARTTLS.
+const implicitTLS = 465
+
+//go:embed alertmanager.yml.tmpl
+var configText string
+
+// The usual delimiters belong to Alertmanager's own templates.
+var configTemplate = template.Must(template.New("").Delims("[[", "]]").Funcs(template.FuncMap{"quote": quote}).Parse(configText))
+
+// Config returns the configuration of Alertmanager, with placeholders for Secrets.
+func Config(d api.Deployment) string {
+	text := func(key string) string { return kind.Value[string](d, key) }
+	on := func(key string) bool { return kind.Value[bool](d, key) }
+	var b strings.Builder
+	_ = configTemplate.Execute(&b, struct { // it only reads these fields
+		Stack, To, From, Server, User string
+		StartTLS, Webhook, Chat       bool
+		PingSeconds                   int
+	}{
+		Stack: d.Stack, To: strings.Join(kind.Value[[]string](d, settingMailTo), ", "),
+		From: text(settingMailFrom), Server: text(SettingMailServer), User: text(SettingMailUser),
+		StartTLS: on(SettingMailTLS) && MailPort(d) != implicitTLS, Webhook: on(settingWebhook), Chat: on(settingChat),
+		PingSeconds: int(kind.Value[time.Duration](d, settingPingEvery).Seconds()),
+	})
+	return b.String()
+}
+
+// quote returns a text of users as a YAML string in which the agent finds no placeholder.
+func quote(text string) string { return strings.ReplaceAll(strconv.Quote(text), "${", `\x24{`) }
