@@ -163,7 +163,7 @@ func commonKeys() []key {
 			field: func(s *Spec) any { return &s.Nodes.Data.Disk }},
 
 		{path: "devctl:redis", doc: "The Redis Cluster.",
-			want: "a mapping with the keys shards, replicas, maxmemory and failover"},
+			want: "a mapping with the keys shards, replicas, maxmemory, failover and open"},
 		{path: "devctl:redis.shards", example: 3, min: 0, max: api.MaxShards,
 			doc:   "Number of shards. Redis Cluster needs three primaries to agree on a failover. With 0, the stack has no Redis and no data nodes.",
 			want:  wantShards,
@@ -178,6 +178,11 @@ func commonKeys() []key {
 			want:    "a size of 8MiB or more in KiB, MiB or GiB, for example 64MiB",
 			pattern: patternSize,
 			field:   func(s *Spec) any { return &s.Redis.MaxMemory }},
+		{path: "devctl:redis.open", example: true,
+			doc: "Accept clients without a login, such as those from before Redis 6. Anyone who reaches the cluster can then read and " +
+				"change all keys, and read the password of the replicas.",
+			want:  "true or false",
+			field: func(s *Spec) any { return &s.Redis.Open }},
 		{path: "devctl:redis.failover", doc: "When a replica takes over from a primary that does not respond.",
 			want: "a mapping with the keys maxLag and maxWait"},
 		{path: "devctl:redis.failover.maxLag", example: "30s", min: int(10 * time.Second),

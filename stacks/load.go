@@ -205,7 +205,8 @@ func (l *loader) value(k key, n *yaml.Node) {
 		*field = size
 	case *Duration:
 		var length Duration
-		if n.Kind != yaml.ScalarNode || length.UnmarshalText([]byte(n.Value)) != nil || length < Duration(k.min) {
+		unreadable := n.Kind != yaml.ScalarNode || length.UnmarshalText([]byte(n.Value)) != nil
+		if unreadable || length < Duration(k.min) || k.max > 0 && length > Duration(k.max) {
 			l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
 			return
 		}

@@ -18,7 +18,7 @@ type Setting struct {
 	Want string // completes the sentence "must be …"
 	// Default also sets the type: bool, int, string, []string, Bytes, time.Duration, or a slice of structs with Items.
 	Default  any
-	Min, Max int    // of a number; Min also limits a size, a time and the length of a list
+	Min, Max int    // of a number or a time; Min also limits a size and the length of a list
 	Pattern  string // of a string, or of each item of a list
 	Example  string // of a value or a list's item, if Default is empty
 	Required bool   // in its mapping
