@@ -54,7 +54,7 @@ var builtIn = []Rule{
 		Summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail"},
 	{Name: "BackupOld", Severity: api.SeverityWarning, For: 15 * time.Minute,
 		Expr: `max by (kind, name) (time() - devctl_backup_timestamp_seconds > 2 * devctl_backup_interval_seconds` +
-			` or (devctl_backup_failed == 1 unless devctl_backup_timestamp_seconds))`,
+			` or (devctl_backup_failed == 1 unless (devctl_backup_timestamp_seconds and devctl_backup_interval_seconds)))`,
 		Summary: "The {{ $labels.kind }} backup{{ with $labels.name }} of {{ . }}{{ end }} is overdue"},
 	{Name: "CertificateExpiring", Severity: api.SeverityWarning, For: 15 * time.Minute,
 		Expr:    `floor((max by (kind, name) (devctl_certificate_expiry_timestamp_seconds) - time()) / 86400) < 14`,

@@ -73,7 +73,7 @@ const (
 	wantServer     = "HOST:PORT, for example smtp.example.com:587"
 	wantInstances  = "a number from 1 to 1000"
 	wantMemory     = "a size of 1MiB or more, for example 256MiB"
-	wantEmpty      = "a mapping without keys: {}"
+	wantEmpty      = "{}: the URL is the secret "
 )
 
 var cooldown = kind.Setting{Key: "cooldown", Default: DefaultCooldown, Min: int(10 * time.Second),
@@ -95,8 +95,10 @@ var settings = []kind.Setting{
 	{Key: SettingMailTLS, Default: true, Want: "true or false",
 		Doc: "Encrypts the connection: with TLS on port 465, with STARTTLS on others. Default: true."},
 
-	{Key: settingWebhook, Want: wantEmpty, Doc: "Posts alarms as Alertmanager's JSON to the URL in the secret " + SecretWebhook + "."},
-	{Key: settingChat, Want: wantEmpty, Doc: "Posts alarms in Slack's format to the URL in the secret " + SecretChat + "."},
+	{Key: settingWebhook, Want: wantEmpty + SecretWebhook,
+		Doc: "Posts alarms as Alertmanager's JSON to the URL in the secret " + SecretWebhook + "."},
+	{Key: settingChat, Want: wantEmpty + SecretChat,
+		Doc: "Posts alarms in Slack's format to the URL in the secret " + SecretChat + "."},
 	{Key: settingPing, Want: "a mapping with the key every, or {}",
 		Doc: "Posts to the URL in the secret " + SecretPing + " while alarms work. A service there can tell you when the stack is gone."},
 	{Key: settingPingEvery, Default: time.Minute, Min: int(10 * time.Second), Want: "a time of 10s or more, for example 5m",

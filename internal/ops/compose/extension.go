@@ -26,17 +26,18 @@ const extensionKey = "x-devctl"
 
 // extension is its value.
 type extension struct {
-	Autoscale *autoscale  `json:"autoscale"`
-	Check     *check      `json:"check"`
-	Schedule  *string     `json:"schedule"`
-	Watch     []string    `json:"watch"`
-	Alarm     *alarm      `json:"alarm"`
-	Timeout   string      `json:"timeout"`
-	Singleton loose[bool] `json:"singleton"`
-	Egress    []string    `json:"egress"`
-	Host      *hosts      `json:"host"`
-	Port      *loose[int] `json:"port"`
-	Auth      authSetting `json:"auth"`
+	Autoscale *autoscale   `json:"autoscale"`
+	Check     *check       `json:"check"`
+	Schedule  *string      `json:"schedule"`
+	Watch     []string     `json:"watch"`
+	Alarm     *alarm       `json:"alarm"`
+	Timeout   string       `json:"timeout"`
+	Singleton loose[bool]  `json:"singleton"`
+	Egress    []string     `json:"egress"`
+	Host      *hosts       `json:"host"`
+	Port      *loose[int]  `json:"port"`
+	Auth      authSetting  `json:"auth"`
+	Metrics   *portAndPath `json:"metrics"`
 	// Certificate is the name of a secret, or stackCertificate.
 	Certificate string `json:"certificate"`
 	// Login is the name of a secret for the registry of the image.
@@ -49,7 +50,7 @@ type extension struct {
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
-	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true",
+	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
@@ -101,6 +102,7 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	}
 	l.sites(out, e)
 	out.Auth = l.auth(path+".auth", e.Auth)
+	out.Metrics = l.metrics(s.Name, e.Metrics)
 	if e.Check != nil {
 		out.Check = l.check(path+".check", *out, *e.Check)
 		if l.ends(s.Name) || out.Health != nil {

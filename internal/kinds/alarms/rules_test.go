@@ -1,0 +1,63 @@
+package alarms
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/test/program"
+)
+
+// monitored returns a deployment with alarms.
+func monitored() api.Deployment {
+	d := api.Deployment{Stack: "team", Settings: map[string]json.RawMessage{}}
+	set(d, api.SettingMonitoring, true)
+	return d
+}
+
+func set[T any](d api.Deployment, key string, value T) { d.Settings[key], _ = json.Marshal(value) }
+
+func write(t *testing.T, dir, name, text string) (path string) {
+	t.Helper()
+	path = filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestRules(t *testing.T) {
+	t.Parallel()
+	d, dir := monitored(), t.TempDir()
+	set(d, settingPing, true)
+	set(d, SettingRules, []Rule{{
+		Name: "Own", Expr: "queue # a comment\n> 5", Severity: "warning", Summary: `"{{ $labels.name }}": {{ $value }} ${secret:redis-app} \ #`,
+	}})
+	if strings.Contains(Rules(d), "${") {
+		t.Error("the agent would put a secret into the rules")
+	}
+	cases, err := os.ReadFile("testdata/cases.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range builtIn {
+		if !strings.Contains(string(cases), "- alertname: "+r.Name+"\n") {
+			t.Errorf("%s fires in no case", r.Name)
+		}
+	}
+	write(t, dir, "rules.yml", Rules(d))
+	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", string(cases)))
+}
+
+func TestOwnRuleReplacesBuiltIn(t *testing.T) {
+	t.Parallel()
+	d := monitored()
+	set(d, SettingRules, []Rule{{Name: "DiskNearlyFull", Expr: "own_disk > 1", Severity: "critical"}})
+	if text := Rules(d); strings.Contains(text, "devctl_node_disk") || !strings.Contains(text, "own_disk") {
+		t.Errorf("the rules are:\n%s", text)
+	}
+	program.Must(t, "promtool", "check", "rules", write(t, t.TempDir(), "rules.yml", Rules(d)))
+}

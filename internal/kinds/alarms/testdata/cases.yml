@@ -1,0 +1,259 @@
+# Cases for `promtool test rules`. Each series has one sample a minute.
+rule_files: [rules.yml]
+evaluation_interval: 1m
+tests:
+  - name: a node is lost, and then the quorum for a while
+    interval: 1m
+    input_series:
+      - {series: 'devctl_node_lost{node="data-1",instance="main-1"}', values: _ 1 1 stale}
+      - {series: 'devctl_node_lost{node="data-1",instance="main-2"}', values: _ 1 1 stale}
+      - {series: 'devctl_planned_work', values: 0 0 0 stale _ 0}
+    alert_rule_test:
+      - {alertname: NodeDown, eval_time: 0m}
+      - alertname: NodeDown
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, node: data-1}
+            exp_annotations: {summary: 'data-1 went down'}
+      - alertname: NodeDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, node: data-1}
+            exp_annotations: {summary: 'data-1 went down'}
+      - {alertname: NodeDown, eval_time: 5m}
+  - name: one of three members is away, first as planned
+    interval: 1m
+    input_series:
+      - {series: 'devctl_node_up{role="main",node="main-1"}', values: 1x20}
+      - {series: 'devctl_node_up{role="main",node="main-2"}', values: 1x20}
+      - {series: 'devctl_node_up{role="main",node="main-3"}', values: 1x20}
+      - {series: 'devctl_etcd_members_healthy', values: 2x9 3}
+      - {series: 'devctl_planned_work', values: 1x4 0x9}
+    alert_rule_test:
+      - {alertname: QuorumAtRisk, eval_time: 4m}
+      - alertname: QuorumAtRisk
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical}
+            exp_annotations: {summary: 'Only 2 members of etcd work, and the loss of another one stops all repairs'}
+      - {alertname: QuorumAtRisk, eval_time: 10m}
+  - name: five members can lose one
+    interval: 1m
+    input_series:
+      - {series: 'devctl_node_up{role="main",node="main-1"}', values: 1x20}
+      - {series: 'devctl_node_up{role="main",node="main-2"}', values: 1x20}
+      - {series: 'devctl_node_up{role="main",node="main-3"}', values: 1x20}
+      - {series: 'devctl_node_up{role="main",node="main-4"}', values: 1x20}
+      - {series: 'devctl_node_up{role="main",node="main-5"}', values: 1x20}
+      - {series: 'devctl_etcd_members_healthy', values: 4x4 3x4}
+    alert_rule_test:
+      - {alertname: QuorumAtRisk, eval_time: 4m}
+      - alertname: QuorumAtRisk
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical}
+            exp_annotations: {summary: 'Only 3 members of etcd work, and the loss of another one stops all repairs'}
+  - name: the quorum is lost
+    interval: 1m
+    input_series:
+      - {series: 'devctl_etcd_quorum{instance="main-1"}', values: 0x9}
+      - {series: 'devctl_etcd_quorum{instance="main-2"}', values: 1x3 stale}
+    alert_rule_test:
+      - {alertname: QuorumLost, eval_time: 3m}
+      - alertname: QuorumLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical}
+            exp_annotations: {summary: 'No controller has a quorum, so the stack cannot repair itself'}
+  - name: the only main node does not return
+    interval: 1m
+    input_series:
+      - {series: 'devctl_node_up{role="main",node="main-1"}', values: 1x20}
+      - {series: 'devctl_etcd_quorum', values: 1x3 stale}
+      - {series: 'devctl_etcd_members', values: 1x3 stale}
+      - {series: 'devctl_etcd_members_healthy', values: 1x3 stale}
+    alert_rule_test:
+      - {alertname: QuorumAtRisk, eval_time: 3m}
+      - {alertname: QuorumLost, eval_time: 9m}
+      - alertname: QuorumLost
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical}
+            exp_annotations: {summary: 'No controller has a quorum, so the stack cannot repair itself'}
+  - name: copies and instances are missing after planned work
+    interval: 1m
+    input_series:
+      - {series: 'devctl_data_replicas{kind="postgres",name="shop"}', values: 0x20}
+      - {series: 'devctl_data_replicas_wanted{kind="postgres",name="shop"}', values: 1x20}
+      - {series: 'devctl_data_replicas{kind="redis",name="alone"}', values: 0x20}
+      - {series: 'devctl_data_replicas_wanted{kind="redis",name="alone"}', values: 0x20}
+      - {series: 'devctl_data_primary_up{kind="redis",name="alone"}', values: 0x20}
+      - {series: 'devctl_service_instances{service="web"}', values: 2x20}
+      - {series: 'devctl_service_instances_ready{service="web"}', values: 0x20}
+      - {series: 'devctl_service_instances{service="stopped"}', values: 0x20}
+      - {series: 'devctl_service_instances_ready{service="stopped"}', values: 0x20}
+      - {series: 'devctl_planned_work', values: 1x9 0x9}
+    alert_rule_test:
+      - {alertname: NoReplica, eval_time: 9m}
+      - {alertname: NoPrimary, eval_time: 9m}
+      - {alertname: ServiceDown, eval_time: 9m}
+      - alertname: NoReplica
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, kind: postgres, name: shop}
+            exp_annotations: {summary: 'postgres shop has no replica in sync'}
+      - alertname: NoPrimary
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, kind: redis, name: alone}
+            exp_annotations: {summary: 'redis alone has no primary'}
+      - alertname: ServiceDown
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, service: web}
+            exp_annotations: {summary: 'No instance of web is ready'}
+  - name: DiskNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'devctl_node_disk_used_bytes{node="data-1",disk="system"}', values: 80x4 95x4}
+      - {series: 'devctl_node_disk_size_bytes{node="data-1",disk="system"}', values: 100x9}
+    alert_rule_test:
+      - {alertname: DiskNearlyFull, eval_time: 4m}
+      - alertname: DiskNearlyFull
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, node: "data-1", disk: "system"}
+            exp_annotations: {summary: 'The system disk of data-1 is 95% full'}
+  - name: MemoryNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'devctl_node_memory_used_bytes{node="data-1"}', values: 80x4 95x4}
+      - {series: 'devctl_node_memory_size_bytes{node="data-1"}', values: 100x9}
+    alert_rule_test:
+      - {alertname: MemoryNearlyFull, eval_time: 4m}
+      - alertname: MemoryNearlyFull
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, node: "data-1"}
+            exp_annotations: {summary: 'data-1 uses 95% of its memory'}
+  - name: RedisNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'devctl_redis_memory_used_bytes{server="cache"}', values: 80x4 95x4}
+      - {series: 'devctl_redis_memory_limit_bytes{server="cache"}', values: 100x9}
+    alert_rule_test:
+      - {alertname: RedisNearlyFull, eval_time: 4m}
+      - alertname: RedisNearlyFull
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, server: "cache"}
+            exp_annotations: {summary: 'Redis server cache uses 95% of its memory'}
+  - name: ShardNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'devctl_redis_memory_used_bytes{shard="1"}', values: 80x4 95x4}
+      - {series: 'devctl_redis_memory_limit_bytes{shard="1"}', values: 100x9}
+    alert_rule_test:
+      - {alertname: ShardNearlyFull, eval_time: 4m}
+      - alertname: ShardNearlyFull
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, shard: "1"}
+            exp_annotations: {summary: 'Redis shard 1 uses 95% of its memory'}
+  - name: one unit keeps crashing, and another only at its start
+    interval: 1m
+    input_series:
+      - {series: 'devctl_unit_restarts_total{node="worker-1",unit="a"}', values: 0+2x12}
+      - {series: 'devctl_unit_restarts_total{node="worker-1",unit="b"}', values: 0 6x11}
+    alert_rule_test:
+      - {alertname: CrashLoop, eval_time: 4m}
+      - alertname: CrashLoop
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, node: worker-1, unit: a}
+            exp_annotations: {summary: 'a on worker-1 keeps crashing'}
+  - name: requests fail
+    interval: 1m
+    input_series:
+      - {series: 'devctl_proxy_responses_total{service="web",code="5xx"}', values: 0+60x9}
+      - {series: 'devctl_proxy_responses_total{service="web",code="2xx"}', values: 0+180x9}
+      - {series: 'devctl_proxy_responses_total{service="busy",code="5xx"}', values: 0+60x9}
+      - {series: 'devctl_proxy_responses_total{service="busy",code="2xx"}', values: 0+6000x9}
+      - {series: 'devctl_proxy_responses_total{service="quiet",code="5xx"}', values: 0+1x9}
+      - {series: 'devctl_proxy_responses_total{service="stopped",code="5xx"}', values: 0+60x9}
+      - {series: 'devctl_service_instances{service="stopped"}', values: 0x9}
+    alert_rule_test:
+      - {alertname: Many5xx, eval_time: 2m}
+      - alertname: Many5xx
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, service: web}
+            exp_annotations: {summary: '25% of the requests to web fail'}
+  - name: backups stop
+    interval: 1m
+    input_series:
+      - {series: 'devctl_backup_timestamp_seconds{kind="stack"}', values: 0x40}
+      - {series: 'devctl_backup_interval_seconds{kind="stack"}', values: 600x40}
+      - {series: 'devctl_backup_timestamp_seconds{kind="etcd"}', values: 0+60x40}
+      - {series: 'devctl_backup_interval_seconds{kind="etcd"}', values: 600x40}
+    alert_rule_test:
+      - {alertname: BackupOld, eval_time: 30m}
+      - alertname: BackupOld
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, kind: stack}
+            exp_annotations: {summary: 'The stack backup is overdue'}
+  - name: the first backup never works
+    interval: 1m
+    input_series:
+      - {series: 'devctl_backup_failed{kind="postgres",name="shop"}', values: 1x20}
+    alert_rule_test:
+      - alertname: BackupOld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, kind: postgres, name: shop}
+            exp_annotations: {summary: 'The postgres backup of shop is overdue'}
+  - name: a certificate is not renewed
+    interval: 1m
+    input_series:
+      - {series: 'devctl_certificate_expiry_timestamp_seconds{kind="host",name="old.test"}', values: 864000x20}
+      - {series: 'devctl_certificate_expiry_timestamp_seconds{kind="host",name="new.test"}', values: 2592000x20}
+    alert_rule_test:
+      - alertname: CertificateExpiring
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, kind: host, name: old.test}
+            exp_annotations: {summary: 'The certificate of old.test has 9 days left'}
+  - name: alarms themselves fail
+    interval: 1m
+    input_series:
+      - {series: 'prometheus_rule_evaluation_failures_total{rule_group="/etc/rules.yml;Own"}', values: 0x3 1+1x5}
+      - {series: 'alertmanager_notifications_failed_total{integration="email"}', values: 0x3 1+1x5}
+    alert_rule_test:
+      - {alertname: RuleFails, eval_time: 3m}
+      - {alertname: DeliveryFails, eval_time: 3m}
+      - alertname: RuleFails
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, rule: Own}
+            exp_annotations: {summary: 'The rule Own fails; `devctl logs prometheus` says why'}
+      - alertname: DeliveryFails
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, integration: email}
+            exp_annotations: {summary: 'Messages by email fail; `devctl logs alertmanager` says why'}
+  - name: the text of users stays text
+    interval: 1m
+    input_series:
+      - {series: 'queue{name="mail"}', values: 7x3}
+    alert_rule_test:
+      - alertname: Own
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, name: mail}
+            exp_annotations: {summary: '"mail": 7 ${secret:redis-app} \ #'}
+      - alertname: Ping
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: none}
+            exp_annotations: {summary: 'Alarms work'}
