@@ -18,6 +18,7 @@ import (
 type fakeCluster struct {
 	fakeDatabases
 	fakeArchives
+	fakeAlarms
 	fakeUsage
 	Live      []api.Identity
 	Requested []api.RedisServer

@@ -15,6 +15,7 @@ var accessible = []string{
 	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout", "metrics show", "metrics config",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send", "redis bench",
 	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres restore", "postgres delete",
+	"alarms", "alarms silence", "alarms unsilence", "alarms test", "alarms shrink",
 }
 
 // bindAccess selects the stack that the file of --access is for.

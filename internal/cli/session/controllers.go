@@ -18,6 +18,7 @@ import (
 // Cluster is the part of the controllers' API that the commands use.
 type Cluster interface {
 	ops.Controllers
+	AlarmAPI
 	Mark(ctx context.Context, req api.MarkRequest) error
 	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
 	Forward(ctx context.Context, to api.ForwardRequest) (io.ReadWriteCloser, error)
