@@ -132,7 +132,7 @@ func Run(outer context.Context, c Config) error {
 	})
 	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
 	g.Go(func() error { return beat(ctx, cli, c, board) })
-	g.Go(func() error { return serve(ctx, c, ca, board.desiredOrApplied) })
+	g.Go(func() error { return serve(ctx, c, ca, routesOf(c, node, sd, board.desiredOrApplied)) })
 	for _, k := range own {
 		if k.Attend != nil {
 			n := node

@@ -76,16 +76,20 @@ func (f *forwards) dial(r *http.Request) (net.Conn, error) {
 // target returns the address (host:port) at which the node reaches a port of an instance.
 func (f *forwards) target(req api.ForwardRequest) (string, error) {
 	for _, a := range f.assigned() {
-		if a.Unit != req.Name || a.Instance == nil || !units.IsFromCompose(a.Unit) {
-			continue
+		if a.Unit == req.Name && a.Instance != nil && units.IsFromCompose(a.Unit) {
+			return addressOf(f.address, a, req.Port)
 		}
-		if port := a.Instance.Ports[req.Port]; port > 0 {
-			return net.JoinHostPort(f.address, strconv.Itoa(port)), nil
-		}
-		if address := mesh.AddressOf(f.address, a.Unit); address.IsValid() {
-			return net.JoinHostPort(address.String(), strconv.Itoa(req.Port)), nil
-		}
-		return "", fmt.Errorf("the service has no TCP port %d: add it to expose", req.Port)
 	}
 	return "", fmt.Errorf("the node has no instance %q", req.Name)
+}
+
+// addressOf is target for an instance on the node with this address.
+func addressOf(node string, a api.Assignment, port int) (string, error) {
+	if outer := a.Instance.Ports[port]; outer > 0 {
+		return net.JoinHostPort(node, strconv.Itoa(outer)), nil
+	}
+	if address := mesh.AddressOf(node, a.Unit); address.IsValid() {
+		return net.JoinHostPort(address.String(), strconv.Itoa(port)), nil
+	}
+	return "", fmt.Errorf("the service has no TCP port %d: add it to expose", port)
 }

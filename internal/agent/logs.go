@@ -19,6 +19,8 @@ import (
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
 
@@ -28,18 +30,28 @@ const orgController = "devctl:controller"
 // maxReaders is how many clients can read the node's journal at once.
 const maxReaders = 16
 
-// serve lets the controllers read the node's journal and use, and connect to its containers, until ctx ends.
-func serve(ctx context.Context, c Config, ca string, assigned func() []api.Assignment) error {
-	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
-	if err != nil {
-		return err
-	}
+// routesOf returns what the controllers can ask of the node.
+func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assignment) http.Handler {
 	routes := http.NewServeMux()
 	routes.HandleFunc(api.PathUsage, serveUsage)
+	routes.Handle(api.PathMetrics, &metrics{
+		node: node, kinds: kinds.All, base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
+		systemd: sd, usage: readUsage, scrapes: make(chan struct{}, maxScrapes),
+	})
+	routes.Handle(api.PathChaos, crashes{sd, assigned})
 	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
 	routes.Handle(api.PathLogs, newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
 		return exec.CommandContext(ctx, argv[0], argv[1:]...)
 	}))
+	return routes
+}
+
+// serve answers requests until ctx ends.
+func serve(ctx context.Context, c Config, ca string, routes http.Handler) error {
+	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
+	if err != nil {
+		return err
+	}
 	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for {
 		l, err := net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.AgentPort)))

@@ -3,11 +3,19 @@ package agent
 import (
 	"net/http"
 	"os"
+	"path"
 	"slices"
 
+	"devctl/api"
 	"devctl/internal/agent/usage"
 	"devctl/internal/api/httpbody"
 )
+
+func readUsage() (api.NodeUsage, error) {
+	now, err := usage.Read(os.DirFS("/"))
+	now.Disks = slices.Concat(usage.Disk("system", path.Dir(api.DataDir)), usage.Disk("volumes", api.VolumesDir))
+	return now, err
+}
 
 // serveUsage sends the node's counters. They are not in the heartbeat, which etcd stores and sends to every worker.
 func serveUsage(w http.ResponseWriter, r *http.Request) {
@@ -15,7 +23,7 @@ func serveUsage(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only controllers may read the node's use", http.StatusForbidden)
 		return
 	}
-	now, err := usage.Read(os.DirFS("/"))
+	now, err := readUsage()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

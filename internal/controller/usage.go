@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"strconv"
 	"sync"
 	"time"
 
@@ -54,7 +52,7 @@ func (c *controller) usage(ctx context.Context, nodes []api.NodeRecord) map[stri
 }
 
 func (c *controller) usageOf(ctx context.Context, address string) (u api.NodeUsage, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+net.JoinHostPort(address, strconv.Itoa(api.AgentPort))+api.PathUsage, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+agentAt(address)+api.PathUsage, nil)
 	if err != nil {
 		return u, err
 	}

@@ -19,8 +19,12 @@ type Admin struct {
 
 // connect logs in to the primary on the node with this address.
 func (a Admin) connect(ctx context.Context, primary string) (*pgconn.PgConn, error) {
+	return connectAsSuperuser(ctx, primary, Port(a.Server), Password(a.Secret, Superuser))
+}
+
+func connectAsSuperuser(ctx context.Context, host string, port int, password string) (*pgconn.PgConn, error) {
 	return pgconn.Connect(ctx, fmt.Sprintf("host=%s port=%d user=%s password=%s dbname=postgres sslmode=require channel_binding=require",
-		primary, Port(a.Server), Superuser, Password(a.Secret, Superuser)))
+		host, port, Superuser, password))
 }
 
 // holds runs a statement, and reports whether it has returned a row.

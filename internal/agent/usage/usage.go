@@ -25,14 +25,14 @@ func Read(root fs.FS) (api.NodeUsage, error) {
 	if err := errors.Join(err, clockErr); err != nil {
 		return api.NodeUsage{}, fmt.Errorf("read the node's use: %w", err)
 	}
+	total, _ := r.number("proc/meminfo", "MemTotal:")
 	if node.Memory == 0 { // the top cgroup of a real machine has no counter in version 2
-		total, _ := r.number("proc/meminfo", "MemTotal:")
 		available, _ := r.number("proc/meminfo", "MemAvailable:")
 		node.Memory = int64(total-available) << 10
 	}
 	out := api.NodeUsage{
 		Usage: node, Uptime: time.Duration(uptime * float64(time.Second)), Processors: runtime.NumCPU(),
-		Units: map[string]api.Usage{}, Commands: r.commands(),
+		Units: map[string]api.Usage{}, Commands: r.commands(), MemorySize: int64(total) << 10,
 	}
 	r.addUnits(out.Units, "")
 	return out, nil

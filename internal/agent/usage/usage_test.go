@@ -52,6 +52,9 @@ func TestRead(t *testing.T) {
 			Usage: api.Usage{CPU: 9 * time.Second, Memory: 4096}, Uptime: 60500 * time.Millisecond, Processors: runtime.NumCPU(),
 			Units: map[string]api.Usage{"app-web-1.service": {CPU: 2 * time.Second, Memory: 200}}, Commands: 1,
 		}
+		if root["proc/meminfo"] != nil {
+			want.MemorySize = 10 << 10
+		}
 		got, err := Read(root)
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)

@@ -27,6 +27,7 @@ var Kind = kind.Kind{
 	Status:  status,
 	Attend:  attend,
 	Probe:   probe,
+	Measure: measure,
 
 	Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
 }

@@ -19,7 +19,7 @@ var sources embed.FS
 
 // Kind is the replicated folders. Their ports are among those of the instances, which firewalls already allow.
 var Kind = kind.Kind{
-	Role: api.RoleWorker, Attend: attend, Needs: needs,
+	Role: api.RoleWorker, Attend: attend, Needs: needs, Metrics: metrics,
 	Images: wantedImages, Units: place, Obstacles: obstacles, Supports: supports, Status: status, Correct: correct,
 	Keeper:   func(kind.Controller) kind.Keeper { return kind.Keeper{Key: Key, Pass: pass} },
 	Commands: []kind.Command{{Use: "keep-copy NAME", Help: "keep the copy of a replicated folder in sync (nodes with volumes)", Run: keepCopy}},

@@ -28,7 +28,7 @@ var Kind = kind.Kind{
 	Settings: []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
 		Doc: "Gives the nodes PostgreSQL, for `devctl postgres create`. `{}` turns it on. A service with `x-devctl.postgres` does so too."}},
 	Images: wantedImages, Ports: ports, Rights: rights, Units: Units, Obstacles: obstacles, Supports: supports, Rollout: rollout, Part: part,
-	Probe: probe, Commands: commands,
+	Probe: probe, Metrics: metrics, Measure: measure, Commands: commands,
 }
 
 // Wanted reports whether the spec or a service asks for PostgreSQL.

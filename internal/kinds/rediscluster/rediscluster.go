@@ -39,6 +39,8 @@ var Kind = kind.Kind{
 	Correct:   correct,
 	Attend:    attend,
 	Probe:     probe,
+	Metrics:   metrics,
+	Measure:   measure,
 	Renews: func(a api.Assignment, before string, after api.File) bool {
 		return a.Shard > 0 && redis.Renews(before, after.Content)
 	},

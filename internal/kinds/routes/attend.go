@@ -18,7 +18,10 @@ import (
 )
 
 // Kind is what nodes do for the proxy. Package containers orders its units among those of the services.
-var Kind = kind.Kind{Role: api.RoleWorker, Ports: endpointPorts, Attend: nodeRouter.attend, Commands: []kind.Command{relayCommand}, Probe: probe, Renews: renews, Renew: nodeRouter.renew}
+var Kind = kind.Kind{
+	Role: api.RoleWorker, Ports: endpointPorts, Attend: nodeRouter.attend, Commands: []kind.Command{relayCommand},
+	Probe: probe, Measure: measure, Renews: renews, Renew: nodeRouter.renew,
+}
 
 var nodeRouter router
 

@@ -48,7 +48,7 @@ func (i Instance) Assignment(unit units.Unit, files []api.File) api.Assignment {
 	return api.Assignment{
 		Node: i.Node.Name, Unit: unit.Name, Text: unit.Text, Files: files,
 		Dirs:  []api.File{{Path: path.Join(api.ServicesDir, unit.Name), Mode: 0o700}}, // containers may need files that everybody can read
-		Needs: needs, After: i.Service.DependsOn, Service: i.Service.Name, Instance: &i.Reach, Check: check,
+		Needs: needs, After: i.Service.DependsOn, Service: i.Service.Name, Instance: &i.Reach, Check: check, Metrics: i.Service.Metrics,
 	}
 }
 

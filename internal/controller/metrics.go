@@ -1,0 +1,120 @@
+package controller
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/metric"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+)
+
+// metricsPatience is how long metrics wait for etcd. Prometheus waits 5 s, and must learn in time that there is no quorum.
+const metricsPatience = 3 * time.Second
+
+func (c *controller) metricRoutes() []kind.Route {
+	return []kind.Route{
+		{Method: http.MethodGet, Path: api.PathMetrics, Role: api.Viewer, Foreign: true, Scraped: true, Handle: c.getMetrics},
+		{Method: http.MethodGet, Path: api.PathMetricTargets, Role: api.Viewer, Foreign: true, Scraped: true, Handle: c.getTargets},
+	}
+}
+
+// getMetrics sends the metrics of the stack, or of a node. Without a quorum, the stack only has those of etcd.
+func (c *controller) getMetrics(w http.ResponseWriter, r *http.Request) error {
+	if node, unit := r.URL.Query().Get("node"), r.URL.Query().Get("unit"); node != "" || unit != "" {
+		return c.relayMetrics(r.Context(), w, node, unit)
+	}
+	authority, err := c.authority.Expires()
+	if err != nil {
+		return err
+	}
+	members, s := c.survey(r.Context())
+	var set metric.Set
+	to := set.Subject()
+	to.AddBool("devctl_controller_leader", "Whether this controller leads.", c.leading.Load())
+	addMembers(to, members, s != nil)
+	if s != nil && s.deployment != nil {
+		now := s.now(c.self.Name, time.Now())
+		st := s.status(c.self.Stack, now)
+		st.Healthy = st.Healthy && !slices.ContainsFunc(members, func(m member) bool { return !m.healthy })
+		addStatus(to, st)
+		s.addDeadlines(to, authority)
+		for _, k := range kinds.All {
+			if k.Metrics != nil {
+				k.Metrics(s.forKeepers(now), st, to)
+			}
+		}
+	}
+	set.Send(w)
+	return nil
+}
+
+// survey returns etcd's members and the state. Either is nil if etcd does not answer in time.
+func (c *controller) survey(ctx context.Context) ([]member, *state) {
+	late, seen := time.After(metricsPatience), make(chan *state, 1)
+	go func() { // a look cannot be cancelled, because callers share it
+		defer close(seen)
+		if s, err := c.look(ctx); err == nil {
+			seen <- &s
+		}
+	}()
+	members, _ := c.members(ctx)
+	select {
+	case s := <-seen:
+		return members, s
+	case <-late:
+		return members, nil
+	}
+}
+
+// addMembers adds the metrics of etcd. answered is set if a read with a quorum has just worked.
+func addMembers(to metric.Subject, members []member, answered bool) {
+	voters, healthy := 0, 0
+	for _, m := range members {
+		voters, healthy = voters+kind.Bit(!m.learner), healthy+kind.Bit(m.healthy)
+		of := to.With("node", m.name)
+		of.AddBool("devctl_etcd_member_up", "Whether the member answers, votes and knows a leader.", m.healthy)
+		if m.answers {
+			of.Add("devctl_etcd_database_bytes", "Size of the member's database.", float64(m.size))
+			of.Add("devctl_etcd_quota_bytes", "Size from which on etcd refuses writes.", float64(m.quota))
+		}
+	}
+	to.AddBool("devctl_etcd_quorum", "Whether this controller reaches a quorum.", answered || healthy > voters/2)
+	if len(members) > 0 {
+		to.Add("devctl_etcd_members", "Members with a vote.", float64(voters))
+		to.Add("devctl_etcd_members_healthy", "Members that are up.", float64(healthy))
+	}
+}
+
+func addStatus(to metric.Subject, st api.Status) {
+	to.AddBool("devctl_stack_healthy", "Whether the stack is healthy.", st.Healthy)
+	to.AddBool("devctl_stack_settled", "Whether everything in the deployment is ready.", st.Settled)
+	for _, n := range slices.Concat(st.Nodes, st.Missing) {
+		of := to.With("node", n.Name).With("role", string(n.Role)).With("zone", n.Zone)
+		of.AddBool("devctl_node_up", "Whether the node sends heartbeats.", n.State != api.NodeMissing)
+	}
+	for _, s := range st.Services {
+		if s.Trigger != nil {
+			continue
+		}
+		if s.Stopped {
+			s.Instances, s.Ready = 0, 0
+		}
+		of := to.With("service", s.Name)
+		of.Add("devctl_service_instances", "Instances that should run.", float64(s.Instances))
+		of.Add("devctl_service_instances_ready", "Instances that are ready.", float64(s.Ready))
+	}
+}
+
+// addDeadlines adds the ages of backups and the ends of certificates. authority is that of the stack's CA.
+func (s state) addDeadlines(to metric.Subject, authority time.Time) {
+	b := kind.Backups.In(s.values)
+	kind.AddBackup(kind.Of(to, "stack", ""), b.Checked, s.deployment.Backups.Every(), b.BackupProblem)
+	kind.AddBackup(kind.Of(to, "etcd", ""), b.Snapshot, snapshotEvery, b.SnapshotProblem)
+	for _, c := range s.certificates(authority, nil) {
+		kind.AddExpiry(kind.Of(to, "stack", c.Owner), c.Expires)
+	}
+}
