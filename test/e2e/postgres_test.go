@@ -132,6 +132,8 @@ func TestPostgres(t *testing.T) {
 		}
 		s.prints(t, s.url, "postgres", "show", "shop", "--show-secrets")
 		s.prints(t, "shop at port 32000", "status")
+		s.prints(t, `devctl_data_replicas_wanted{kind="postgres",name="shop"} 2`, "metrics", "show")
+		s.prints(t, "devctl_postgres_replication_lag_seconds{", "metrics", "show", "worker-1")
 		s.prints(t, "database system is ready", "logs", "shop_postgres")
 		s.write(t, "stacks/team.yaml", "services:\n"+web+fmt.Sprintf(reportsTask, newestImage(t, "localhost/devctl/postgres")))
 		s.prints(t, "shop/reports", "preview")

@@ -1,0 +1,98 @@
+package statuscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+)
+
+// NewMetricsCommand returns `devctl metrics`.
+func NewMetricsCommand(d *session.Session) *cobra.Command {
+	return session.NewGroup(&cobra.Command{
+		Use:   "metrics",
+		Short: "Read a stack's metrics, or connect your own Prometheus",
+		Long: `Every stack has metrics in Prometheus' format. With devctl:monitoring in the spec, the stack keeps them itself.
+Your own Prometheus can also scrape them.`,
+		Example: `  devctl metrics show
+  devctl --access local-prometheus.json metrics config scrape`,
+	}, newMetricsShowCommand(d), newMetricsConfigCommand(d))
+}
+
+func newMetricsShowCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show [NODE [UNIT]]",
+		Short: "Print the current metrics of the stack, a node or an instance",
+		Long: `Prints the metrics of the stack, or those of a node and what runs on it. With the unit of an instance, it prints
+what the instance serves at the port in x-devctl.metrics.`,
+		Example: `  devctl metrics show
+  devctl metrics show worker-1
+  devctl metrics show worker-1 app-web-1`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 2 {
+				return session.Usagef(cmd, "too many arguments: usage: %s", cmd.UseLine())
+			}
+			return nil
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			args = append(args, "", "")
+			return showMetrics(cmd.Context(), d, args[0], args[1])
+		},
+	}
+}
+
+func showMetrics(ctx context.Context, d *session.Session, node, unit string) error {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if unit != "" {
+		unit = strings.TrimSuffix(unit, ".service") + ".service"
+	}
+	text, err := c.Metrics(ctx, node, unit)
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Message == "there is no "+api.PathMetrics {
+		return ops.WithNext(errors.New("the controllers run an older devctl, which has no metrics"), "devctl up")
+	}
+	if err != nil {
+		return fmt.Errorf("read the metrics: %w", err)
+	}
+	defer text.Close()
+	_, err = io.Copy(d.Streams.Out, text)
+	return err
+}
+
+func newMetricsConfigCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "config FOLDER",
+		Short: "Write the configuration and the certificates for your own Prometheus",
+		Long: `Writes prometheus.yml, ca.crt, client.crt and client.key into a folder. With them, a Prometheus scrapes the stack
+through its controllers, and Grafana queries the stack's own Prometheus.
+
+It needs a viewer's file in --access. The files work until that access ends. Then grant it again, and repeat this command.`,
+		Example: `  devctl access grant prometheus --for 8760h
+  devctl --access local-prometheus.json metrics config scrape`,
+		Args: session.Exactly("FOLDER"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if d.Access.Role != api.Viewer {
+				return session.Usagef(cmd, "--access must name a viewer's file: `devctl access grant prometheus --for 8760h` writes one")
+			}
+			config, err := d.Access.WriteScrapeConfig(args[0])
+			if err != nil {
+				return err
+			}
+			d.Say("Wrote %s and its certificates. They work until %s:\n  prometheus --config.file %s",
+				config, d.Access.Expires.Local().Format(time.DateTime), session.Quoted(config))
+			return nil
+		},
+	}
+}

@@ -1,0 +1,105 @@
+// Package monitoring runs Prometheus and Alertmanager on two workers. Package alarms says what they look for, and whom they tell.
+package monitoring
+
+import (
+	"embed"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/kinds/kind"
+)
+
+const (
+	daysSetting   = api.SettingMonitoring + ".days"
+	diskSetting   = api.SettingMonitoring + ".disk"
+	memorySetting = api.SettingMonitoring + ".memory"
+
+	image = "monitoring"
+	// gossipPort is where the Alertmanagers agree on what they have sent.
+	gossipPort = api.AlertmanagerPort + 1
+)
+
+//go:embed monitoring
+var sources embed.FS
+
+// Kind is both programs.
+var Kind = kind.Kind{
+	Settings: []kind.Setting{
+		{Key: api.SettingMonitoring, Want: "a mapping, for example {}",
+			Doc: "Runs Prometheus and Alertmanager on two workers, for charts and alarms. `{}` turns it on."},
+		{Key: daysSetting, Default: 15, Min: 1, Max: 400, Want: "a number of days from 1 to 400",
+			Doc: "Days after which Prometheus deletes samples. Default: 15."},
+		{Key: diskSetting, Default: kind.Bytes(1 << 30), Min: 256 << 20, Want: "a size of at least 256MiB",
+			Doc: "Disk space from which on each Prometheus deletes its oldest samples. Default: 1GiB."},
+		{Key: memorySetting, Default: kind.Bytes(512 << 20), Min: 256 << 20, Want: "a size of at least 256MiB",
+			Doc: "Memory limit of each Prometheus. Default: 512MiB."},
+	},
+	Images: wantedImages, Ports: ports, Rights: rights, Units: place, Supports: supports, Status: status, Probe: probe, Keeper: newKeeper,
+	Commands: []kind.Command{{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await}},
+}
+
+func on(d api.Deployment) bool { return kind.Value[bool](d, api.SettingMonitoring) }
+
+func wantedImages(d api.Deployment) []kind.Image {
+	if !on(d) {
+		return nil
+	}
+	return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources, Suite: images.Trixie}}
+}
+
+func ports(d api.Deployment) []kind.Port {
+	if !on(d) {
+		return nil
+	}
+	own := kind.Open("monitoring", api.RoleWorker, api.PrometheusPort, gossipPort, api.RoleMain, api.RoleWorker)
+	out := []kind.Port{own.Of("the monitoring (" + api.SettingMonitoring + ")")}
+	for _, role := range api.Roles() {
+		out = append(out, kind.Open("metrics", role, api.AgentPort, api.AgentPort, api.RoleWorker))
+	}
+	return out
+}
+
+// rights gives the certificate only to the workers that run the programs.
+func rights(_ api.Role, assigned []api.Assignment) []kind.Right {
+	if !slices.ContainsFunc(assigned, ours) {
+		return nil
+	}
+	return []kind.Right{{Key: api.SecretsPrefix + certificateSecret}}
+}
+
+func ours(a api.Assignment) bool {
+	return a.Unit == api.PrometheusUnit || a.Unit == api.AlertmanagerUnit
+}
+
+func supports(before, after api.Deployment, nodes kind.Nodes) error {
+	old := slices.IndexFunc(nodes, func(n api.NodeRecord) bool { return n.Version == api.FirstVersion })
+	if old >= 0 && on(after) && !on(before) {
+		return fmt.Errorf("%s runs devctl %s, which has no metrics for %s", nodes[old].Name, api.FirstVersion, api.SettingMonitoring)
+	}
+	return nil
+}
+
+func status(v kind.View) kind.Status {
+	if !on(v.Deployment) {
+		return kind.Status{}
+	}
+	var nodes []string
+	ready := map[string]int{} // by unit
+	for _, a := range v.Assignments {
+		if !ours(a) {
+			continue
+		}
+		n, _ := v.Node(a.Node)
+		ready[a.Unit] += kind.Bit(slices.ContainsFunc(n.Units, func(u api.UnitStatus) bool { return u.Name == a.Unit && u.Ready() }))
+		nodes = slices.Compact(append(nodes, a.Node))
+	}
+	text := "waits for a worker"
+	if len(nodes) > 0 {
+		text = fmt.Sprintf("Prometheus %d/%d, Alertmanager %d/%[2]d, on %[4]s",
+			ready[api.PrometheusUnit], len(nodes), ready[api.AlertmanagerUnit], strings.Join(nodes, ", "))
+	}
+	return kind.Status{Rows: []api.KindStatus{{Name: "monitoring", Text: text}}}
+}
