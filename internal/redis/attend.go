@@ -108,6 +108,9 @@ type Local struct {
 	Address string // host:port
 	Folder  string // with its data
 
+	// Connections stay open, because a new one costs more than the questions.
+	own, primary client
+
 	copy    progress
 	elects  setting // it may take over by itself
 	hosts   setting // it sends clients to the hosts that members announce
@@ -116,6 +119,12 @@ type Local struct {
 	checked time.Time // when load balancers could last check it
 	flushed time.Time
 	flushes atomic.Bool
+}
+
+// Close closes its connections.
+func (l *Local) Close() {
+	l.own.Close()
+	l.primary.Close()
 }
 
 // setting is what the node last told a member. Redis forgets it when it stops.
@@ -143,7 +152,7 @@ const recent = 5 * time.Second
 // Attend returns the member's current status, without its shard. It lets the member serve copies once it has a complete
 // one. While that copy is also recent, it lets the member take over from its primary.
 //
-// Attend opens one connection and fails after one second without an answer. If it returns both an instance and an
+// Attend fails after one second without an answer. If it returns both an instance and an
 // error, the error is only about the copy.
 func (l *Local) Attend(ctx context.Context, creds Credentials) (api.RedisInstance, error) {
 	_, portText, err := net.SplitHostPort(l.Address)
@@ -154,8 +163,7 @@ func (l *Local) Attend(ctx context.Context, creds Credentials) (api.RedisInstanc
 	if err != nil {
 		return api.RedisInstance{}, fmt.Errorf("inspect Redis at %s: port %q is not a number", l.Address, portText)
 	}
-	c := newClient(l.Address, creds)
-	defer c.Close()
+	c := l.own.reuse(l.Address, creds)
 	before, log, filesErr := storedIn(l.Folder)
 	o, err := observe(ctx, c)
 	if err != nil {
@@ -224,7 +232,7 @@ func (l *Local) judge(ctx context.Context, c *client, o observation, whole bool,
 		}
 	}
 	// Other members only tell what they last heard from the primary. After this machine hung, that may be old.
-	if primary, err := offsetOf(ctx, o.primary(), c.creds); err == nil && o.linkUp {
+	if primary, err := offsetOf(ctx, l.primary.reuse(o.primary(), c.creds)); err == nil && o.linkUp {
 		l.copy.look(now, primary, o.offset)
 	}
 	return l.permit(ctx, c, o, whole && now.Sub(l.copy.synced) < recent)
@@ -260,8 +268,8 @@ func (o observation) primary() string {
 }
 
 // offsetOf asks a member for its replication offset.
-func offsetOf(ctx context.Context, address string, creds Credentials) (int64, error) {
-	replies, err := once(ctx, address, creds, command{"INFO", "replication"})
+func offsetOf(ctx context.Context, c *client) (int64, error) {
+	replies, err := c.do(ctx, command{"INFO", "replication"})
 	if err != nil {
 		return 0, err
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -43,6 +44,28 @@ func (c *client) Close() {
 		_ = c.conn.Close() // there is nothing left to write
 		c.conn = nil
 	}
+}
+
+// reuse returns c as a client of this server. It keeps the connection if that leads there, and the server has not closed it.
+func (c *client) reuse(address string, creds Credentials) *client {
+	if c.address != address || c.creds != creds || !c.idle() {
+		c.Close()
+		*c = *newClient(address, creds)
+	}
+	return c
+}
+
+// idle reports whether the connection is open, with nothing to read.
+func (c *client) idle() (idle bool) {
+	conn, open := c.conn.(syscall.Conn)
+	if !open {
+		return false
+	}
+	raw, err := conn.SyscallConn()
+	return err == nil && raw.Control(func(fd uintptr) {
+		_, err := syscall.Read(int(fd), make([]byte, 1)) // the socket does not block
+		idle = errors.Is(err, syscall.EAGAIN)
+	}) == nil && idle
 }
 
 // command is a command and its arguments.

@@ -45,6 +45,7 @@ var parts = []part{
 	{"folders", (*bench).folders},
 	{"postgres-failover", (*bench).postgresFailover},
 	{"postgres-throughput", (*bench).postgresThroughput},
+	{"idle", (*bench).idle},
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},
 	{"fleet", (*bench).fleet},

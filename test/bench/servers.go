@@ -310,7 +310,7 @@ func (b *bench) idleCost() (memory, processor float64, err error) {
 	const script = `for p in /proc/[0-9]*; do
 	[ "$(cat $p/comm 2>/dev/null)" = redis-server ] || cat $p/smaps_rollup 2>/dev/null
 done | awk '/^Private/ {kib += $2} END {print kib}'
-awk '{print $1 / 1e9}' /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || awk '/^usage_usec/ {print $2 / 1e6}' /sys/fs/cgroup/cpu.stat`
+` + processorSeconds
 	look := func() (memory, processor float64, err error) {
 		st, err := b.status()
 		if err != nil {

@@ -128,8 +128,7 @@ func (w *worker) follow(ctx context.Context) error {
 		written := "nothing yet"
 		current := time.Now() // when HAProxy last had the configuration that is on the disk, or was asked to load it
 		for {
-			// Do this even if no record has changed: HAProxy may have restarted.
-			tick.Reset(w.Pace())
+			due, wanted := false, want
 			select {
 			case <-gctx.Done():
 				return nil // the other goroutine returns the reason
@@ -138,6 +137,7 @@ func (w *worker) follow(ctx context.Context) error {
 			case placed = <-placements:
 				asked = true
 			case <-tick.C:
+				due = true // even if no record has changed: HAProxy may have restarted
 			}
 			if asked && nodes != nil {
 				p := placed
@@ -164,6 +164,9 @@ func (w *worker) follow(ctx context.Context) error {
 			}
 			now.holds = holdsEndpoint(w.Assigned())
 			w.report(now)
+			if !due && slices.Equal(want, wanted) { // as after most heartbeats
+				continue
+			}
 			lb, err := haproxy.Reconcile(gctx, haproxy.Socket, want, unsure...)
 			now.lb = &lb
 			if err != nil {
@@ -174,6 +177,7 @@ func (w *worker) follow(ctx context.Context) error {
 			}
 			failing = err != nil
 			w.report(now)
+			tick.Reset(w.Pace())
 			if failing || !behind(lb) {
 				current = time.Now()
 			} else if time.Since(current) > reloadPatience {

@@ -73,7 +73,12 @@ func attend(ctx context.Context, n kind.Node) error {
 				local[shard] = &redis.Local{Address: at, Folder: redis.DataFolder(shard)}
 			}
 		}
-		maps.DeleteFunc(local, func(shard int, _ *redis.Local) bool { return !slices.Contains(shards, shard) })
+		for shard, member := range local {
+			if !slices.Contains(shards, shard) {
+				member.Close()
+				delete(local, shard)
+			}
+		}
 		found, wrong := attendAll(ctx, local, creds)
 		maps.DeleteFunc(problems, func(shard int, _ string) bool { return wrong[shard] == nil })
 		for shard, err := range wrong {

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"devctl/internal/base/backoff"
+)
+
+// Bounds in percent of a core.
+const (
+	maxIdle       = 12.5
+	maxMonitoring = 5
+)
+
+// idle measures the processor time of a stack without clients.
+func (b *bench) idle() (section, error) {
+	s := section{
+		title: "Processor use of an idle stack",
+		text: fmt.Sprintf("All processes on the 8 nodes of the default stack, as their cgroups count them in %s without clients. The stack has rested for %s.",
+			idleTime, quietTime),
+		head: []string{"what", "percent of a core", "bound", ""},
+	}
+	if err := b.destroy(); err != nil {
+		return s, err
+	}
+	plain, err := b.idleWith()
+	if err != nil {
+		return s, err
+	}
+	monitored, err := b.idleWith("config:\n", "config:\n  devctl:monitoring: {}\n")
+	if err != nil {
+		return s, err
+	}
+	s.rows = [][]string{
+		append([]string{"the stack", fmt.Sprintf("%.1f", plain)}, atMost(plain, maxIdle)...),
+		append([]string{"what monitoring adds", fmt.Sprintf("%.1f", monitored-plain)}, atMost(monitored-plain, maxMonitoring)...),
+	}
+	if err := b.destroy(); err != nil {
+		return s, err
+	}
+	return s, b.spec()
+}
+
+// idleWith returns how many percent of a core the stack uses, with these changes of its spec.
+func (b *bench) idleWith(fromTo ...string) (float64, error) {
+	if err := b.spec(fromTo...); err != nil {
+		return 0, err
+	}
+	b.stood = false
+	if err := b.stand(); err != nil {
+		return 0, err
+	}
+	st, err := b.status()
+	if err != nil {
+		return 0, err
+	}
+	var used [2]float64 // seconds
+	var read [2]time.Time
+	for i, pause := range []time.Duration{quietTime, idleTime} {
+		if err := backoff.Sleep(b.ctx, pause); err != nil {
+			return 0, err
+		}
+		read[i] = time.Now()
+		for _, n := range st.Nodes {
+			out, err := b.onNode(n.Name, processorSeconds)
+			if err != nil {
+				return 0, err
+			}
+			var seconds float64
+			if _, err := fmt.Sscan(out, &seconds); err != nil {
+				return 0, fmt.Errorf("%s says %q: %w", n.Name, out, err)
+			}
+			used[i] += seconds
+		}
+	}
+	return 100 * (used[1] - used[0]) / read[1].Sub(read[0]).Seconds(), nil
+}
+
+// processorSeconds prints the processor time of a node, with either version of cgroups.
+const processorSeconds = `awk '{print $1 / 1e9}' /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null ||
+awk '/^usage_usec/ {print $2 / 1e6}' /sys/fs/cgroup/cpu.stat`
