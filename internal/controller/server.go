@@ -69,7 +69,7 @@ func (c *controller) routes() []kind.Route {
 	for _, k := range c.keepers {
 		out = append(out, k.Routes...)
 	}
-	return out
+	return append(out, c.metricRoutes()...)
 }
 
 // serve answers requests on l until ctx ends, and lets current ones finish. Without a TLS config, it serves plain HTTP.

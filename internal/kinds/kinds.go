@@ -6,12 +6,14 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/folders"
 	"devctl/internal/kinds/front"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/monitoring"
 	"devctl/internal/kinds/postgresbackups"
 	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/kinds/postgresservers"
@@ -41,6 +43,8 @@ var All = []kind.Kind{
 	volumebackups.Kind,
 	folders.Kind,
 	folders.OnDataNodes,
+	monitoring.Kind,
+	alarms.Kind,
 }
 
 // RolloutOf returns how a service changes.

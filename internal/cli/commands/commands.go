@@ -147,6 +147,7 @@ func commands(d *session.Session) []*cobra.Command {
 			backupcmd.NewBackupCommand(d), backupcmd.NewRecoverCommand(d), backupcmd.NewEtcdCommand(d),
 		}},
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), consolecmd.NewConsoleCommand(d),
+			statuscmd.NewMetricsCommand(d),
 			statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
 			statuscmd.NewVerifyCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
