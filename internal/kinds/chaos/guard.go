@@ -1,0 +1,152 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
+)
+
+// guard decides which faults a stack can take. A crashed machine returns with its disk, but the guard assumes that it is lost.
+type guard struct {
+	status      api.Status
+	deployment  api.Deployment // with all expected nodes, and what the controllers add
+	assignments []api.Assignment
+	found       []string // problems that the status does not show
+	old         []string // nodes whose agents cannot cause faults
+	fleet       bool     // the controllers have a token with which they create machines
+	needs       func(api.Status, api.Identity) (bool, error)
+}
+
+// plan returns all targets, and why they must not end.
+func (g guard) plan() api.ChaosPlan {
+	p := api.ChaosPlan{Problems: g.problems(), Targets: g.instances()}
+	if f := g.status.Fault; f.Open() {
+		p.Problems = []string{fmt.Sprintf("the stack has yet to heal from the fault of %s", f.Target)}
+	}
+	held, zones := g.holdings(), map[string][]string{}
+	add := func(t api.ChaosTarget) {
+		t.Refusals = g.refusals(t, held)
+		p.Targets = append(p.Targets, t)
+	}
+	for _, n := range g.status.Nodes {
+		zones[n.Zone] = append(zones[n.Zone], n.Name)
+		add(api.ChaosTarget{Scope: api.ScopeNode, Name: n.Name, Group: string(n.Role), Nodes: []string{n.Name}})
+	}
+	for _, zone := range slices.Sorted(maps.Keys(zones)) {
+		add(api.ChaosTarget{Scope: api.ScopeZone, Name: zone, Nodes: zones[zone]})
+	}
+	return p
+}
+
+// problems says why the stack is not healthy. Unlike Status.Healthy, this includes its own services and all copies of their data.
+func (g guard) problems() []string {
+	if !g.status.Healthy && len(g.status.Problems) > 0 {
+		return g.status.Problems
+	}
+	out := slices.Concat(g.found, g.incomplete())
+	for _, s := range g.status.Services {
+		if s.Ready < s.Instances {
+			out = append(out, fmt.Sprintf("%d of %d instances of %s are ready", s.Ready, s.Instances, s.Name))
+		}
+	}
+	if len(out) == 0 && !(g.status.Healthy && g.status.Settled) {
+		return []string{"a change is in progress"}
+	}
+	return out
+}
+
+// instances returns the instances of services from Compose files. A kill may damage the files that one is writing.
+func (g guard) instances() []api.ChaosTarget {
+	out := []api.ChaosTarget{}
+	for _, a := range g.assignments {
+		if a.Instance == nil || a.Once() || !units.IsFromCompose(a.Unit) {
+			continue
+		}
+		t := api.ChaosTarget{
+			Scope: api.ScopeInstance, Name: fmt.Sprint(a.Service, "-", a.Instance.Number), Group: a.Service, Nodes: []string{a.Node}, Unit: a.Unit,
+		}
+		for _, volume := range a.Instance.Volumes {
+			t.Refusals = append(t.Refusals, lastCopy("volume "+volume))
+		}
+		t.Refusals = slices.Concat(t.Refusals, g.lastFolders(t, a.Instance.Mounts), g.tooOld(t))
+		out = append(out, t)
+	}
+	slices.SortStableFunc(out, func(a, b api.ChaosTarget) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), len(a.Name)-len(b.Name), cmp.Compare(a.Name, b.Name))
+	})
+	return out
+}
+
+// refusals says why the machines of a target must not end together.
+func (g guard) refusals(t api.ChaosTarget, held []holding) (out []string) {
+	for _, h := range held {
+		if h.lostWith(t) {
+			out = append(out, h.loss)
+		}
+	}
+	out = slices.Concat(out, g.lastFolders(t, func(string) bool { return true }), g.tooOld(t))
+	cloud := facts.Of(g.deployment.Endpoint.Platform)
+	for _, name := range t.Nodes {
+		at := slices.IndexFunc(g.deployment.Nodes, func(n api.Identity) bool { return n.Name == name })
+		if at < 0 || slices.Contains(g.deployment.Drained, name) {
+			out = append(out, name+" is drained or leaves the stack, so it may not come back")
+			continue
+		}
+		node := g.deployment.Nodes[at]
+		if cloud.Name != "" && !cloud.Slots && !g.fleet && node.Role != api.RoleWorker {
+			out = append(out, fmt.Sprintf("nothing replaces %s if it is lost: the controllers lack the secret %s", name, facts.FleetToken))
+		}
+		if needed, _ := g.needs(g.status, node); needed && len(out) == 0 {
+			out = append(out, "a service cannot do without "+name+" now")
+		}
+	}
+	return out
+}
+
+// lastFolders returns the refusals for those replicated folders at risk that have files only on the target's nodes.
+func (g guard) lastFolders(t api.ChaosTarget, atRisk func(name string) bool) (out []string) {
+	for _, f := range g.status.Folders {
+		if atRisk(f.Name) && f.Needs(t.Nodes...) {
+			out = append(out, lastCopy("files in folder "+f.Name))
+		}
+	}
+	return out
+}
+
+func (g guard) tooOld(t api.ChaosTarget) (out []string) {
+	for _, node := range g.old {
+		if t.On(node) {
+			out = append(out, node+" runs an older devctl")
+		}
+	}
+	return out
+}
+
+// holding is something that a stack must keep: data, or a quorum.
+type holding struct {
+	nodes []string // one for each good copy, or for each vote
+	least int      // of these must stay
+	loss  string   // the refusal
+}
+
+func (h holding) lostWith(t api.ChaosTarget) bool {
+	left := 0
+	for _, node := range h.nodes {
+		left += kind.Bit(!t.On(node))
+	}
+	return left < len(h.nodes) && left < h.least
+}
+
+func lastCopy(of string) string { return "it has the last copy of " + of }
+
+func copies(of string, nodes ...string) holding { return holding{nodes, 1, lastCopy(of)} }
+
+func quorum(of string, members int, voters []string) holding {
+	return holding{voters, members/2 + 1, "there would be no majority of " + of}
+}

@@ -1,0 +1,97 @@
+package chaos
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/kinds/kind"
+)
+
+const (
+	agentTimeout = 4 * time.Second
+	maxAnswer    = 1024 // bytes from an agent
+)
+
+var errOld = errors.New("it runs an older devctl")
+
+// survey collects what the guard must know. It asks each agent, because a lost node keeps its heartbeat for some seconds.
+func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
+	st, err := k.Status(ctx)
+	g := guard{status: st, assignments: s.Assignments, needs: k.Needs}
+	if err != nil || s.Deployment == nil {
+		return g, err
+	}
+	token, err := k.Secret(ctx, facts.FleetToken)
+	if err != nil && !errors.Is(err, kind.ErrNoSecret) {
+		return g, err
+	}
+	if g.deployment, g.fleet = s.Target(), token != ""; !st.Healthy {
+		return g, nil
+	}
+	failures := make([]error, len(s.Nodes))
+	var all sync.WaitGroup
+	for i, n := range s.Nodes {
+		all.Go(func() { _, failures[i] = k.life(ctx, n, "") })
+	}
+	g.found = serverProblems(ctx, s)
+	all.Wait()
+	for i, n := range s.Nodes {
+		if errors.Is(failures[i], errOld) {
+			g.old = append(g.old, n.Name)
+		} else if failures[i] != nil {
+			g.found = append(g.found, fmt.Sprintf("%s does not respond: %v", n.Name, failures[i]))
+		}
+	}
+	return g, nil
+}
+
+// life asks a node for the life of an instance. Without a unit, it asks for that of the agent.
+func (k keeper) life(ctx context.Context, n api.NodeRecord, unit string) (api.Life, error) {
+	return k.ask(ctx, n, http.MethodGet, "?unit="+url.QueryEscape(unit), nil)
+}
+
+func (k keeper) crash(ctx context.Context, n api.NodeRecord, req api.Crash) error {
+	body, _ := json.Marshal(req) // it is plain data
+	_, err := k.ask(ctx, n, http.MethodPost, "", body)
+	return err
+}
+
+func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string, body []byte) (life api.Life, err error) {
+	if n.OfFirstRelease() {
+		return "", errOld
+	}
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	address := net.JoinHostPort(n.Address, strconv.Itoa(api.AgentPort))
+	req, err := http.NewRequestWithContext(ctx, method, "https://"+address+api.PathChaos+query, bytes.NewReader(body))
+	if err != nil {
+		return "", err
+	}
+	req.Close = true // a crash would leave a dead connection for the next request
+	resp, err := k.Nodes.RoundTrip(req)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	switch {
+	case err != nil, resp.StatusCode == http.StatusConflict:
+		return "", cmp.Or(err, fmt.Errorf("its agent says %q", bytes.TrimSpace(text)))
+	case resp.StatusCode != http.StatusOK, json.Unmarshal(text, &life) != nil: // some old agents send their journal
+		return "", errOld
+	}
+	return life, nil
+}
