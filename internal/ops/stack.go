@@ -43,6 +43,8 @@ type Controllers interface {
 	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
 	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
+	ChaosPlan(ctx context.Context) (api.ChaosPlan, error)
+	StartFault(ctx context.Context, req api.FaultRequest) (api.Fault, error)
 	Close()
 }
 

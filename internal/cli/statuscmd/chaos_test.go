@@ -1,0 +1,34 @@
+package statuscmd_test
+
+import (
+	"net/http"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/cli/clitest"
+	"devctl/internal/cli/session"
+)
+
+// TestChaosWithoutAFault covers all that ends before the probes start. test/e2e has the faults.
+func TestChaosWithoutAFault(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Run("chaos").Want(t, 0, "main-1,worker-1  yes", "no: it has the last copy of volume notes", "dry run")
+	w.Run("chaos", "node", "worker", "--yes").Want(t, 0, "chaos node worker-1 --run")
+	w.Run("chaos", "instance", "web", "-o", "json").Want(t, 0, `"dryRun": true`, `"name": "web-1"`)
+	w.Run("chaos", "node", "worker-2", "--run", "--yes").Want(t, session.ExitFailed, "last copy", "nothing was ended")
+	for want, args := range map[string][]string{
+		`has no node "wroker-1"`: {"node", "wroker-1"},
+		"unknown scope":          {"worker-1"},
+		"takes one NAME":         {"node", ""},
+		"--run needs":            {"--run", "--yes"},
+		"needs confirmation":     {"node", "--run"},
+		"--down does not take":   {"node", "--down=1h"},
+		"--down is for nodes":    {"instance", "--down=1m"},
+	} {
+		w.Run(append([]string{"chaos"}, args...)...).Want(t, session.ExitUsage, want)
+	}
+	w.Terminal("n").Run("chaos", "zone", "--run").Want(t, session.ExitCancelled, "Crash zone a (main-1, worker-1)")
+	w.Cluster.Refuse = &api.Error{Status: http.StatusNotFound}
+	w.Run("chaos").Want(t, session.ExitFailed, "older devctl")
+}
