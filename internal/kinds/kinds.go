@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/balancer"
+	"devctl/internal/kinds/chaos"
 	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/folders"
 	"devctl/internal/kinds/front"
@@ -45,6 +46,7 @@ var All = []kind.Kind{
 	folders.OnDataNodes,
 	monitoring.Kind,
 	alarms.Kind,
+	chaos.Kind,
 }
 
 // RolloutOf returns how a service changes.

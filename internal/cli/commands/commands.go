@@ -149,7 +149,7 @@ func commands(d *session.Session) []*cobra.Command {
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), consolecmd.NewConsoleCommand(d),
 			statuscmd.NewMetricsCommand(d),
 			statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
-			statuscmd.NewVerifyCommand(d), secretcmd.NewAccessCommand(d)}},
+			statuscmd.NewVerifyCommand(d), statuscmd.NewChaosCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
 			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d), postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))}},
 		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), upcmd.NewTrustCommand(d), configcmd.NewRenderCommand(d)}},
