@@ -22,7 +22,10 @@ import (
 	"devctl/stacks"
 )
 
-const redisTimeout = 5 * time.Second
+const (
+	redisTimeout = 5 * time.Second
+	toUsage      = "name of a Redis server; without it, the Redis Cluster"
+)
 
 func NewRedisCommand(d *session.Session) *cobra.Command {
 	send := newRedisSendCommand(d)
@@ -37,7 +40,7 @@ Redis client can use it. It keeps its data if its process or its machine is repl
   devctl redis list
   devctl redis send GET greeting`,
 	}, newRedisCreateCommand(d), newRedisListCommand(d), newRedisShowCommand(d), newRedisUpdateCommand(d), newRedisDeleteCommand(d),
-		newRedisConnectCommand(d), send)
+		newRedisConnectCommand(d), newRedisBenchCommand(d), send)
 	cmd.Flags().SetInterspersed(false)
 	cmd.Flags().AddFlagSet(send.Flags())
 	missing := cmd.RunE
@@ -80,7 +83,7 @@ It does not need redis-cli, and does not show the password in arguments or proce
 		},
 	}
 	cmd.Flags().SetInterspersed(false) // flags after COMMAND belong to it
-	cmd.Flags().StringVar(&to, "to", "", "name of a Redis server; without it, the Redis Cluster")
+	cmd.Flags().StringVar(&to, "to", "", toUsage)
 	session.AddFormat(cmd, &format)
 	return cmd
 }

@@ -14,16 +14,16 @@ import (
 	"devctl/test/program"
 )
 
-func TestRedisForwardsToSend(t *testing.T) {
-	t.Parallel()
-	const host = "127.0.7.1" // no other test takes the port here before Redis does
+// withRedis returns a world whose cluster is a real server. Each test has its own host, so that no other one takes the port.
+func withRedis(t *testing.T, host string) *clitest.World {
+	t.Helper()
 	l, err := net.Listen("tcp", host+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	port := l.Addr().(*net.TCPAddr).Port
 	_ = l.Close()
-	program.Start(t, "redis-server", "--bind", host, "--port", strconv.Itoa(port), "--dir", t.TempDir(),
+	program.Start(t, "redis-server", "--bind", host, "--port", strconv.Itoa(port), "--dir", t.TempDir(), "--maxmemory", "16mb",
 		"--user", api.RedisUserApp, "on", ">app-secret", "~*", "+@all")
 	poll.Until(t, "Redis listens", func() error {
 		conn, err := net.Dial("tcp", l.Addr().String())
@@ -34,7 +34,12 @@ func TestRedisForwardsToSend(t *testing.T) {
 	})
 	w := clitest.NewWorld(t)
 	w.Env.Outputs["redis"] = engine.Output{Value: map[string]any{"address": host, "port": float64(port), "username": api.RedisUserApp}}
+	return w
+}
 
+func TestRedisForwardsToSend(t *testing.T) {
+	t.Parallel()
+	w := withRedis(t, "127.0.7.1")
 	for _, tc := range []struct{ args, want string }{
 		{"redis SET a b", "OK"},
 		{"redis GET a", "b"},

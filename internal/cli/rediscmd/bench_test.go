@@ -1,0 +1,41 @@
+package rediscmd_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/redis/bench"
+)
+
+func TestBench(t *testing.T) {
+	t.Parallel()
+	w, dir := withRedis(t, "127.0.7.43"), filepath.Join(t.TempDir(), "new")
+	html := filepath.Join(dir, "report.html")
+	short := []string{"redis", "bench", "--duration", "100ms", "--sizes", "8MiB,1KiB,128,1024"}
+
+	table := w.Run(append(short, "--html", html, "--girs", dir)...).Want(t, 0, "values of 1KiB (2 of 3)").Out
+	if !strings.Contains(table, "P99.9") || strings.Count(table, "1KiB") != 2 || !strings.Contains(table, "Skipped 8MiB") {
+		t.Errorf("it prints:\n%s", table)
+	}
+	var report bench.Report
+	if err := json.Unmarshal([]byte(w.Run(append(short, "-o", "json")...).Want(t, 0).Out), &report); err != nil || len(report.Results) != 4 {
+		t.Errorf("%v: %+v", err, report)
+	}
+
+	for _, file := range []string{html, html + ".new"} { // a run without results changes no file
+		w.Run("redis", "bench", "--sizes", "8MiB", "--html", file).Want(t, session.ExitFailed, "too little memory", "devctl:redis.maxmemory")
+	}
+	files, _ := os.ReadDir(dir)
+	if page, err := os.ReadFile(html); len(files) != 5 || !strings.Contains(string(page), "the Redis Cluster of stack local") {
+		t.Errorf("the files are %v, and the page has %d bytes: %v", files, len(page), err)
+	}
+
+	w.Run("redis", "bench", "--html", dir).Want(t, session.ExitFailed, "create the file of --html")
+	w.Run("redis", "bench", "--girs", html).Want(t, session.ExitFailed, "create the folder of --girs")
+	w.Run("redis", "bench", "--sizes", "1GiB", "--clients", "0", "--duration", "0").
+		Want(t, session.ExitUsage, `--sizes does not take "1GiB"`, "--clients does not take 0", "--duration does not take 0s")
+}
