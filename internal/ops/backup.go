@@ -213,6 +213,11 @@ func lockClientsOut(req *api.DeployRequest) {
 	req.Deployment.Redis.Open = false
 }
 
+// letClientsIn undoes lockClientsOut.
+func letClientsIn(req *api.DeployRequest, wanted api.DeployRequest) {
+	req.Secrets, req.Deployment.Redis.Open = wanted.Secrets, wanted.Deployment.Redis.Open
+}
+
 // clusterSetting returns the key that a spec needs for the shards of a backup, or "" if it needs none.
 func clusterSetting(spec *stacks.Spec, b backup.Info) string {
 	if spec.Redis.Shards == 0 && b.Cluster().Keys() > 0 {

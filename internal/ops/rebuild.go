@@ -73,7 +73,7 @@ func (d Deploy) rebuild(ctx context.Context, req api.DeployRequest) (api.DeployR
 		return req, &NextError{Err: err, Next: "no service has started: run the same command again to continue"}
 	}
 	d.Stack.Show.Start("Letting clients into stack " + d.Spec.Stack)
-	waiting.Secrets = req.Secrets // before the services start, because they are clients too
+	letClientsIn(&waiting, req) // before the services start, because they are clients too
 	if _, _, err = d.settle(ctx, send); err != nil {
 		return req, err
 	}
