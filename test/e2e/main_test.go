@@ -84,6 +84,10 @@ func TestFromNothingToDestroyed(t *testing.T) {
 		poll.Until(t, "mr-redis answers", responds("GET", "http://198.18.90.10:5656/v1/STATUS", 200, "[]"))
 	})
 
+	s.step(t, "a viewer runs top", viewerRunsTop)
+	s.step(t, "redis bench leaves no keys", benchLeavesNoKeys)
+	s.step(t, "an open cluster serves GIRS' client", openForGIRS)
+
 	s.step(t, "destroy asks for the name", destroyAsksForTheName)
 	if out, _ := exec.Command("pgrep", "--full", "--list-full", s.home).CombinedOutput(); len(out) > 0 {
 		t.Errorf("processes of the stack are left:\n%s", out)

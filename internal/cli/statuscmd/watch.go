@@ -43,9 +43,8 @@ type statusWatch struct {
 }
 
 func (w *statusWatch) show(st api.Status, failed error) error {
-	redraw := w.d.Streams.OutTerminal && w.format == output.Table
 	switch {
-	case redraw:
+	case w.d.Streams.OutTerminal && w.format == output.Table:
 		return w.redraw(st, failed)
 	case failed != nil:
 		if w.silent {
@@ -79,25 +78,32 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 	return nil
 }
 
-// redraw draws a frame over the last one. It only clears the rest of each line and what is below, so the terminal does
-// not flicker.
 func (w *statusWatch) redraw(st api.Status, failed error) error {
-	style := w.d.OutStyle()
-	var lines []string
-	switch {
-	case failed == nil:
+	if failed == nil {
 		w.last, w.seen = st, true
-		lines = statusLines(st, w.d.Now(), style)
-	default:
+	}
+	if !w.seen {
+		return redraw(w.d, nil, failed)
+	}
+	return redraw(w.d, statusLines(w.last, w.d.Now(), w.d.OutStyle()), failed)
+}
+
+// redraw draws the last answer over the last frame, and the error if a later request has failed. It only clears the rest of each line
+// and what is below, so the terminal does not flicker.
+func redraw(d *session.Session, answer []string, failed error) error {
+	style := d.OutStyle()
+	var lines []string
+	if failed != nil {
 		lines = append(lines, style.Bad("no answer: ")+strings.ReplaceAll(failed.Error(), "\n", " "))
-		if w.seen {
-			lines = append(append(lines, "", style.Faint("The last answer:")), statusLines(w.last, w.d.Now(), style)...)
+		if len(answer) > 0 {
+			lines = append(lines, "", style.Faint("The last answer:"))
 		}
 	}
-	lines = append(lines, "", style.Faint(w.d.Now().Format(time.TimeOnly)+", every 2s, Ctrl-C stops"))
+	lines = append(lines, answer...)
+	lines = append(lines, "", style.Faint(d.Now().Format(time.TimeOnly)+", every 2s, Ctrl-C stops"))
 	width, height := 80, 24
-	if w.d.Streams.Size != nil {
-		if cols, rows := w.d.Streams.Size(); cols > 0 && rows > 0 {
+	if d.Streams.Size != nil {
+		if cols, rows := d.Streams.Size(); cols > 0 && rows > 0 {
 			width, height = cols, rows
 		}
 	}
@@ -111,6 +117,6 @@ func (w *statusWatch) redraw(st api.Status, failed error) error {
 		b.WriteString(output.Cut(line, width-1) + "\x1b[K\n")
 	}
 	b.WriteString("\x1b[J")
-	_, err := io.WriteString(w.d.Streams.Out, b.String())
+	_, err := io.WriteString(d.Streams.Out, b.String())
 	return err
 }
