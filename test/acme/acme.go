@@ -2,20 +2,18 @@
 package acme
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"devctl/internal/pki"
+	"devctl/test/knot"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -26,8 +24,8 @@ type Server struct {
 	CA        string         // of its own HTTPS certificate, as PEM
 	Roots     *x509.CertPool // of the certificates that it issues
 
-	dir, dns string
-	knot     *exec.Cmd
+	dir string
+	dns *knot.Server
 }
 
 // Start starts a server at an address of this machine. It sends its challenges to a port of the host. No name resolves yet.
@@ -41,13 +39,12 @@ func Start(t *testing.T, address string, challengePort int, lifetime time.Durati
 	if err != nil {
 		t.Fatal(err)
 	}
-	listen, manage := free(t, address), free(t, "127.0.0.1")
-	s := &Server{Directory: "https://" + listen + "/dir", CA: ca.Cert, Roots: x509.NewCertPool(), dir: t.TempDir(), dns: free(t, "127.0.0.1")}
-	s.Resolve(t, "")
+	listen, manage := program.FreeAddress(t, address), program.FreeAddress(t, "127.0.0.1")
+	s := &Server{Directory: "https://" + listen + "/dir", CA: ca.Cert, Roots: x509.NewCertPool(), dir: t.TempDir(), dns: knot.Start(t, "127.0.0.1")}
 	pair := s.write(t, "pebble.pem", own.Cert+own.Key)
 	config := s.write(t, "pebble.json", fmt.Sprintf(`{"pebble": {"listenAddress": %q, "managementListenAddress": %q, "certificate": %q, "privateKey": %[3]q,
 		"httpPort": %d, "certificateValidityPeriod": %.0f}}`, listen, manage, pair, challengePort, lifetime.Seconds()))
-	program.Start(t, "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "pebble", "-config", config, "-dnsserver", s.dns)
+	program.Start(t, "env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "pebble", "-config", config, "-dnsserver", s.dns.Address())
 
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM([]byte(ca.Cert))
@@ -70,25 +67,11 @@ func Start(t *testing.T, address string, challengePort int, lifetime time.Durati
 // Resolve gives all names below example.test an address. Without one, they do not exist.
 func (s *Server) Resolve(t *testing.T, address string) {
 	t.Helper()
-	if s.knot != nil {
-		program.Kill(s.knot)
-	}
-	zone := "$TTL 1\n@ SOA ns admin 1 60 60 60 1\n@ NS ns\nns A 127.0.0.1\n"
+	records := ""
 	if address != "" {
-		zone += "*.example A " + address + "\n"
+		records = "*.example A " + address + "\n"
 	}
-	host, port, _ := net.SplitHostPort(s.dns)
-	config := s.write(t, "knot.conf", fmt.Sprintf("server:\n  listen: %s@%s\n  rundir: %[3]s\ndatabase:\n  storage: %[3]s\nzone:\n  - domain: test\n    file: %s\n    journal-content: none\n",
-		host, port, s.dir, s.write(t, "test.zone", zone)))
-	_ = os.Remove(filepath.Join(s.dir, "knot.pid")) // of the killed one
-	s.knot = program.Start(t, "/usr/sbin/knotd", "--config", config)
-	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, s.dns)
-	}}
-	poll.Until(t, "Knot answers", func() error {
-		_, err := resolver.LookupHost(t.Context(), "ns.test.")
-		return err
-	})
+	s.dns.Load(t, records)
 }
 
 func (s *Server) write(t *testing.T, name, text string) string {
@@ -98,15 +81,4 @@ func (s *Server) write(t *testing.T, name, text string) string {
 		t.Fatal(err)
 	}
 	return path
-}
-
-// free returns the address with a port that nothing uses.
-func free(t *testing.T, address string) string {
-	t.Helper()
-	l, err := net.Listen("tcp", address+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
