@@ -30,6 +30,7 @@ var parts = []part{
 	{"memory", (*bench).memory},
 	{"preview", (*bench).preview},
 	{"throughput", (*bench).throughput},
+	{"redis-bench", (*bench).redisBench},
 	{"heal", (*bench).heal},
 	{"services", (*bench).services},
 	{"change", (*bench).change},
