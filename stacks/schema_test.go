@@ -88,6 +88,9 @@ func TestKeys(t *testing.T) {
 		if k.path == "devctl:nodes.data.max" {
 			base = awsSpec + "  devctl:nodes: {data: {disk: 20GiB}}\n"
 		}
+		if strings.HasPrefix(k.path, "devctl:console.") {
+			base += "  devctl:console: {host: other.example.com}\n"
+		}
 		if strings.HasPrefix(k.path, "devctl:login.") { // it needs all three
 			base += "  devctl:login: {issuer: 'https://other.example.com', clientId: other, host: other.example.com}\n"
 		}

@@ -23,8 +23,8 @@ const (
 	callTimeout = 2 * time.Second
 	maxAnswer   = 16 << 20 // bytes
 	maxLabels   = 600      // bytes, of one alarm
-	// warmUp is how long a new Alertmanager may lack alarms. Prometheus repeats them after a minute, at its next evaluation.
-	warmUp = 100 * time.Second
+	// warmUp is how long a new Alertmanager may lack alarms. Prometheus repeats them every 15 to 30 seconds.
+	warmUp = 45 * time.Second
 )
 
 // managers is a client of the stack's Alertmanagers.

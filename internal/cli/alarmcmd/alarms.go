@@ -1,0 +1,160 @@
+// Package alarmcmd has the commands for alarms.
+package alarmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops"
+)
+
+// NewAlarmsCommand returns the command that lists alarms, with its subcommands.
+func NewAlarmsCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "alarms",
+		Short: "List, silence and test alarms",
+		Long: `Lists the alarms that fire now, the silences, and the services that alarms have grown.
+
+Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says where they go.`,
+		Example: `  devctl alarms
+  devctl alarms test
+  devctl alarms silence DiskNearlyFull node=data-1 --for 4h`,
+		Args: cobra.ArbitraryArgs, // RunE has a better error
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return session.UnknownCommand(cmd, args[0])
+			}
+			return withAlarms(cmd.Context(), d, func(_ session.AlarmAPI, now api.Alarms) error {
+				if err := checkKnown(d, now); err != nil {
+					return err
+				}
+				return output.Write(d.Streams.Out, format, now, func(w io.Writer) error { return output.WriteLines(w, lines(d, now)) })
+			})
+		},
+	}
+	session.AddFormat(cmd, &format)
+	cmd.AddCommand(newSilenceCommand(d), newUnsilenceCommand(d), newTestCommand(d), newShrinkCommand(d))
+	return cmd
+}
+
+// withAlarms connects to a stack that has alarms.
+func withAlarms(ctx context.Context, d *session.Session, use func(c session.AlarmAPI, now api.Alarms) error) error {
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	now, err := c.Alarms(ctx)
+	switch refusal, refused := errors.AsType[*api.Error](err); {
+	case refused && refusal.Status == http.StatusNotFound:
+		return ops.WithNext(errors.New("the controllers run an older devctl, which has no alarms"), "%s upgrades the stack", "up")
+	case err != nil:
+		return err
+	case !now.Enabled:
+		return ops.WithNext(fmt.Errorf("alarms are off in stack %q", d.Global.Stack),
+			"add `"+api.SettingMonitoring+": {}` to the spec, and run %s", "up")
+	}
+	return use(c, now)
+}
+
+// checkKnown fails if the lists are unknown. Empty ones would look like good news.
+func checkKnown(d *session.Session, now api.Alarms) error {
+	if now.Problem == "" {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("get the alarms of stack %q: %s", d.Global.Stack, now.Problem), "%s", "status")
+}
+
+func lines(d *session.Session, now api.Alarms) []string {
+	out := []string{"No alarm is firing."}
+	if len(now.Firing) > 0 {
+		g := output.NewGrid("ALARM", "SEVERITY", "FOR", "SUMMARY", "LABELS")
+		for _, a := range now.Firing {
+			g.Row(a.Name, severity(a, d.OutStyle()), view.Age(d.Now().Sub(a.Since)), a.Summary, a.Labels.String())
+		}
+		out = g.Lines()
+	}
+	if len(now.Silences) > 0 {
+		g := output.NewGrid("SILENCE", "LEFT", "COMMENT")
+		for _, s := range now.Silences {
+			g.Row(s.Selector(), view.Age(s.Until.Sub(d.Now())), s.Comment)
+		}
+		out = append(append(out, ""), g.Lines()...)
+	}
+	out = append(out, "")
+	for _, name := range session.SortedKeys(now.Grown) {
+		out = append(out, fmt.Sprintf("%s has grown to %d instances; %s undoes this.", name, now.Grown[name], d.Command("alarms shrink "+name)))
+	}
+	return append(out, destination(now.Receivers))
+}
+
+func severity(a api.Alarm, s output.Style) string {
+	switch {
+	case a.Silenced:
+		return s.Faint("silenced")
+	case a.Severity == api.SeverityCritical:
+		return s.Bad(a.Severity)
+	}
+	return s.Warn(a.Severity)
+}
+
+func destination(receivers []string) string {
+	if len(receivers) == 0 {
+		return "Alarms have no receiver: add mail, webhook or chat to devctl:alarms in the spec."
+	}
+	return "Alarms go to: " + strings.Join(receivers, ", ") + "."
+}
+
+func newTestCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "test",
+		Short:   "Send a test alarm",
+		Long:    "Raises the alarm Test for a minute. It goes to all receivers, and starts the actions that name it.",
+		Example: "  devctl alarms test",
+		Args:    session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, _ api.Alarms) error {
+				sent, err := c.TestAlarm(cmd.Context())
+				if err != nil {
+					return err
+				}
+				d.Say("The alarm Test fires for a minute. %s", destination(sent.Receivers))
+				if len(sent.Receivers) > 0 {
+					d.Say("If nothing arrives, %s says why.", d.Command("logs alertmanager"))
+				}
+				return nil
+			})
+		},
+	}
+}
+
+func newShrinkCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:               "shrink SERVICE",
+		Short:             "Remove the instances that alarms have added",
+		Long:              "Returns a service to the replicas in its Compose file. It grows again if the alarm still fires.",
+		Example:           "  devctl alarms shrink web",
+		Args:              session.Exactly("SERVICE"),
+		ValidArgsFunction: session.CompleteServices(d),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withAlarms(cmd.Context(), d, func(c session.AlarmAPI, _ api.Alarms) error {
+				if err := c.Shrink(cmd.Context(), args[0]); err != nil {
+					return err
+				}
+				d.Say("%s returns to the replicas in its Compose file.", args[0])
+				return nil
+			})
+		},
+	}
+}

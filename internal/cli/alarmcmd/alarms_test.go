@@ -1,0 +1,50 @@
+package alarmcmd_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/cli/clitest"
+)
+
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	expect := func(args string, code int, want string) {
+		t.Helper()
+		r := w.Run(strings.Fields("alarms " + args)...)
+		if r.Want(t, code); !strings.Contains(r.Out+r.Err, want) {
+			t.Errorf("%s: got %+v, want %q", args, r, want)
+		}
+	}
+	expect("", 1, "add `devctl:monitoring: {}`")
+	w.Cluster.AlarmList = api.Alarms{Enabled: true, Problem: "no Alertmanager responds"}
+	expect("", 1, "no Alertmanager responds")
+	w.Cluster.AlarmList = api.Alarms{Enabled: true}
+	expect("", 0, "No alarm is firing.")
+	expect("test", 0, "no receiver")
+
+	w.Cluster.AlarmList = api.Alarms{Enabled: true, Receivers: []string{"mail"}, Grown: map[string]int{"web": 3},
+		Firing: []api.Alarm{{Name: "NodeDown", Summary: "data-1 went down", Since: clitest.Time}}}
+	expect("", 0, "data-1 went down")
+	expect("-o json", 0, `"web": 3`)
+	expect("test", 0, "Alarms go to: mail.")
+	expect("silense", 2, `"silence"`)
+	expect("silence", 2, "NAME")
+	expect("silence NodeDown data-1", 2, "must be like node=worker-1")
+	expect("silence NodeDown node=a node=b", 2, "given twice")
+	expect("silence NodeDown --for -1h", 2, "--for")
+	expect("silence NodeDown node=data-1 --comment repair", 0, "NodeDown node=data-1 is silenced until")
+	expect("", 0, "repair")
+	expect("unsilence NodeDown node=data-2", 1, "is not silenced")
+	expect("unsilence NodeDown", 0, "NodeDown node=data-1 is no longer silenced")
+	expect("shrink web", 0, "web returns")
+	if left := w.Cluster.AlarmList; len(left.Silences)+len(left.Grown) > 0 {
+		t.Errorf("the controllers still have %+v", left)
+	}
+
+	w.Cluster.AlarmRefusal = &api.Error{Status: http.StatusNotFound}
+	expect("", 1, "older devctl")
+}
