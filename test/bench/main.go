@@ -46,6 +46,7 @@ var parts = []part{
 	{"folders", (*bench).folders},
 	{"postgres-failover", (*bench).postgresFailover},
 	{"postgres-throughput", (*bench).postgresThroughput},
+	{"alarms", (*bench).alarms},
 	{"idle", (*bench).idle},
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"devctl/internal/base/version"
+	"devctl/internal/cli/alarmcmd"
 	"devctl/internal/cli/backupcmd"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/consolecmd"
@@ -147,7 +148,7 @@ func commands(d *session.Session) []*cobra.Command {
 			backupcmd.NewBackupCommand(d), backupcmd.NewRecoverCommand(d), backupcmd.NewEtcdCommand(d),
 		}},
 		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), consolecmd.NewConsoleCommand(d), statuscmd.NewTopCommand(d),
-			statuscmd.NewMetricsCommand(d),
+			statuscmd.NewMetricsCommand(d), alarmcmd.NewAlarmsCommand(d),
 			statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
 			statuscmd.NewVerifyCommand(d), statuscmd.NewChaosCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
