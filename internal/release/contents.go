@@ -144,7 +144,10 @@ var (
 	upperCase   = regexp.MustCompile(`[A-Z]`)
 )
 
-// licences returns the licence files of this project, of Go and of all linked modules. It includes equal texts once,
+// browserLibraries are the folders of the JavaScript libraries that the programs contain.
+var browserLibraries = []string{"internal/base/uplot", "internal/console/web/static/lib/htm", "internal/console/web/static/lib/preact"}
+
+// licences returns the licence files of this project, of Go and of all libraries. It includes equal texts once,
 // with the names of all their files.
 func (c *contents) licences() ([]byte, error) {
 	out, err := exec.Command("go", "env", "GOROOT", "GOMODCACHE").Output()
@@ -160,6 +163,11 @@ func (c *contents) licences() ([]byte, error) {
 	}
 	if err := errors.Join(read("devctl/LICENSE", "LICENSE"), read("go/LICENSE", filepath.Join(goRoot, "LICENSE")), read("go/PATENTS", filepath.Join(goRoot, "PATENTS"))); err != nil {
 		return nil, err
+	}
+	for _, dir := range browserLibraries {
+		if err := read(filepath.Base(dir)+"/LICENSE", filepath.Join(dir, "LICENSE")); err != nil {
+			return nil, err
+		}
 	}
 	var text strings.Builder
 	text.WriteString("The images contain Debian packages. Their licences are in /usr/share/doc in each image, and their source code is at\nhttps://snapshot.debian.org.\n")

@@ -66,7 +66,7 @@ func totalOf(steps []fleetUsage) (all fleetUsage) {
 }
 
 // runFleet runs another program, because the providers' SDKs in this one would count as the controllers' memory.
-func (b *bench) runFleet(workers int) (steps []fleetUsage, err error) {
+func (b *bench) runFleet(workers int, flags ...string) (steps []fleetUsage, err error) {
 	progress("%d simulated workers", workers)
 	root, err := os.Getwd()
 	if err != nil {
@@ -76,7 +76,7 @@ func (b *bench) runFleet(workers int) (steps []fleetUsage, err error) {
 	if _, err := checkout.command("go", "build", "-o", program, "./test/bench/fleet"); err != nil {
 		return nil, err
 	}
-	out, err := checkout.command(program, "-workers", fmt.Sprint(workers))
+	out, err := checkout.command(program, append(flags, "-workers", fmt.Sprint(workers))...)
 	if err != nil {
 		return nil, err
 	}

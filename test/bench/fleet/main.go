@@ -28,6 +28,8 @@ var (
 	workers  = flag.Int("workers", 30, "number of workers, with ten instances each")
 	profiles = flag.String("profiles", "", "write the controllers' processor profiles into `FOLDER`")
 	config   = flag.String("controller", "", "run as a controller with this `JSON`")
+
+	consoleInstances = flag.Int("console", 0, "only measure the console, with this `NUMBER` of instances")
 )
 
 func main() {
@@ -66,7 +68,10 @@ func measure(ctx context.Context) (err error) {
 	if _, err := c.admin.Deploy(c.ctx, api.DeployRequest{Deployment: d}); err != nil {
 		return err
 	}
-	fewer := services(2)
+	if *consoleInstances > 0 {
+		return c.loadConsole(d)
+	}
+	fewer := services(*workers, 2)
 	fewer[1].Instances--
 	for _, step := range []struct {
 		name string
@@ -78,8 +83,8 @@ func measure(ctx context.Context) (err error) {
 			}
 			return c.deploy(ctx, d)
 		}},
-		{"first deploy", deploy(services(1))},
-		{"new images for all services", deploy(services(2))},
+		{"first deploy", deploy(services(*workers, 1))},
+		{"new images for all services", deploy(services(*workers, 2))},
 		{"one instance less", deploy(fewer)},
 		{fmt.Sprint("idle for ", idleTime), func(ctx context.Context) error { return backoff.Sleep(ctx, idleTime) }},
 	} {
@@ -96,8 +101,8 @@ func measure(ctx context.Context) (err error) {
 }
 
 // services returns web services with checks. Each tenth starts new instances first, which changes the routes at each step.
-func services(version int) (out []api.Service) {
-	for i := range *workers {
+func services(count, version int) (out []api.Service) {
+	for i := range count {
 		name := fmt.Sprintf("web%03d", i)
 		out = append(out, api.Service{
 			Name: name, Instances: replicas, Image: fmt.Sprintf("localhost/devctl-services/%s:%012d", name, version), StartFirst: i%10 == 0,

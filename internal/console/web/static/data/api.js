@@ -32,7 +32,9 @@ async function refusalOf(response) {
 
 async function send(path, options) {
   const headers = { "Devctl-Console": localStorage.getItem(tokenKey) ?? "none", "Content-Type": "application/json" };
-  const response = await fetch(path, { ...options, headers, redirect: "manual", cache: "no-store" }).catch(() => {
+  const attempt = () => fetch(path, { ...options, headers, redirect: "manual", cache: "no-store" });
+  const answer = options.method ? attempt() : attempt().catch(attempt); // only reads are safe to repeat
+  const response = await answer.catch(() => {
     const hint = session.value.logout ? "Check your network." : "Check that `devctl console` still runs, and can reach the stack.";
     throw new Refusal(0, { error: "The console's server does not respond.", hint });
   });

@@ -62,7 +62,7 @@ function stackState(status, problems) {
 // unitsOf returns the units that a node reports, and the instances that it should report.
 function unitsOf(node, instances) {
   const units = new Map(node.units?.map((unit) => [unit.name, unit]));
-  for (const instance of instances) units.set(instance.unit, { ...units.get(instance.unit), name: instance.unit, service: instance.service });
+  for (const { unit, service } of instances) units.set(unit, { ...units.get(unit), name: unit, service });
   return [...units.values()].map((unit) => ({ ...unit, node: node.name, label: shortUnit(unit.name), state: unitState(unit, node) }));
 }
 

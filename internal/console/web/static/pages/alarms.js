@@ -29,7 +29,7 @@ function EndSilence({ silence: { id, name } }) {
     return `Ended the silence of ${name}.`;
   }
   return html`
-    <${Action} role="operator" label="End" title="End the silence of ${name}" run=${run}><p>The alarm sends messages and acts again.</p><//>`;
+    <${Action} role="operator" label="End" title="End the silence of ${name}" run=${run}><p>It sends messages and acts again.</p><//>`;
 }
 
 function show({ enabled, problem, firing, silences, rules, receivers }) {

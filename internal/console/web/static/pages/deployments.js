@@ -21,9 +21,15 @@ function difference(...pair) {
 
 function Changes({ changes }) {
   const item = ({ service, action, details }) => html`
-    <li><span class="badge ${tones[action]}">${action}</span> ${service}${details?.map((text) => html`<p><small>${text}</small></p>`)}</li>`;
+    <li>
+      <span class="badge ${tones[action]}">${action}</span> ${service}
+      ${details?.map((text) => html`<p><small>${text}</small></p>`)}
+    </li>`;
   return html`<ul class="changes">${changes.map(item)}</ul>`;
 }
+
+// outline stands for the changes of a release if the one before it is no longer kept.
+const outline = (services) => `Services: ${list(Object.keys(services ?? {}))}`;
 
 function RollBack({ history, release }) {
   async function run() {
@@ -44,7 +50,7 @@ function Releases({ history }) {
   const columns = {
     Release: (release) => html`<strong>#${release.number}</strong> ${release === current && html`<${Badge} state=${ok("current")} />`}`,
     Deployed: (release) => ago(release.time),
-    Changes: ({ changes, services }) => (changes ? html`<${Changes} changes=${changes} />` : `Services: ${list(Object.keys(services ?? {}))}`),
+    Changes: ({ changes, services }) => (changes ? html`<${Changes} changes=${changes} />` : outline(services)),
     Actions: may("operator") && ((release) => html`<${RollBack} history=${history} release=${release} />`),
   };
   const hint = "A deployment of your services becomes a release once it works.";

@@ -6,7 +6,8 @@ import { ago, Card, code, Facts, Heading, link, nodeChip, NotFound, Problem, sev
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
 
-const copies = (server) => several(server.copies.map(({ node, state }) => nodeChip(node, ({ down: bad, syncing: warn }[state] ?? ok)(state))));
+const copyState = (state) => ({ down: bad, syncing: warn }[state] ?? ok)(state);
+const copies = (server) => several(server.copies.map(({ node, state }) => nodeChip(node, copyState(state))));
 
 // restorable shows the times to which a server can be restored.
 export function restorable({ off, ranges }) {

@@ -21,7 +21,7 @@ const sizeOf = (fields) => ({ memory: Math.round(fields.memory * MiB), replicas:
 function SizeFields({ memory = 64 * MiB, replicas = 0 }) {
   return html`
     <${Field} label="Memory in MiB" name="memory" type="number" min="1" max="1048576" step="any" required defaultValue=${memory / MiB} />
-    <${Field} label="Replicas" name="replicas" type="number" min="0" required defaultValue=${replicas} help="Copies that can take over." />`;
+    <${Field} label="Replicas" name="replicas" type="number" min="0" required defaultValue=${replicas} help="They can take over." />`;
 }
 
 function Create() {

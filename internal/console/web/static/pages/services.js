@@ -13,7 +13,7 @@ import { Workload } from "../parts/units.js";
 
 const controls = {
   restart: { label: "Restart", progress: "Restarting", text: "Its instances restart in the same order as in a deployment." },
-  stop: { label: "Stop", progress: "Stopping", text: "All of its instances stop until you start it again. Volumes are kept.", look: "danger" },
+  stop: { label: "Stop", progress: "Stopping", text: "Its instances stop until you start it again. Volumes are kept.", look: "danger" },
   start: { label: "Start", progress: "Starting", text: "Its instances start again." },
 };
 
@@ -57,6 +57,7 @@ function Task({ task: { name, state, image, trigger, running, last } }) {
     Image: code(image),
     "Schedule (UTC)": code(trigger.schedule),
     Watches: list(trigger.watches),
+    Alarms: list(trigger.alarm?.names),
     "Runs on": link("nodes", running?.node),
     "Last run": ago(last?.ended),
     Reason: (running ?? last)?.reason,

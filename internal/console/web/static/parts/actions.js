@@ -17,7 +17,8 @@ export function Action(props) {
 }
 
 export function Field({ label, help, ...input }) {
-  return html`<label class="field"><span>${label}</span><input autocomplete="off" ...${input} />${help && html`<small>${help}</small>`}</label>`;
+  return html`
+    <label class="field"><span>${label}</span><input autocomplete="off" ...${input} />${help && html`<small>${help}</small>`}</label>`;
 }
 
 export function Dialog() {

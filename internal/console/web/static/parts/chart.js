@@ -4,6 +4,7 @@ import { bytes, dateAndTime, none, percent, timeOfDay } from "../format.js";
 import { html, useEffect, useRef, useState } from "../html.js";
 
 const height = 150;
+const minSeconds = 30;
 const powersOfTwo = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
 const darkScheme = matchMedia("(prefers-color-scheme: dark)");
@@ -24,7 +25,7 @@ function options(box, format, onCursor) {
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
     scales: {
-      x: { range: (_, first, last) => [Math.min(first, last - 30), last] },
+      x: { range: ({ data: [times] }) => (times.length > 0 ? [Math.min(times[0], times.at(-1) - minSeconds), times.at(-1)] : [null, null]) },
       y: { range: (_, _min, max) => [0, Math.max(1.15 * max, format === percent ? 0.01 : 1)] },
     },
     axes: [
@@ -58,6 +59,7 @@ export function Chart({ title, points, format }) {
     <figure class="chart">
       <figcaption>
         ${title}<strong>${value == null ? none : format(value)}</strong>
+        ${format === percent && html`<small>of one processor</small>`}
         ${points[cursor] && html`<small>${dateAndTime(time * 1000)}</small>`}
       </figcaption>
       <div ref=${box} style=${{ height }} role="img" aria-label="${title} over time"></div>

@@ -2,12 +2,14 @@
 import { unitsOfService, worstFirst } from "../data/stack.js";
 import { useUsage } from "../data/usage.js";
 import { bytes, compare, percent } from "../format.js";
-import { html } from "../html.js";
+import { html, useRef } from "../html.js";
 import { href } from "../route.js";
 import { Card, link } from "./basics.js";
 import { Charts } from "./charts.js";
 import { Journal } from "./journal.js";
 import { stateCell, Table } from "./table.js";
+
+const placeOf = (unit) => `${unit.node}/${unit.name}`;
 
 export function Units({ title, units, oneNode }) {
   const used = useUsage();
@@ -21,15 +23,17 @@ export function Units({ title, units, oneNode }) {
   const rows = worstFirst(units.toSorted((a, b) => compare(a.name, b.name)));
   return html`
     <${Card} title=${title}>
-      <${Table} rows=${rows} columns=${columns} id=${(unit) => `${unit.node}/${unit.name}`} empty="Nothing runs now" />
+      <${Table} rows=${rows} columns=${columns} id=${placeOf} empty="Nothing runs now" />
     <//>`;
 }
 
 // Workload shows the instances, the charts and the logs of a service. Redis and PostgreSQL servers are services too.
 export function Workload({ stack, service, queries }) {
   const units = unitsOfService(stack, service);
+  const seen = useRef(new Map()).current; // the charts keep the past of instances that have moved
+  for (const unit of units) seen.set(placeOf(unit), unit);
   return html`
     <${Units} title="Instances" units=${units} />
-    <${Charts} stack=${stack} live=${(used) => used.ofUnits(units)} queries=${queries} />
+    <${Charts} stack=${stack} live=${(used) => used.ofUnits([...seen.values()])} queries=${queries} />
     <${Journal} source=${{ service }} />`;
 }

@@ -27,8 +27,8 @@ function chipOf(stack, node, unit) {
   }
   const shard = shardOf(unit);
   if (shard) {
-    const primary = stack.redis.shards?.some(({ primary }) => primary.node === node.name && primary.address.endsWith(`:${redisPort(shard)}`));
-    return { label: `Redis ${shard}`, note: primary ? "primary" : "replica", to: href("redis") };
+    const ledHere = ({ primary }) => primary.node === node.name && primary.address.endsWith(`:${redisPort(shard)}`);
+    return { label: `Redis ${shard}`, note: stack.redis.shards?.some(ledHere) ? "primary" : "replica", to: href("redis") };
   }
   if (!notable.has(unit.name) && !unit.name.startsWith("app-") && unit.state.tone === "ok") return null;
   const note = unit.name === "etcd.service" && stack.etcd.leader === node.name && "leader";
@@ -70,7 +70,9 @@ function NodeCard({ stack, node, use }) {
 
 export function Zones({ stack }) {
   const used = useUsage();
-  const zones = [...Map.groupBy(worstFirst(stack.nodes), (node) => node.zone)].sort(([a], [b]) => compare(a, b));
+  const failures = (node) => node.units.filter((unit) => unit.state.tone === "bad").length;
+  const sorted = worstFirst(stack.nodes.toSorted((a, b) => failures(b) - failures(a)));
+  const zones = [...Map.groupBy(sorted, (node) => node.zone)].sort(([a], [b]) => compare(a, b));
   const zone = ([name, nodes]) => html`
     <section key=${name} class="zone">
       <h2>Zone ${name}<small>${count(nodes.length, "node")}</small></h2>

@@ -1,0 +1,175 @@
+package e2e
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/test/browser"
+)
+
+const consoleServices = `services:
+  shop:
+    build: ./web
+    ports: [{target: 8080, published: "8080", app_protocol: http}]
+    environment: {COLOUR: green}
+    deploy: {replicas: 2}
+  wiki: {build: ./web, volumes: ["articles:/data"]}
+volumes: {articles: }
+`
+
+// TestConsole uses each action of the console in a browser.
+func TestConsole(t *testing.T) {
+	t.Parallel()
+	s := newStack(t, "e2econsole", "198.18.121.0/24")
+	s.serve(t, consoleServices)
+	s.withoutRedis(t)
+	s.editSpec(t, "count: 3", "count: 1")
+	s.editSpec(t, "config:\n", "config:\n  devctl:monitoring: {}\n")
+	s.must(t, "up", "--yes")
+	b := browser.Start(t, s.endpoint())
+
+	s.step(t, "services", func(t *testing.T, s *stack) { s.openConsole(t, b).changeServices(s) })
+	s.step(t, "data", func(t *testing.T, s *stack) { s.openConsole(t, b).changeData(s) })
+	s.step(t, "monitoring", func(t *testing.T, s *stack) {
+		p := s.openConsole(t, b)
+		for _, address := range []string{"overview", "nodes?name=main-1", "services?name=shop"} {
+			p.showsHistory(address)
+		}
+		p.Picture("history")
+		s.must(t, "alarms", "test")
+		p.act("alarms", "Silence Test", "1")
+		p.act("alarms", "End the silence of Test", "")
+	})
+	s.step(t, "drain", func(t *testing.T, s *stack) {
+		p := s.openConsole(t, b)
+		p.act("nodes?name=worker-2", "Drain worker-2", "")
+		p.Until("!" + browser.Exists("td [href*=app-shop]"))
+		p.act("nodes?name=worker-2", "End drain of worker-2", "")
+		p.Has("[aria-label='Drain worker-2']")
+	})
+	s.step(t, "a viewer sees faults", func(t *testing.T, s *stack) {
+		s.must(t, "access", "grant", "a-viewer", "--role", "viewer", "--file", "viewer.json")
+		p, st := s.openConsole(t, b, "--access=viewer.json"), s.status(t)
+		p.page("volumes", "Role: viewer", "articles", "in use")
+		p.page("events", "drain of worker-2 started")
+		p.page("overview", "Healthy")
+		for _, c := range []struct{ node, sign string }{{"worker-2", ".node.bad[data-node=worker-2]"}, {"main-1", ".topbar.old"}} {
+			id := node(t, st, c.node).ID
+			pause(t, id)
+			p.Has(c.sign)
+			p.Picture("without-" + c.node)
+			docker(t, "unpause", id)
+			p.Shows("Healthy")
+		}
+	})
+}
+
+// consoleTab is a browser's tab with the console.
+type consoleTab struct {
+	*browser.Tab
+	t   *testing.T
+	url string
+}
+
+// openConsole runs `devctl console` until the test ends, and opens its link.
+func (s *stack) openConsole(t *testing.T, b *browser.Browser, flags ...string) consoleTab {
+	t.Helper()
+	cmd := s.command(t.Context(), append([]string{"console", "--no-browser"}, flags...)...)
+	cmd.Stderr = t.Output()
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() })
+	link, err := bufio.NewReader(out).ReadString('\n')
+	if err != nil {
+		t.Fatalf("read the link: %v", err)
+	}
+	p := consoleTab{Tab: b.Open(t, strings.TrimSpace(link), 1360), t: t}
+	t.Cleanup(func() { p.Call("Page.close", nil, nil) })
+	p.url, _, _ = strings.Cut(link, "#")
+	p.Shows(s.name, "main-1", "worker-2", "shop", "MiB")
+	return p
+}
+
+func (p consoleTab) page(address string, want ...string) {
+	p.t.Helper()
+	p.Go(p.url + "#/" + address)
+	p.Shows(want...)
+}
+
+// act presses a button on a page, types into the first field of its dialog, and confirms.
+func (p consoleTab) act(address, button, typed string) {
+	p.t.Helper()
+	p.page(address)
+	p.Activate(fmt.Sprintf("[aria-label=%q]", button))
+	if typed != "" {
+		p.Fill("dialog input", typed)
+	}
+	p.Has("dialog[open]")
+	p.Click("dialog [type=submit]")
+	p.Until("!" + browser.Exists("dialog:not(:has(.notice))"))
+	if refusal := p.Eval(browser.Exists("dialog") + "?.innerText"); refusal != nil {
+		p.t.Fatal(refusal)
+	}
+}
+
+// showsHistory waits until Prometheus has a value for each chart of a page.
+func (p consoleTab) showsHistory(address string) {
+	p.t.Helper()
+	p.page("events", "Level")
+	p.page(address)
+	p.Activate(".choices :nth-child(2)")
+	p.Until(`values = [...document.querySelectorAll(".chart strong")], values.length && values.every((v) => /\d/.test(v.innerText))`)
+}
+
+func (p consoleTab) changeServices(s *stack) {
+	deploys := func(address, button string) {
+		before := s.status(p.t).Deployed
+		p.act(address, button, "")
+		s.waitStatus(p.t, button, func(st api.Status) error {
+			if st.Deployed == before || !st.Settled {
+				return fmt.Errorf("revision %s, problems %q", st.Deployed, st.Problems)
+			}
+			return nil
+		})
+	}
+	deploys("services?name=shop", "Restart shop")
+	p.Fill("[type=search]", "stopped")
+	p.Shows("Stopped app-shop-1", "Stopped app-shop-2")
+	p.Picture("service")
+
+	s.write(p.t, "stacks/team.yaml", strings.Replace(consoleServices, "green", "blue", 1))
+	s.must(p.t, "deploy")
+	p.page("deployments", "changes shop", "environment: COLOUR")
+	deploys("deployments", "Roll back to release 1")
+	p.Has("[aria-label='Roll back to release 2']")
+	p.Picture("deployments")
+}
+
+func (p consoleTab) changeData(s *stack) {
+	p.act("redis", "Create server", "cache")
+	p.Shows("running", "64 MiB")
+	s.must(p.t, "redis", "connect", "cache", "SET", "greeting", "hello")
+	p.act("backups", "Back up now", "")
+	p.Shows("finished", "Redis keys")
+	p.Picture("backups")
+
+	p.act("redis?name=cache", "Resize cache", "96")
+	p.Shows("96 MiB", "Ready to accept connections")
+	p.Activate(".facts button")
+	p.Shows("Hide password")
+	password := fmt.Sprint(p.Eval(browser.Exists(".facts p code") + ".innerText"))
+	s.awaitOutput(p.t, password, "redis", "show", "cache", "--show-secrets")
+	p.showsHistory("redis?name=cache")
+	p.act("redis?name=cache", "Delete cache", "cache")
+	p.Shows("No Redis servers")
+}
