@@ -14,7 +14,7 @@ import (
 
 // urlPattern only matches URLs that Alertmanager accepts. Any other would keep it from starting.
 var urlPattern = regexp.MustCompile(`^https?://(([\w.~:+=-]|%[[:xdigit:]]{2})+@)?[A-Za-z0-9][\w.-]*(:[0-9]{1,5})?` +
-	`([/?]([\w.~:/?@!$&()*+,;=-]|%[[:xdigit:]]{2}){0,1000})?$`)
+	`([/?]([\w.~:/?@!$&()*+,;=-]|%[[:xdigit:]]{2})*)?$`)
 
 // alarmSecrets returns the secrets of the receivers.
 func alarmSecrets() []Secret {
