@@ -32,6 +32,7 @@ var parts = []part{
 	{"throughput", (*bench).throughput},
 	{"redis-bench", (*bench).redisBench},
 	{"heal", (*bench).heal},
+	{"console-fault", (*bench).consoleFault},
 	{"services", (*bench).services},
 	{"change", (*bench).change},
 	{"idle-services", (*bench).servicesIdle},
@@ -51,6 +52,7 @@ var parts = []part{
 	{"up", (*bench).up},
 	{"sizes", (*bench).sizes},
 	{"fleet", (*bench).fleet},
+	{"console-load", (*bench).consoleLoad},
 	{"compile", (*bench).compile},
 }
 
