@@ -36,6 +36,7 @@ func TestMonitoring(t *testing.T) {
 	s.editSpec(t, "count: 3                 # Redis", "count: 2")
 	s.editSpec(t, "config:\n", "config:\n  devctl:monitoring: {}\n")
 	s.serve(t, monitoredServices)
+	inbox := s.withAlarms(t)
 	s.must(t, "up", "--yes")
 	s.must(t, "redis", "create", "cache")
 	access := filepath.Join(s.dir, "viewer.json")
@@ -44,6 +45,7 @@ func TestMonitoring(t *testing.T) {
 
 	s.step(t, "commands show the metrics and the monitoring", monitoringIsShown)
 	s.step(t, "the stack's Prometheus and a team's own have everything", everythingIsScraped)
+	inbox.steps(t, s)
 	s.step(t, "Prometheus notices that there is no quorum", quorumIsMissed)
 }
 

@@ -56,6 +56,7 @@ func (c credentials) String() string {
 type scraper struct {
 	Stack                               string
 	TLS                                 credentials
+	Samples                             int64 // that one instance of a service may have
 	Controllers, Servers, Alertmanagers []target
 }
 
@@ -71,8 +72,26 @@ func targets(nodes []api.Identity, port int) (out []target) {
 func (h host) prometheusConfig() string {
 	return render("inside", scraper{
 		Stack: h.d.Stack, TLS: credentialsOf(api.PrometheusUnit), Controllers: targets(kind.Group(h.d.Nodes, api.RoleMain), api.ControllerPort),
-		Servers: targets(h.all, api.PrometheusPort), Alertmanagers: targets(h.all, api.AlertmanagerPort),
+		Servers: targets(h.all, api.PrometheusPort), Alertmanagers: targets(h.all, api.AlertmanagerPort), Samples: sampleLimit(h.d),
 	})
+}
+
+const (
+	maxSamples = 5000
+	// seriesMemory is how many bytes of Prometheus' limit a series of a service gets. About half of it is left for those of the stack.
+	seriesMemory = 8 << 10
+)
+
+// sampleLimit shares Prometheus' memory among the instances that have metrics.
+func sampleLimit(d api.Deployment) int64 {
+	instances := 0
+	for _, s := range d.Services {
+		if s.Metrics.Port > 0 {
+			instances += max(s.MaxInstances(), kind.Bit(s.Global)*len(d.ServiceWorkers()))
+		}
+	}
+	share := kind.Value[int64](d, memorySetting) / seriesMemory / int64(max(1, instances))
+	return min(max(1, share), maxSamples) // 0 would turn the limit off
 }
 
 // OutsideConfig is the name of the configuration among the OutsideFiles.
@@ -80,7 +99,7 @@ const OutsideConfig = "prometheus.yml"
 
 // OutsideFiles returns the files with which a team's own Prometheus scrapes a stack through its controllers.
 func OutsideFiles(access api.AccessFile) []File {
-	s := scraper{Stack: access.Stack, TLS: credentials{"ca.crt", "client.crt", "client.key", api.ControllerName}}
+	s := scraper{Stack: access.Stack, Samples: maxSamples, TLS: credentials{"ca.crt", "client.crt", "client.key", api.ControllerName}}
 	for _, address := range access.Controllers {
 		s.Controllers = append(s.Controllers, target{address, address})
 	}

@@ -87,6 +87,22 @@ func TestOff(t *testing.T) {
 	}
 }
 
+func TestMemory(t *testing.T) {
+	t.Parallel()
+	d := deployment("ab")
+	d.Settings[memorySetting] = fmt.Append(nil, 512<<20)
+	for instances, want := range map[int]int64{0: 5000, 2: 5000, 64: 1024} {
+		d.Services = []api.Service{{Instances: instances, Metrics: api.ServiceMetrics{Port: 80}}, {Instances: 100}}
+		if got := sampleLimit(d); got != want {
+			t.Errorf("%d instances get %d samples each, want %d", instances, got, want)
+		}
+	}
+	v := kind.View{Deployment: d, Nodes: kind.Nodes{{Identity: d.Nodes[1], Memory: 1 << 30}, {Identity: d.Nodes[2], Memory: 2 << 30}}}
+	if got := crowded(v, []string{"1", "2"}); len(got) != 1 || !strings.Contains(got[0], "704 of the 1024 MiB") {
+		t.Errorf("got %q, want a warning about the small worker", got)
+	}
+}
+
 // leader signs with a new CA, and stores nothing.
 func leader() kind.Leader {
 	store := func(context.Context, string, func([]byte) ([]byte, error)) error { return nil }

@@ -37,6 +37,7 @@ type server struct {
 	memory                     int64
 	args                       []string
 	files                      []File
+	mend                       units.Command
 }
 
 func (h host) prometheus() kind.Unit {
@@ -56,6 +57,9 @@ func (h host) prometheus() kind.Unit {
 			"--rules.alert.resend-delay=15s",
 		},
 		files: []File{{configFile, h.prometheusConfig()}, {rulesFile, alarms.Rules(h.d)}},
+		// The series that have filled its memory would do so again at each start. Alarms matter more than the last hours.
+		mend: units.Command{"/bin/sh", "-c", fmt.Sprintf(
+			"'case $$SERVICE_RESULT/$$EXIT_STATUS in oom-kill/*|*/137) rm -rf %[1]s/wal %[1]s/chunks_head;; esac'", units.Data(unit))},
 	})
 }
 
@@ -97,7 +101,7 @@ func (h host) run(p server) kind.Unit {
 		}, p.args...),
 		Reads: []string{units.Config(p.unit), authorityFile}, Writes: []string{units.Data(p.unit)},
 	}.Service()
-	s.Description, s.Documentation = p.description, p.documentation
+	s.Description, s.Documentation, s.Mend = p.description, p.documentation, p.mend
 	s.StartPost = units.Command{api.Daemon, "await-monitoring", "%n", h.Address}
 	s.StartTimeout = "15min" // Prometheus reads its last hours again
 	s.Reload = units.Command{units.Podman, "kill", "--signal=HUP", "%N"}
