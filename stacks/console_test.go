@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"devctl/api"
 )
 
 func TestConsole(t *testing.T) {
@@ -28,6 +30,27 @@ func TestConsole(t *testing.T) {
 		}
 		if !strings.Contains(got, want) || strings.Count(got, "devctl:console") > 1 {
 			t.Errorf("%s: %s, want only %s", value, got, want)
+		}
+	}
+}
+
+// TestConsoleOnClouds checks that the console alone opens the front, and that only workers reach its port.
+func TestConsoleOnClouds(t *testing.T) {
+	t.Parallel()
+	for _, provider := range []string{ProviderAWS, ProviderDigitalOcean} {
+		spec := Spec{Provider: provider, Settings: map[string]any{api.SettingConsoleHost: new("console.example.com")}}
+		spec.Endpoint.ClientCIDRs = []string{"203.0.113.0/24"}
+		open := map[int]string{}
+		for _, r := range spec.Firewall() {
+			open[r.First] += fmt.Sprintf("%s from %s%s", r.Role, r.From, strings.Join(r.CIDRs, " "))
+		}
+		for port, want := range map[int]string{
+			api.HTTPPort: "worker from 0.0.0.0/0", api.HTTPSPort: "worker from 203.0.113.0/24",
+			api.LoginPort: "main from worker", api.ConsolePort: "main from worker",
+		} {
+			if open[port] != want {
+				t.Errorf("%s opens port %d on %q, want %q", provider, port, open[port], want)
+			}
 		}
 	}
 }

@@ -23,7 +23,7 @@ const pathSession = "/session"
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; font-src 'self'; img-src 'self' data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 
-// allowed are the paths of the controllers that the pages may use, by method. None of them deploys new code, grants access or downloads data.
+// allowed are the paths of the controllers that the pages may use, by method. None deploys new code, grants access or downloads data.
 var allowed = map[string][]string{
 	http.MethodGet: {
 		api.PathStatus, api.PathInventory, api.PathHistory, api.PathEvents, api.PathJournal, api.PathBackupList,

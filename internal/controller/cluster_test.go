@@ -160,7 +160,9 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 	}
 	c.apis = append(c.apis, l.Addr().String())
 	pages := map[int]net.Listener{}
-	for port, url := range map[int]*string{api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis, api.LoginPort: &c.login, api.ConsolePort: &c.console} {
+	for port, url := range map[int]*string{
+		api.PagePort: &c.page, api.MrRedisPort: &c.mrRedis, api.LoginPort: &c.login, api.ConsolePort: &c.console,
+	} {
 		if pages[port], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			c.t.Fatal(err)
 		}

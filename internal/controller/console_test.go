@@ -46,7 +46,8 @@ func (c *cluster) visit(method, url, body string, cookies []*http.Cookie) *http.
 	for _, cookie := range cookies {
 		req.AddCookie(cookie)
 	}
-	resp, err := (&http.Client{Timeout: poll.Limit, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(req)
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	resp, err := (&http.Client{Timeout: poll.Limit, CheckRedirect: stay}).Do(req)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -166,7 +167,9 @@ func TestViewersSeeNoSecrets(t *testing.T) {
 			t.Errorf("%s must have %s and no secret: %s", path, want, text)
 		}
 	}
-	for query, status := range map[string]int{"": 400, "service=web&unit=a": 400, "service=web&lines=1001": 400, "service=db": 404, "node=x": 404} {
+	for query, status := range map[string]int{
+		"": 400, "service=web&unit=a": 400, "service=web&lines=1001": 400, "service=db": 404, "node=x": 404,
+	} {
 		if _, err := viewer.Relay(ctx, http.MethodGet, api.PathJournal+"?"+query, nil); !refused(err, status, "") {
 			t.Errorf("the journal for %q: %v, want %d", query, err, status)
 		}
@@ -199,7 +202,8 @@ func TestJournalNodes(t *testing.T) {
 		units:       map[string]map[string]api.UnitStatus{"b": {"etcd.service": {}}},
 	}
 	for choice, want := range map[journalChoice]string{
-		{service: "web"}: "[a]", {service: "task"}: "[a b]", {unit: "etcd.service"}: "[b]", {service: "web", node: "b"}: "[b]", {node: "lost"}: "[]",
+		{service: "web"}: "[a]", {service: "task"}: "[a b]", {unit: "etcd.service"}: "[b]",
+		{service: "web", node: "b"}: "[b]", {node: "lost"}: "[]",
 	} {
 		if got, _ := choice.nodes(s); fmt.Sprint(got) != want {
 			t.Errorf("%+v asks %v, want %s", choice, got, want)

@@ -22,7 +22,9 @@ func (c *controller) getInventory(w http.ResponseWriter, r *http.Request) error 
 
 // inventory returns what viewers may know about services and volumes.
 func (s state) inventory() api.Inventory {
-	out := api.Inventory{Services: []api.ServiceOutline{}, Instances: []api.InstanceStatus{}, Volumes: []api.VolumeStatus{}, Drained: []string{}}
+	out := api.Inventory{
+		Services: []api.ServiceOutline{}, Instances: []api.InstanceStatus{}, Volumes: []api.VolumeStatus{}, Drained: []string{},
+	}
 	if s.deployment == nil {
 		return out
 	}

@@ -153,7 +153,8 @@ func TestLogin(t *testing.T) {
 		p.Click("button")
 		p.Shows("carol", "worker-1")
 		askConsole(p, "PUT /v1/drain", `{"node":"worker-1"}`, "carol has the role operator")
-		askConsole(p, "POST /v1/control", fmt.Sprintf(`{"action":"restart","services":["open"],"base":%q}`, s.status(t).Deployed), `"changed":true`)
+		restart := fmt.Sprintf(`{"action":"restart","services":["open"],"base":%q}`, s.status(t).Deployed)
+		askConsole(p, "POST /v1/control", restart, `"changed":true`)
 		askConsole(p, "GET /v1/events", "", "by carol (console at console.test)")
 		askConsole(p, "GET /v1/journal?service=open&follow=true", "", `{"node":"worker-1","time":`)
 		main := s.mains(t)[0]

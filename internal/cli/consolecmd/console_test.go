@@ -12,14 +12,22 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/console"
 	"devctl/test/poll"
 )
 
+// newWorld returns devctl with a controller that answers.
+func newWorld(t *testing.T) *clitest.World {
+	w := clitest.NewWorld(t)
+	w.Cluster.HealthOf = map[string]api.Health{"main": {}}
+	return w
+}
+
 func TestConsole(t *testing.T) {
 	// Not parallel: a process that starts while the script is open for writing would keep it from running.
-	w := clitest.NewWorld(t)
+	w := newWorld(t)
 	w.Write("alice.json", `{"stack":"prod","name":"alice","role":"viewer","expires":"2100-01-01T00:00:00Z","controllers":["main"]}`)
 	access, browser := "--access="+filepath.Join(w.Dir, "alice.json"), filepath.Join(w.Dir, "browser")
 	if err := os.WriteFile(browser, []byte("#!/bin/sh\nprintf %s \"$1\" >\"$0.new\" && mv \"$0.new\" \"$0.url\"\n"), 0o700); err != nil {
@@ -66,8 +74,8 @@ func TestConsole(t *testing.T) {
 		t.Errorf("the session is %s", got)
 	}
 	at, _ := url.Parse(origin)
-	clitest.NewWorld(t).Run(access, "console", "--port", at.Port()).Want(t, 1, "address already in use", "chooses a free port")
-	clitest.NewWorld(t).Run("console", "--port=70000").Want(t, 2, "use 1 to 65535")
+	newWorld(t).Run(access, "console", "--port", at.Port()).Want(t, 1, "address already in use", "chooses a free port")
+	newWorld(t).Run("console", "--port=70000").Want(t, 2, "use 1 to 65535")
 	stop()
 	(<-ended).Want(t, 0, "Ctrl-C")
 }

@@ -61,7 +61,9 @@ func members(d api.Deployment, roles ...api.AccessRole) (out api.Auth) {
 
 // consoleGuard admits the users who have a role. Without a provider, all users have one.
 func consoleGuard(d api.Deployment) signin.Guard {
-	return signin.Guard{Service: ConsoleService, Hosts: []string{d.ConsoleHost()}, Auth: members(d, api.AccessRoles()...), Port: api.ConsolePort}
+	return signin.Guard{
+		Service: ConsoleService, Hosts: []string{d.ConsoleHost()}, Auth: members(d, api.AccessRoles()...), Port: api.ConsolePort,
+	}
 }
 
 // Mistake is a wrong key of the spec.
