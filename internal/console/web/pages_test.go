@@ -207,7 +207,7 @@ func sendsActions(t *testing.T, b *browser.Browser) {
 		{"nodes?name=worker-3", "End drain of worker-3", "", `PUT /v1/drain {"node":"worker-3","undo":true}`},
 		{"backups", "Back up now", "", `POST /v1/backup {}`},
 		{"redis", "Create server", "jobs", `{"name":"jobs","memory":67108864,"replicas":0,"durable":false}`},
-		{"redis", "Resize cache", "128", `PUT /v1/redis {"name":"cache","memory":134217728,"replicas":0}`},
+		{"redis", "Resize cache", "128", `PUT /v1/redis {"name":"cache","memory":134217728}`},
 		{"redis", "Delete cache", "cache", `DELETE /v1/redis?name=cache {}`},
 		{"alarms", "Silence NodeDown", "1", `{"name":"NodeDown","labels":{"node":"worker-2"},"seconds":3600,"comment":""}`},
 		{"alarms", "End the silence of CrashLoop", "", `DELETE /v1/alarms/silences?id=2 {}`},

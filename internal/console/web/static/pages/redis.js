@@ -37,9 +37,12 @@ function Create() {
     <//>`;
 }
 
-function ServerActions({ server: { name, memory, replicas, deleted } }) {
+function ServerActions({ server: { name, memory, replicas = 0, deleted } }) {
   async function resize(fields) {
-    await change("PUT", "v1/redis", { name, ...sizeOf(fields) });
+    // Another user or an alarm may have changed the other value since the dialog opened.
+    const edited = Object.entries(sizeOf(fields)).filter(([key, value]) => value !== { memory, replicas }[key]);
+    if (edited.length === 0) return "Nothing was changed.";
+    await change("PUT", "v1/redis", { name, ...Object.fromEntries(edited) });
     return `Resizing ${name}.`;
   }
   async function remove(fields) {
