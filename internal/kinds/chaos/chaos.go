@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
 )
 
@@ -57,7 +58,7 @@ type keeper struct{ kind.Controller }
 func newKeeper(c kind.Controller) kind.Keeper {
 	k, wake := keeper{c}, make(chan struct{}, 1)
 	return kind.Keeper{
-		Key: key, Wakes: true,
+		Key: key, Secrets: []string{takeover.Secret}, Wakes: true,
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathChaos, Role: api.Admin, Handle: k.getPlan},
 			{Method: http.MethodPost, Path: api.PathChaos, Role: api.Admin, Handle: k.postFault},

@@ -19,13 +19,14 @@ type guard struct {
 	assignments []api.Assignment
 	found       []string // problems that the status does not show
 	old         []string // nodes whose agents cannot cause faults
+	taken       []string // IDs of the machines that an update deletes
 	fleet       bool     // the controllers have a token with which they create machines
 	needs       func(api.Status, api.Identity) (bool, error)
 }
 
 // plan returns all targets, and why they must not end.
 func (g guard) plan() api.ChaosPlan {
-	p := api.ChaosPlan{Problems: g.problems(), Targets: g.instances()}
+	p := api.ChaosPlan{Problems: slices.Concat(g.problems(), g.updates(), g.backups()), Targets: g.instances()}
 	if f := g.status.Fault; f.Open() {
 		p.Problems = []string{fmt.Sprintf("the stack has yet to heal from the fault of %s", f.Target)}
 	}
@@ -59,6 +60,23 @@ func (g guard) problems() []string {
 		return []string{"a change is in progress"}
 	}
 	return out
+}
+
+// updates describes the signs of an update that replaces machines. The stack is healthy between its steps.
+func (g guard) updates() (out []string) {
+	configs := map[api.Role]string{}
+	for _, n := range g.status.Nodes {
+		configs[n.Role] = cmp.Or(configs[n.Role], n.Config)
+		switch {
+		case slices.Contains(g.taken, n.ID):
+			out = append(out, fmt.Sprintf("an update replaces %s; if it has stopped, run `devctl up` again", n.Name))
+		case n.Role == api.RoleMain && slices.Contains(g.old, n.Name):
+			out = append(out, n.Name+" runs an older devctl, whose controller cannot follow a fault")
+		case n.Config != configs[n.Role]:
+			out = append(out, fmt.Sprintf("an update has only replaced some of the %s nodes", n.Role))
+		}
+	}
+	return slices.Compact(out)
 }
 
 // instances returns the instances of services from Compose files. A kill may damage the files that one is writing.

@@ -190,6 +190,12 @@ func TestGuardSaysWhy(t *testing.T) {
 	for want, spoil := range map[string]func(*guard){
 		"data-1 is silent":             func(g *guard) { g.status.Healthy, g.status.Problems = false, []string{"data-1 is silent"} },
 		"a change is in progress":      func(g *guard) { g.status.Settled = false },
+		"a restore is not complete":    func(g *guard) { g.deployment.Backups.Recovering = "latest" },
+		"a restore is not":             func(g *guard) { g.status.Backups.Restore = &api.BackupTask{} },
+		"a backup is in progress":      func(g *guard) { g.status.Backups.Backup = &api.BackupTask{} },
+		"an update replaces main-1":    func(g *guard) { g.status.Nodes[0].ID, g.taken = "i-1", []string{"i-1"} },
+		"some of the main nodes":       func(g *guard) { g.status.Nodes[0].Config = "new" },
+		"cannot follow a fault":        func(g *guard) { g.old = []string{"main-3"} },
 		"has yet to heal":              func(g *guard) { g.status.Fault = &api.Fault{} },
 		"0 of 1 instances of web":      func(g *guard) { g.status.Services = []api.ServiceStatus{{Name: "web", Instances: 1}} },
 		"changing to 4 shards":         func(g *guard) { g.status.Redis.Resharding = &api.Resharding{Shards: 4} },

@@ -67,6 +67,18 @@ func (g guard) shards() (out []holding) {
 	return append(out, quorum("the Redis Cluster's primaries", len(primaries), primaries))
 }
 
+// backups describes the backups and restores that a fault would interrupt. A stack is healthy while it is filled.
+func (g guard) backups() (out []string) {
+	partial := slices.ContainsFunc(g.deployment.Servers, func(s api.RedisServer) bool { return s.Restoring != "" })
+	if partial || g.deployment.Backups.Recovering != "" || g.status.Backups.Restore.Running() {
+		out = append(out, "a restore is not complete")
+	}
+	if g.status.Backups.Backup.Running() {
+		out = append(out, "a backup is in progress")
+	}
+	return out
+}
+
 // incomplete describes the data that is still being copied or moved.
 func (g guard) incomplete() (out []string) {
 	if r := g.status.Redis.Resharding; r != nil {

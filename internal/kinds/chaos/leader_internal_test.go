@@ -41,7 +41,7 @@ func newWorld(t *testing.T) *world {
 	for _, s := range settings {
 		all[s.Key], _ = json.Marshal(s.Default)
 	}
-	all[setting], all[settingZone], all[settingDryRun] = []byte("true"), []byte(`"America/New_York"`), []byte("false")
+	all[Setting], all[settingZone], all[settingDryRun] = []byte("true"), []byte(`"America/New_York"`), []byte("false")
 	w.deployment.Settings = all
 	return w
 }

@@ -35,7 +35,7 @@ func (h hours) String() string {
 
 // dueIn returns the groups of a stack whose turn has come.
 func dueIn(s kind.State) []api.Role {
-	if s.Deployment == nil || !kind.Value[bool](*s.Deployment, setting) {
+	if s.Deployment == nil || !kind.Value[bool](*s.Deployment, Setting) {
 		return nil
 	}
 	wanted, err := scheduleOf(*s.Deployment)

@@ -12,13 +12,13 @@ import (
 
 // Keys in the spec.
 const (
-	setting       = "devctl:chaos"
-	settingDryRun = setting + ".dryRun"
-	settingDays   = setting + ".days"
-	settingHours  = setting + ".hours"
-	settingZone   = setting + ".timeZone"
-	settingGroups = setting + ".groups"
-	settingDown   = setting + ".down"
+	Setting       = "devctl:chaos"
+	settingDryRun = Setting + ".dryRun"
+	settingDays   = Setting + ".days"
+	settingHours  = Setting + ".hours"
+	settingZone   = Setting + ".timeZone"
+	settingGroups = Setting + ".groups"
+	settingDown   = Setting + ".down"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 )
 
 var settings = []kind.Setting{
-	{Key: setting, Want: "a mapping with the keys dryRun, days, hours, timeZone, groups and down",
+	{Key: Setting, Want: "a mapping with the keys dryRun, days, hours, timeZone, groups and down",
 		Doc: "Schedule on which the controllers crash at most one machine per group and day. Default: none."},
 	{Key: settingDryRun, Default: true, Want: "true or false",
 		Doc: "Whether events only say which machine would end. Default: true."},

@@ -13,7 +13,7 @@ import (
 func status(v kind.View) (st kind.Status) {
 	r, zone := key.In(v.Values), time.UTC
 	var row []string
-	if kind.Value[bool](v.Deployment, setting) {
+	if kind.Value[bool](v.Deployment, Setting) {
 		if s, err := scheduleOf(v.Deployment); err != nil {
 			st.Warnings = []string{"the schedule of faults does not run: a setting " + err.Error()}
 		} else {
@@ -41,7 +41,8 @@ func status(v kind.View) (st kind.Status) {
 		if f.Problem != "" {
 			tell("end", kind.Error, note{f.Ended, fmt.Sprintf("gave up waiting for %s: %s", f.Target, f.Problem)})
 		} else if !f.Open() {
-			tell("end", kind.Info, note{f.Ended, fmt.Sprintf("healed %s after the fault of %s", f.Ended.Sub(f.Started).Round(time.Second), f.Target)})
+			took := f.Ended.Sub(f.Started).Round(time.Second)
+			tell("end", kind.Info, note{f.Ended, fmt.Sprintf("healed %s after the fault of %s", took, f.Target)})
 		}
 	}
 	if last.Text != "" && (len(row) > 0 || r.Fault.Open()) {

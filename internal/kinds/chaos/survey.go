@@ -12,11 +12,13 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
 )
 
@@ -30,7 +32,7 @@ var errOld = errors.New("it runs an older devctl")
 // survey collects what the guard must know. It asks each agent, because a lost node keeps its heartbeat for some seconds.
 func (k keeper) survey(ctx context.Context, s kind.State) (guard, error) {
 	st, err := k.Status(ctx)
-	g := guard{status: st, assignments: s.Assignments, needs: k.Needs}
+	g := guard{status: st, assignments: s.Assignments, needs: k.Needs, taken: strings.Fields(s.Secrets[takeover.Secret])}
 	if err != nil || s.Deployment == nil {
 		return g, err
 	}

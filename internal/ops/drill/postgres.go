@@ -18,7 +18,8 @@ func (d Drill) tableProbes(ctx context.Context, st api.Status, name string) (out
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, writing("postgres "+s.Name, &table{name: name, url: s.URL(d.Outputs.Endpoint.Address, access.Database, access.Password)}))
+		url := s.URL(d.Outputs.Endpoint.Address, access.Database, access.Password)
+		out = append(out, writing("postgres "+s.Name, &table{name: name, url: url}))
 	}
 	return out, nil
 }

@@ -24,7 +24,10 @@ func TestDowntime(t *testing.T) {
 		begun, ended int64
 		err          error
 		want         float64
-	}{{0, 900, nil, 0}, {1000, 1100, io.EOF, 0.1}, {1300, 3300, io.EOF, 2.3}, {3500, 3600, nil, 2.6}, {3800, 3900, nil, 2.6}, {4000, 5500, nil, 4.1}} {
+	}{
+		{0, 900, nil, 0}, {1000, 1100, io.EOF, 0.1}, {1300, 3300, io.EOF, 2.3},
+		{3500, 3600, nil, 2.6}, {3800, 3900, nil, 2.6}, {4000, 5500, nil, 4.1},
+	} {
 		if p.count(at(r.begun), at(r.ended), r.err); p.DowntimeSeconds != r.want {
 			t.Errorf("after %+v, the downtime is %v", r, p.DowntimeSeconds)
 		}

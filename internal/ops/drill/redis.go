@@ -24,7 +24,8 @@ func (d Drill) keyProbes(ctx context.Context, st api.Status, name string) (out [
 	for _, shard := range st.Redis.Shards {
 		var slot int
 		if _, err := fmt.Sscanf(shard.Slots, "%d", &slot); err == nil {
-			out = append(out, writing("redis slots "+shard.Slots, key{redis.KeyIn(slot, name), d.address(e.Port), login, d.Outputs.ClientTLS(e.TLS)}))
+			k := key{redis.KeyIn(slot, name), d.address(e.Port), login, d.Outputs.ClientTLS(e.TLS)}
+			out = append(out, writing("redis slots "+shard.Slots, k))
 		}
 	}
 	all, err := d.Stack.API.RedisServers(ctx, "")
