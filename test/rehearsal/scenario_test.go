@@ -90,6 +90,7 @@ type step struct {
 var steps = []step{
 	{"firewall", (*scenario).checkFirewall},
 	{"verify", func(s *scenario) { s.T.Log(s.Devctl("verify")) }},
+	{"chaos", (*scenario).chaos},
 	{"team", (*scenario).team},
 	{"ssh-keys", (*scenario).sshKeys},
 	{"lose-worker", func(s *scenario) { s.loseNode(s.waitHealthy().Endpoint.Holder) }},

@@ -144,6 +144,18 @@ func (l *Lab) Boot(c machine.Config) (*machine.Machine, error) {
 	return m, nil
 }
 
+// FinishReboot calls this method of the machine with an ID.
+func (l *Lab) FinishReboot(id string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range l.machines {
+		if m.ID == id {
+			return m.FinishReboot(l.Net)
+		}
+	}
+	return fmt.Errorf("there is no machine %s", id)
+}
+
 // explain helps to find out why the test has failed.
 func (l *Lab) explain() {
 	if !l.T.Failed() {

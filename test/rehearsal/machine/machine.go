@@ -3,6 +3,7 @@ package machine
 
 import (
 	"embed"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -69,16 +70,35 @@ func Boot(n *network.Network, c Config) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
+	return m, m.equip(n)
+}
+
+// equip gives a new container its network, the disks of its Config, and then the user data, for which it waits.
+func (m *Machine) equip(n *network.Network) error {
 	if err := m.connect(n); err != nil {
-		return nil, err
+		return err
 	}
-	for device, disk := range c.Disks {
+	for device, disk := range m.Disks {
 		if err := m.Attach(disk, device); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	_, err = program.Feed(string(c.UserData), "docker", "exec", "--interactive", m.Container, "sh", "-ec", "cat >/run/part; mv /run/part /run/user-data")
-	return m, err
+	const script = "cat >/run/part; mv /run/part /run/user-data"
+	_, err := program.Feed(string(m.UserData), "docker", "exec", "--interactive", m.Container, "sh", "-ec", script)
+	return err
+}
+
+// FinishReboot starts a machine whose container has ended because it reboots. It fails while the machine still runs.
+func (m *Machine) FinishReboot(n *network.Network) error {
+	state, err := program.Output("docker", "inspect", "--format={{.State.Status}}", m.Container)
+	if state != "exited" {
+		return errors.Join(fmt.Errorf("the state of %s is %q", m.Name, state), err)
+	}
+	_, _ = program.Output("ip", "link", "delete", m.Link) // the kernel may have done so
+	if _, err := program.Output("docker", "start", m.Container); err != nil {
+		return err
+	}
+	return m.equip(n)
 }
 
 // connect gives the machine its only interface. All packets pass the router, also those for neighbours.
