@@ -18,7 +18,10 @@ import (
 	"devctl/internal/redis/bench"
 )
 
-const maxBenchClients = 1000
+const (
+	maxBenchClients = 1000
+	assumedFreeDisk = 2 << 30 // bytes, if no node reports its disks
+)
 
 type benchOptions struct {
 	to         string
@@ -39,7 +42,7 @@ func newRedisBenchCommand(d *session.Session) *cobra.Command {
 of the latency. It uses the stack's Redis Cluster, or with --to a Redis server from "redis create".
 
 Other clients get slower meanwhile, but keep their keys. The benchmark takes at most two thirds of the free memory, and
-skips sizes that do not fit. It stops at the first error.
+skips sizes that do not fit. It leaves half of the free disk space, and stops at the first error.
 
 It deletes its own keys, also after Ctrl-C. If it is killed, they expire.`,
 		Example: `  devctl redis bench
@@ -119,6 +122,12 @@ func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o ben
 	if err := o.prepareFiles(); err != nil {
 		return err
 	}
+	c, _, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	b.FreeDisk = freeDisk(c)
 	b.Name = "the Redis Cluster of stack " + d.Global.Stack
 	state, grow := d.Command("status"), "raise devctl:redis.maxmemory"
 	if o.to != "" {
@@ -129,6 +138,8 @@ func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o ben
 	switch {
 	case errors.Is(err, bench.ErrNoRoom):
 		err = ops.WithNext(err, "use smaller --sizes, or "+grow)
+	case errors.Is(err, bench.ErrNoDisk):
+		err = ops.WithNext(err, d.Command("top")+" shows the disks")
 	case ctx.Err() == nil:
 		err = ops.WithNext(err, state+" shows its state")
 	}
@@ -136,6 +147,26 @@ func runRedisBench(ctx context.Context, d *session.Session, b bench.Bench, o ben
 		return err
 	}
 	return errors.Join(err, o.write(d, report))
+}
+
+// freeDisk returns a function that asks for the free bytes of the stack's fullest disk. Without an answer, it repeats the last one.
+func freeDisk(c session.Cluster) func(context.Context) int64 {
+	least := int64(assumedFreeDisk)
+	return func(ctx context.Context) int64 {
+		ctx, cancel := context.WithTimeout(ctx, 2*redisTimeout)
+		defer cancel()
+		nodes, _ := c.Usage(ctx) // Redis also works with older controllers, or without any
+		var free []int64
+		for _, n := range nodes {
+			for _, disk := range n.Disks {
+				free = append(free, max(0, disk.Size-disk.Used))
+			}
+		}
+		if len(free) > 0 {
+			least = slices.Min(free)
+		}
+		return least
+	}
 }
 
 func measureWithProgress(ctx context.Context, d *session.Session, b bench.Bench) (bench.Report, error) {

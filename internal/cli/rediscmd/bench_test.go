@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/redis/bench"
 )
@@ -14,6 +15,10 @@ import (
 func TestBench(t *testing.T) {
 	t.Parallel()
 	w, dir := withRedis(t, "127.0.7.43"), filepath.Join(t.TempDir(), "new")
+	var disks []api.DiskUsage // older agents report none
+	w.Cluster.OnUsage = func() (map[string]api.NodeUsage, error) {
+		return map[string]api.NodeUsage{"data-1": {Disks: disks}}, nil
+	}
 	html := filepath.Join(dir, "report.html")
 	short := []string{"redis", "bench", "--duration", "100ms", "--sizes", "8MiB,1KiB,128,1024"}
 
@@ -34,6 +39,8 @@ func TestBench(t *testing.T) {
 		t.Errorf("the files are %v, and the page has %d bytes: %v", files, len(page), err)
 	}
 
+	disks = []api.DiskUsage{{Size: 1 << 30}, {Size: 1 << 30, Used: 1 << 30}}
+	w.Run(short...).Want(t, session.ExitFailed, "too little disk space", "devctl top")
 	w.Run("redis", "bench", "--html", dir).Want(t, session.ExitFailed, "create the file of --html")
 	w.Run("redis", "bench", "--girs", html).Want(t, session.ExitFailed, "create the folder of --girs")
 	w.Run("redis", "bench", "--sizes", "1GiB", "--clients", "0", "--duration", "0").

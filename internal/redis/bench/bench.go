@@ -25,6 +25,9 @@ const (
 // ErrNoRoom means that Redis has too little free memory for any of the sizes.
 var ErrNoRoom = errors.New("too little memory is free")
 
+// ErrNoDisk means that the logs of Redis would take more than half of the disk space that was free at the start.
+var ErrNoDisk = errors.New("too little disk space is free")
+
 // Bench is a load, and the Redis that gets it.
 type Bench struct {
 	Name     string // of this Redis, for the report
@@ -34,6 +37,8 @@ type Bench struct {
 	Sizes    []Size
 	Clients  int
 	Duration time.Duration // of all measurements together
+	// FreeDisk returns the bytes that are free on the fullest disk to which Redis may write its log.
+	FreeDisk func(context.Context) int64
 	// Starting is called before each size.
 	Starting func(Size)
 }
@@ -42,6 +47,7 @@ type Bench struct {
 // still deletes its keys, unless hard ends too.
 func (b Bench) Run(ctx, hard context.Context) (Report, error) {
 	report := Report{Target: b.Name, TLS: b.TLS != nil, Started: time.Now().UTC().Truncate(time.Second)}
+	reserve := b.FreeDisk(ctx) / 2
 	for _, size := range b.Sizes {
 		shares, err := b.divide(ctx, size)
 		if errors.Is(err, ErrNoRoom) {
@@ -50,7 +56,7 @@ func (b Bench) Run(ctx, hard context.Context) (Report, error) {
 		}
 		if err == nil {
 			var results []Result
-			results, err = b.measureSize(ctx, size, shares)
+			results, err = b.measureSize(ctx, size, shares, b.FreeDisk(ctx)-reserve)
 			report.Primaries, report.Results = len(shares), append(report.Results, results...)
 			err = errors.Join(err, b.deleteKeys(hard, shares))
 		}
@@ -87,14 +93,18 @@ func (b Bench) divide(ctx context.Context, size Size) ([]share, error) {
 	return shares, nil
 }
 
-// measureSize writes keys, and then reads them.
-func (b Bench) measureSize(ctx context.Context, size Size, shares []share) (results []Result, err error) {
+// measureSize writes keys, and then reads them. disk is how many bytes the logs of Redis may grow.
+func (b Bench) measureSize(ctx context.Context, size Size, shares []share, disk int64) (results []Result, err error) {
 	b.Starting(size)
 	var clients []*client
 	value := bulk(strings.Repeat("0", int(size)))
 	for _, s := range shares {
+		writes := s.writes(size, disk/int64(len(shares)))
+		if writes < 1 {
+			return nil, fmt.Errorf("%w for values of %s", ErrNoDisk, size)
+		}
 		for _, keys := range s.keys {
-			clients = append(clients, newClient(s, keys, size, value, b.lifetime()))
+			clients = append(clients, newClient(s, keys, size, value, b.lifetime(), writes))
 		}
 	}
 	defer func() { _ = together(clients, (*client).close) }()

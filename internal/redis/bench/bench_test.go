@@ -98,6 +98,7 @@ func (s server) bench(sizes ...Size) Bench {
 	return Bench{
 		Name: "Redis server cache", Address: s.Options().Addr, Login: redis.Credentials{User: "default", Password: password},
 		Sizes: sizes, Clients: 50, Duration: time.Duration(len(sizes)) * 60 * time.Millisecond, Starting: func(Size) {},
+		FreeDisk: func(context.Context) int64 { return 1 << 40 },
 	}
 }
 
@@ -180,6 +181,19 @@ func TestStaysWithinFreeMemoryAndConnections(t *testing.T) {
 		t.Errorf("Redis has used %d bytes", peak)
 	}
 	s.hasOnly(otherKey)
+}
+
+func TestLeavesHalfOfTheDiskFree(t *testing.T) {
+	t.Parallel()
+	const disk = 16 << 20
+	s := start(t, "--appendonly", "yes", "--appendfsync", "no")
+	b := s.bench(DefaultSizes()...)
+	b.FreeDisk = func(context.Context) int64 { return disk - int64(s.number("aof_current_size:")) }
+	report, err := b.Run(t.Context(), t.Context())
+	if free := b.FreeDisk(t.Context()); !errors.Is(err, ErrNoDisk) || len(report.Results) == 0 || free < disk/2 {
+		t.Errorf("%d bytes are free after %d results: %v", free, len(report.Results), err)
+	}
+	s.hasOnly()
 }
 
 func TestRefusals(t *testing.T) {

@@ -31,14 +31,18 @@ type client struct {
 	value      []byte
 	expiry     []byte
 	found      string // the first line of the reply to a GET
+	maxWrites  int
 
 	conn          net.Conn
 	stream        *bufio.ReadWriter
 	written, read int // requests so far
 }
 
-func newClient(s share, keys []string, size Size, value []byte, lifetime time.Duration) *client {
-	c := &client{share: s, size: size, value: value, expiry: bulk("EX", strconv.Itoa(int(lifetime.Seconds()))), found: fmt.Sprintf("$%d", size)}
+func newClient(s share, keys []string, size Size, value []byte, lifetime time.Duration, maxWrites int) *client {
+	c := &client{
+		share: s, size: size, value: value, maxWrites: maxWrites,
+		expiry: bulk("EX", strconv.Itoa(int(lifetime.Seconds()))), found: fmt.Sprintf("$%d", size),
+	}
 	for _, key := range keys {
 		c.sets = append(c.sets, append([]byte("*5\r\n"), bulk("SET", key)...))
 		c.gets = append(c.gets, request("GET", key))

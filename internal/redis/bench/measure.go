@@ -26,7 +26,7 @@ func measure(ctx context.Context, clients []*client, command Command, size Size,
 				if err == nil && command == Set {
 					err = c.awaitReplicas()
 				}
-				if err != nil || ended >= duration {
+				if err != nil || ended >= duration || command == Set && c.written >= c.maxWrites {
 					return err
 				}
 			}

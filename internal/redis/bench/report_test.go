@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"devctl/test/browser"
+	"devctl/test/size"
 )
 
 func TestParseSize(t *testing.T) {
@@ -79,6 +80,7 @@ func TestGIRSFiles(t *testing.T) {
 // TestHTML also fails if the page tries to load anything, because its policy forbids that.
 func TestHTML(t *testing.T) {
 	t.Parallel()
+	size.Long(t, "it starts Chromium")
 	whole := run(t, start(t, "--maxmemory", "32mb").bench(DefaultSizes()...))
 	stopped := whole
 	stopped.Results, stopped.Problem = whole.Results[:1], "</script><b>text</b>"

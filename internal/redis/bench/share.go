@@ -52,6 +52,12 @@ func newShare(p redis.Primary, size Size, wanted int, prefix string) (share, err
 	return s, nil
 }
 
+// writes returns how many values each client may write, so that the logs of all copies fit into these bytes of one disk. Half of them
+// are left for a rewrite of the logs, and for the next size.
+func (s share) writes(size Size, disk int64) int {
+	return int(disk / 2 / (1 + s.replicas) / int64(len(s.keys)) / int64(size+keyOverhead))
+}
+
 // freeMemory returns the bytes that are left below maxmemory when the backlog for replicas is full.
 func freeMemory(info redis.Fields) int64 {
 	used := info.Number("used_memory") - info.Number("mem_not_counted_for_evict")

@@ -72,6 +72,8 @@ func (t *tally) result(command Command, size Size, clients int) Result {
 	return Result{
 		Command: command, Size: size, Clients: clients, Requests: requests, Errors: t.errors, Seconds: seconds,
 		Rate: rate, Bandwidth: rate * float64(size), start: t.start, batches: t.batches,
-		Latency: Latency{P50: t.percentile(500), P95: t.percentile(950), P99: t.percentile(990), P999: t.percentile(999), Max: t.percentile(1000)},
+		Latency: Latency{
+			P50: t.percentile(500), P95: t.percentile(950), P99: t.percentile(990), P999: t.percentile(999), Max: t.percentile(1000),
+		},
 	}
 }
