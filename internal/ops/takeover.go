@@ -9,6 +9,7 @@ import (
 	"devctl/internal/api/takeover"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/kinds/chaos"
 	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )
@@ -17,7 +18,7 @@ import (
 // deletes. It only warns if they do not answer, because the update may be their repair.
 func (u Update) takeOver(ctx context.Context) {
 	spec := u.up.Previewer.Spec
-	watched := spec.Settings[api.SettingMonitoring] != nil
+	watched := spec.Settings[api.SettingMonitoring] != nil || spec.Settings[chaos.Setting] != nil
 	var nodes []string
 	for _, e := range u.events {
 		changes := e.Op == engine.OpCreate || e.Op == engine.OpReplace || e.Op == engine.OpDelete && watched

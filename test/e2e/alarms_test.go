@@ -114,7 +114,9 @@ func (in *alarmInbox) steps(t *testing.T, s *stack) {
 	s.step(t, "growth outlasts a deployment, until a user undoes it", growthStays)
 }
 
-var happensOnce = []string{"webhook: Busy firing", "webhook: Test firing", "Busy grows web", "Busy grows Redis server cache", "page has run"}
+var happensOnce = []string{
+	"webhook: Busy firing", "webhook: Test firing", "Busy grows web", "Busy grows Redis server cache", "page has run",
+}
 
 func (in *alarmInbox) alarmsAct(t *testing.T, s *stack) {
 	st := s.complete(t)
@@ -157,7 +159,8 @@ func (in *alarmInbox) leaderIsKilled(t *testing.T, s *stack) {
 func growthStays(t *testing.T, s *stack) {
 	webHas := func(count int) {
 		s.waitStatus(t, fmt.Sprint("web has ", count), func(st api.Status) error {
-			if !slices.ContainsFunc(st.Services, func(v api.ServiceStatus) bool { return v.Name == "web" && v.Instances == count && v.Ready == count }) {
+			fits := func(v api.ServiceStatus) bool { return v.Name == "web" && v.Instances == count && v.Ready == count }
+			if !slices.ContainsFunc(st.Services, fits) {
 				return fmt.Errorf("the services are %+v", st.Services)
 			}
 			return nil

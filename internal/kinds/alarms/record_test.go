@@ -120,7 +120,8 @@ func TestServiceGrows(t *testing.T) {
 	h.d.Services = []api.Service{{Name: "web", Instances: 1}}
 	set(h.d, SettingGrowServices, []ServiceGrowth{{Alarm: "Slow", Service: "web", By: 2, Max: 4, Cooldown: time.Minute}})
 	slow := func(service string, silenced bool) hearing {
-		return hearing{firing: []api.Alarm{{ID: service, Name: "Slow", Summary: service, Labels: api.Labels{"service": service}, Silenced: silenced}}}
+		a := api.Alarm{ID: service, Name: "Slow", Summary: service, Labels: api.Labels{"service": service}, Silenced: silenced}
+		return hearing{firing: []api.Alarm{a}}
 	}
 	h.expect(0, slow("wiki", false), "alarm Slow is firing: wiki")
 	h.expect(0, hearing{partial: true}, "")

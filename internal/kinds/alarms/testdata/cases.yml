@@ -35,7 +35,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical}
-            exp_annotations: {summary: 'Only 2 members of etcd work, and the loss of another one stops all repairs'}
+            exp_annotations: {summary: 'A member of etcd is missing, and the loss of another one stops all repairs'}
       - {alertname: QuorumAtRisk, eval_time: 10m}
   - name: five members can lose one
     interval: 1m
@@ -52,7 +52,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {stack: team, severity: critical}
-            exp_annotations: {summary: 'Only 3 members of etcd work, and the loss of another one stops all repairs'}
+            exp_annotations: {summary: 'A member of etcd is missing, and the loss of another one stops all repairs'}
   - name: the quorum is lost
     interval: 1m
     input_series:
@@ -223,12 +223,12 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {stack: team, severity: warning, kind: host, name: old.test}
-            exp_annotations: {summary: 'The certificate of old.test has 9 days left'}
+            exp_annotations: {summary: 'The certificate of old.test has less than 14 days left'}
   - name: alarms themselves fail
     interval: 1m
     input_series:
-      - {series: 'prometheus_rule_evaluation_failures_total{rule_group="/etc/rules.yml;Own"}', values: 0x3 1+1x5}
-      - {series: 'alertmanager_notifications_failed_total{integration="email"}', values: 0x3 1+1x5}
+      - {series: 'prometheus_rule_evaluation_failures_total{job="devctl-prometheus",rule_group="/etc/rules.yml;Own"}', values: 0x3 1+1x5}
+      - {series: 'alertmanager_notifications_failed_total{job="devctl-alertmanager",integration="email"}', values: 0x3 1+1x5}
     alert_rule_test:
       - {alertname: RuleFails, eval_time: 3m}
       - {alertname: DeliveryFails, eval_time: 3m}
@@ -257,3 +257,40 @@ tests:
         exp_alerts:
           - exp_labels: {stack: team, severity: none}
             exp_annotations: {summary: 'Alarms work'}
+  - name: neither planned work nor the loss of the quorum ends an alarm
+    interval: 1m
+    input_series:
+      - {series: 'devctl_data_primary_up{kind="redis",name="cache"}', values: 0x9 stale _ 1}
+      - {series: 'devctl_planned_work', values: 0x7 1 1 stale _ 1}
+    alert_rule_test:
+      - alertname: NoPrimary
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, kind: redis, name: cache}
+            exp_annotations: {summary: 'redis cache has no primary'}
+      - alertname: NoPrimary
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, kind: redis, name: cache}
+            exp_annotations: {summary: 'redis cache has no primary'}
+      - {alertname: NoPrimary, eval_time: 12m}
+  - name: monitoring is blind
+    interval: 1m
+    input_series:
+      - {series: 'up{job="devctl-node",node="data-1"}', values: 0x9}
+      - {series: 'up{job="devctl-node",node="data-2"}', values: 0x9}
+      - {series: 'devctl_node_up{node="data-1"}', values: 1x9}
+      - {series: 'devctl_node_up{node="data-2"}', values: 0x9}
+      - {series: 'prometheus_config_last_reload_successful{job="devctl-prometheus"}', values: 1x9}
+      - {series: 'alertmanager_config_last_reload_successful{job="devctl-alertmanager"}', values: 0x9}
+    alert_rule_test:
+      - alertname: MetricsMissing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, node: data-1}
+            exp_annotations: {summary: 'data-1 runs but gives no metrics, so its alarms cannot fire'}
+      - alertname: ReloadFails
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, job: devctl-alertmanager}
+            exp_annotations: {summary: 'devctl-alertmanager has refused its new configuration, and uses the old one'}
