@@ -1,15 +1,28 @@
 package controller
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
+
+func TestBrokenMonitoringOnlyWarns(t *testing.T) {
+	t.Parallel()
+	s := wholeState()
+	s.deployment.Settings = map[string]json.RawMessage{api.SettingMonitoring: []byte("true")}
+	s.assignments = plan.Apply(s.assignments, plan.Assignments(*s.deployment, s.assignments))
+	s.units["worker-1"][api.PrometheusUnit] = api.UnitStatus{Name: api.PrometheusUnit, Active: "failed"}
+	if st := s.status(testStack, noon); !st.Healthy || !st.Settled || len(s.serviceProblems()) != 4 {
+		t.Errorf("got the problems %q and the warnings %q; settled: %v", st.Problems, s.serviceProblems(), st.Settled)
+	}
+}
 
 // TestMetrics asks as Prometheus does, without a version.
 func TestMetrics(t *testing.T) {

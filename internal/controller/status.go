@@ -15,6 +15,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/monitoring"
 	"devctl/internal/kinds/plan"
 	"devctl/units"
 )
@@ -172,7 +173,7 @@ func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeSt
 	}
 	for _, u := range observed {
 		out.Units = append(out.Units, u)
-		if !u.Ready() && !strings.HasPrefix(u.Name, api.InstancePrefix) {
+		if !u.Ready() && !dispensable(u.Name) {
 			out.State = api.NodeDegraded
 		}
 	}
@@ -219,7 +220,12 @@ func floodProblem(node string) string {
 	return fmt.Sprintf("%s writes too much to etcd and is slowed down; find the cause: devctl logs %s", node, node)
 }
 
-// unitProblems returns the units on live nodes that do not work: those of services from Compose files, or all others.
+// dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
+func dispensable(unit string) bool {
+	return strings.HasPrefix(unit, api.InstancePrefix) || monitoring.IsUnit(unit)
+}
+
+// unitProblems returns the units on live nodes that do not work: the dispensable ones, or all others.
 func (s state) unitProblems(own bool) []string {
 	var out []string
 	for _, n := range s.nodes {
@@ -227,7 +233,7 @@ func (s state) unitProblems(own bool) []string {
 			out = append(out, fmt.Sprintf("%s has not reported its units yet", n.Name))
 		}
 		for _, u := range nodeStatus(n, s.units[n.Name]).Units {
-			if !u.Ready() && !units.IsRun(u.Name) && own == strings.HasPrefix(u.Name, api.InstancePrefix) {
+			if !u.Ready() && !units.IsRun(u.Name) && own == dispensable(u.Name) {
 				out = append(out, u.On(n.Name)) // its own message is in its status
 			}
 		}
@@ -252,7 +258,7 @@ func (s state) assignmentProblems(own bool) []string {
 		u, known := s.units[a.Node][a.Unit]
 		switch {
 		case records[a.Node] == nil: // the node itself is a problem
-		case own != (a.Instance != nil), a.Once():
+		case own != (a.Instance != nil || monitoring.IsUnit(a.Unit)), a.Once():
 		case !known:
 			out = append(out, fmt.Sprintf("%s on %s has not been started yet", a.Unit, a.Node))
 		case u.Ready() && u.Hash != a.Hash:

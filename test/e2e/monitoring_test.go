@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,9 +99,14 @@ func (s *stack) prometheus(t *testing.T) prometheus {
 
 func monitoringIsShown(t *testing.T, s *stack) {
 	s.healthy(t, monitoredNodes)
-	for command, want := range map[string]string{
-		"status": "Prometheus 2/2, Alertmanager 2/2, on worker-1, worker-2", "logs prometheus": "Server is ready",
-	} {
+	const row = "Prometheus 2/2, Alertmanager 2/2, on worker-1, worker-2"
+	s.waitStatus(t, "the monitoring runs", func(st api.Status) error {
+		if !slices.Contains(st.Kinds, api.KindStatus{Name: "monitoring", Text: row}) {
+			return fmt.Errorf("got %v", st.Kinds)
+		}
+		return nil
+	})
+	for command, want := range map[string]string{"status": row, "logs prometheus": "Server is ready"} {
 		if r := s.must(t, strings.Fields(command)...); !strings.Contains(r.stdout, want) {
 			t.Errorf("%s: got %+v, want %q", command, r, want)
 		}

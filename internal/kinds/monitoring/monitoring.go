@@ -17,6 +17,9 @@ const (
 	diskSetting   = api.SettingMonitoring + ".disk"
 	memorySetting = api.SettingMonitoring + ".memory"
 
+	servicePrometheus   = "devctl/prometheus"
+	serviceAlertmanager = "devctl/alertmanager"
+
 	image = "monitoring"
 	// gossipPort is where the Alertmanagers agree on what they have sent.
 	gossipPort = api.AlertmanagerPort + 1
@@ -37,7 +40,8 @@ var Kind = kind.Kind{
 		{Key: memorySetting, Default: kind.Bytes(512 << 20), Min: 256 << 20, Want: "a size of at least 256MiB",
 			Doc: "Memory limit of each Prometheus. Default: 512MiB."},
 	},
-	Images: wantedImages, Ports: ports, Rights: rights, Units: place, Supports: supports, Status: status, Probe: probe, Keeper: newKeeper,
+	Images: wantedImages, Ports: ports, Rights: rights, Units: place, Supports: supports, Rollout: rollout,
+	Status: status, Probe: probe, Keeper: newKeeper,
 	Commands: []kind.Command{{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await}},
 }
 
@@ -70,8 +74,14 @@ func rights(_ api.Role, assigned []api.Assignment) []kind.Right {
 	return []kind.Right{{Key: api.SecretsPrefix + certificateSecret}}
 }
 
-func ours(a api.Assignment) bool {
-	return a.Unit == api.PrometheusUnit || a.Unit == api.AlertmanagerUnit
+// IsUnit reports whether a unit runs one of the programs.
+func IsUnit(name string) bool { return name == api.PrometheusUnit || name == api.AlertmanagerUnit }
+
+func ours(a api.Assignment) bool { return IsUnit(a.Unit) }
+
+// rollout lets no deployment wait for the programs.
+func rollout(service string) kind.Rollout {
+	return kind.Rollout{Independent: service == servicePrometheus || service == serviceAlertmanager}
 }
 
 func supports(before, after api.Deployment, nodes kind.Nodes) error {

@@ -43,7 +43,7 @@ type server struct {
 func (h host) prometheus() kind.Unit {
 	const unit = api.PrometheusUnit
 	return h.run(server{
-		unit: unit, service: "devctl/prometheus", entrypoint: "prometheus", memory: kind.Value[int64](h.d, memorySetting),
+		unit: unit, service: servicePrometheus, entrypoint: "prometheus", memory: kind.Value[int64](h.d, memorySetting),
 		description: "Prometheus", documentation: "https://prometheus.io/docs/prometheus/2.53/", reason: "keeps the stack's metrics",
 		args: []string{
 			"--storage.tsdb.path=" + units.Data(unit),
@@ -66,7 +66,7 @@ func (h host) prometheus() kind.Unit {
 func (h host) alertmanager() kind.Unit {
 	const unit, gossipFile = api.AlertmanagerUnit, "gossip.yml"
 	p := server{
-		unit: unit, service: "devctl/alertmanager", entrypoint: "prometheus-alertmanager", memory: alertmanagerMemory,
+		unit: unit, service: serviceAlertmanager, entrypoint: "prometheus-alertmanager", memory: alertmanagerMemory,
 		description: "Alertmanager", documentation: "https://prometheus.io/docs/alerting/0.28/", reason: "sends the stack's alarms",
 		args:  []string{"--storage.path=" + units.Data(unit)},
 		files: []File{{configFile, alarms.Config(h.d)}},
