@@ -62,9 +62,9 @@ tools: $(TOOLS:%=$(BIN)/%)
 
 test-tools: $(TEST_TOOLS:%=$(BIN)/%) tools/node_modules
 
-# Debian has no package of ioredis.
+# Debian has no package of ioredis. A test compares the console's libraries with their packages.
 tools/node_modules: tools/package-lock.json
-	$(STEP) "install ioredis" npm ci --prefix tools --ignore-scripts --no-audit
+	$(STEP) "install npm packages" npm ci --prefix tools --ignore-scripts --no-audit
 	@touch $@
 
 $(BIN)/pulumi: tools/go.mod tools/go.sum

@@ -43,9 +43,14 @@ func (c Copy) Files() []api.File {
 		{Path: units.Config(unit, configFile), Mode: 0o400, UID: UID, GID: UID, Content: c.config()},
 		{Path: units.Config(unit, accountFile), Mode: 0o400, Content: fmt.Sprintf(`{"name": %q, "password": %q, "prefix": %q}`+"\n",
 			unit, Placeholder(c.Server, patroniUser), Keys(c.Server))},
-		{Path: units.Config(unit, clientFile), Mode: 0o400, Content: fmt.Sprintf("PGHOST=%s\nPGPORT=%d\n", sockets, Port(c.Server))},
+		{Path: units.Config(unit, clientFile), Mode: 0o400,
+			Content: fmt.Sprintf("PGHOST=%s\nPGPORT=%d\nPGOPTIONS=%s\n", sockets, Port(c.Server), dropFrozen)},
 	}
 }
+
+// dropFrozen lets the primary close the connection of a replica that reads nothing for a minute. Without it, the primary's sender
+// blocks on its last message, and no checkpoint ends. Only the copies set it, because other clients may read slowly.
+const dropFrozen = "-c tcp_user_timeout=60s"
 
 // sockets is the folder of PostgreSQL's socket. Only the container itself sees it.
 const sockets = "/tmp"
