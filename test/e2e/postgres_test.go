@@ -249,17 +249,18 @@ func (s *shop) isolate(t *testing.T, n api.NodeStatus) (join func()) {
 	return func() { docker(t, "exec", n.ID, "nft", "delete table arp partition; delete table inet partition") }
 }
 
-// missWAL keeps a replica away while the primary writes 2 GB of WAL.
+// missWAL freezes a replica while the primary writes 2 GB of WAL.
 func (s *shop) missWAL(t *testing.T, _ *stack) {
 	_, replica := s.primary(t)
 	pause(t, replica.ID)
 	superuser := func(sql string) string {
-		return strings.TrimSpace(s.must(t, "postgres", "connect", "--superuser", "shop", "-Atqc", sql).stdout)
+		return strings.TrimSpace(s.must(t, "postgres", "connect", "--superuser", "shop", "-Atq", "-c", "SET statement_timeout = '4min'", "-c", sql).stdout)
 	}
+	missed := superuser("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
 	superuser("DO $$ BEGIN FOR i IN 1..128 LOOP PERFORM pg_logical_emit_message(false, 'test', ''), pg_switch_wal(); END LOOP; END $$")
 	poll.Until(t, "the primary gives up the replica's WAL", func() error {
-		if got := superuser("CHECKPOINT; SELECT count(*) FROM pg_replication_slots WHERE wal_status = 'lost'"); got != "1" {
-			return fmt.Errorf("%s slots are lost", got)
+		if got := superuser("CHECKPOINT; SELECT count(*) FROM pg_ls_waldir() WHERE name = '" + missed + "'"); got != "0" {
+			return fmt.Errorf("it still has %s", missed)
 		}
 		return nil
 	})
