@@ -12,7 +12,7 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// metricsPatience is how long metrics wait for etcd. Prometheus waits 5 s, and must learn in time that there is no quorum.
+// metricsPatience is how long metrics wait for etcd. Prometheus waits 8 s, and must learn in time that there is no quorum.
 const metricsPatience = 3 * time.Second
 
 func (c *controller) metricRoutes() []kind.Route {

@@ -11,7 +11,7 @@ import (
 )
 
 // metricsAt matches PORT and PORT/PATH.
-var metricsAt = regexp.MustCompile(`^(\d{1,5})(/[^\s#]{0,200})?$`)
+var metricsAt = regexp.MustCompile(`^(\d{1,5})(/[^\s#]*)?$`)
 
 // metrics translates where a service serves its own metrics. The value is nil without the key.
 func (l *reader) metrics(service string, value *portAndPath) api.ServiceMetrics {
