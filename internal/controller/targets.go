@@ -86,7 +86,8 @@ func (c *controller) relayMetrics(ctx context.Context, w http.ResponseWriter, na
 	}
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+agentAt(node.Address)+api.PathMetrics+"?unit="+url.QueryEscape(unit), nil)
+	at := "https://" + agentAt(node.Address) + api.PathMetrics + "?unit=" + url.QueryEscape(unit)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {
 		return err
 	}

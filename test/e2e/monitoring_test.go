@@ -158,7 +158,8 @@ func quorumIsMissed(t *testing.T, s *stack) {
 	file := func(name string) string {
 		return docker(t, "exec", node(t, st, "main-3").ID, "cat", api.NodePKIDir+"/"+name)
 	}
-	direct := prometheus{s.clientWith(t, file("controller.crt"), file("controller.key")), fmt.Sprintf("https://%s:%d", s.address(21), api.PrometheusPort)}
+	controller := s.clientWith(t, file("controller.crt"), file("controller.key"))
+	direct := prometheus{controller, fmt.Sprintf("https://%s:%d", s.address(21), api.PrometheusPort)}
 	paused := []string{"devctl-" + s.name + "-supervisor", node(t, st, "main-1").ID, node(t, st, "main-2").ID}
 	pause(t, paused...)
 	direct.finds(t, `devctl_etcd_quorum{instance="main-3"} == 0`, `ALERTS{alertname="QuorumLost"}`)

@@ -42,7 +42,9 @@ var Kind = kind.Kind{
 	},
 	Images: wantedImages, Ports: ports, Rights: rights, Units: place, Supports: supports, Rollout: rollout,
 	Status: status, Probe: probe, Keeper: newKeeper,
-	Commands: []kind.Command{{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await}},
+	Commands: []kind.Command{
+		{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await},
+	},
 }
 
 func on(d api.Deployment) bool { return kind.Value[bool](d, api.SettingMonitoring) }

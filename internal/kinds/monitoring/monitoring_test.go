@@ -27,7 +27,9 @@ func deployment(zones string) api.Deployment {
 		Nodes: []api.Identity{{Name: "main-1", Role: api.RoleMain, Address: "127.0.46.100"}},
 	}
 	for i, zone := range zones {
-		d.Nodes = append(d.Nodes, api.Identity{Name: fmt.Sprint(i + 1), Role: api.RoleWorker, Zone: string(zone), Address: fmt.Sprint("127.0.46.", i+1)})
+		d.Nodes = append(d.Nodes, api.Identity{
+			Name: fmt.Sprint(i + 1), Role: api.RoleWorker, Zone: string(zone), Address: fmt.Sprint("127.0.46.", i+1),
+		})
 	}
 	return d
 }
@@ -106,7 +108,9 @@ func TestMemory(t *testing.T) {
 // leader signs with a new CA, and stores nothing.
 func leader() kind.Leader {
 	store := func(context.Context, string, func([]byte) ([]byte, error)) error { return nil }
-	return kind.Leader{Authority: must(pki.NewAuthority("test", time.Now())), Controller: kind.Controller{Log: slog.New(slog.DiscardHandler), Store: store}}
+	return kind.Leader{
+		Authority: must(pki.NewAuthority("test", time.Now())), Controller: kind.Controller{Log: slog.New(slog.DiscardHandler), Store: store},
+	}
 }
 
 func TestCertificate(t *testing.T) {

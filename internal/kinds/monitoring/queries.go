@@ -47,7 +47,8 @@ func (q queries) relay(w http.ResponseWriter, r *http.Request) error {
 		return q.Unavailable(r.Context(), err)
 	}
 	if s.Deployment == nil || !on(*s.Deployment) {
-		return kind.Refuse(http.StatusNotFound, "Add `"+api.SettingMonitoring+": {}` to the spec, and run `devctl up`.", "the stack runs no Prometheus")
+		return kind.Refuse(http.StatusNotFound, "Add `"+api.SettingMonitoring+": {}` to the spec, and run `devctl up`.",
+			"the stack runs no Prometheus")
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(time.Minute)) // not all writers have one
 	select {
