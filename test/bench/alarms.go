@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -109,5 +111,19 @@ func (b *bench) standWithWebhook() error {
 	if _, err := b.devctl("secrets", "import", secrets); err != nil {
 		return err
 	}
-	return b.stand()
+	if err := b.stand(); err != nil {
+		return err
+	}
+	return b.awaitAlertmanagers()
+}
+
+// awaitAlertmanagers waits for both pairs of servers, which `up` does not.
+func (b *bench) awaitAlertmanagers() error {
+	complete := func(row api.KindStatus) bool { return strings.Contains(row.Text, "Prometheus 2/2, Alertmanager 2/2") }
+	for begun := time.Now(); time.Since(begun) < healTime && b.ctx.Err() == nil; time.Sleep(lookPause) {
+		if st, err := b.status(); err == nil && slices.ContainsFunc(st.Kinds, complete) {
+			return nil
+		}
+	}
+	return errors.New("the monitoring did not start")
 }

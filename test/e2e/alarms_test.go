@@ -179,4 +179,5 @@ func growthStays(t *testing.T, s *stack) {
 	s.must(t, "alarms", "shrink", "web")
 	s.must(t, "alarms", "unsilence", "Busy")
 	webHas(1)
+	s.healthy(t, len(s.complete(t).Nodes))
 }
