@@ -120,10 +120,8 @@ func (b *bench) standWithWebhook() error {
 // awaitAlertmanagers waits for both pairs of servers, which `up` does not.
 func (b *bench) awaitAlertmanagers() error {
 	complete := func(row api.KindStatus) bool { return strings.Contains(row.Text, "Prometheus 2/2, Alertmanager 2/2") }
-	for begun := time.Now(); time.Since(begun) < healTime && b.ctx.Err() == nil; time.Sleep(lookPause) {
-		if st, err := b.status(); err == nil && slices.ContainsFunc(st.Kinds, complete) {
-			return nil
-		}
-	}
-	return errors.New("the monitoring did not start")
+	return b.until("the monitoring runs", func() bool {
+		st, err := b.status()
+		return err == nil && slices.ContainsFunc(st.Kinds, complete)
+	})
 }

@@ -22,7 +22,7 @@ var (
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 	// A path that follows other folders belongs to a URL.
-	namedPage = regexp.MustCompile(`(?:^|[^\w/.]|\.\./|\\n)(docs/[\w/-]+(?:\.md)?(?:#[\w-]+)?)`)
+	namedPage = regexp.MustCompile(`(?:^|[^\w/.]|\.\./|\\n)(docs/[\w/-]+(?:\.md|\.png)?(?:#[\w-]+)?)`)
 )
 
 // skipped are the folders with built files, with files that releases wrote, and with this test's broken examples.
