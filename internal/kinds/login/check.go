@@ -4,20 +4,24 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"unicode/utf8"
 
 	"devctl/api"
 	"devctl/internal/proxy/signin"
 )
 
-// maxItems limits each list of an Auth.
-const maxItems = 1000
+const (
+	maxItems = 1000 // in each list of an Auth
+	// maxItemLength is not in the patterns, where counted repeats would cost each program megabytes at its start.
+	maxItemLength = 255
+)
 
-const domain = `[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?){0,9}`
+const domain = `[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*`
 
 var (
-	validEmail  = regexp.MustCompile(`^[a-z0-9._%+'=-]{1,64}@` + domain + `$`)
+	validEmail  = regexp.MustCompile(`^[a-z0-9._%+'=-]+@` + domain + `$`)
 	validDomain = regexp.MustCompile(`^` + domain + `$`)
-	validGroup  = regexp.MustCompile(`^[^\p{C}]{1,255}$`)
+	validGroup  = regexp.MustCompile(`^[^\p{C}]+$`)
 )
 
 // Problems returns why a service cannot have its Auth. Each completes a sentence that starts with the name of this key.
@@ -39,7 +43,7 @@ func Problems(s api.Service, provider signin.Provider) (out []string) {
 			return
 		}
 		for _, item := range items {
-			if !valid.MatchString(item) {
+			if utf8.RuneCountInString(item) > maxItemLength || !valid.MatchString(item) {
 				out = append(out, fmt.Sprintf("has %.80q under %s, must be like %s", item, key, example))
 			}
 		}

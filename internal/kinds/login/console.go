@@ -37,7 +37,7 @@ func membersKey(role api.AccessRole) string { return SettingConsole + "." + stri
 func membersSetting(role api.AccessRole) kind.Setting {
 	const forms = `alice@example.com, "@example.com" or ` + groupPrefix + "NAME"
 	return kind.Setting{
-		Key: membersKey(role), Default: []string{}, Pattern: `^([a-z0-9._%+'=-]{0,64}@` + domain + `|` + groupPrefix + `.{1,255})$`,
+		Key: membersKey(role), Default: []string{}, Pattern: `^([a-z0-9._%+'=-]*@` + domain + `|` + groupPrefix + `.+)$`,
 		Want: "a list with items like " + forms + ", with addresses in lower case",
 		Doc:  fmt.Sprintf("Users of devctl:login who have the role %s in the console: %s. Default: none.", role, forms),
 	}
