@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 	_ "time/tzdata" // nodes may have no time zones
@@ -58,7 +59,7 @@ func parseHours(text string) (hours, error) {
 	_, err := fmt.Sscanf(text, "%d:%d-%d:%d", &fromHour, &fromMinute, &untilHour, &untilMinute)
 	h := hours{60*int(fromHour) + int(fromMinute), 60*int(untilHour) + int(untilMinute)}
 	if err != nil || h.String() != text || h.from >= h.until || h.until > 24*60 {
-		return h, fmt.Errorf("must be %s, not %.40q", wantHours, text)
+		return h, errors.New("must be " + wantHours)
 	}
 	return h, nil
 }
@@ -66,7 +67,7 @@ func parseHours(text string) (hours, error) {
 func parseZone(name string) (*time.Location, error) {
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "" || name == "Local" || name == "localtime" { // these differ between machines
-		return nil, fmt.Errorf("must be %s, not %.60q", wantZone, name)
+		return nil, errors.New("must be " + wantZone)
 	}
 	return zone, nil
 }
