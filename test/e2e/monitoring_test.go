@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	monitoredNodes    = 7
+	monitoredNodes    = 8
 	monitoredServices = `services:
   web:
     build: web
@@ -34,7 +34,6 @@ const (
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2emonitoring", "198.18.146.0/24")
-	s.editSpec(t, "count: 3                 # Redis", "count: 2")
 	s.editSpec(t, "config:\n", "config:\n  devctl:monitoring: {}\n")
 	s.serve(t, monitoredServices)
 	inbox := s.withAlarms(t)
