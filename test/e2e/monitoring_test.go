@@ -100,7 +100,7 @@ func monitoringIsShown(t *testing.T, s *stack) {
 	s.healthy(t, monitoredNodes)
 	const row = "Prometheus 2/2, Alertmanager 2/2, on worker-1, worker-2"
 	s.waitStatus(t, "the monitoring runs", func(st api.Status) error {
-		if !slices.Contains(st.Kinds, api.KindStatus{Name: "monitoring", Text: row}) {
+		if !slices.Contains(st.Kinds, api.KindStatus{Name: "metrics", Text: row}) {
 			return fmt.Errorf("got %v", st.Kinds)
 		}
 		return nil

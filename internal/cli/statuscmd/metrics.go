@@ -78,7 +78,8 @@ func newMetricsConfigCommand(d *session.Session) *cobra.Command {
 		Long: `Writes prometheus.yml, ca.crt, client.crt and client.key into a folder. With them, a Prometheus scrapes the stack
 through its controllers, and Grafana queries the stack's own Prometheus.
 
-It needs a viewer's file in --access. The files work until that access ends. Then grant it again, and repeat this command.`,
+It needs a viewer's file in --access. The files work until that access ends.
+Then grant it again, and repeat this command.`,
 		Example: `  devctl access grant prometheus --for 8760h
   devctl --access local-prometheus.json metrics config scrape`,
 		Args: session.Exactly("FOLDER"),

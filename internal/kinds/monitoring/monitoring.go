@@ -113,7 +113,7 @@ func status(v kind.View) kind.Status {
 		text = fmt.Sprintf("Prometheus %d/%d, Alertmanager %d/%[2]d, on %[4]s",
 			ready[api.PrometheusUnit], len(nodes), ready[api.AlertmanagerUnit], strings.Join(nodes, ", "))
 	}
-	return kind.Status{Rows: []api.KindStatus{{Name: "monitoring", Text: text}}, Warnings: crowded(v, nodes)}
+	return kind.Status{Rows: []api.KindStatus{{Name: "metrics", Text: text}}, Warnings: crowded(v, nodes)}
 }
 
 // crowded warns about hosts on which the programs may leave little for services. Their limits are far above their usual needs, so
