@@ -19,8 +19,12 @@ const Header = "Devctl-Console"
 // pathSession answers GET with a Session.
 const pathSession = "/session"
 
+// reloadScript is the hash of the only script in index.html that is not a file.
+const reloadScript = "'sha256-4E5aCERlFVyv0A81pA18f/ykzc50GoctIKZqDIxo1EI='"
+
 // policy lets the pages load only their own files, and turn no text into markup.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; font-src 'self'; img-src 'self' data:; " +
+const policy = "default-src 'none'; script-src 'self' " + reloadScript + "; " +
+	"style-src 'self'; connect-src 'self'; font-src 'self'; img-src 'self' data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 
 // allowed are the paths of the controllers that the pages may use, by method. None deploys new code, grants access or downloads data.

@@ -31,7 +31,7 @@ func TestOpenCluster(t *testing.T) {
 		got  fmt.Stringer
 		want string
 	}{
-		{c.ClusterSlots(ctx), s.address},
+		{c.Do(ctx, "CLUSTER", "SLOTS"), strings.Replace(s.address, ":", " ", 1)},
 		{c.ConfigGet(ctx, setting), setting + ":no"},
 		{c.Get(ctx, "test_key-0"), "000"},
 		{s.as(appCreds).Get(ctx, "test_key-0"), "000"},

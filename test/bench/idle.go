@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,11 +25,17 @@ func (b *bench) idle() (section, error) {
 	if err := b.destroy(); err != nil {
 		return s, err
 	}
-	plain, err := b.idleWith()
+	if err := errors.Join(b.spec(), b.stand()); err != nil {
+		return s, err
+	}
+	plain, err := b.idleUse()
 	if err != nil {
 		return s, err
 	}
-	monitored, err := b.idleWith("config:\n", "config:\n  devctl:monitoring: {}\n")
+	if err := b.standWithWebhook(); err != nil {
+		return s, err
+	}
+	monitored, err := b.idleUse()
 	if err != nil {
 		return s, err
 	}
@@ -36,21 +43,11 @@ func (b *bench) idle() (section, error) {
 		append([]string{"the stack", fmt.Sprintf("%.1f", plain)}, atMost(plain, maxIdle)...),
 		append([]string{"what monitoring adds", fmt.Sprintf("%.1f", monitored-plain)}, atMost(monitored-plain, maxMonitoring)...),
 	}
-	if err := b.destroy(); err != nil {
-		return s, err
-	}
-	return s, b.spec()
+	return s, errors.Join(b.destroy(), b.spec())
 }
 
-// idleWith returns how many percent of a core the stack uses, with these changes of its spec.
-func (b *bench) idleWith(fromTo ...string) (float64, error) {
-	if err := b.spec(fromTo...); err != nil {
-		return 0, err
-	}
-	b.stood = false
-	if err := b.stand(); err != nil {
-		return 0, err
-	}
+// idleUse returns how many percent of a core the stack uses.
+func (b *bench) idleUse() (float64, error) {
 	st, err := b.status()
 	if err != nil {
 		return 0, err
