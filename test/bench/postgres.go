@@ -68,7 +68,7 @@ func (b *bench) postgresFailover() (section, error) {
 		head: []string{"fault", "commits resume: median", "worst", "bound", ""},
 	}
 	supervisor := container("supervisor")
-	return s, b.withPostgres(func(db database) error {
+	err := b.withPostgres(func(db database) error {
 		asking, stop := context.WithCancel(b.ctx)
 		client := &clients{served: map[string]time.Time{}}
 		defer client.wait.Wait()
@@ -113,6 +113,7 @@ func (b *bench) postgresFailover() (section, error) {
 		}
 		return nil
 	})
+	return s, err
 }
 
 // committer returns a function that commits once. It connects again after an error.
@@ -153,7 +154,7 @@ func (b *bench) postgresThroughput() (section, error) {
 			"Both lead to the same three copies. A turn takes %d seconds. The ratio is that of all turns, with its standard error.", pgbenchTime),
 		head: []string{"transactions", "clients at once", "turns", "ours", "minimal HAProxy", "ratio", "bound", ""},
 	}
-	return s, b.withPostgres(func(db database) error {
+	err := b.withPostgres(func(db database) error {
 		st, err := b.status()
 		if err != nil {
 			return err
@@ -182,6 +183,7 @@ func (b *bench) postgresThroughput() (section, error) {
 		}
 		return nil
 	})
+	return s, err
 }
 
 var tps = regexp.MustCompile(`(?m)^tps = ([0-9.]+)`)

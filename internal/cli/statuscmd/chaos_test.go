@@ -2,6 +2,7 @@ package statuscmd_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"devctl/api"
@@ -13,10 +14,18 @@ import (
 func TestChaosWithoutAFault(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
-	w.Run("chaos").Want(t, 0, "main-1,worker-1  yes", "no: it has the last copy of volume notes", "dry run")
+	prints := func(r clitest.Result, want ...string) {
+		t.Helper()
+		for _, text := range want {
+			if !strings.Contains(r.Out, text) {
+				t.Errorf("stdout does not say %q:\n%s", text, r.Out)
+			}
+		}
+	}
+	prints(w.Run("chaos").Want(t, 0, "dry run"), "main-1,worker-1  yes", "no: it has the last copy of volume notes")
 	w.Run("chaos", "node", "worker", "--yes").Want(t, 0, "chaos node worker-1 --run")
-	w.Run("chaos", "instance", "web", "-o", "json").Want(t, 0, `"dryRun": true`, `"name": "web-1"`)
-	w.Run("chaos", "node", "worker-2", "--run", "--yes").Want(t, session.ExitFailed, "last copy", "nothing was ended")
+	prints(w.Run("chaos", "instance", "web", "-o", "json").Want(t, 0), `"dryRun": true`, `"name": "web-1"`)
+	prints(w.Run("chaos", "node", "worker-2", "--run", "--yes").Want(t, session.ExitFailed, "nothing was ended"), "last copy")
 	for want, args := range map[string][]string{
 		`has no node "wroker-1"`: {"node", "wroker-1"},
 		"unknown scope":          {"worker-1"},
