@@ -32,10 +32,6 @@ type crashes struct {
 }
 
 func (c crashes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !slices.Equal(r.TLS.VerifiedChains[0][0].Subject.Organization, []string{orgController}) {
-		http.Error(w, "only controllers may cause faults", http.StatusForbidden)
-		return
-	}
 	life, err := c.answer(r)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)

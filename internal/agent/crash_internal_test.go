@@ -2,9 +2,6 @@ package agent
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -36,6 +33,7 @@ func TestCrashRequests(t *testing.T) {
 		{orgController, http.MethodPost, `{"life": "now", "seconds": 30}`, "the machine for 30s"},
 		{orgController, http.MethodPost, `{"life": "now", "unit": "app-web-1.service"}`, "app-web-1.service"},
 		{"devctl:worker", http.MethodPost, `{"life": "now", "seconds": 30}`, ""},
+		{api.OrgMonitoring, http.MethodPost, `{"life": "now", "seconds": 30}`, ""},
 		{orgController, http.MethodGet, `{"life": "now", "seconds": 30}`, ""},
 		{orgController, http.MethodPost, `{"life": "earlier", "seconds": 30}`, ""},
 		{orgController, http.MethodPost, `{"life": "now", "seconds": 3000}`, ""},
@@ -44,8 +42,8 @@ func TestCrashRequests(t *testing.T) {
 		{orgController, http.MethodPost, `{"life": "now", "unit": "app-web-2.service"}`, ""},
 	} {
 		r, w, noted := httptest.NewRequest(c.method, api.PathChaos, strings.NewReader(c.body)), httptest.NewRecorder(), &notedCrash{}
-		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{Subject: pkix.Name{Organization: []string{c.from}}}}}}
-		crashes{noted, assigned}.ServeHTTP(w, r)
+		r.TLS = verified(c.from)
+		guard(crashes{noted, assigned}).ServeHTTP(w, r)
 		if accepted := c.want != "" || c.method == http.MethodGet; noted.ended != c.want || (w.Code == http.StatusOK) != accepted {
 			t.Errorf("%+v: ended %q, and answered %d %s", c, noted.ended, w.Code, w.Body)
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -31,10 +30,6 @@ func newForwards(address string, assigned func() []api.Assignment) *forwards {
 }
 
 func (f *forwards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !slices.Equal(r.TLS.VerifiedChains[0][0].Subject.Organization, []string{orgController}) {
-		http.Error(w, "only controllers may connect to containers", http.StatusForbidden)
-		return
-	}
 	select {
 	case f.open <- struct{}{}:
 		defer func() { <-f.open }()

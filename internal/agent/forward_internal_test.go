@@ -1,9 +1,6 @@
 package agent
 
 import (
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -26,8 +23,8 @@ func TestForwardRefusals(t *testing.T) {
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, api.PathForward+"?"+tc.query, nil)
 		r.Header.Set("Upgrade", api.ForwardProtocol)
-		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{Subject: pkix.Name{Organization: []string{tc.caller}}}}}}
-		if f.ServeHTTP(w, r); w.Code < http.StatusBadRequest || !strings.Contains(w.Body.String(), tc.want) {
+		r.TLS = verified(tc.caller)
+		if guard(f).ServeHTTP(w, r); w.Code < http.StatusBadRequest || !strings.Contains(w.Body.String(), tc.want) {
 			t.Errorf("%+v: got %d %s", tc, w.Code, w.Body)
 		}
 	}

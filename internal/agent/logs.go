@@ -3,80 +3,19 @@ package agent
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"net/http"
 	"os/exec"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
-	"devctl/internal/base/backoff"
-	"devctl/internal/kinds"
-	"devctl/internal/kinds/kind"
-	"devctl/internal/pki"
 )
-
-// orgController is the organisation in the certificates of controllers.
-const orgController = "devctl:controller"
 
 // maxReaders is how many clients can read the node's journal at once.
 const maxReaders = 16
-
-// routesOf returns what the controllers can ask of the node.
-func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assignment) http.Handler {
-	routes := http.NewServeMux()
-	routes.HandleFunc(api.PathUsage, serveUsage)
-	routes.Handle(api.PathMetrics, &metrics{
-		node: node, kinds: kinds.All, base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
-		systemd: sd, usage: readUsage, scrapes: make(chan struct{}, maxScrapes),
-	})
-	routes.Handle(api.PathChaos, crashes{sd, assigned})
-	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
-	routes.Handle(api.PathLogs, newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
-		return exec.CommandContext(ctx, argv[0], argv[1:]...)
-	}))
-	return routes
-}
-
-// serve answers requests until ctx ends.
-func serve(ctx context.Context, c Config, ca string, routes http.Handler) error {
-	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
-	if err != nil {
-		return err
-	}
-	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
-	for {
-		l, err := net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.AgentPort)))
-		if err == nil {
-			srv := &http.Server{
-				Handler:           routes,
-				BaseContext:       func(net.Listener) context.Context { return ctx },
-				ReadHeaderTimeout: 5 * time.Second,
-				IdleTimeout:       time.Minute,
-				ErrorLog:          slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug), // scans and bad certificates
-			}
-			stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
-			err = srv.Serve(tls.NewListener(l, config))
-			stop()
-		}
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		// The node works without it.
-		c.Log.Warn("cannot serve the node's journal, retrying", "error", err)
-		if retry.Wait(ctx) != nil {
-			return context.Cause(ctx)
-		}
-	}
-}
 
 // logs answers requests for the node's journal.
 type logs struct {
@@ -90,10 +29,6 @@ func newLogs(command func(context.Context, []string) *exec.Cmd) *logs {
 
 func (l *logs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	refuse := func(status int, text string) { http.Error(w, text, status) }
-	if organization := r.TLS.VerifiedChains[0][0].Subject.Organization; !slices.Equal(organization, []string{orgController}) {
-		refuse(http.StatusForbidden, "only controllers may read the journal")
-		return
-	}
 	req, err := api.ParseLogsRequest(r)
 	if err != nil {
 		refuse(http.StatusBadRequest, err.Error())

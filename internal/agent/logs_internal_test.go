@@ -32,7 +32,7 @@ func TestLogs(t *testing.T) {
 		return p
 	}
 	// The command prints its arguments. With --follow, it then waits like journalctl.
-	srv := httptest.NewUnstartedServer(newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
+	srv := httptest.NewUnstartedServer(guard(newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
 		return exec.CommandContext(ctx, "sh", append([]string{"-c", `
 			case "$*" in
 			*missing*) echo "no such unit" >&2; exit 1 ;;
@@ -40,7 +40,7 @@ func TestLogs(t *testing.T) {
 			*--follow*) echo "$@"; exec sleep 600 ;;
 			*) echo "$@" ;;
 			esac`}, argv...)...)
-	}))
+	})))
 	if srv.TLS, err = pki.ServerTLS(ca.Cert, issue("devctl:data")); err != nil {
 		t.Fatal(err)
 	}

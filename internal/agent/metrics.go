@@ -46,10 +46,6 @@ type metrics struct {
 }
 
 func (m *metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if org := strings.Join(r.TLS.VerifiedChains[0][0].Subject.Organization, ","); org != orgController && org != api.OrgMonitoring {
-		http.Error(w, "only controllers and the stack's monitoring may read metrics", http.StatusForbidden)
-		return
-	}
 	select {
 	case m.scrapes <- struct{}{}:
 		defer func() { <-m.scrapes }()

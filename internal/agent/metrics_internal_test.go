@@ -2,9 +2,6 @@ package agent
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -62,8 +59,8 @@ func TestMetrics(t *testing.T) {
 		{"devctl:worker", "", "only controllers"},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, api.PathMetrics+"?unit="+tc.unit, nil)
-		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{Subject: pkix.Name{Organization: []string{tc.caller}}}}}}
-		if m.ServeHTTP(w, r); !strings.Contains(w.Body.String(), tc.want) || strings.Contains(w.Body.String(), "task") {
+		r.TLS = verified(tc.caller)
+		if guard(m).ServeHTTP(w, r); !strings.Contains(w.Body.String(), tc.want) || strings.Contains(w.Body.String(), "task") {
 			t.Errorf("%+v: got %d %s", tc, w.Code, w.Body)
 		}
 	}

@@ -18,11 +18,7 @@ func readUsage() (api.NodeUsage, error) {
 }
 
 // serveUsage sends the node's counters. They are not in the heartbeat, which etcd stores and sends to every worker.
-func serveUsage(w http.ResponseWriter, r *http.Request) {
-	if !slices.Equal(r.TLS.VerifiedChains[0][0].Subject.Organization, []string{orgController}) {
-		http.Error(w, "only controllers may read the node's use", http.StatusForbidden)
-		return
-	}
+func serveUsage(w http.ResponseWriter, _ *http.Request) {
 	now, err := readUsage()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

@@ -1,0 +1,82 @@
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/pki"
+)
+
+// orgController is the organisation in the certificates of controllers.
+const orgController = "devctl:controller"
+
+// routesOf returns what the controllers can ask of the node.
+func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assignment) http.Handler {
+	routes := http.NewServeMux()
+	routes.HandleFunc(api.PathUsage, serveUsage)
+	routes.Handle(api.PathMetrics, &metrics{
+		node: node, kinds: kinds.All, base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
+		systemd: sd, usage: readUsage, scrapes: make(chan struct{}, maxScrapes),
+	})
+	routes.Handle(api.PathChaos, crashes{sd, assigned})
+	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
+	routes.Handle(api.PathLogs, newLogs(func(ctx context.Context, argv []string) *exec.Cmd {
+		return exec.CommandContext(ctx, argv[0], argv[1:]...)
+	}))
+	return guard(routes)
+}
+
+// guard admits the controllers. The stack's monitoring may only read metrics.
+func guard(routes http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		org := strings.Join(r.TLS.VerifiedChains[0][0].Subject.Organization, ",")
+		if org == orgController || org == api.OrgMonitoring && r.URL.Path == api.PathMetrics {
+			routes.ServeHTTP(w, r)
+			return
+		}
+		http.Error(w, "only controllers may ask an agent for this", http.StatusForbidden)
+	})
+}
+
+// serve answers requests until ctx ends.
+func serve(ctx context.Context, c Config, ca string, routes http.Handler) error {
+	config, err := pki.StoredServerTLS(ca, api.NodePKIDir, "node")
+	if err != nil {
+		return err
+	}
+	retry := backoff.Backoff{Min: time.Second, Max: time.Minute}
+	for {
+		l, err := net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.AgentPort)))
+		if err == nil {
+			srv := &http.Server{
+				Handler:           routes,
+				BaseContext:       func(net.Listener) context.Context { return ctx },
+				ReadHeaderTimeout: 5 * time.Second,
+				IdleTimeout:       time.Minute,
+				ErrorLog:          slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug), // scans and bad certificates
+			}
+			stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
+			err = srv.Serve(tls.NewListener(l, config))
+			stop()
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		// The node works without it.
+		c.Log.Warn("cannot serve the controllers' requests, retrying", "error", err)
+		if retry.Wait(ctx) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}
