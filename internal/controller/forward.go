@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httputil"
 	"slices"
-	"strconv"
 	"strings"
 
 	"devctl/api"
@@ -35,7 +33,7 @@ func (c *controller) getForward(w http.ResponseWriter, r *http.Request) error {
 	connected := false
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
-			p.Out.URL.Scheme, p.Out.URL.Host = "https", net.JoinHostPort(node.Address, strconv.Itoa(api.AgentPort))
+			p.Out.URL.Scheme, p.Out.URL.Host = "https", agentAt(node.Address)
 			p.Out.URL.RawQuery = api.ForwardRequest{Name: instance.Unit, Port: req.Port}.Query()
 		},
 		ModifyResponse: func(resp *http.Response) error {

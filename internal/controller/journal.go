@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -111,8 +110,7 @@ func (c *controller) openJournal(ctx context.Context, req api.LogsRequest) (io.R
 	if !live {
 		return nil, cmp.Or(err, errors.New("it sends no heartbeats"))
 	}
-	agent := net.JoinHostPort(node.Address, strconv.Itoa(api.AgentPort))
-	get, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+agent+api.PathLogs+"?"+req.Query(), nil)
+	get, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+agentAt(node.Address)+api.PathLogs+"?"+req.Query(), nil)
 	if err != nil {
 		return nil, err
 	}

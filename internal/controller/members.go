@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
 )
 
 const (
@@ -74,4 +75,12 @@ func (s state) surplus(members []member) []member {
 		wanted := slices.ContainsFunc(s.deployment.Nodes, func(id api.Identity) bool { return id.Name == m.name })
 		return m.answers || lives || wanted
 	})
+}
+
+// votes returns how many members have a vote, and how many of them are healthy.
+func votes(members []member) (voters, healthy int) {
+	for _, m := range members {
+		voters, healthy = voters+kind.Bit(!m.learner), healthy+kind.Bit(m.healthy)
+	}
+	return voters, healthy
 }

@@ -15,13 +15,6 @@ import (
 // metricsPatience is how long metrics wait for etcd. Prometheus waits 8 s, and must learn in time that there is no quorum.
 const metricsPatience = 3 * time.Second
 
-func (c *controller) metricRoutes() []kind.Route {
-	return []kind.Route{
-		{Method: http.MethodGet, Path: api.PathMetrics, Role: api.Viewer, Foreign: true, Scraped: true, Handle: c.getMetrics},
-		{Method: http.MethodGet, Path: api.PathMetricTargets, Role: api.Viewer, Foreign: true, Scraped: true, Handle: c.getTargets},
-	}
-}
-
 // getMetrics sends the metrics of the stack, or of a node. Without a quorum, the stack only has those of etcd.
 func (c *controller) getMetrics(w http.ResponseWriter, r *http.Request) error {
 	if node, unit := r.URL.Query().Get("node"), r.URL.Query().Get("unit"); node != "" || unit != "" {
@@ -42,9 +35,10 @@ func (c *controller) getMetrics(w http.ResponseWriter, r *http.Request) error {
 		st.Healthy = st.Healthy && !slices.ContainsFunc(members, func(m member) bool { return !m.healthy })
 		addStatus(to, st)
 		s.addDeadlines(to, authority)
+		kept := s.forKeepers(now)
 		for _, k := range kinds.All {
 			if k.Metrics != nil {
-				k.Metrics(s.forKeepers(now), st, to)
+				k.Metrics(kept, st, to)
 			}
 		}
 	}
@@ -72,9 +66,8 @@ func (c *controller) survey(ctx context.Context) ([]member, *state) {
 
 // addMembers adds the metrics of etcd. answered is set if a read with a quorum has just worked.
 func addMembers(to metric.Subject, members []member, answered bool) {
-	voters, healthy := 0, 0
+	voters, healthy := votes(members)
 	for _, m := range members {
-		voters, healthy = voters+kind.Bit(!m.learner), healthy+kind.Bit(m.healthy)
 		of := to.With("node", m.name)
 		of.AddBool("devctl_etcd_member_up", "Whether the member answers, votes and knows a leader.", m.healthy)
 		if m.answers {

@@ -65,11 +65,13 @@ func (c *controller) routes() []kind.Route {
 		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: c.getLogs},
 		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: c.getForward},
 		{Method: http.MethodGet, Path: api.PathHealth, Role: api.Viewer, Handle: c.getHealth},
+		{Method: http.MethodGet, Path: api.PathMetrics, Role: api.Viewer, Foreign: true, Scraped: true, Handle: c.getMetrics},
+		{Method: http.MethodGet, Path: api.PathMetricTargets, Role: api.Viewer, Foreign: true, Scraped: true, Handle: c.getTargets},
 	}
 	for _, k := range c.keepers {
 		out = append(out, k.Routes...)
 	}
-	return append(out, c.metricRoutes()...)
+	return out
 }
 
 // serve answers requests on l until ctx ends, and lets current ones finish. Without a TLS config, it serves plain HTTP.
@@ -283,21 +285,14 @@ func (c *controller) unavailable(ctx context.Context, cause error) error {
 		return out
 	}
 	var up, down []string
-	voters, healthy := 0, 0
 	for _, m := range members {
-		if !m.learner {
-			voters++
-		}
-		if m.healthy {
-			healthy++
-		}
 		if m.answers {
 			up = append(up, m.name)
 		} else {
 			down = append(down, m.name)
 		}
 	}
-	if healthy > voters/2 {
+	if voters, healthy := votes(members); healthy > voters/2 {
 		out.Message = fmt.Sprintf("etcd did not answer %s: %v", c.self.Name, cause)
 		out.Hint = "Try again."
 		return out

@@ -15,7 +15,6 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/monitoring"
 	"devctl/internal/kinds/plan"
 	"devctl/units"
 )
@@ -220,9 +219,9 @@ func floodProblem(node string) string {
 	return fmt.Sprintf("%s writes too much to etcd and is slowed down; find the cause: devctl logs %s", node, node)
 }
 
-// dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
+// dispensable reports whether a stack is healthy without a unit.
 func dispensable(unit string) bool {
-	return strings.HasPrefix(unit, api.InstancePrefix) || monitoring.IsUnit(unit)
+	return api.IsInstance(unit) || slices.ContainsFunc(kinds.All, func(k kind.Kind) bool { return k.Dispensable != nil && k.Dispensable(unit) })
 }
 
 // unitProblems returns the units on live nodes that do not work: the dispensable ones, or all others.
@@ -258,7 +257,7 @@ func (s state) assignmentProblems(own bool) []string {
 		u, known := s.units[a.Node][a.Unit]
 		switch {
 		case records[a.Node] == nil: // the node itself is a problem
-		case own != (a.Instance != nil || monitoring.IsUnit(a.Unit)), a.Once():
+		case own != (a.Instance != nil || dispensable(a.Unit)), a.Once():
 		case !known:
 			out = append(out, fmt.Sprintf("%s on %s has not been started yet", a.Unit, a.Node))
 		case u.Ready() && u.Hash != a.Hash:

@@ -48,6 +48,8 @@ type Kind struct {
 	Saved func(n api.NodeRecord, a api.Assignment) bool
 	// Status returns what the state of the units does not say.
 	Status func(v View) Status
+	// Dispensable reports whether the stack is healthy without a unit. It returns false for those of other kinds.
+	Dispensable func(unit string) bool
 	// Metrics adds what the controllers know about the kind. Measure adds what a unit on a node says about itself, and nothing for
 	// the units of other kinds. Both only run when a client asks.
 	Metrics func(s State, st api.Status, to metric.Subject)

@@ -42,6 +42,7 @@ var Kind = kind.Kind{
 	},
 	Images: wantedImages, Ports: ports, Rights: rights, Units: place, Supports: supports, Rollout: rollout,
 	Status: status, Probe: probe, Keeper: newKeeper,
+	Dispensable: isUnit, // a service can break the monitoring with its metrics
 	Commands: []kind.Command{
 		{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await},
 	},
@@ -76,10 +77,10 @@ func rights(_ api.Role, assigned []api.Assignment) []kind.Right {
 	return []kind.Right{{Key: api.SecretsPrefix + certificateSecret}}
 }
 
-// IsUnit reports whether a unit runs one of the programs.
-func IsUnit(name string) bool { return name == api.PrometheusUnit || name == api.AlertmanagerUnit }
+// isUnit reports whether a unit runs one of the programs.
+func isUnit(name string) bool { return name == api.PrometheusUnit || name == api.AlertmanagerUnit }
 
-func ours(a api.Assignment) bool { return IsUnit(a.Unit) }
+func ours(a api.Assignment) bool { return isUnit(a.Unit) }
 
 // rollout lets no deployment wait for the programs.
 func rollout(service string) kind.Rollout {
