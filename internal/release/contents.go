@@ -101,6 +101,28 @@ func (c *contents) addProgram(name string, program []byte) error {
 	return nil
 }
 
+// browserLibraries are the folders of the JavaScript libraries that the programs contain. Each has the name of its npm package.
+var browserLibraries = []string{"internal/base/uplot", "internal/console/web/static/lib/htm", "internal/console/web/static/lib/preact"}
+
+// addConsole records the console and its libraries, in the versions that the repository pins.
+func (c *contents) addConsole(repository fs.FS) error {
+	var pinned struct{ Dependencies map[string]string }
+	text, err := fs.ReadFile(repository, "tools/package.json")
+	if err == nil {
+		err = json.Unmarshal(text, &pinned)
+	}
+	if err != nil {
+		return fmt.Errorf("read the versions of the console's libraries: %w", err)
+	}
+	var libraries []component
+	for _, dir := range browserLibraries {
+		name := filepath.Base(dir)
+		libraries = append(libraries, component{Name: name, Version: pinned.Dependencies[name], URL: "pkg:npm/" + name + "@" + pinned.Dependencies[name]})
+	}
+	c.link(component{Type: "application", Ref: "console", Name: "console", Version: version.Version}, libraries)
+	return nil
+}
+
 // addImages records the images in a folder and their Debian packages.
 func (c *contents) addImages(folder fs.FS) error {
 	all, err := bundle.Shipped(folder)
@@ -143,9 +165,6 @@ var (
 	licenceFile = regexp.MustCompile(`^(LICEN[CS]E|Licen[cs]e|COPYING|COPYRIGHT|NOTICE|PATENTS)`)
 	upperCase   = regexp.MustCompile(`[A-Z]`)
 )
-
-// browserLibraries are the folders of the JavaScript libraries that the programs contain.
-var browserLibraries = []string{"internal/base/uplot", "internal/console/web/static/lib/htm", "internal/console/web/static/lib/preact"}
 
 // licences returns the licence files of this project, of Go and of all libraries. It includes equal texts once,
 // with the names of all their files.

@@ -147,7 +147,7 @@ func pack(bin, platform string, created time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := found.addImages(shipped); err != nil {
+	if err := errors.Join(found.addImages(shipped), found.addConsole(os.DirFS("."))); err != nil {
 		return nil, err
 	}
 	licences, err := found.licences()

@@ -51,6 +51,7 @@ func TestInstall(t *testing.T) {
 sha256sum --check SHA256SUMS
 dpkg-deb --extract devctl_*_amd64.deb ~/root
 diff --recursive ~/root/usr/lib/devctl ~/devctl-linux-amd64
+grep '"pkg:npm/preact@[0-9]' ~/devctl-linux-amd64/sbom.cdx.json
 mkdir empty
 cd empty
 ~/root/usr/bin/devctl preview --offline
