@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -42,16 +41,14 @@ func (h *webhook) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (b *bench) arrival(h *webhook, message string) (time.Time, error) {
-	for begun := time.Now(); time.Since(begun) < 2*healTime && b.ctx.Err() == nil; time.Sleep(lookPause) {
+func (b *bench) arrival(h *webhook, message string) (at time.Time, err error) {
+	err = b.within(2*healTime, "the webhook gets "+message, func() bool {
 		h.mu.Lock()
-		at, arrived := h.arrivals[message]
-		h.mu.Unlock()
-		if arrived {
-			return at, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("the webhook did not get %q", message)
+		defer h.mu.Unlock()
+		at = h.arrivals[message]
+		return !at.IsZero()
+	})
+	return at, err
 }
 
 // alarms measures how long the alarm for a killed node takes.

@@ -115,9 +115,11 @@ func (b *bench) lose(cmd []string) (took time.Duration, err error) {
 }
 
 // until waits for a condition while the stack heals.
-func (b *bench) until(what string, holds func() bool) error {
+func (b *bench) until(what string, holds func() bool) error { return b.within(healTime, what, holds) }
+
+func (b *bench) within(limit time.Duration, what string, holds func() bool) error {
 	for begun := time.Now(); !holds(); time.Sleep(lookPause) {
-		if b.ctx.Err() != nil || time.Since(begun) > healTime {
+		if b.ctx.Err() != nil || time.Since(begun) > limit {
 			return errors.Join(fmt.Errorf("not true after %s: %s", seconds(time.Since(begun)), what), b.ctx.Err())
 		}
 	}

@@ -80,7 +80,8 @@ func (b *bench) clean() error {
 	free := &bench{ctx: context.Background(), dir: b.dir}
 	b.stood = false
 	_, err := free.devctl("destroy", "--yes")
-	return errors.Join(err, free.bareDown())
+	_, kept := free.command("docker", "volume", "rm", "--force", "devctl-"+stackName+"-backups") // they outlive the stack
+	return errors.Join(err, kept, free.bareDown())
 }
 
 // stand creates the stack of the shipped spec, unless it is up.

@@ -47,12 +47,24 @@ func (s *stack) chaos(t *testing.T, args ...string) (report chaosReport) {
 		r := s.run(t, append([]string{"chaos", "--yes", "-o", "json"}, args...)...)
 		report = chaosReport{}
 		if json.Unmarshal([]byte(r.stdout), &report) != nil || r.code != 0 && report.Fault.ID == "" {
-			time.Sleep(2 * time.Second) // each attempt is a line in the log
+			s.waitChaosAllowed(t)
 			return fmt.Errorf("got %+v", r)
 		}
 		return nil
 	})
 	return report
+}
+
+// waitChaosAllowed waits until nothing in the stack forbids all faults.
+func (s *stack) waitChaosAllowed(t *testing.T) {
+	t.Helper()
+	s.waitStatus(t, "the guard sees no problem", func(api.Status) error {
+		plan, err := s.controllers.ChaosPlan(t.Context())
+		if len(plan.Problems) > 0 {
+			return fmt.Errorf("it says %q", plan.Problems)
+		}
+		return err
+	})
 }
 
 // waitHealed waits until a fault after the one with this ID has healed.

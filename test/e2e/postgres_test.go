@@ -42,10 +42,14 @@ func (s *shop) copies(t *testing.T) []api.PostgresCopy {
 		State  string
 		Copies []api.PostgresCopy
 	}
-	poll.Until(t, "all copies are in sync", func() error {
+	s.waitStatus(t, "all copies are in sync", func(st api.Status) error {
+		for _, p := range st.Postgres {
+			if p.Name == "shop" && p.Problem() != "" {
+				return fmt.Errorf("%s: %+v", p.Problem(), p.Copies)
+			}
+		}
 		r := s.run(t, "postgres", "show", "shop", "-o", "json")
 		if json.Unmarshal([]byte(r.stdout), &server) != nil || server.State != "running" {
-			time.Sleep(time.Second) // each attempt is a line in the log
 			return fmt.Errorf("got %+v", r)
 		}
 		return nil
