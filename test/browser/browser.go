@@ -58,6 +58,14 @@ func (p *Tab) Go(url string) {
 	p.Call("Page.navigate", Object{"url": url}, nil)
 }
 
+// Close closes the tab.
+func (p *Tab) Close() {
+	p.t.Helper()
+	if err := p.Page.Close(); err != nil {
+		p.t.Fatalf("close the tab: %v", err)
+	}
+}
+
 // Call runs a command and decodes its result.
 func (p *Tab) Call(method string, params Object, result any) {
 	p.t.Helper()

@@ -69,6 +69,7 @@ func (b *Browser) Close() {
 // Page is a tab whose methods return errors.
 type Page struct {
 	browser  *Browser
+	target   string
 	session  string
 	complain func(report string)
 }
@@ -86,10 +87,16 @@ func (b *Browser) NewPage(width int, complain func(report string)) (*Page, error
 	if err := p.Send("Target.attachToTarget", Object{"targetId": target.TargetID, "flatten": true}, &target); err != nil {
 		return nil, err
 	}
-	p.session = target.SessionID
+	p.target, p.session = target.TargetID, target.SessionID
 	screen := Object{"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}
 	return p, errors.Join(p.Send("Runtime.enable", nil, nil), p.Send("Log.enable", nil, nil), p.Send("Page.enable", nil, nil),
 		p.Send("Emulation.setDeviceMetricsOverride", screen, nil))
+}
+
+// Close asks the browser to close the tab. The page itself would refuse while it opens another address.
+func (p *Page) Close() error {
+	whole := Page{browser: p.browser, complain: p.complain}
+	return whole.Send("Target.closeTarget", Object{"targetId": p.target}, nil)
 }
 
 // Send runs a command and decodes its result.

@@ -94,7 +94,7 @@ func (s *stack) openConsole(t *testing.T, b *browser.Browser, flags ...string) c
 		t.Fatalf("read the link: %v", err)
 	}
 	p := consoleTab{Tab: b.Open(t, strings.TrimSpace(link), 1360), t: t}
-	t.Cleanup(func() { p.Call("Page.close", nil, nil) })
+	t.Cleanup(p.Close)
 	p.url, _, _ = strings.Cut(link, "#")
 	p.Shows(s.name, "main-1", "worker-2", "shop", "MiB")
 	return p

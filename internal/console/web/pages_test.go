@@ -296,7 +296,7 @@ func followsLogs(t *testing.T, b *browser.Browser) {
 	v.awaitStreams(1)
 	other := b.Open(t, "about:blank", desktop) // hides the console
 	v.awaitStreams(0)
-	other.Call("Page.close", nil, nil)
+	other.Close()
 	v.Call("Page.bringToFront", nil, nil)
 	v.awaitStreams(1)
 	v.page("events")

@@ -46,7 +46,7 @@ func open(t *testing.T, b *browser.Browser, s *stack, role api.AccessRole, width
 	t.Cleanup(server.Close)
 	v.url = server.URL
 	v.Tab = b.Open(t, v.url+v.local.Link(), width)
-	t.Cleanup(func() { v.Call("Page.close", nil, nil) })
+	t.Cleanup(v.Close)
 	v.Shows("Zone a")
 	return v
 }

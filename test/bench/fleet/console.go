@@ -58,5 +58,5 @@ func (c *cluster) loadOnce(b *browser.Browser) (time.Duration, error) {
 	if err := page.Await(c.ctx, shown); err != nil {
 		return 0, err
 	}
-	return time.Since(begun), page.Send("Page.close", nil, nil)
+	return time.Since(begun), page.Close()
 }
