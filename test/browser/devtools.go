@@ -50,7 +50,7 @@ func Launch(flags ...string) (*Browser, error) {
 	cmd.Stderr = &b.log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.ExtraFiles = []*os.File{fromUs, toUs} // Chromium uses the descriptors 3 and 4
-	if err := cmd.Start(); err != nil {
+	if err := start(cmd); err != nil {
 		b.Close()
 		return nil, fmt.Errorf("start Chromium: %w; next: scripts/prerequisites test", err)
 	}

@@ -23,18 +23,16 @@ const loginServices = `services:
   wiki: {build: web, expose: [8080], x-devctl: {host: wiki.test, auth: {domains: [example.com]}}}
 `
 
-// askConsole sends a request like "GET /session" from a page of the console, and waits until the answer has a text. It repeats a
-// broken request, because Chromium ends all of them when another test adds a network.
+// askConsole sends a request like "GET /session" from a page of the console, and waits until the answer has a text.
 func askConsole(p *browser.Tab, request, body, want string) {
 	method, path, _ := strings.Cut(request, " ")
 	p.Eval(fmt.Sprintf(`{
 		window.shown?.remove()
 		const shown = window.shown = document.body.appendChild(document.createElement("p"))
 		const headers = {"Devctl-Console": "none", "Content-Type": "application/json", "X-Forwarded-User": "root"}
-		const ask = () => fetch(%q, {method: %q, body: %q || undefined, headers})
+		fetch(%q, {method: %q, body: %q || undefined, headers})
 			.then(answer => answer.body.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({write: text => shown.append(text)})))
-			.catch(problem => shown.isConnected && (shown.append(problem), setTimeout(ask, 1000)))
-		void ask()
+			.catch(problem => shown.append(problem))
 	}`, path, method, body))
 	p.Shows(want)
 }
