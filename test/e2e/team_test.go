@@ -84,7 +84,7 @@ func (e *teamStack) loseStack(t *testing.T, s *stack) {
 // newTeam copies the example into a project. Only the stack's name and network differ, and what the guide lets users set.
 func newTeam(t *testing.T) *teamStack {
 	t.Helper()
-	s := newStack(t, "e2eteam", "198.18.201.0/24")
+	s := newStack(t, "e2ewiki", "198.18.201.0/24")
 	if err := os.Remove(filepath.Join(s.dir, "Pulumi.yaml")); err != nil {
 		t.Fatal(err)
 	}
