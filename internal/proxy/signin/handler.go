@@ -180,6 +180,10 @@ func (v visit) login() error {
 		v.show(needsLink(to))
 		return nil
 	}
+	if mode := v.r.Header.Get("Sec-Fetch-Mode"); mode != "" && mode != "navigate" { // a picture or a script cannot show the provider's page
+		v.show(needsLogin(to))
+		return nil
+	}
 	c, err := v.Provider.connect(v.r.Context())
 	if err != nil {
 		v.providerFailed(to, err)

@@ -61,6 +61,10 @@ func confirmLink(link Link) page {
 		Text: "This signs in this browser, and leads to " + link.Host + ". The link works once."}
 }
 
+func needsLogin(to place) page {
+	return page{status: http.StatusUnauthorized, Title: "Sign in first", Text: "You are not signed in.", Button: button{Label: "Sign in", URL: to.url()}}
+}
+
 func notSent(host string) page {
 	return page{status: http.StatusUnauthorized, Title: "Sign in to send this", Button: button{Label: "Sign in", URL: place{host, "/"}.url(), NewTab: true},
 		Text: "You are not signed in, so nothing was sent. Keep this tab open while you sign in. Then reload this tab to send your data."}

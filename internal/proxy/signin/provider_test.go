@@ -49,6 +49,17 @@ func TestProvider(t *testing.T) {
 	}
 }
 
+func TestOnlyPagesGoToTheProvider(t *testing.T) {
+	t.Parallel()
+	l, _ := newProviderLab(t, testSite())
+	u := l.newUser()
+	for _, mode := range []string{"no-cors", "cors", "same-origin"} {
+		u.get("https://ci.test/favicon.ico", "Sec-Fetch-Mode: "+mode).want(401, "Sign in first")
+	}
+	u.get("https://ci.test/", "Sec-Fetch-Mode: navigate").want(200, "X-Forwarded-User: jane.doe@example.com")
+	u.get("https://wiki.test/plan.png", "Sec-Fetch-Mode: no-cors").want(200, "X-Forwarded-User: jane.doe@example.com")
+}
+
 func TestAnswerIsForOneLogin(t *testing.T) {
 	t.Parallel()
 	l, p := newProviderLab(t, testSite())
