@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"sync"
 	"testing"
 
+	"devctl/test/program"
 	"devctl/test/size"
 )
 
@@ -24,8 +24,8 @@ func TestRequestOutlastsANewNetwork(t *testing.T) {
 			{"network", "create", "--subnet", "198.18.219.0/24", "--label", "devctl.stack=e2ebrowser", "devctl-e2ebrowser"},
 			{"network", "rm", "devctl-e2ebrowser"},
 		} {
-			if out, err := exec.Command("docker", args...).CombinedOutput(); err != nil {
-				t.Errorf("docker %q: %v\n%s", args, err, out)
+			if _, err := program.Output("docker", args...); err != nil {
+				t.Error(err)
 			}
 		}
 		fmt.Fprint(w, "done")
