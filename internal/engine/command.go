@@ -78,7 +78,7 @@ func (c *command) Run(ctx context.Context, dir string, stdin io.Reader, stdouts,
 
 // lazily makes a run look for a provider's plugin only when a resource needs it. Otherwise pulumi first looks for the
 // plugins of all resources in the state. It would also ask GitHub for the newest plugin of a provider that this process
-// serves, which takes half a second. The Automation API has no option for this (pulumi v3.256).
+// serves, which takes half a second. The Automation API has no option for this (pulumi v3.277).
 func lazily(args []string) []string {
 	if len(args) == 0 || !slices.Contains([]string{"preview", "up", "refresh", "destroy"}, args[0]) {
 		return args
