@@ -178,6 +178,34 @@ func (r *replicated) client() *goredis.Client {
 	return client
 }
 
+// TestStartWithoutASentinel checks that an empty primary only starts if its server is new.
+func TestStartWithoutASentinel(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t, loopback(), api.RedisServer{Name: "cache", Port: 30000, Memory: 16 << 20, Replicas: 1})
+	program.Kill(r.watchers[2])
+	poll.Until(t, "two Sentinels name the primary", func() error {
+		if primary, err := r.watch(); primary == nil {
+			return err
+		}
+		return nil
+	})
+	if _, err := r.copies[0].holder(t.Context(), r.sentinels); err == nil {
+		t.Error("an empty primary does not wait for the lost Sentinel")
+	}
+	r.join()
+	fresh := []Group{{Name: r.spec.Name, Primary: r.copies[0].Address, Replicas: 1, New: true}}
+	poll.Until(t, "both copies have their place", func() error {
+		_, err := Watch(t.Context(), r.sentinels, managerPassword, fresh, context.Cause)
+		if len(r.copies[0].joined)+len(r.copies[1].joined) < 2 {
+			return fmt.Errorf("they wait: %w", err)
+		}
+		return nil
+	})
+	if err := errors.Join(<-r.copies[0].joined, <-r.copies[1].joined); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestOnlyReplicaTakesOver kills a primary with its data. Its node asks for the failover, and must not start it before that.
 func TestOnlyReplicaTakesOver(t *testing.T) {
 	size.Long(t, "the old primary waits for the proxies")

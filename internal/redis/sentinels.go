@@ -19,6 +19,7 @@ type Group struct {
 	Name     string
 	Primary  string // host:port; where the last known primary is, or "" if it has no address yet
 	Replicas int
+	New      bool // the Sentinels have never named its primary
 }
 
 // view is what one Sentinel knows about a server.
@@ -60,7 +61,17 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 	orders := make([][][]command, len(sentinels))
 	for _, g := range groups {
 		views := viewsOf(known, g.Name)
-		if primary := agreed(views, len(sentinels)); primary != "" {
+		primary := agreed(views, len(sentinels))
+		if needsStart(g, primary, known) {
+			if err := confirm(ctx); err != nil {
+				return nil, err
+			}
+			if _, err := once(ctx, primary, Manager(password), command{"REPLICAOF", "NO", "ONE"}); err != nil {
+				errs = append(errs, fmt.Errorf("start the first primary of %s: %w", g.Name, err))
+				primary = "" // so it stays new
+			}
+		}
+		if primary != "" {
 			primaries[g.Name] = primary
 		}
 		latest := view{primary: g.Primary}
@@ -109,6 +120,14 @@ func Watch(ctx context.Context, sentinels []string, password string, groups []Gr
 		}
 	}
 	return primaries, errors.Join(errs...)
+}
+
+// needsStart reports whether the first primary of a server waits for a lost Sentinel. An empty copy must assume that this
+// Sentinel knows a replica with data. Only the controllers know that the server has never had one.
+func needsStart(g Group, primary string, known []map[string]view) bool {
+	lost := func(masters map[string]view) bool { return masters == nil }
+	used := func(v view) bool { return v.replicas > 0 || v.epoch > 0 }
+	return g.New && primary != "" && slices.ContainsFunc(known, lost) && !slices.ContainsFunc(viewsOf(known, g.Name), used)
 }
 
 // Replaced reports whether a Sentinel names another primary of a server than this one (host:port), or is about to. The error

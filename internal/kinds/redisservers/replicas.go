@@ -37,7 +37,9 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 	var groups []redis.Group
 	for _, one := range s.servers.All {
 		if one.Copies() > 1 && !one.Deleted {
-			groups = append(groups, redis.Group{Name: one.Group, Primary: copies[one.Service()][max(1, one.Primary)], Replicas: one.Copies() - 1})
+			groups = append(groups, redis.Group{
+				Name: one.Group, Primary: copies[one.Service()][max(1, one.Primary)], Replicas: one.Copies() - 1, New: one.Primary == 0,
+			})
 		}
 	}
 	primaries, err := redis.Watch(ctx, sentinels, s.manager, groups, l.Confirm)
