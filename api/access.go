@@ -18,13 +18,14 @@ type AccessRole string
 
 // The roles of users. Each one includes the rights of the roles before it.
 const (
-	Viewer   AccessRole = "viewer"   // sees the status, the events and the logs
-	Operator AccessRole = "operator" // also deploys, runs and marks services, and manages Redis servers on request
-	Admin    AccessRole = "admin"    // may do everything
+	Viewer    AccessRole = "viewer"    // sees the status, the events and the logs
+	Previewer AccessRole = "previewer" // also deploys and removes environments
+	Operator  AccessRole = "operator"  // also deploys, runs and marks services, and manages Redis servers on request
+	Admin     AccessRole = "admin"     // may do everything
 )
 
 // AccessRoles returns all roles, beginning with the one that has the fewest rights.
-func AccessRoles() []AccessRole { return []AccessRole{Viewer, Operator, Admin} }
+func AccessRoles() []AccessRole { return []AccessRole{Viewer, Previewer, Operator, Admin} }
 
 // Includes reports whether the role has all rights of another one.
 func (r AccessRole) Includes(other AccessRole) bool {

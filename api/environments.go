@@ -138,3 +138,7 @@ func (c *Client) RemoveEnvironment(ctx context.Context, name string) error {
 	path := PathEnvironments + "?name=" + url.QueryEscape(name)
 	return wrap("remove environment "+name, c.call(ctx, http.MethodDelete, path, struct{}{}, &struct{}{}))
 }
+
+// EnvironmentTag ends the names of the images that only environments use. The stack's own services never get such an
+// image, so a pull request cannot supply the image of a later build.
+const EnvironmentTag = "-env"

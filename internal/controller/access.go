@@ -54,6 +54,14 @@ func (c *controller) accessOf(r *http.Request) (api.AccessRole, error) {
 	return all[i].Role, nil
 }
 
+// roleOf returns the role of a client that dispatch has admitted to a route for users.
+func (c *controller) roleOf(r *http.Request) (api.AccessRole, error) {
+	if _, org := holderOf(r); org == orgAdmin {
+		return api.Admin, nil
+	}
+	return c.accessOf(r)
+}
+
 // granted returns which users have access now.
 func (c *controller) granted(ctx context.Context) (all []granted, err error) {
 	limited, cancel := context.WithTimeout(ctx, etcdTimeout)

@@ -149,7 +149,7 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		con.fleet, con.workers = c.Fleet, fleetWorkers{con}
 	}
 	con.keepers = keepers(con.forKeepers())
-	con.images = imagerelay.Relay{Controller: con.forKeepers(), Open: c.Images}
+	con.images = imagerelay.Relay{Controller: con.forKeepers(), Open: c.Images, RoleOf: con.roleOf}
 	pages := map[net.Listener]http.Handler{}
 	for port, page := range con.pages() {
 		l, err := listen(port)

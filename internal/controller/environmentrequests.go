@@ -24,11 +24,10 @@ import (
 // putEnvironment creates or changes an environment. It leaves the deployment and its history as they are.
 func (c *controller) putEnvironment(w http.ResponseWriter, r *http.Request) error {
 	var req api.EnvironmentRequest
-	err := httpbody.ReadJSON(r, &req)
-	role := api.Admin
-	if _, org := holderOf(r); err == nil && org == orgUser {
-		role, err = c.accessOf(r)
+	if err := httpbody.ReadJSON(r, &req); err != nil {
+		return err
 	}
+	role, err := c.roleOf(r)
 	if err != nil {
 		return err
 	}
@@ -116,7 +115,10 @@ func (c *controller) storeEnvironments(ctx context.Context, s state, all environ
 	defer cancel()
 	puts := []clientv3.Op{clientv3.OpPut(environments.Key.String(), encode(all))}
 	for name, value := range secrets {
-		puts = append(puts, clientv3.OpPut(discovery.SecretKey(name), value))
+		// A new value has a new name. So a secret that exists stays as it is: the stack's own services may use it.
+		key := discovery.SecretKey(name)
+		absent := clientv3.Compare(clientv3.CreateRevision(key), "=", 0)
+		puts = append(puts, clientv3.OpTxn([]clientv3.Cmp{absent}, []clientv3.Op{clientv3.OpPut(key, value)}, nil))
 	}
 	sameDeployment := clientv3.Compare(clientv3.ModRevision(discovery.DeploymentKey), "=", s.stored)
 	resp, err := c.etcd.Txn(ctx).If(sameDeployment, s.sameEnvironments()).Then(puts...).Commit()

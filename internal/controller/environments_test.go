@@ -32,15 +32,25 @@ func TestEnvironments(t *testing.T) {
 		}
 	}
 	must(deploy("old-web"))
-	must(operator.DeployEnvironment(ctx, request("pr1", api.Service{})))
+	previewer := c.grant("ci", api.Previewer)
+	must(previewer.DeployEnvironment(ctx, request("pr1", api.Service{})))
+	forged := request("pr1", api.Service{})
+	forged.Secrets[secret] = "forged"
+	must(previewer.DeployEnvironment(ctx, forged))
+	stored, err := c.etcd(c.load("controller")).Get(ctx, api.SecretsPrefix+secret)
+	if err != nil || string(stored.Kvs[0].Value) != "x" {
+		t.Errorf("an environment has changed a secret: %v, %v", stored, err)
+	}
+	_, ownServices := previewer.DeployServices(ctx, api.ServicesRequest{})
 
 	for _, tc := range []struct {
 		err    error
 		status int
 		want   string
 	}{
-		{viewer.DeployEnvironment(ctx, request("pr2", api.Service{})), http.StatusForbidden, "needs the role operator"},
-		{viewer.RemoveEnvironment(ctx, "pr1"), http.StatusForbidden, "needs the role operator"},
+		{ownServices, http.StatusForbidden, "needs the role operator"},
+		{viewer.DeployEnvironment(ctx, request("pr2", api.Service{})), http.StatusForbidden, "needs the role previewer"},
+		{viewer.RemoveEnvironment(ctx, "pr1"), http.StatusForbidden, "needs the role previewer"},
 		{operator.DeployEnvironment(ctx, request("pr2", api.Service{CapAdd: []string{"SYS_ADMIN"}})), http.StatusForbidden, "an admin must"},
 		{operator.DeployEnvironment(ctx, request("pr2", api.Service{Postgres: "shop"})), http.StatusConflict, "server shop"},
 		{operator.DeployEnvironment(ctx, request("old", api.Service{})), http.StatusConflict, "the name old-web"},

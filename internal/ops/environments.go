@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/image/bundle"
 	"devctl/internal/kinds/environments"
 )
@@ -91,6 +92,22 @@ func (d Deploy) provideAs(ctx context.Context, name string, operator bool) ([]ap
 		return nil
 	})
 	return services, vault.Values, err
+}
+
+// tagForEnvironment adds api.EnvironmentTag to each image that the stack's own services do not run.
+func tagForEnvironment(services []api.Service, sources []images.Service, own []api.Service) {
+	tag := func(image *images.Service) string {
+		if !slices.ContainsFunc(own, func(s api.Service) bool { return s.Image == image.Ref || s.Copies.Image == image.Ref }) {
+			image.Ref += api.EnvironmentTag
+		}
+		return image.Ref
+	}
+	for i := range sources {
+		services[i].Image = tag(&sources[i])
+		if mounted := sources[i].Mounted; mounted != nil {
+			services[i].Copies.Image = tag(mounted)
+		}
+	}
 }
 
 // RemoveEnvironment removes an environment, and waits until its data is gone. Of the spec, it only needs the stack's name.

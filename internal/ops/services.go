@@ -221,6 +221,9 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 		promoting := own.promoting(spec, store)
 		store, err = promoting, promoting.rename(ctx, services, sources)
 	}
+	if vault.Environment != "" {
+		tagForEnvironment(services, sources, chooser.Running)
+	}
 	for _, warning := range chooser.Warnings {
 		stack.Say("warning: %s", warning)
 	}

@@ -80,7 +80,7 @@ func newAppRepository(t *testing.T) *appRepository {
 			"--archive", "file://"+archive, "--sha256", checksum)
 	}
 	a.commit(t, "green")
-	a.staging.must(t, "access", "grant", "ci", "--role", "operator", "--for", "2160h", "--file", a.tools+"/access")
+	a.staging.must(t, "access", "grant", "ci", "--role", "previewer", "--for", "2160h", "--file", a.tools+"/access")
 	a.access, a.passphrase = program.Must(t, "cat", a.tools+"/access"), program.Must(t, "cat", a.staging.home+"/passphrase")
 	if err := os.WriteFile(a.tools+"/gh", []byte(mockGH), 0o755); err != nil {
 		t.Fatal(err)

@@ -26,6 +26,7 @@ func NewAccessCommand(d *session.Session) *cobra.Command {
 		Long: `Gives users access to a stack without its state, its passphrase or any password. Each user gets a file and a role:
 
 - viewer: sees the status and the logs.
+- previewer: also deploys and removes environments, as CI does for pull requests.
 - operator: also deploys, runs and marks your own services, and manages Redis servers on request.
 - admin: may use the whole API of the controllers. To change machines, you also need the stack's project and state.
 

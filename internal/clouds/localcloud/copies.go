@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/docker/docker/api/types/image"
 
+	"devctl/api"
 	"devctl/images"
 	"devctl/internal/image/copies"
 	"devctl/internal/image/layers"
@@ -24,7 +26,8 @@ func (c *Cloud) importCopies(ctx context.Context, s images.Service, log func(str
 		return err
 	}
 	action := "pack the files that " + s.Name + " mounts"
-	if images.CopiesRef(s.Name, content) != s.Ref { // later deployments of the old files would take this image
+	// Later deployments of the old files would take this image.
+	if images.CopiesRef(s.Name, content) != strings.TrimSuffix(s.Ref, api.EnvironmentTag) {
 		return fmt.Errorf("%s: they have changed meanwhile; try again", action)
 	}
 	size, err := file.Seek(0, io.SeekCurrent)

@@ -29,21 +29,24 @@ type Open func(ctx context.Context, secret func(context.Context, string) (string
 // Relay is the part in one controller.
 type Relay struct {
 	kind.Controller
-	Open Open // nil without a bucket
+	Open   Open // nil without a bucket
+	RoleOf func(*http.Request) (api.AccessRole, error)
 }
 
 // Routes returns its part of the controllers' API.
 func (x Relay) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodGet, Path: api.PathImageObject, Role: api.Operator, Handle: x.has},
-		{Method: http.MethodPost, Path: api.PathImageObject, Role: api.Operator, Stream: true, Handle: x.put},
-		{Method: http.MethodGet, Path: api.PathImageContent, Role: api.Operator, Handle: x.get},
+		{Method: http.MethodGet, Path: api.PathImageObject, Role: api.Previewer, Handle: x.has},
+		{Method: http.MethodPost, Path: api.PathImageObject, Role: api.Previewer, Stream: true, Handle: x.put},
+		{Method: http.MethodGet, Path: api.PathImageContent, Role: api.Previewer, Handle: x.get},
 	}
 }
 
 var (
-	validKey  = regexp.MustCompile(`^` + api.BucketServices + `/(layers/[0-9a-f]{64}|[a-z0-9][a-z0-9._-]*\.tar)\.gz$`)
-	validHash = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	validKey = regexp.MustCompile(`^` + api.BucketServices + `/(layers/[0-9a-f]{64}|[a-z0-9][a-z0-9._-]*\.tar)\.gz$`)
+	// Whatever loads a layer checks it against its name.
+	previewKey = regexp.MustCompile(`/layers/|` + api.EnvironmentTag + `\.tar\.gz$`)
+	validHash  = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 	errNoAccess = kind.Refuse(http.StatusNotImplemented, "Ask an admin of the stack to run `devctl up`.",
 		"the controllers have no access to a bucket for images")
@@ -103,6 +106,14 @@ func (x Relay) put(w http.ResponseWriter, r *http.Request) error {
 	b, url, err := x.object(r.Context(), query.Get("key"))
 	if err != nil {
 		return err
+	}
+	role, err := x.RoleOf(r)
+	if err != nil {
+		return err
+	}
+	if !role.Includes(api.Operator) && !previewKey.MatchString(query.Get("key")) {
+		return kind.Refuse(http.StatusForbidden, "Use `devctl deploy --as NAME`, or ask an admin for the role operator.",
+			"the role %s may only upload the images of environments", role)
 	}
 	found, err := b.Exists(r.Context(), url)
 	if err == nil && !found {

@@ -28,8 +28,8 @@ import (
 
 func signed(key string) string { return "https://bucket.test/" + key + "?for=" + key }
 
-// start returns a relay for a bucket in memory, and an operator's client for it.
-func start(t *testing.T) (x Relay, client bundle.Client) {
+// start returns a relay for a bucket in memory, and a user's client for it.
+func start(t *testing.T, role api.AccessRole) (x Relay, client bundle.Client) {
 	t.Helper()
 	s3 := httptest.NewServer(gofakes3.New(s3mem.New(), gofakes3.WithAutoBucket(true)).Server())
 	t.Cleanup(s3.Close)
@@ -37,6 +37,7 @@ func start(t *testing.T) (x Relay, client bundle.Client) {
 	direct.Credentials = sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
 		return sdk.Credentials{AccessKeyID: "id", SecretAccessKey: "secret"}, nil
 	})
+	x.RoleOf = func(*http.Request) (api.AccessRole, error) { return role, nil }
 	x.Log = slog.New(slog.DiscardHandler)
 	x.Secret = func(context.Context, string) (string, error) { return "key", nil }
 	x.Open = func(context.Context, func(context.Context, string) (string, error)) (Bucket, error) {
@@ -67,7 +68,7 @@ func put(t *testing.T, c bundle.Client, key, content string) error {
 
 func TestOnlyImagesOfServices(t *testing.T) {
 	t.Parallel()
-	_, c := start(t)
+	_, c := start(t, api.Operator)
 	for _, key := range []string{"", "secrets/main.ign", "images/etcd-1.tar.gz", "services/../images/etcd-1.tar.gz"} {
 		_, read := c.Open(t.Context(), "s3://bucket/"+key)
 		for _, err := range []error{read, put(t, c, key, "text")} {
@@ -78,9 +79,24 @@ func TestOnlyImagesOfServices(t *testing.T) {
 	}
 }
 
+func TestPreviewerCannotTakeTheNameOfABuild(t *testing.T) {
+	t.Parallel()
+	_, c := start(t, api.Previewer)
+	for name, allowed := range map[string]bool{
+		api.ImageArchive("web:0123456789ab"):                      false,
+		api.ImageArchive("web-env:0123456789ab"):                  false,
+		api.ImageArchive("web:0123456789ab" + api.EnvironmentTag): true,
+		layers.Object(api.HashOf("layer")):                        true,
+	} {
+		if err := put(t, c, "services/"+name, "text"); (err == nil) != allowed {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestUploadAndSign(t *testing.T) {
 	t.Parallel()
-	x, c := start(t)
+	x, c := start(t, api.Operator)
 	const key = "services/web-1.tar.gz"
 	services, secrets := []api.Service{{Name: "web", Image: "localhost/services/web:1"}}, map[string]string{}
 	if err := x.Sign(t.Context(), services, secrets); err == nil {

@@ -24,7 +24,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{Controller: c, due: make(chan struct{}, 1)}
 	return kind.Keeper{
 		Key: Key, Wakes: true, Pass: k.pass, Work: k.work,
-		Routes: []kind.Route{{Method: http.MethodDelete, Path: api.PathEnvironments, Role: api.Operator, Handle: k.delete}},
+		Routes: []kind.Route{{Method: http.MethodDelete, Path: api.PathEnvironments, Role: api.Previewer, Handle: k.delete}},
 	}
 }
 

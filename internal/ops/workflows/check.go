@@ -55,7 +55,7 @@ func (c Config) Steps() (steps []string) {
 			"devctl ci init %s --force --git URL    # or --archive URL --sha256 SUM", c.System))
 	}
 	steps = slices.Concat(steps, specSteps(c.Staging), specSteps(c.Production))
-	grant := fmt.Sprintf("devctl access grant ci --role operator --for 2160h -s %s", c.Staging.Stack)
+	grant := fmt.Sprintf("devctl access grant ci --role previewer --for 2160h -s %s", c.Staging.Stack)
 	secrets := strings.TrimSpace(c.render("secrets"))
 	if c.System == GitLab {
 		return append(steps,

@@ -71,7 +71,7 @@ func PersonOf(a api.Access) Person {
 	if strings.Contains(a.Name, "@") { // an admin has chosen it
 		p.Email = a.Name
 	}
-	for _, role := range api.AccessRoles() {
+	for _, role := range []api.AccessRole{api.Viewer, api.Operator, api.Admin} { // for the login, a previewer is a viewer
 		if a.Role.Includes(role) {
 			p.Groups = append(p.Groups, string(role))
 		}

@@ -34,7 +34,7 @@
     DOCKER_TLS_VERIFY: "1"
     DOCKER_CERT_PATH: /certs/client
 
-.devctl-operator:
+.devctl-previewer:
   extends: .devctl-docker
   needs: []
   resource_group: devctl-mr$CI_MERGE_REQUEST_IID
@@ -77,7 +77,7 @@ devctl-preview:
   artifacts: {expose_as: devctl preview, paths: [preview.md], expire_in: 4 weeks}
 
 devctl-environment:
-  extends: .devctl-operator
+  extends: .devctl-previewer
   rules:
     # Code from forks never runs on a stack.
     - if: &own $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
@@ -92,7 +92,7 @@ devctl-environment:
     reports: {dotenv: review.env}
 
 devctl-remove:
-  extends: .devctl-operator
+  extends: .devctl-previewer
   rules:
     - if: *own
       when: manual

@@ -2,7 +2,7 @@
 import { Store } from "./store.js";
 
 const tokenKey = "devctl-console";
-const roles = ["viewer", "operator", "admin"];
+const roles = ["viewer", "previewer", "operator", "admin"];
 const readTimeout = 10_000; // also between two lines of a stream, which has an empty one every 3 s
 const writeTimeout = 60_000;
 

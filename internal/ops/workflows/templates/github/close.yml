@@ -5,5 +5,5 @@ on:
 permissions: {contents: read}
 jobs:
   remove:
-    [[template "operator" .]]
+    [[template "previewer" .]]
       - run: devctl env rm "$NAME" --yes

@@ -20,7 +20,7 @@ jobs:
           name: preview
           path: ${{ runner.temp }}/preview.md
   environment:
-    [[template "operator" .]]
+    [[template "previewer" .]]
       - run: devctl deploy --as "$NAME" --for 72h > "$RUNNER_TEMP/urls.txt"
       - uses: actions/upload-artifact@v4
         with:
