@@ -74,7 +74,10 @@ func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(s
 	if err := c.fillStore(ctx, set, log); err != nil {
 		return err
 	}
-	return c.pruneCache(ctx, set)
+	if err := c.pruneCache(ctx, set); err != nil {
+		log(fmt.Sprintf("warning: old images stay in Docker for now: %v", err))
+	}
+	return ctx.Err()
 }
 
 // HasArtifacts reports whether the node image and the artifacts volume exist. It does not check the content of the
