@@ -45,18 +45,23 @@ type ExecRequest struct {
 
 // Exec connects to a command. The command only starts with the client's first message, so no retry runs it twice. ctx
 // only limits the time to connect.
-func (c *Client) Exec(ctx context.Context, command ExecRequest) (conn io.ReadWriteCloser, err error) {
+func (c *Client) Exec(ctx context.Context, command ExecRequest) (io.ReadWriteCloser, error) {
 	body, _ := json.Marshal(command) // it is plain data
+	return c.upgrade(ctx, http.MethodPost, PathExec, ExecProtocol, body)
+}
+
+// upgrade sends a request, and returns its connection for another protocol. body is JSON, or nil.
+func (c *Client) upgrade(ctx context.Context, method, path, protocol string, body []byte) (conn io.ReadWriteCloser, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	err = c.try(ctx, func(endpoint string) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+endpoint+PathExec, bytes.NewReader(body))
+		req, err := http.NewRequestWithContext(ctx, method, "https://"+endpoint+path, bytes.NewReader(body))
 		if err != nil {
 			return err
 		}
-		req.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {ExecProtocol}, "Content-Type": {"application/json"}}
+		req.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {protocol}, "Content-Type": {"application/json"}}
 		resp, err := c.do(req, http.StatusSwitchingProtocols)
 		if err != nil {
 			return err

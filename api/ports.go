@@ -57,28 +57,7 @@ func ParseForwardRequest(r *http.Request) (ForwardRequest, error) {
 
 // Forward connects to a TCP port of a service's container. ctx only limits the time to connect. The connection also has the method
 // CloseWrite.
-func (c *Client) Forward(ctx context.Context, to ForwardRequest) (conn io.ReadWriteCloser, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	err = c.try(ctx, func(endpoint string) error {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+endpoint+PathForward+"?"+to.Query(), nil)
-		if err != nil {
-			return err
-		}
-		req.Header.Set("Connection", "Upgrade")
-		req.Header.Set("Upgrade", ForwardProtocol)
-		resp, err := c.do(req, http.StatusSwitchingProtocols)
-		if err != nil {
-			return err
-		}
-		var upgraded bool
-		if conn, upgraded = resp.Body.(io.ReadWriteCloser); !upgraded {
-			resp.Body.Close()
-			return fmt.Errorf("%s did not upgrade the connection", endpoint)
-		}
-		return nil
-	})
+func (c *Client) Forward(ctx context.Context, to ForwardRequest) (io.ReadWriteCloser, error) {
+	conn, err := c.upgrade(ctx, http.MethodGet, PathForward+"?"+to.Query(), ForwardProtocol, nil)
 	return conn, wrap(fmt.Sprintf("connect to port %d of %s", to.Port, to.Name), err)
 }
