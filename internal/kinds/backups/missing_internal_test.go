@@ -108,3 +108,17 @@ func TestLastCopyStays(t *testing.T) {
 		}
 	}
 }
+
+// The last copy of uploads needs an older full copy, which the bucket may delete before the usual renewal.
+func TestPartsNextToAnIncrementalCopyAreRenewedAtOnce(t *testing.T) {
+	t.Parallel()
+	dir := backup.Dir(t.TempDir())
+	full, incremental, failed := takeDaily(t, dir, 0), takeDaily(t, dir, 1), takeDaily(t, dir, 2)
+	for age, last := range map[time.Duration]backup.Info{0: full, renewAfter: incremental} {
+		missing := track(failed, last, nil, nil)
+		want := last.Time.Add(-age)
+		if len(missing) != 2 || !missing[0].Stored.Equal(want) || !missing[1].Stored.Equal(want) {
+			t.Errorf("after backup %s: %+v, want both stored at %v", last.Name, missing, want)
+		}
+	}
+}
