@@ -249,6 +249,8 @@ type ServiceStatus struct {
 	Trigger *Trigger   `json:"trigger,omitempty"`
 	Running *Run       `json:"running,omitempty"` // the current run
 	Last    *RunResult `json:"last,omitempty"`    // the last run that has ended
+	// Done means that this version has run with success. After a rollback, Last no longer says so.
+	Done bool `json:"done,omitempty"`
 }
 
 // ServicesRequest is the body of PUT /v1/services. It replaces all services from Compose files, and nothing else.

@@ -162,6 +162,7 @@ func (s state) services() []api.ServiceStatus {
 		if last, known := s.runs.Last[service.Name]; known {
 			st.Last = &last
 		}
+		st.Done = service.Trigger.Once() && s.succeeded(s.runs, service)
 		st.Ready, st.Environment = ready[service.Name], service.OfEnvironment
 		out = append(out, st)
 	}

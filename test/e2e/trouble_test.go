@@ -166,6 +166,9 @@ func (s *stack) failMigration(t *testing.T) {
 	if r.code != 1 || undone == nil || !regexp.MustCompile(`is tried again.*unsupported protocol`).MatchString(r.stderr) {
 		t.Fatalf("exit %d, rollback %+v:\n%s", r.code, undone, r.stderr)
 	}
+	if task := serviceIn(s.status(t), "migrate"); !task.Done {
+		t.Errorf("after the rollback, the old migration counts as not run: %+v", task)
+	}
 	log := docker(t, "exec", api.ResourceName(s.name, undone.Node), "journalctl", "--output=cat", "--unit="+undone.Unit)
 	if n := strings.Count(log, "unsupported protocol"); n != 3 {
 		t.Errorf("the migration has run %d times:\n%s", n, log)

@@ -15,6 +15,8 @@ func RunText(service api.ServiceStatus, now time.Time, s output.Style) string {
 	switch {
 	case service.Running != nil:
 		return "runs on " + cmp.Or(service.Running.Node, "no worker yet")
+	case service.Last == nil && service.Done:
+		return "has run"
 	case service.Last == nil:
 		return "has not run yet"
 	case service.Last.Error != "":
