@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/dial"
 	"devctl/internal/base/version"
 )
 
@@ -46,8 +47,8 @@ type Client struct {
 // NewClient returns a client for the controllers at endpoints (host:port, at least one). It connects on the first call.
 func NewClient(endpoints []string, config *tls.Config) *Client {
 	return &Client{endpoints: endpoints, timeout: callTimeout, http: &http.Client{Transport: &http.Transport{
-		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			return dialController(ctx, network, address, config)
+		DialTLSContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return dialController(ctx, address, config)
 		},
 		MaxIdleConnsPerHost: 2,
 		// The server may need as long as for a full response.
@@ -58,25 +59,24 @@ func NewClient(endpoints []string, config *tls.Config) *Client {
 
 // dialController connects to a controller and checks the certificate for ControllerName, because certificates do not
 // contain public addresses. Old certificates do not have that name. They stay valid for their address.
-func dialController(ctx context.Context, network, address string, config *tls.Config) (net.Conn, error) {
+func dialController(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := dialTLS(ctx, network, address, config, ControllerName)
+	conn, err := dialTLS(ctx, address, config, ControllerName)
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
-		return dialTLS(ctx, network, address, config, host)
+		return dialTLS(ctx, address, config, host)
 	}
 	return conn, err
 }
 
-func dialTLS(ctx context.Context, network, address string, config *tls.Config, name string) (net.Conn, error) {
+func dialTLS(ctx context.Context, address string, config *tls.Config, name string) (net.Conn, error) {
 	config = config.Clone()
 	config.ServerName = name
-	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: config}
-	return dialer.DialContext(ctx, network, address)
+	return dial.TLS(ctx, address, config)
 }
 
 // Close closes idle connections.

@@ -24,6 +24,9 @@ func (l *leader) keepCertificate(ctx context.Context, s state) error {
 		return nil
 	}
 	names := append([]string{s.deployment.Endpoint.Address}, s.deployment.Endpoint.Names...)
+	if !s.deployment.Endpoint.Platform.Cloud() {
+		names = append(names, "127.0.0.1") // for the clients of a gateway
+	}
 	reason := s.endpoint.Due(l.authority.Cert, names, l.now())
 	if reason == "" {
 		return nil

@@ -88,7 +88,7 @@ func (a Admin) Recopy(ctx context.Context, client http.RoundTripper, transport a
 
 // Ping logs in with a database's URL, and fails unless it reaches a primary.
 func Ping(ctx context.Context, url string) error {
-	conn, err := pgconn.Connect(ctx, url+"&target_session_attrs=primary&connect_timeout=5")
+	conn, err := Connect(ctx, url+"&target_session_attrs=primary&connect_timeout=5")
 	if err != nil {
 		return err
 	}

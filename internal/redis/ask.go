@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/dial"
 )
 
 // Ask sends one command to a cluster through any member, follows redirections to other shards, and waits for a failover
@@ -44,9 +45,9 @@ func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.C
 func askMember(ctx context.Context, address string, creds Credentials, encryption *tls.Config, commands []command) (reply any, err error) {
 	var conn net.Conn
 	if encryption != nil { // through the endpoint, so there is no other address to try
-		conn, err = (&tls.Dialer{Config: encryption}).DialContext(ctx, "tcp", address)
+		conn, err = dial.TLS(ctx, address, encryption)
 	} else {
-		conn, err = (&net.Dialer{Timeout: answerTimeout}).DialContext(ctx, "tcp", address)
+		conn, err = dial.Timeout(ctx, address, answerTimeout)
 	}
 	if err != nil {
 		return nil, err

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"devctl/internal/base/dial"
 )
 
 // answerTimeout is how long one member may take for any request. After that it counts as not responding.
@@ -77,7 +79,7 @@ func (c *client) do(ctx context.Context, commands ...command) ([]string, error) 
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	if c.conn == nil {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)
+		conn, err := dial.Context(ctx, "tcp", c.address)
 		if err != nil {
 			return nil, err
 		}

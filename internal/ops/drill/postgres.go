@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"devctl/api"
+	"devctl/internal/postgres"
 )
 
 // tableProbes returns a probe for each PostgreSQL server. Its table is in the database that is named like the server.
@@ -51,7 +52,7 @@ func (t *table) remove(ctx context.Context) error {
 // query returns the first column of the first statement's result.
 func (t *table) query(ctx context.Context, sql string) (column []string, err error) {
 	if t.conn == nil {
-		if t.conn, err = pgconn.Connect(ctx, t.url); err != nil {
+		if t.conn, err = postgres.Connect(ctx, t.url); err != nil {
 			return nil, err
 		}
 	}

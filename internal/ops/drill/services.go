@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/dial"
 )
 
 // closeWait is how long a connection must stay open. The proxy accepts one even if it has no instance, and then closes it.
@@ -61,9 +62,9 @@ func (d Drill) transport() http.RoundTripper {
 	roots.AppendCertsFromPEM([]byte(d.Outputs.CACert))
 	return &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}, TLSHandshakeTimeout: requestTimeout,
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			_, port, _ := net.SplitHostPort(address)
-			return (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, network, net.JoinHostPort(d.Outputs.Endpoint.Address, port))
+			return dial.Timeout(ctx, net.JoinHostPort(d.Outputs.Endpoint.Address, port), requestTimeout)
 		},
 	}
 }
@@ -91,7 +92,7 @@ func get(web http.RoundTripper, url string) func(context.Context) error {
 // connect sends nothing, because the protocol is unknown.
 func connect(address string) func(context.Context) error {
 	return func(ctx context.Context) error {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err := dial.Context(ctx, "tcp", address)
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/dial"
 	"devctl/internal/ops"
 )
 
@@ -95,7 +96,7 @@ func (t Trial) firewall(ctx context.Context) (string, error) {
 	}
 	for _, controller := range t.Outputs.Controllers {
 		host, _, _ := net.SplitHostPort(controller)
-		if dial(ctx, host, api.EtcdClientPort) == nil {
+		if knock(ctx, host, api.EtcdClientPort) == nil {
 			return "", ops.WithNext(fmt.Errorf("this machine reaches etcd at %s:%d", host, api.EtcdClientPort), "close this port in the firewall of the main nodes")
 		}
 	}
@@ -104,7 +105,7 @@ func (t Trial) firewall(ctx context.Context) (string, error) {
 
 // reach connects to a port of the endpoint, which has this key in portCidrs.
 func (t Trial) reach(ctx context.Context, key string, port int) error {
-	err := dial(ctx, t.Outputs.Endpoint.Address, port)
+	err := knock(ctx, t.Outputs.Endpoint.Address, port)
 	if ctx.Err() == nil && t.closed(key, err) {
 		return errClosed
 	}
@@ -114,8 +115,8 @@ func (t Trial) reach(ctx context.Context, key string, port int) error {
 	return ops.WithNext(err, "this machine must be in the port's ranges under devctl:endpoint; %s shows the endpoint", "status")
 }
 
-func dial(ctx context.Context, host string, port int) error {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+func knock(ctx context.Context, host string, port int) error {
+	conn, err := dial.Timeout(ctx, net.JoinHostPort(host, strconv.Itoa(port)), dialTimeout)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"devctl/internal/base/dial"
 	"devctl/internal/redis"
 )
 
@@ -65,11 +66,7 @@ func request(words ...string) []byte {
 func (c *client) connect(ctx context.Context, login redis.Credentials, encryption *tls.Config) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	dial := new(net.Dialer).DialContext
-	if encryption != nil {
-		dial = (&tls.Dialer{Config: encryption}).DialContext
-	}
-	if c.conn, err = dial(ctx, "tcp", c.share.address); err != nil {
+	if c.conn, err = dial.TLS(ctx, c.share.address, encryption); err != nil {
 		return err
 	}
 	c.stream = bufio.NewReadWriter(bufio.NewReaderSize(c.conn, bufferSize), bufio.NewWriterSize(c.conn, bufferSize))
