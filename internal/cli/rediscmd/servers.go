@@ -43,6 +43,7 @@ type serverView struct {
 
 // newServerView describes a server behind the stack's endpoint. If s has no password, the URL hides it.
 func newServerView(endpoint string, s api.RedisServerStatus) serverView {
+	endpoint, s.Port = view.ForClients(endpoint, s.Port)
 	v := serverView{
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
 		Created: s.Created, Instance: s.Instance,

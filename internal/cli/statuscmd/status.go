@@ -152,7 +152,8 @@ func unitLines(nodes []api.NodeStatus, s output.Style) []string {
 func serviceLines(st api.Status, now time.Time, s output.Style) []string {
 	endpoint := "none yet"
 	if st.Endpoint.Address != "" {
-		endpoint = fmt.Sprintf("%s, held by %s, stats %s", view.JoinPort(st.Endpoint.Address, st.Endpoint.Port), view.OrNone(st.Endpoint.Holder), st.Endpoint.StatsURL)
+		endpoint = fmt.Sprintf("%s, held by %s, stats %s", view.ClientAddress(st.Endpoint.Address, st.Endpoint.Port),
+			view.OrNone(st.Endpoint.Holder), view.ClientURL(st.Endpoint.StatsURL))
 	}
 	lines := []string{
 		fmt.Sprintf("etcd      %s of %d members healthy, leader %s", view.Strengthen(st.Etcd.Healthy, st.Etcd.Members, s), st.Etcd.Members, view.OrNone(st.Etcd.Leader)),

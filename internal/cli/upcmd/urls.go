@@ -1,7 +1,6 @@
 package upcmd
 
 import (
-	"fmt"
 	"slices"
 
 	"devctl/api"
@@ -15,7 +14,7 @@ func urls(endpoint string, s api.ServiceStatus, all []compose.Service) []string 
 	addresses := view.Published(endpoint, s)
 	for _, p := range s.Ports {
 		web := p.HTTP || slices.Contains(api.WebPorts, p.Target) || p.Published == 80
-		switch i := slices.Index(addresses, fmt.Sprint(endpoint, ":", p.Published)); {
+		switch i := slices.Index(addresses, view.ClientAddress(endpoint, p.Published)); {
 		case i < 0:
 		case web && tls, p.Target == 443, p.Target == 8443:
 			addresses[i] = "https://" + addresses[i]

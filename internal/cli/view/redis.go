@@ -35,7 +35,7 @@ func ShardLines(st api.Status, s output.Style) (lines []string) {
 func IntroduceKinds(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, reach, try *output.Grid) (head string) {
 	if s := d.OutStyle(); out.Endpoint.Port > 0 {
 		head = ", " + ShardCount(st)
-		reach.Row("  Redis endpoint", s.Good(JoinPort(out.Endpoint.Address, out.Endpoint.Port)))
+		reach.Row("  Redis endpoint", s.Good(ClientAddress(out.Endpoint.Address, out.Endpoint.Port)))
 		try.Row("  "+d.Command("redis send SET greeting hello"), s.Faint("# send a command to Redis"))
 		try.Row("  "+d.Command("outputs --show-secrets"), s.Faint("# show the URL for a Redis Cluster client, such as redis-cli -c"))
 	}
@@ -121,6 +121,7 @@ func NewCluster(o *stacks.Outputs, showSecrets bool) ClusterView {
 	if e.Port == 0 {
 		return ClusterView{}
 	}
+	e.Address, e.Port = ForClients(e.Address, e.Port)
 	v := &RedisView{Address: e.Address, Port: e.Port, Username: e.Username, Password: Masked}
 	v.URL, v.TLSURL = LoginURLs(JoinPort(e.Address, e.Port), url.UserPassword(e.Username, password), e.TLS, showSecrets)
 	if showSecrets {
@@ -186,7 +187,7 @@ func openURL(out *stacks.Outputs, port int) string {
 	if port == 0 {
 		return ""
 	}
-	return "http://" + JoinPort(out.Endpoint.Address, port)
+	return "http://" + ClientAddress(out.Endpoint.Address, port)
 }
 
 // BackupsLeft says where the backups of a destroyed stack are, and what to do with them.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/dial"
 	"devctl/internal/cli/output"
 )
 
@@ -56,12 +57,12 @@ func Published(endpoint string, s api.ServiceStatus) []string {
 	out := append([]string{}, s.URLs...)
 	for _, port := range s.Ports {
 		if port.Published > 0 {
-			out = append(out, fmt.Sprintf("%s:%d", endpoint, port.Published))
+			out = append(out, ClientAddress(endpoint, port.Published))
 		}
 	}
 	for _, port := range s.UDP {
 		if port.Published > 0 {
-			out = append(out, fmt.Sprintf("%s:%d/udp", endpoint, port.Published))
+			out = append(out, JoinPort(dial.Published("udp", endpoint, port.Published))+"/udp")
 		}
 	}
 	return out
