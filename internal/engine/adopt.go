@@ -2,8 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -22,6 +20,7 @@ import (
 type Existing struct {
 	Type, Name, ID string
 	Deletion       time.Duration // time limit until the program sets one; 0 for that of the provider
+	NoImport       bool          // its provider can only refresh it
 }
 
 // extra is in the names of extras only. Names of stacks, nodes and secrets cannot contain it.
@@ -59,6 +58,8 @@ func (s *Stack) Adopt(ctx context.Context, found []Existing) error {
 		return fail(err)
 	}
 	_, err = s.run(ctx, "refresh", nil, func(ctx context.Context, stack *auto.Stack, stream chan<- events.EngineEvent, log io.Writer) error {
+		// Otherwise the engine asks for a diff with the inputs, which are missing. A provider may refuse that as invalid.
+		stack.Workspace().SetEnvVar("PULUMI_ENABLE_LEGACY_REFRESH_DIFF", "true")
 		_, err := stack.Refresh(ctx, optrefresh.EventStreams(stream), optrefresh.ProgressStreams(log), optrefresh.ErrorProgressStreams(log),
 			optrefresh.Target(urns), optrefresh.Color("never"), optrefresh.SuppressOutputs())
 		return err
@@ -68,16 +69,14 @@ func (s *Stack) Adopt(ctx context.Context, found []Existing) error {
 
 // with adds resources to an exported state. It only sets their IDs, so that a refresh reads everything else.
 func with(exported []byte, found []Existing) (state []byte, urns []string, err error) {
-	var file, deployment map[string]json.RawMessage
-	var resources []json.RawMessage
-	if err := errors.Join(json.Unmarshal(exported, &file), json.Unmarshal(file["deployment"], &deployment),
-		json.Unmarshal(deployment["resources"], &resources)); err != nil {
-		return nil, nil, err
-	}
-	known, err := decodeResources(file["deployment"])
-	if err != nil {
-		return nil, nil, err
-	}
+	state, err = rewritten(exported, func(known []stateResource, saved []savedResource) []savedResource {
+		saved, urns = adopted(known, saved, found)
+		return saved
+	})
+	return state, urns, err
+}
+
+func adopted(known []stateResource, resources []savedResource, found []Existing) (_ []savedResource, urns []string) {
 	stack := resource.URN(root(known).URN)
 	var all []string
 	providers := map[string]string{} // references by package
@@ -93,9 +92,7 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 		// The next Up moves the resource into its component.
 		urn, parent := string(resource.NewURN(stack.Stack(), stack.Project(), "", tokens.Type(r.Type), r.Name)), string(stack)
 		if i := slices.IndexFunc(known, func(old stateResource) bool { return !old.PendingReplacement && !old.Delete && flat(old.URN) == urn }); i >= 0 {
-			if resources[i], err = withID(resources[i], r.ID); err != nil {
-				return nil, nil, err
-			}
+			resources[i].setID(r.ID)
 			urns = append(urns, known[i].URN)
 			continue
 		}
@@ -107,34 +104,22 @@ func with(exported []byte, found []Existing) (state []byte, urns []string, err e
 		} else {
 			i, resources, all = len(resources), append(resources, nil), append(all, urn)
 		}
-		resources[i], err = json.Marshal(map[string]any{
+		resources[i] = savedResource{
 			"urn": urn, "custom": true, "id": r.ID, "type": r.Type, "parent": parent, "provider": providers[pkg], "dependencies": needs,
 			"customTimeouts": resource.CustomTimeouts{Delete: r.Deletion.Seconds()},
-		})
-		if err != nil {
-			return nil, nil, err
+		}
+		if r.NoImport { // a provider takes a resource without outputs for an import
+			resources[i]["outputs"] = map[string]any{"id": r.ID}
 		}
 		urns = append(urns, urn)
 	}
-	if deployment["resources"], err = json.Marshal(resources); err != nil {
-		return nil, nil, err
-	}
-	if file["deployment"], err = json.Marshal(deployment); err != nil {
-		return nil, nil, err
-	}
-	state, err = json.Marshal(file)
-	return state, urns, err
+	return resources, urns
 }
 
-// withID returns a resource of the state with another ID. Providers may also have it among the outputs.
-func withID(saved json.RawMessage, id string) (json.RawMessage, error) {
-	var r map[string]any
-	if err := json.Unmarshal(saved, &r); err != nil {
-		return nil, err
-	}
+// setID changes the ID. Providers may also have it among the outputs.
+func (r savedResource) setID(id string) {
 	r["id"] = id
 	if outputs, _ := r["outputs"].(map[string]any); outputs["id"] != nil {
 		outputs["id"] = id
 	}
-	return json.Marshal(r)
 }

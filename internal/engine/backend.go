@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
@@ -105,45 +104,6 @@ func (b files) halfWritten(stack string) ([]string, error) {
 		}
 	}
 	return halves, nil
-}
-
-// breakLocks removes the locks of dead processes. If another process holds a lock, it returns a *LockedError.
-func (b files) breakLocks(stack string) error {
-	dir := filepath.Join(b.dir, ".pulumi", "locks", "organization", b.project, stack)
-	locks, err := filepath.Glob(filepath.Join(globQuoted(dir), "*.json"))
-	if err != nil {
-		return fmt.Errorf("find locks: %w", err)
-	}
-	for _, file := range locks {
-		data, err := os.ReadFile(file)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // released in the meantime
-		}
-		if err != nil {
-			return fmt.Errorf("read lock: %w", err)
-		}
-		var lock struct {
-			PID       int       `json:"pid"`
-			Username  string    `json:"username"`
-			Hostname  string    `json:"hostname"`
-			Timestamp time.Time `json:"timestamp"`
-		}
-		// An unreadable lock still counts, but it does not say who holds it.
-		if err := json.Unmarshal(data, &lock); err != nil {
-			return fmt.Errorf("cannot read the lock of stack %q: %w; if no process uses the stack, remove %s", stack, err, file)
-		}
-		host, err := os.Hostname()
-		if err != nil {
-			return fmt.Errorf("find locks: %w", err)
-		}
-		if lock.Hostname != host || pulumiRuns(lock.PID) {
-			return &LockedError{Stack: stack, PID: lock.PID, User: lock.Username, Host: lock.Hostname, Since: lock.Timestamp, Lock: file}
-		}
-		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("remove the lock of a dead process: %w", err)
-		}
-	}
-	return nil
 }
 
 // pulumiRuns reports whether the process is a running pulumi. It is not enough that the process ID exists. The process

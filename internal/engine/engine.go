@@ -32,6 +32,8 @@ type Options struct {
 	// stack's state is in another backend, Open returns a *MovedError, unless Moved is set.
 	Backend string
 	Moved   bool
+	// ReadFolder returns the files in a folder of a bucket, by their URLs. Without it, List finds no locks there.
+	ReadFolder func(ctx context.Context, backend, folder string) (map[string][]byte, error)
 	// SecretsProvider encrypts the secrets of a new stack: a URL such as awskms://alias/devctl, or "" for the
 	// passphrase in Home.
 	SecretsProvider string
@@ -42,6 +44,8 @@ type Options struct {
 
 	// Program is the program for Preview and Up. Other methods do not need it.
 	Program pulumi.RunFunc
+	// Migration adapts an older state to the program. Up saves the result, and Preview uses a copy. It may be nil.
+	Migration Migration
 	// Providers are the program's providers in this process: package name → port on 127.0.0.1.
 	Providers map[string]int
 	// Download allows pulumi to download the plugins of other providers into Home, once. Without it, only the providers

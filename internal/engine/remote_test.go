@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -44,6 +45,10 @@ func newBucket(t *testing.T) bucket {
 	}
 	objects, meanwhile := gofakes3.New(memory).Server(), new(atomic.Pointer[func()])
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Amz-Checksum-Crc32")+r.Header.Get("X-Amz-Trailer") != "" { // as some services with S3's protocol do
+			http.Error(w, "<Error><Code>NotImplemented</Code><Message>unknown checksum</Message></Error>", http.StatusBadRequest)
+			return
+		}
 		objects.ServeHTTP(w, r) // the response must be complete when this function returns
 		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/.pulumi/stacks/") {
 			if f := meanwhile.Swap(nil); f != nil {
@@ -139,6 +144,47 @@ func TestLifeInABucket(t *testing.T) {
 	if b.open(t, nil).Exists() {
 		t.Error("the stack still exists")
 	}
+}
+
+// TestBucketWithoutChecksums also asks for the checksum, to show that the bucket refuses it.
+func TestBucketWithoutChecksums(t *testing.T) {
+	s3 := newBucket(t)
+	b := newBench(t)
+	b.options.Backend = s3.url
+	run(t, b.open(t, declare(thingNamed("a"))).Up)
+	if saved, err := b.open(t, nil).Resources(t.Context()); err != nil || len(saved) != 1 {
+		t.Errorf("the state has %v: %v", saved, err)
+	}
+	t.Setenv("AWS_REQUEST_CHECKSUM_CALCULATION", "when_supported")
+	if _, err := b.open(t, declare(thingNamed("b"))).Up(t.Context(), nil); !strings.Contains(fmt.Sprint(err), "unknown checksum") {
+		t.Errorf("up with a checksum: %v", err)
+	}
+}
+
+// TestMigrationInABucket checks that a preview sees the migrated state without writing it.
+func TestMigrationInABucket(t *testing.T) {
+	size.Long(t, "it runs the engine many times")
+	b := newBench(t)
+	b.options.Backend = newBucket(t).url
+	run(t, b.open(t, declare(thingNamed("a"))).Up)
+	b.options.Migration = func(old engine.Existing, _ map[string]any) []engine.Successor {
+		if old.Name != "a" {
+			return nil
+		}
+		return []engine.Successor{{Name: "b", ID: old.ID}}
+	}
+	s := b.open(t, declare(thingNamed("b")))
+	check := func(summary engine.Summary, name string) {
+		t.Helper()
+		saved, err := b.open(t, nil).Resources(t.Context())
+		if err != nil || len(saved) != 1 || saved[0].Name != name || summary.Changes[engine.OpCreate] > 0 {
+			t.Errorf("%s has the changes %v, and leaves %v: %v", summary.Op, summary.Changes, saved, err)
+		}
+	}
+	summary, _ := run(t, s.Preview)
+	check(summary, "a")
+	summary, _ = run(t, s.Up)
+	check(summary, "b")
 }
 
 // TestLockInABucket checks that the error names the holder of the lock, and that you can remove the lock.
@@ -254,6 +300,7 @@ func TestNoAnswerIsNotNo(t *testing.T) {
 	t.Cleanup(refusing.Close)
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	b := newBench(t)
 	host, port, err := net.SplitHostPort(refusing.Listener.Addr().String())
 	if err != nil {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"strings"
 	"time"
@@ -71,4 +72,44 @@ func urnName(urn string) string {
 		return ""
 	}
 	return resource.URN(urn).Name()
+}
+
+// replaced returns the URNs, with the new ones in the place of each that has moved.
+func replaced(urns []string, moved map[string][]string) (all []string) {
+	for _, urn := range urns {
+		if now, found := moved[urn]; found {
+			all = append(all, now...)
+		} else {
+			all = append(all, urn)
+		}
+	}
+	return all
+}
+
+// savedResource has all fields of a stateResource, also those that devctl does not know.
+type savedResource map[string]any
+
+// rewritten returns an exported state with other resources. change gets each resource in both forms.
+func rewritten(exported []byte, change func([]stateResource, []savedResource) []savedResource) ([]byte, error) {
+	var file, deployment map[string]json.RawMessage
+	var saved []savedResource
+	err := errors.Join(
+		json.Unmarshal(exported, &file),
+		json.Unmarshal(file["deployment"], &deployment),
+		json.Unmarshal(deployment["resources"], &saved),
+	)
+	if err != nil {
+		return nil, err
+	}
+	known, err := decodeResources(file["deployment"])
+	if err != nil {
+		return nil, err
+	}
+	if deployment["resources"], err = json.Marshal(change(known, saved)); err != nil {
+		return nil, err
+	}
+	if file["deployment"], err = json.Marshal(deployment); err != nil {
+		return nil, err
+	}
+	return json.Marshal(file)
 }

@@ -28,6 +28,15 @@ type runFunc func(ctx context.Context, stack *auto.Stack, stream chan<- events.E
 // It calls each for every event, in order and from one goroutine. All calls finish before it returns. The summary
 // counts the changes even if the run failed or was cancelled.
 func (s *Stack) Preview(ctx context.Context, each func(Event)) (Summary, error) {
+	summary := Summary{Op: "preview", Changes: map[Op]int{}}
+	err := s.withMigratedCopy(ctx, func(s *Stack) (err error) {
+		summary, err = s.preview(ctx, each)
+		return err
+	})
+	return summary, err
+}
+
+func (s *Stack) preview(ctx context.Context, each func(Event)) (Summary, error) {
 	return s.run(ctx, "preview", each, func(ctx context.Context, stack *auto.Stack, stream chan<- events.EngineEvent, log io.Writer) error {
 		opts := []optpreview.Option{optpreview.EventStreams(stream), optpreview.ProgressStreams(log), optpreview.ErrorProgressStreams(log),
 			optpreview.Parallel(s.options.Parallel), optpreview.Color("never"), optpreview.SuppressOutputs()}
@@ -151,6 +160,11 @@ func (s *Stack) run(ctx context.Context, op string, each func(Event), call runFu
 func (s *Stack) ready(ctx context.Context, op string) (*auto.Stack, error) {
 	if op != "preview" {
 		if err := s.backend.unlock(s.options.Stack); err != nil {
+			return nil, err
+		}
+	}
+	if op == "up" {
+		if err := s.migrate(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -133,10 +133,10 @@ func (s *Stack) existing(ctx context.Context) (auto.Workspace, error) {
 // StackInfo is one stack of the backend.
 type StackInfo struct {
 	Name       string
-	LastUpdate time.Time // zero if there was none
-	Resources  int       // including Pulumi's own: the stack, providers and components
-	Updating   bool      // a run is in progress or was killed
-	Unknown    error     // why nothing is known: the backend does not respond; List never sets it
+	LastUpdate time.Time      // zero if there was none
+	Resources  int            // including Pulumi's own: the stack, providers and components
+	Locks      []*LockedError // of runs that are in progress or were killed
+	Unknown    error          // why nothing is known: the backend does not respond, or a lock cannot be read
 }
 
 // The states of a stack.
@@ -152,7 +152,7 @@ func (info StackInfo) State() string {
 	switch {
 	case info.Unknown != nil:
 		return StateUnknown
-	case info.Updating:
+	case len(info.Locks) > 0:
 		return Changing
 	case info.Resources <= 1:
 		return NotCreated
@@ -161,7 +161,7 @@ func (info StackInfo) State() string {
 }
 
 // List returns the stacks of the project in one backend, sorted by name. It only needs the options Project, Home,
-// BinDir and Backend.
+// BinDir, Backend and ReadFolder.
 func List(ctx context.Context, o Options) ([]StackInfo, error) {
 	s, err := open(o)
 	if err != nil {
@@ -192,7 +192,8 @@ func List(ctx context.Context, o Options) ([]StackInfo, error) {
 	}
 	infos := []StackInfo{}
 	for _, f := range found {
-		info := StackInfo{Name: f.Name, Updating: f.UpdateInProgress}
+		info := StackInfo{Name: f.Name}
+		info.Locks, info.Unknown = s.blockingLocks(limited, f.Name)
 		if f.ResourceCount != nil {
 			info.Resources = *f.ResourceCount
 		}

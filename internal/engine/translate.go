@@ -108,6 +108,9 @@ func (t *translator) pre(m apitype.StepEventMetadata, planning bool) (Event, boo
 	if !ok || planning && e.Op == OpReplace && !logical || planning && e.Op == OpDeleteReplaced || !planning && logical {
 		return Event{}, false
 	}
+	if m.New != m.Old {
+		m.Old = withRealSets(m.Old)
+	}
 	e.Diff = diff(m)
 	t.started[string(e.Op)+e.URN] = e.Time
 	if planning {
@@ -129,6 +132,7 @@ func (t *translator) outputs(m apitype.StepEventMetadata, planning bool) (Event,
 	}
 	e.Elapsed = t.elapsed(e)
 	if t.op == "refresh" && e.Op == OpUpdate {
+		m.Old, m.New = withRealSets(m.Old), withRealSets(m.New)
 		// Some providers report a difference after a refresh if only the order or empty values differ.
 		if e.Diff = detailed(m); len(e.Diff) == 0 && len(m.DetailedDiff) > 0 {
 			e.Op = OpSame
