@@ -130,6 +130,8 @@ type NodeRecord struct {
 	Shares bool `json:"shares,omitempty"`
 	// SSHKeys identifies the keys of users that the node has installed. It is empty without any.
 	SSHKeys string `json:"sshKeys,omitempty"`
+	// OS is the release of Fedora CoreOS. It is empty on local nodes.
+	OS string `json:"os,omitempty"`
 	// EndpointLosses is how often the virtual IP has left this node in the last minutes, while its agent ran.
 	EndpointLosses int `json:"endpointLosses,omitempty"`
 }

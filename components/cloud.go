@@ -33,6 +33,10 @@ type NetworkArgs struct {
 	Zones []Zone
 	Rules []Rule // of the firewall
 	Disks bool   // data nodes attach disks for volumes
+	// EtcdDisk is set if a main node attaches a disk too.
+	EtcdDisk bool
+	// NoFailover is set if the stack has only one main node and one load balancer.
+	NoFailover bool
 	// Egress is where the containers of services connect outside the stack, see EgressOf.
 	Egress []api.Destination
 	// MainEgress is where the controllers connect outside the stack, in addition to HTTPS.
@@ -108,6 +112,7 @@ type NodeGroupArgs struct {
 	Elastic     *Elastic
 	MachineType string // of the cloud; empty for local stacks
 	DiskGiB     int    // size of each slot's disk for volumes; 0 if there is none
+	EtcdDisk    bool   // the first slot has a disk for etcd, see DiskOf
 	Network     Network
 	Artifacts   Artifacts
 	Endpoint    Endpoint // the load balancers move it
@@ -132,6 +137,8 @@ type NodeGroup struct {
 	Inside pulumi.StringArray
 	// Disks are the disks for volumes by node, see Disk.
 	Disks pulumi.Map
+	// Directory is the URL at which the cloud publishes the Addresses, if they change with the machines.
+	Directory string
 }
 
 // Disk returns an api.Disk as an output.

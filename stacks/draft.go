@@ -37,8 +37,9 @@ type Answers struct {
 type Request struct {
 	Dir, Stack string
 	From       string // a provider, or a stack to copy
-	App        App    // without parts, a provider's stack is its example
+	App        App    // without parts and a preset, a provider's stack is its example
 	Answers    Answers
+	Preset     Preset         // optional
 	Taken      []netip.Prefix // networks of this machine
 }
 
@@ -77,6 +78,11 @@ func (p *Project) Draft(r Request) (*Draft, error) {
 	if err := r.Answers.apply(config, model); err != nil {
 		return nil, err
 	}
+	if preset := r.preset(model); preset != "" {
+		if err := preset.apply(config, model); err != nil {
+			return nil, err
+		}
+	}
 	if err := d.addApp(config, r.App); err != nil {
 		return nil, err
 	}
@@ -105,15 +111,16 @@ func (p *Project) textOf(r Request) ([]byte, error) {
 		return p.read(r.From)
 	}
 	example, text, err := exampleOf(r.From)
-	if err != nil || len(r.App.Parts) == 0 {
+	if err != nil || len(r.App.Parts) == 0 && r.Preset == "" {
 		return text, err
 	}
+	r.App.Volumes = r.App.Volumes || len(r.App.Parts) == 0 // its services come later, and most have data
 	var derived bytes.Buffer
 	err = template.Must(template.New("spec").Parse(appTemplate)).Execute(&derived, struct {
 		*Spec
-		App          App
-		Cloud, Hosts bool
-	}{example, r.App, example.cloud(), len(r.App.hosts()) > 0})
+		App                 App
+		Cloud, Hosts, Small bool
+	}{example, r.App, example.cloud(), len(r.App.hosts()) > 0, r.preset(example) == PresetSmall && !r.App.Redis})
 	return derived.Bytes(), err
 }
 

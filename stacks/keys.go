@@ -114,7 +114,7 @@ func commonKeys() []key {
 		{path: "devctl:nodes.main", doc: "Main nodes: etcd and the controllers.",
 			want: "a mapping with the keys count and machineType"},
 		{path: "devctl:nodes.main.count", example: 3, min: minMains, max: maxMains, odd: true,
-			doc:   "Number of main nodes. Only a local stack can have 1. It can get more later, but cannot go back to 1.",
+			doc:   "Number of main nodes. A single one keeps etcd on a disk. The stack can get more later, but cannot go back to 1.",
 			want:  "1, 3, 5, 7 or 9: an even number of etcd members does not tolerate more failures",
 			field: func(s *Spec) any { return &s.Nodes.Main.Count }},
 		machineType("main", func(s *Spec) any { return &s.Nodes.Main.MachineType }),

@@ -100,8 +100,6 @@ func badSpecs() []badSpec {
 
 		// Nodes.
 		{"even main count", local + "  devctl:nodes: {main: {count: 4}}\n", "3:32: devctl:nodes.main.count: is 4, " + oddCount, true},
-		{"one main on a cloud", awsSpec + "  devctl:nodes: {main: {count: 1}}\n",
-			"5:32: devctl:nodes.main.count: is 1, must be 3 or more on a cloud: etcd's data would be lost with the only machine", false},
 		{"eleven mains", local + "  devctl:nodes: {main: {count: 11}}\n", "3:32: devctl:nodes.main.count: is 11, " + oddCount, true},
 		{"no worker", local + "  devctl:nodes: {worker: {min: 0}}\n", "3:32: devctl:nodes.worker.min: is 0, must be a number from 1 to 500, to 79 on the local provider", true},
 		{"too many workers", local + "  devctl:nodes: {worker: {max: 80}}\n", "3:32: devctl:nodes.worker.max: is 80, must be at most 79 on the local provider, the limit of its address plan", false},
@@ -207,8 +205,6 @@ func badSpecs() []badSpec {
 			`5:38: devctl:nodes.data.machineType: is "s-1vcpu-2gb", must be a machine type of AWS, for example t3.small`, false},
 		{"half a GiB", strings.Replace(awsSpec, "coreos", "volumes: {root: 10752MiB}, coreos", 1),
 			`3:54: devctl:aws.volumes.root: is "10752MiB", must be a size of 10GiB or more in GiB, for example 16GiB`, false},
-		{"disks on too few data nodes", awsSpec + "  devctl:nodes: {data: {disk: 20GiB, count: 2}}\n  devctl:redis: {shards: 0}\n",
-			`5:31: devctl:nodes.data.disk: is 20GiB, must be left out with fewer than 3 data nodes: Redis servers on request need them for failovers`, false},
 		{"a port of Redis servers", awsSpec + "  devctl:nodes: {data: {disk: 20GiB}}\n  devctl:endpoint: {statsPort: 30000}\n",
 			`6:32: devctl:endpoint.statsPort: is 30000, must be another port: 20000 to 31999 are for services and Redis servers on request`, false},
 		{"the page on a cloud without disks", awsSpec + "  devctl:page: {port: 8080}\n",

@@ -31,6 +31,8 @@ type Outputs struct {
 	// Nodes are the private addresses of main and data nodes by name. They are only set on clouds, where the spec alone
 	// does not determine them.
 	Nodes map[string]string `json:"nodes,omitempty"`
+	// Directory is as in api.AccessFile.
+	Directory string `json:"directory,omitempty"`
 	// Disks are the disks for volumes by node.
 	Disks map[string]api.Disk `json:"disks,omitempty"`
 	// Zones are the ranges of the network's zones by name. They are only set if each zone has its own.
@@ -138,6 +140,9 @@ func (c *Cluster) outputs(s *Spec, from exported) pulumi.Map {
 	}
 	if s.cloud() {
 		outputs["endpointID"] = endpoint.ID
+	}
+	if url := c.Groups[api.RoleMain].Directory; url != "" {
+		outputs["directory"] = pulumi.String(url)
 	}
 	if len(nodes) > 0 {
 		outputs["nodes"] = nodes

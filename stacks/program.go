@@ -155,6 +155,7 @@ func nodeGroup(ctx *pulumi.Context, s *Spec, cloud components.Cloud, authority *
 	if role == api.RoleData {
 		args.DiskGiB = int(s.Nodes.Data.Disk / GiB)
 	}
+	args.EtcdDisk = role == api.RoleMain && s.HasEtcdDisk()
 	args.Config = string(config.Ignition)
 	args.Secrets = pulumi.ToSecret(secrets).(pulumi.StringOutput)
 	// A run that targets the local resource NodeGroup::main must not match its component.

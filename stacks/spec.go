@@ -73,6 +73,8 @@ type Spec struct {
 	SecretVariables func() (map[string]string, error) `json:"-"`
 	// ServiceKey is that key. A new stack uses it instead of a random Outputs.ServiceKey.
 	ServiceKey string `json:"-"`
+	// KeepEtcdDisk is set if the stack's state has the disk of HasEtcdDisk. It stays when the stack grows.
+	KeepEtcdDisk bool `json:"-"`
 	// Build is for Outputs.Build.
 	Build string `json:"-"`
 

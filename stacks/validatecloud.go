@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"devctl/api"
 )
 
 // validateProvider checks the values that depend on the provider.
@@ -90,12 +88,6 @@ func (l *loader) validateCloud() {
 		l.missing("devctl:backups.bucket", "the name of a bucket that you have created, for example example-backups")
 	} else if bucket != "" && bucket == own {
 		l.invalid("devctl:backups.bucket", strconv.Quote(bucket), "must be another bucket than the stack's own, which is removed with the stack")
-	}
-	if l.spec.Nodes.Main.Count == 1 {
-		l.invalid("devctl:nodes.main.count", 1, "must be 3 or more on a cloud: etcd's data would be lost with the only machine")
-	}
-	if data := l.spec.Nodes.Data; data.Disk > 0 && l.spec.Redis.Shards == 0 && data.Count < api.Sentinels && l.sound("devctl:nodes.data.count") {
-		l.invalid("devctl:nodes.data.disk", data.Disk, "must be left out with fewer than %d data nodes: Redis servers on request need them for failovers", api.Sentinels)
 	}
 	for _, path := range []string{"devctl:page", "devctl:mrRedis"} {
 		if l.spec.source.has(path) && l.spec.Nodes.Data.Disk == 0 && l.sound(path, "devctl:nodes.data.disk") {

@@ -28,6 +28,7 @@ type group struct {
 	profile pulumi.StringOutput // ARN of the instance profile
 	ready   []pulumi.Resource   // must exist before the first machine boots
 	disks   pulumi.Map          // by node; each slot adds its own
+	layer   string              // URL of another config for the machine of one slot, or empty
 }
 
 // NodeGroup creates the machines of one role: slots, or an elastic group.
@@ -91,6 +92,9 @@ func (c *Cloud) identity(ctx *pulumi.Context, g *group) error {
 		if g.DiskGiB > 0 {
 			more = diskRights(c.options, g.Stack)
 		}
+		if g.EtcdDisk {
+			more = append(more, attachRights(c.options, g.Stack, g.Role))
+		}
 		if g.StartsSpares {
 			more = append(more, spareRights(c.options, g.Stack))
 		}
@@ -146,7 +150,7 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		address = ip.PublicIp
 		g.ready = append(g.ready, association)
 	}
-	if g.DiskGiB > 0 {
+	if g.DiskOf(node) > 0 {
 		if err := c.volume(ctx, g, node, nic); err != nil {
 			return address, err
 		}
@@ -186,13 +190,13 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 	return address, err
 }
 
-// volume registers the disk for a slot's volumes. Each machine of the slot attaches it itself.
+// volume registers the disk for a slot's volumes or etcd. Each machine of the slot attaches it itself.
 func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pulumi.Resource) error {
 	name := api.DiskPrefix + node.Name
 	volume, err := ebs.NewVolume(ctx, name, &ebs.VolumeArgs{
 		AvailabilityZone: pulumi.String(node.Zone),
 		Type:             pulumi.String("gp3"),
-		Size:             pulumi.Int(g.DiskGiB),
+		Size:             pulumi.Int(g.DiskOf(node)),
 		Encrypted:        pulumi.Bool(true),
 		Tags:             c.tags(name, components.NewTags(g.Stack, name).OfNode(node)),
 	}, c.child(ctx), pulumi.ReplaceWith([]pulumi.Resource{nic})) // the controllers of a new network would not know which volumes it has
@@ -202,9 +206,24 @@ func (c *Cloud) volume(ctx *pulumi.Context, g *group, node api.Identity, nic pul
 	device := volume.ID().ApplyT(func(id pulumi.ID) string {
 		return "/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(string(id), "-", "")
 	}).(pulumi.StringOutput)
-	g.disks[node.Name] = components.Disk(volume.ID(), device, g.DiskGiB)
 	g.ready = append(g.ready, volume) // AWS only deletes it after its machine
+	if g.EtcdDisk {
+		return c.addLayer(ctx, g, components.EtcdDiskConfig(volume.ID(), device))
+	}
+	g.disks[node.Name] = components.Disk(volume.ID(), device, g.DiskGiB)
 	return nil
+}
+
+// addLayer uploads the config with which the machine of a slot mounts its disk.
+func (c *Cloud) addLayer(ctx *pulumi.Context, g *group, config pulumi.StringOutput) error {
+	key := folderConfig + "/" + string(g.Role) + "/disk.ign"
+	object, err := c.object(ctx, string(g.Role)+"-disk", &s3.BucketObjectv2Args{
+		Key:         pulumi.String(key),
+		Content:     config,
+		ContentType: pulumi.String("application/json"),
+	}, c.guards)
+	g.layer, g.ready = c.url(key), append(g.ready, object)
+	return err
 }
 
 // elastic registers a group. After it is created, the program no longer sets its size.
@@ -292,6 +311,9 @@ func (c *Cloud) template(ctx *pulumi.Context, g *group, id api.Identity, owned c
 func (c *Cloud) userData(ctx *pulumi.Context, g *group, id api.Identity, name string) ([]byte, error) {
 	config, err := ignition.CloudMachine([]byte(g.Config), ignition.Source{URL: c.url(secretsKey(g.Role))}, id)
 	if err != nil {
+		return nil, err
+	}
+	if config, err = ignition.WithLayer(config, g.layer); err != nil {
 		return nil, err
 	}
 	digest := sha256.Sum256(config)

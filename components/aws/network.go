@@ -47,7 +47,7 @@ func (c *Cloud) Network(ctx *pulumi.Context, args components.NetworkArgs) (compo
 	if err := c.firewall(ctx, args); err != nil {
 		return components.Network{}, err
 	}
-	if err := c.privateEC2(ctx, args.Stack, args.Disks); err != nil {
+	if err := c.privateEC2(ctx, args); err != nil {
 		return components.Network{}, err
 	}
 	return components.Network{ID: c.vpc.ToStringOutput()}, nil
@@ -185,8 +185,12 @@ func (c *Cloud) securityGroup(ctx *pulumi.Context, name, description string, own
 
 // privateEC2 lets workers reach the API of EC2 without a public address. A worker that loses the endpoint's address has
 // none for some minutes, but it may have to take the endpoint back. With disks, data nodes use it to attach theirs.
-func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error {
+func (c *Cloud) privateEC2(ctx *pulumi.Context, args components.NetworkArgs) error {
+	if args.NoFailover && !args.Disks { // AWS charges for it by the hour
+		return nil
+	}
 	const name = "ec2"
+	stack := args.Stack
 	group, err := c.securityGroup(ctx, name, "The API of EC2 for workers of stack "+stack, components.NewTags(stack, name))
 	if err != nil {
 		return err
@@ -199,8 +203,11 @@ func (c *Cloud) privateEC2(ctx *pulumi.Context, stack string, disks bool) error 
 		c.ready = append(c.ready, rule)
 		return err
 	}
-	if err = allow(name, api.RoleWorker); err == nil && disks {
+	if err = allow(name, api.RoleWorker); err == nil && args.Disks {
 		err = allow(name+"-from-data", api.RoleData)
+	}
+	if err == nil && args.EtcdDisk { // the API's name leads here for all machines
+		err = allow(name+"-from-main", api.RoleMain)
 	}
 	if err != nil {
 		return err

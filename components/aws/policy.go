@@ -173,10 +173,15 @@ func diskRights(o Options, stack string) []statement {
 	return []statement{{
 		Sid: "RunServices", Effect: "Allow", Action: []string{"s3:GetObject"},
 		Resource: []string{objectsARN(o.Bucket, components.FolderImages+"/"+images.Proxy+"-"), objectsARN(o.Bucket, api.BucketServices+"/")},
-	}, {
+	}, attachRights(o, stack, api.RoleData)}
+}
+
+// attachRights lets the machines of a role attach its disks.
+func attachRights(o Options, stack string, role api.Role) statement {
+	return statement{
 		Sid: "AttachDisk", Effect: "Allow", Action: []string{"ec2:AttachVolume"},
-		Resource: []string{ec2ARN(o, "instance/*"), ec2ARN(o, "volume/*")}, Condition: ofRole(stack, api.RoleData),
-	}}
+		Resource: []string{ec2ARN(o, "instance/*"), ec2ARN(o, "volume/*")}, Condition: ofRole(stack, role),
+	}
 }
 
 // tagSpare marks the groups of spare nodes.

@@ -51,7 +51,14 @@ type machines struct {
 
 // userData returns the user data of a machine. It is a secret, because it contains the URL of the secrets.
 func (c *Cloud) userData(m machines, id api.Identity) pulumi.StringOutput {
-	data := m.secrets.ApplyT(func(secrets string) (string, error) { return c.pointer(m.Config, secrets, id) })
+	data := m.secrets.ApplyT(func(secrets string) (string, error) {
+		text, err := c.pointer(m.Config, secrets, id)
+		if err != nil || !m.EtcdDisk || m.DiskOf(id) == 0 {
+			return text, err
+		}
+		withDisk, err := ignition.WithLayer([]byte(text), c.bucketURL()+"/"+etcdDiskKey)
+		return string(withDisk), err
+	})
 	return pulumi.ToSecret(data).(pulumi.StringOutput)
 }
 
@@ -100,7 +107,7 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 			GracefulShutdown: pulumi.Bool(true),
 		}
 		volumes := pulumi.StringArray{}
-		if m.DiskGiB > 0 {
+		if m.DiskOf(node) > 0 {
 			volume, err := c.volume(ctx, m, node)
 			if err != nil {
 				return components.NodeGroup{}, err
@@ -108,7 +115,16 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 			// A separate attachment would be deleted before the droplet has shut down.
 			volumes = append(volumes, volume.ID())
 			inputs.VolumeIds, urns = volumes, append(urns, volume.VolumeUrn)
-			group.Disks[node.Name] = components.Disk(volume.ID(), pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name), m.DiskGiB)
+			device := pulumi.Sprintf("/dev/disk/by-id/scsi-0DO_Volume_%s", volume.Name)
+			if m.EtcdDisk {
+				config, err := c.etcdDiskConfig(ctx, components.EtcdDiskConfig(volume.ID(), device))
+				if err != nil {
+					return components.NodeGroup{}, err
+				}
+				opts = append(opts, pulumi.DependsOn([]pulumi.Resource{config}))
+			} else {
+				group.Disks[node.Name] = components.Disk(volume.ID(), device, m.DiskGiB)
+			}
 		}
 		droplet, err := do.NewDroplet(ctx, node.Name, inputs, opts...)
 		if err != nil {
@@ -122,14 +138,18 @@ func (c *Cloud) droplets(ctx *pulumi.Context, m machines) (components.NodeGroup,
 		group.Inside = append(group.Inside, droplet.Ipv4AddressPrivate)
 	}
 	if m.Role == api.RoleMain {
-		if err := c.register(ctx, m.Nodes, droplets); err != nil {
+		err := c.register(ctx, m.Nodes, droplets)
+		if err == nil {
+			group.Directory, err = c.publish(ctx, m.Nodes, group)
+		}
+		if err != nil {
 			return components.NodeGroup{}, err
 		}
 	}
 	return group, c.show(ctx, string(m.Role), urns...)
 }
 
-// volume registers the disk for a node's volumes. Its name depends on the network, because the controllers of a new one would not
+// volume registers the disk for a node's volumes or etcd. Its name depends on the network, because the controllers of a new one would not
 // know which volumes it has.
 func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.Volume, error) {
 	name := api.DiskPrefix + node.Name
@@ -137,7 +157,7 @@ func (c *Cloud) volume(ctx *pulumi.Context, m machines, node api.Identity) (*do.
 		Name:        pulumi.String(api.ResourceName(m.Stack, name, components.Hyphens(c.options.CIDR))),
 		Description: pulumi.Sprintf("%s: %s", name, c.description),
 		Region:      pulumi.String(c.options.Region),
-		Size:        pulumi.Int(m.DiskGiB),
+		Size:        pulumi.Int(m.DiskOf(node)),
 	}, components.Child(ctx), pulumi.DeleteBeforeReplace(false), // its droplet still uses it
 		pulumi.IgnoreChanges([]string{"description", "initialFilesystemType", "initialFilesystemLabel"})) // each would replace it
 }

@@ -34,6 +34,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   agent         join, beat, and run the assigned units
   image         load a container image from the stack's bucket (clouds)
   disk          mount the disk for volumes (data nodes on clouds)
+  etcd-disk     mount the disk for etcd (a single main node on clouds)
   etcd-prepare  decide how etcd starts (main nodes)
   etcd-gate     pass clients on to etcd, and limit what each node sends (main nodes)
   controller    serve the API, and lead if elected (main nodes)
@@ -78,6 +79,8 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		run = loadImage
 	case "disk":
 		run = mountDisk
+	case "etcd-disk":
+		run = mountEtcdDisk
 	case "etcd-prepare":
 		run = prepareEtcd
 	case "etcd-gate":

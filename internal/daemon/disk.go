@@ -21,7 +21,7 @@ import (
 // attachTimeout is how long the unit waits for its disk. Then it fails, so that `devctl status` shows why, and starts again.
 const attachTimeout = time.Minute
 
-// disk is the disk for volumes, as its node sees it.
+// disk is the disk for volumes or for etcd, as its node sees it.
 type disk struct {
 	api.Disk
 	dir    string                      // where it is mounted
@@ -29,18 +29,25 @@ type disk struct {
 	attach func(context.Context) error // asks the cloud for it; nil on a local node
 }
 
+// diskAt returns the disk that the unit names.
+func diskAt(dir string, get getter) (disk, error) {
+	d := disk{Disk: api.Disk{ID: get(units.KeyDisk), Device: get(units.KeyDiskDevice)}, dir: dir}
+	c, err := newCloud(get)
+	if c != nil {
+		d.attach = func(ctx context.Context) error { return c.Attach(ctx, d.ID) }
+	}
+	return d, err
+}
+
 // mountDisk mounts the disk that its unit names. It can be repeated while services use the disk.
 func mountDisk(ctx context.Context, get getter, _ *slog.Logger) error {
-	c, err := newCloud(get)
+	d, err := diskAt(api.VolumesDir, get)
 	if err != nil {
 		return err
 	}
-	d := disk{Disk: api.Disk{ID: get(units.KeyDisk), Device: get(units.KeyDiskDevice)}, dir: api.VolumesDir, unused: get(units.KeyDiskUnused) == "true"}
+	d.unused = get(units.KeyDiskUnused) == "true"
 	if d.GiB, err = strconv.Atoi(get(units.KeyDiskGiB)); err != nil {
 		return fmt.Errorf("read %s: %w", units.KeyDiskGiB, err)
-	}
-	if c != nil {
-		d.attach = func(ctx context.Context) error { return c.Attach(ctx, d.ID) }
 	}
 	for _, step := range []func(context.Context) error{d.wait, d.mount, d.grow} {
 		if err := step(ctx); err != nil {

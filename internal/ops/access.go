@@ -19,7 +19,10 @@ type AccessFile api.AccessFile
 
 // Outputs returns the stack's outputs, as far as the file has them.
 func (f AccessFile) Outputs() *stacks.Outputs {
-	return &stacks.Outputs{Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key, Nodes: f.Nodes, Endpoint: stacks.EndpointOutput{Address: f.Endpoint}}
+	return &stacks.Outputs{
+		Controllers: f.Controllers, CACert: f.CACert, AdminCert: f.Cert, AdminKey: f.Key,
+		Nodes: f.Nodes, Directory: f.Directory, Endpoint: stacks.EndpointOutput{Address: f.Endpoint},
+	}
 }
 
 // ReadAccess reads a file that Grant wrote. It refuses one that has expired.
@@ -67,7 +70,7 @@ func (s Stack) Grant(ctx context.Context, req api.AccessRequest, out *stacks.Out
 	text.SetIndent("", "  ")
 	if err := text.Encode(AccessFile{
 		Format: version.AccessFormat, Stack: s.Name, Access: granted.Access, Controllers: out.Controllers, Endpoint: out.Endpoint.Address,
-		CACert: out.CACert, Cert: granted.Certificate, Key: key, Nodes: nodes,
+		CACert: out.CACert, Cert: granted.Certificate, Key: key, Nodes: nodes, Directory: out.Directory,
 	}); err != nil {
 		return api.Access{}, fmt.Errorf("write the access of %s: %w", req.Name, err)
 	}

@@ -25,6 +25,9 @@ const (
 	LossBucket  = "bucket"
 )
 
+// etcdDisk is the disk of a main node that is, or once was, the only one.
+const etcdDisk = api.DiskPrefix + "main-1"
+
 // Loss is a resource with irreplaceable data that an update deletes or replaces. It is a main or data node, a disk, the
 // network that contains all nodes, or the bucket. You must allow each by name before the update may run.
 //
@@ -171,6 +174,8 @@ func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
 	case MovesBucket(losses):
 		return WithNext(errors.New("a stack cannot get another region or bucket, nothing was changed"),
 			"change the spec back, or create another stack: %s and %s move the data", "backup save", "backup restore")
+	case len(spec.Mains()) == 1 && losesEtcdDisk(losses):
+		return errOnlyEtcd
 	case len(missing) > 0:
 		return notAllowed(missing, allowed)
 	case networkGoes(losses):
@@ -195,6 +200,13 @@ func Guard(spec *stacks.Spec, losses []Loss, allowed []string) error {
 			"%s replaces one, and the others are not changed yet", "up --allow-replace "+together[0])
 	}
 	return nil
+}
+
+var errOnlyEtcd = WithNext(errors.New("main-1 has the only copy of etcd, so it cannot get another disk or zone; nothing was changed"),
+	"set nodes.main.count to 3 and run %s first", "up")
+
+func losesEtcdDisk(losses []Loss) bool {
+	return !networkGoes(losses) && slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == etcdDisk })
 }
 
 // MovesBucket reports whether the stack would get another bucket or region. Such an update would fail halfway: many names can exist
@@ -225,6 +237,11 @@ func (s Stack) Spare(ctx context.Context, spec *stacks.Spec, configs map[api.Rol
 	}
 	if err := s.checkDisksUnused(ctx, losses); err != nil {
 		return err
+	}
+	if losesEtcdDisk(losses) { // the same update may only create the other main nodes
+		if st, err := s.Status(ctx); err != nil || st.Etcd.Members == 1 {
+			return cmp.Or(err, errOnlyEtcd)
+		}
 	}
 	if err := s.checkQuorumStays(ctx, spec, losses); err != nil {
 		return err

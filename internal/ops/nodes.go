@@ -49,8 +49,8 @@ func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 	return names
 }
 
-// CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, and where its zones and nodes are.
-// These stay there, except the allowed nodes. See stacks.Spec.Keep.
+// CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, the disk of etcd, and
+// where its zones and nodes are. These stay there, except the allowed nodes. See stacks.Spec.Keep.
 func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
 	if clouds.Driver(spec.Provider).SpecSuffices {
 		return nil
@@ -71,6 +71,8 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
 				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
 			}
+		case r.Name == etcdDisk:
+			spec.KeepEtcdDisk = true
 		default:
 			current = append(current, resourceOf(r))
 		}

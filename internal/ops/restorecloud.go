@@ -48,7 +48,8 @@ type CloudRecovery struct {
 // Scripts for main nodes. $1 is etcd's folder. A node only goes without data for a moment, because it could found another cluster.
 const (
 	etcdState = `systemctl is-active ` + units.EtcdName + ` || true`
-	stageEtcd = `rm -rf "$1.restored"; mkdir -m 700 -p "$1" "$1.restored"; tar -xzf - -C "$1.restored" --strip-components=1; sync -f "$1"`
+	mountEtcd = `[ ! -e ` + units.Dir + `/` + units.EtcdDiskName + ` ] || timeout 300 systemctl start ` + units.EtcdDiskName
+	stageEtcd = mountEtcd + `; rm -rf "$1.restored"; mkdir -m 700 -p "$1" "$1.restored"; tar -xzf - -C "$1.restored" --strip-components=1; sync -f "$1"`
 	stopEtcd  = `systemctl stop ` + units.ControllerName + ` ` + units.EtcdName
 	swapEtcd  = `[ ! -e "$1/member" ] || mv "$1/member" "$(mktemp -d "$1.replaced-XXXXXX")"
 mv "$1.restored/member" "$1"; rm -r "$1.restored"; sync -f "$1"

@@ -209,7 +209,7 @@ func replaceable(st api.Status, node api.Identity) bool {
 	}
 	switch node.Role {
 	case api.RoleMain:
-		return keepsQuorum(st, node.Name)
+		return st.Etcd.Members == 1 || keepsQuorum(st, node.Name) // the only member has its data on a disk that stays
 	case api.RoleData:
 		return true
 	default:

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
+	"devctl/internal/api/directory"
 	"devctl/internal/ops"
 )
 
@@ -28,5 +30,8 @@ func (d *Session) bindAccess(cmd *cobra.Command) error {
 	var err error
 	d.Access, err = ops.ReadAccess(d.Global.Access, d.Now())
 	d.Global.Stack = d.Access.Stack
+	if err == nil {
+		directory.Refresh(cmd.Context(), (*api.AccessFile)(&d.Access))
+	}
 	return err
 }

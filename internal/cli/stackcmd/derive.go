@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,7 +36,8 @@ func derive(cmd *cobra.Command, d *session.Session, project *stacks.Project, r s
 	}
 	draft.Variables = compose.Unset(draft.Spec)
 	return output.Write(d.Streams.Out, format, draft.Created, func(w io.Writer) error {
-		return output.WriteLines(w, append(describe(d, draft), nextSteps(d, &draft.Created, draft.Spec.Provider)...))
+		next := nextSteps(d, &draft.Created, draft.Spec.Provider)
+		return output.WriteLines(w, slices.Concat(describe(d, draft), describeLosses(draft.Spec), next))
 	})
 }
 

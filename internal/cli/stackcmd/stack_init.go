@@ -19,6 +19,7 @@ import (
 type stackInitOptions struct {
 	format  output.Format
 	from    string
+	size    string
 	example bool
 }
 
@@ -34,11 +35,14 @@ If the project has a Compose file, the spec gets what its services need: disks, 
 into the stack's domain, in compose.NAME.yaml. For a cloud, it asks for the values that no flag gives. Without a
 terminal, it lists the values that you must fill in.
 
-Without a Compose file, it writes the provider's example, which is a Redis Cluster. --from STACK copies the spec of
-another stack, but not its secrets or its override file.`,
+--size small is one main node, one worker and, for data, one data node. A lost machine means some downtime, but
+keeps its data. This is the default for an app without a Redis Cluster. --size ha keeps serving without any one machine.
+
+Without a Compose file and --size, it writes the provider's example, which is a Redis Cluster. --from STACK copies
+the spec of another stack, but not its secrets or its override file.`,
 		Example: `  devctl stack init alpha --from local && devctl up -s alpha
   devctl stack init staging --from aws
-  devctl stack init prod --from staging --domain shop.example.com
+  devctl stack init prod --from staging --size ha --domain shop.example.com
   devctl stack init prod --from aws -o json | jq -r '.edit[].key'`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -51,6 +55,10 @@ another stack, but not its secrets or its override file.`,
 	}
 	cmd.Flags().StringVar(&opts.from, "from", "", "stack to copy, or provider: "+strings.Join(stacks.Providers(), ", "))
 	cmd.Flags().BoolVar(&opts.example, "example", false, "write the provider's example, without your services")
+	cmd.Flags().StringVar(&opts.size, "size", "", "number of machines: small, ha")
+	cmd.MarkFlagsMutuallyExclusive("size", "example")
+	sizes := []string{string(stacks.PresetSmall), string(stacks.PresetHA)}
+	session.MustRegister(cmd, "size", cobra.FixedCompletions(sizes, cobra.ShellCompDirectiveNoFileComp))
 	for _, q := range questions {
 		cmd.Flags().StringArray(q.flag, nil, q.usage)
 	}
@@ -65,6 +73,7 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 		return err
 	}
 	request := stacks.Request{Dir: d.Global.Dir, Stack: name, From: opts.from, Taken: ownNetworks()}
+	request.Preset = stacks.Preset(opts.size)
 	var answered bool
 	if request.Answers, answered, err = answersOf(cmd); err != nil {
 		return session.Usagef(cmd, "%w", err)
@@ -82,7 +91,7 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 			return err
 		}
 	}
-	if hasApp || copies || answered {
+	if hasApp || copies || answered || opts.size != "" {
 		return derive(cmd, d, project, request, opts.format)
 	}
 	created, err := project.Create(d.Global.Dir, name, opts.from)

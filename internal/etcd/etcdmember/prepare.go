@@ -116,6 +116,9 @@ func Prepare(ctx context.Context, c Config) error {
 		}
 		c.Log.Info("joining the existing cluster")
 	}
+	if len(others) == 0 {
+		return errors.New("the only main node has lost its data: `devctl etcd snapshot restore --latest` brings it back")
+	}
 	members, err := c.join(ctx, self, others)
 	if err != nil {
 		return err
@@ -136,8 +139,8 @@ func HasData(dataDir string) (bool, error) {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) == ".wal" }), nil
 }
 
-// wasRemoved asks a quorum, once, whether this member still belongs to the cluster. Without an answer, the data must be
-// kept.
+// wasRemoved asks a quorum, once, whether this member still belongs to the cluster at this address. Without an answer,
+// the data must be kept.
 func (c Config) wasRemoved(ctx context.Context, self Member, others []Member) (bool, error) {
 	if len(others) == 0 {
 		return false, nil
@@ -151,7 +154,8 @@ func (c Config) wasRemoved(ctx context.Context, self Member, others []Member) (b
 	if err != nil {
 		return false, err
 	}
-	return find(members, self) == nil, nil
+	m := find(members, self)
+	return m == nil || !slices.Contains(m.PeerURLs, self.Peer), nil
 }
 
 // clusterExists asks the other founders whether the cluster already exists. It does if they know this member as

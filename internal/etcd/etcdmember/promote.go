@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,12 +22,15 @@ const (
 )
 
 // Promote makes this machine's member a voter whenever it is a learner, until ctx ends. A learner cannot promote
-// itself, so Promote asks the other members.
+// itself, so Promote asks the other members. It also tells the cluster if the member has a new address.
 func Promote(ctx context.Context, c Config) error {
 	self, others, err := c.self()
 	if err != nil {
 		return err
 	}
+	var announcing sync.WaitGroup
+	defer announcing.Wait()
+	announcing.Go(func() { c.announce(ctx, self) })
 	if len(others) == 0 { // the only member is a voter
 		<-ctx.Done()
 		return context.Cause(ctx)

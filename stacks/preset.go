@@ -1,0 +1,70 @@
+package stacks
+
+import (
+	"fmt"
+	"strconv"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Preset chooses the number of machines of a new stack.
+type Preset string
+
+// The presets.
+const (
+	PresetSmall Preset = "small" // one machine of each role
+	PresetHA    Preset = "ha"    // it keeps serving without any one machine
+)
+
+// haNodes is how many main or data nodes keep a majority without one.
+const haNodes = 3
+
+// preset returns the preset to apply, or "" for an example or a copy that stays as it is.
+func (r Request) preset(model *Spec) Preset {
+	switch {
+	case r.Preset != "" || r.From != model.Provider || len(r.App.Parts) == 0 || !model.cloud():
+		return r.Preset
+	case r.App.Redis:
+		return PresetHA
+	}
+	return PresetSmall
+}
+
+// apply sets the nodes and the zones in a spec. A Redis Cluster keeps the data nodes and zones that it needs.
+func (p Preset) apply(config *yaml.Node, model *Spec) error {
+	nodes := entry(config, "devctl:nodes")
+	count := func(role, key string, n int) {
+		*entry(nodes, role, key) = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(n)}
+	}
+	cluster := model.Redis.Shards > 0
+	disks := !cluster && model.Nodes.Data.Count > 0
+	switch p {
+	case PresetSmall:
+		count("main", "count", 1)
+		count("worker", "min", 1)
+		if disks {
+			count("data", "count", 1)
+		}
+		if model.Provider == ProviderAWS && !cluster { // AWS charges for each zone of a VPC endpoint, and between zones
+			setKey(config, "devctl:network.zones", []string{entry(config, "devctl:aws", "region").Value + "a"})
+		}
+	case PresetHA:
+		count("main", "count", max(haNodes, model.Nodes.Main.Count))
+		count("worker", "min", max(balancers, model.Nodes.Worker.Min))
+		if model.Nodes.Worker.Max < balancers {
+			removeKey(nodes, "worker.max")
+		}
+		if disks {
+			count("data", "count", max(haNodes, model.Nodes.Data.Count))
+		}
+		if len(model.Network.Zones) < haNodes {
+			removeKey(config, "devctl:network.zones")
+		}
+	default:
+		return fmt.Errorf("unknown size %.80q: use %s or %s", p, PresetSmall, PresetHA)
+	}
+	return nil
+}
+
+// HasEtcdDisk reports whether the first main node of a cloud stack keeps etcd's data on a disk that outlives its machine.
+func (s *Spec) HasEtcdDisk() bool { return s.cloud() && (s.Nodes.Main.Count == 1 || s.KeepEtcdDisk) }
