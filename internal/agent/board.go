@@ -156,6 +156,7 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 		return fmt.Errorf("read the memory size: %w", err)
 	}
 	memory := uint64(system.Totalram) * uint64(system.Unit)
+	release := systemRelease()
 	ready := c.Ready
 	denied := 0
 	p := &discovery.Presence{
@@ -166,7 +167,7 @@ func beat(ctx context.Context, cli *clientv3.Client, c Config, b *board) error {
 		Keys: func(now time.Time) (map[string][]byte, error) {
 			r := api.NodeRecord{
 				Identity: c.Identity, ID: c.ID, Version: c.Version, Config: c.Ignition, Layers: true, Shares: true,
-				Started: started, LastHeartbeat: now.UTC(), Memory: memory, Leaving: ctx.Err() != nil,
+				Started: started, LastHeartbeat: now.UTC(), Memory: memory, OS: release, Leaving: ctx.Err() != nil,
 			}
 			b.record(&r)
 			text, err := json.Marshal(r)

@@ -278,6 +278,7 @@ func (c *controller) getStatus(w http.ResponseWriter, r *http.Request) error {
 	// Add these last, because they do not make the stack unhealthy. No roll waits for somebody's service, for a backup, for
 	// more memory, or for a certificate.
 	st.Problems = slices.Concat(outages(st.Services), st.Problems, s.serviceProblems(), s.judge().Warnings, c.warnings(s, now), s.sshKeyProblems(), certificateProblems(certificates, now))
+	st.Problems = append(st.Problems, systemAgeProblems(s.nodes, now)...)
 	httpbody.WriteJSON(w, http.StatusOK, st)
 	return nil
 }
