@@ -37,7 +37,7 @@ func realDeps(s session.Streams) *session.Session {
 	local := localdriver.New()
 	d := &session.Session{
 		Streams: s, Program: programName(os.Args), Getenv: os.Getenv, Environ: os.Environ, Now: time.Now, After: time.After,
-		Slots: clouds.OpenSlots, SSH: remote.Exec, Credentials: clouds.CheckCredentials,
+		Slots: openSlots, SSH: remote.Exec, Credentials: clouds.CheckCredentials,
 		Driver: localdriver.Among(local), Host: local.Host, Cloud: program.Cloud,
 	}
 	d.Dial = d.DialControllers
@@ -59,6 +59,13 @@ func realDeps(s session.Streams) *session.Session {
 	})
 	d.Open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (session.Environment, error) {
 		return openStack(ctx, d, stack, spec, allowed, "", nil)
+	}
+	d.Renew = func(ctx context.Context, spec *stacks.Spec, node string) (session.Environment, error) {
+		env, err := d.Open(ctx, spec.Stack, spec, []string{node})
+		if err == nil && node != "" {
+			env = replacing{env.(*openedStack), node}
+		}
+		return env, err
 	}
 	d.Revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (session.Environment, error) {
 		if data == nil { // on clouds, the names of their machines and files start with the role
@@ -116,6 +123,14 @@ func realDeps(s session.Streams) *session.Session {
 	return d
 }
 
+func openSlots(ctx context.Context, spec *stacks.Spec) (driver.Slots, error) {
+	if !clouds.Driver(spec.Provider).Rolls {
+		return clouds.OpenSlots(ctx, spec)
+	}
+	err := localcloud.Supervised(ctx, spec.Stack)
+	return localcloud.Slots{Stack: spec.Stack}, ops.WithNext(err, "%s starts the supervisor, which creates the new machines", "up")
+}
+
 // programName returns how devctl was called, so that you can paste commands from messages.
 func programName(args []string) string {
 	if len(args) > 0 && strings.ContainsRune(args[0], filepath.Separator) {
@@ -140,6 +155,17 @@ func (s *openedStack) Supervise(ctx context.Context) error { return s.supervise(
 
 // Close stops the provider.
 func (s *openedStack) Close() { s.close() }
+
+// replacing is a stack whose update replaces the machine of a node.
+type replacing struct {
+	*openedStack
+	node string
+}
+
+// Up runs that update.
+func (r replacing) Up(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+	return r.Replace(ctx, r.node, each)
+}
 
 // closeGrace is how long a stopped provider has to clean up.
 const closeGrace = 10 * time.Second

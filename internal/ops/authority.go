@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/pki"
 	"devctl/stacks"
 )
@@ -103,7 +104,7 @@ func (r Rotation) spread(ctx context.Context) (trusted pki.Bundle, checked bool,
 
 // replace replaces the main and data nodes that an update has left outdated. It has replaced the workers.
 func (r Rotation) replace(ctx context.Context, out *stacks.Outputs, nodes []api.Identity) error {
-	if len(nodes) > 0 && CheckRoll(r.Spec, nil) == nil {
+	if len(nodes) > 0 && facts.Of(r.Spec.Provider).Slots {
 		return r.Roll(ctx, out, nodes)
 	}
 	for _, node := range nodes {

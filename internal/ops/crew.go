@@ -119,6 +119,9 @@ func (c crew) lacks(old worker, ignored []string) (out []string) {
 	if !c.status.Healthy && !broken {
 		out = append(append(out, "the stack is not healthy"), c.status.Problems...)
 	}
+	if f := c.status.Fault; f.Open() && !broken {
+		out = append(out, fmt.Sprintf("the stack has yet to heal from the fault of %s", f.Target))
+	}
 	if takesLastBalancer(c.status, old.Name) {
 		out = append(out, old.Name+" has the only load balancer that works")
 	}

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,8 +24,10 @@ type Roll struct {
 	Stack    Stack
 	Cloud    string // its name in messages
 	Machines driver.Slots
-	Configs  map[api.Role]string // expected from the new machines
-	Timeout  time.Duration       // for each node
+	// Renew replaces a machine if there are no Machines, see NeedsRenewal. It returns the stack with its new addresses.
+	Renew   func(context.Context, api.Identity) (Stack, error)
+	Configs map[api.Role]string // expected from the new machines
+	Timeout time.Duration       // for each node
 	// Hard ends when the roll must stop at once. If only the context of Run ends, it first finishes the current node.
 	Hard context.Context
 
@@ -32,15 +35,9 @@ type Roll struct {
 	Finishing func(node api.Identity)            // called if the context of Run ends while the node is being replaced
 }
 
-// CheckRoll refuses to roll nodes where up replaces them. names are the nodes to replace, if any were named.
-func CheckRoll(spec *stacks.Spec, names []string) error {
-	switch cloud := facts.Of(spec.Provider); {
-	case clouds.Driver(spec.Provider).Rolls:
-		return WithNext(fmt.Errorf("the nodes of stack %q are on this machine: up replaces outdated ones, one by one", spec.Stack), "%s", "up")
-	case !cloud.Slots:
-		return WithNext(fmt.Errorf("the nodes of stack %q are %s: use up to replace one", spec.Stack, cloud.Machines), "%s", "up --allow-replace "+slices.Concat(names, []string{"NODE"})[0])
-	}
-	return nil
+// NeedsRenewal reports whether only the engine can replace the main and data nodes of a stack.
+func NeedsRenewal(spec *stacks.Spec) bool {
+	return !clouds.Driver(spec.Provider).Rolls && !facts.Of(spec.Provider).Slots
 }
 
 // ToRoll returns the nodes to replace: the named ones in their order, or else the outdated ones, main nodes first.
@@ -51,6 +48,10 @@ func ToRoll(spec *stacks.Spec, st api.Status, names []string) []api.Identity {
 		if slices.Contains(names, id.Name) || len(names) == 0 && n.Outdated {
 			nodes = append(nodes, id)
 		}
+	}
+	// After a stack has grown from one main node, its old data nodes may know only that one. So it goes last.
+	if len(spec.Mains()) > 1 && len(nodes) > 1 && nodes[0] == spec.Group(api.RoleMain)[0] && nodes[1].Role == api.RoleData {
+		nodes = append(nodes[1:], nodes[0])
 	}
 	slices.SortStableFunc(nodes, func(a, b api.Identity) int { return slices.Index(names, a.Name) - slices.Index(names, b.Name) })
 	return nodes
@@ -74,22 +75,22 @@ func (r Roll) Run(ctx context.Context, nodes []api.Identity) (done int, stopped 
 
 // replace replaces the machine of one node and returns the ID of the new one. With an error, it returns the ID of the
 // stopped machine, if any.
-func (r Roll) replace(ctx context.Context, node api.Identity) (id string, err error) {
+func (r *Roll) replace(ctx context.Context, node api.Identity) (id string, err error) {
 	defer func() {
+		if id == "" { // the machine stays
+			_, _ = r.Stack.claim(r.Hard, nil)
+		}
 		if err != nil && !errors.Is(err, context.Canceled) {
 			err = fmt.Errorf("replace %s: %w", node.Name, err)
 		}
 	}()
 	r.Stack.Show.Wait("the other nodes to be able to replace " + node.Name)
-	st, err := r.Stack.WaitReplaceable(ctx, node)
+	st, err := r.awaitTurn(ctx, node)
 	if err != nil {
 		return "", err
 	}
 	old, err := r.machine(ctx, st, node)
 	if err != nil {
-		return "", err
-	}
-	if err := r.checkOthersStay(ctx, st, node); err != nil {
 		return "", err
 	}
 	if ctx.Err() != nil {
@@ -98,7 +99,7 @@ func (r Roll) replace(ctx context.Context, node api.Identity) (id string, err er
 	told := context.AfterFunc(ctx, func() { r.Finishing(node) })
 	defer told()
 	r.Stack.Show.Wait(node.Name + " to be back, " + old + " stops")
-	if err := r.Machines.Replace(r.Hard, old); err != nil {
+	if err := r.end(node, old); err != nil {
 		return old, err
 	}
 	st, err = r.Stack.wait(r.Hard, wait{
@@ -118,11 +119,27 @@ func (r Roll) replace(ctx context.Context, node api.Identity) (id string, err er
 	return n.ID, nil
 }
 
+// end stops the old machine of a node. Its successor may still boot afterwards.
+func (r *Roll) end(node api.Identity, old string) error {
+	if r.Machines != nil {
+		return r.Machines.Replace(r.Hard, old)
+	}
+	moved, err := r.Renew(r.Hard, node)
+	if err == nil {
+		r.Stack = moved
+		r.Stack.Show.Wait(node.Name + " to be back")
+	}
+	return err
+}
+
 // machine returns the machine in the node's slot. It fails if another machine reports as this node, because a
 // replacement is already in progress.
 func (r Roll) machine(ctx context.Context, st api.Status, node api.Identity) (string, error) {
-	id, _, err := r.Machines.Machine(ctx, node)
 	n, live := nodeOf(st, node.Name)
+	if r.Machines == nil {
+		return cmp.Or(n.ID, "its machine"), nil
+	}
+	id, _, err := r.Machines.Machine(ctx, node)
 	switch {
 	case err != nil:
 		return "", err
@@ -131,7 +148,7 @@ func (r Roll) machine(ctx context.Context, st api.Status, node api.Identity) (st
 	case live && n.ID != id:
 		return "", fmt.Errorf("its slot has %s, but %s reports as %[3]s: it is already being replaced", id, n.ID, node.Name)
 	}
-	return id, nil
+	return id, r.checkOthersStay(ctx, st, node)
 }
 
 // checkOthersStay fails if the cloud is about to stop another machine of the node's role, for example after an interrupted roll.
@@ -152,18 +169,26 @@ func (r Roll) checkOthersStay(ctx context.Context, st api.Status, node api.Ident
 	return nil
 }
 
-// seen describes the last known state of a node that did not return in time.
-func (r Roll) seen(st api.Status, node api.Identity, old string) string {
+// slot describes what the cloud has for a node.
+func (r Roll) slot(node api.Identity) string {
+	if r.Machines == nil {
+		return "it has a new machine"
+	}
 	asked, cancel := context.WithTimeout(r.Hard, seenTimeout)
 	defer cancel()
-	slot := "its slot is empty"
 	id, state, err := r.Machines.Machine(asked, node)
 	switch {
 	case err != nil:
-		slot = err.Error()
-	case id != "":
-		slot = fmt.Sprintf("its slot has %s (%s)", id, state)
+		return err.Error()
+	case id == "":
+		return "its slot is empty"
 	}
+	return fmt.Sprintf("its slot has %s (%s)", id, state)
+}
+
+// seen describes the last known state of a node that did not return in time.
+func (r Roll) seen(st api.Status, node api.Identity, old string) string {
+	slot := r.slot(node)
 	n, live := nodeOf(st, node.Name)
 	switch {
 	case !live:

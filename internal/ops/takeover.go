@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -36,20 +37,29 @@ func (u Update) takeOver(ctx context.Context) {
 
 func (s Stack) takeOver(ctx context.Context, nodes []string) error {
 	st, err := ask(ctx, s.API.Status)
-	var ids []string
+	if ids := machinesOf(st, nodes); err == nil && len(ids) > 0 {
+		_, err = s.claim(ctx, ids)
+	}
+	return err
+}
+
+func machinesOf(st api.Status, nodes []string) (ids []string) {
 	for _, n := range slices.Concat(st.Nodes, st.Missing) {
 		if slices.Contains(nodes, n.Name) {
 			ids = append(ids, n.ID)
 		}
 	}
-	if err != nil || len(ids) == 0 {
-		return err
-	}
+	return ids
+}
+
+// claim replaces the list of the machines that are taken over. A stack without a deployment has none.
+func (s Stack) claim(ctx context.Context, ids []string) (claimed bool, err error) {
 	now, err := ask(ctx, s.API.Assignments)
 	if err != nil || now.Deployment == nil {
-		return err
+		return false, err
 	}
-	req := api.DeployRequest{Deployment: *now.Deployment, Base: now.Deployed, Secrets: map[string]string{takeover.Secret: strings.Join(ids, " ")}}
+	secrets := map[string]string{takeover.Secret: cmp.Or(strings.Join(ids, " "), "none")}
+	req := api.DeployRequest{Deployment: *now.Deployment, Base: now.Deployed, Secrets: secrets}
 	_, err = ask(ctx, func(ctx context.Context) (api.DeployResponse, error) { return s.API.Deploy(ctx, req) })
-	return err
+	return err == nil, err
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/api/facts"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -233,17 +232,13 @@ func (b *builder) wait(outdated []string) {
 		role, _, _ := strings.Cut(node, "-")
 		b.fates[role] = append(b.fates[role], Machines{Action: ActionReplace, Nodes: []string{node}, Order: oneByOne, By: byAllowed, Why: []string{whyZone}})
 	}
-	by := byAllowed
-	if facts.Of(b.in.Provider).Slots {
-		by = byRoll
-	}
 	for _, node := range outdated {
 		role, _, _ := strings.Cut(node, "-")
 		known := func(m Machines) bool { return slices.Contains(m.Nodes, node) }
 		if role == string(api.RoleWorker) || slices.ContainsFunc(b.fates[role], known) {
 			continue
 		}
-		b.fates[role] = append(b.fates[role], Machines{Action: ActionReplace, Nodes: []string{node}, Order: oneByOne, By: by, Why: []string{"older configuration"}})
+		b.fates[role] = append(b.fates[role], Machines{Action: ActionReplace, Nodes: []string{node}, Order: oneByOne, By: byRoll, Why: []string{"older configuration"}})
 	}
 }
 
@@ -253,7 +248,7 @@ func (b *builder) keptMachines(e engine.Event, c Change) []Machines {
 	if e.Op != engine.OpUpdate && e.Op != engine.OpReplace || !holdsConfig(e) {
 		return nil
 	}
-	return some(Machines{Action: ActionReplace, Nodes: b.kept[c.Role], Order: oneByOne, By: byAllowed, Why: []string{"configuration"}})
+	return some(Machines{Action: ActionReplace, Nodes: b.kept[c.Role], Order: oneByOne, By: byRoll, Why: []string{"configuration"}})
 }
 
 // delegatedWorkers returns the action for workers that have no resource except for their configuration.

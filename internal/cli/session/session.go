@@ -58,6 +58,8 @@ type Session struct {
 	// Open prepares a stack for changes. Without a spec, the stack can only be destroyed. allowed are the names given
 	// with --allow-replace. Machines that would otherwise be replaced all at once stay as they are.
 	Open func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (Environment, error)
+	// Renew is Open for an update that replaces the machine of this node, outdated or not. With "", it replaces none.
+	Renew func(ctx context.Context, spec *stacks.Spec, node string) (Environment, error)
 	// Revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed
 	// archive of a node's etcd folder.
 	Revive func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (Environment, error)

@@ -22,19 +22,12 @@ func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []stri
 	}
 	var lines []string
 	switch cloud := facts.Of(provider); {
-	case cloud.Slots:
-		if len(workers) > 0 {
-			lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
-		}
-		if len(slots) > 0 {
-			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
-		}
 	case api.Platform(provider).Cloud():
 		if len(workers) > 0 {
 			lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
 		}
 		if len(slots) > 0 {
-			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("up --allow-replace "+slots[0])+" replaces one; continue with the next when "+d.Command("status")+" says healthy")
+			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
 		}
 	default:
 		if all := append(slots, workers...); len(all) > 0 {

@@ -37,19 +37,19 @@ func NewRollCommand(d *session.Session) *cobra.Command {
 	var opts rollOptions
 	cmd := &cobra.Command{
 		Use:   "roll [NODE...]",
-		Short: "Replace outdated main and data nodes on AWS, one by one",
+		Short: "Replace outdated main and data nodes, one by one",
 		Long: `Replaces outdated main and data nodes, or the given ones, one at a time and main nodes first. Outdated nodes run
-an older machine configuration than the stack's. AWS does not replace them by itself, and "up" only changes the
-configuration of their next machine.
+an older machine configuration than the stack's. On clouds, "up" only changes the configuration of their next machine.
 
-devctl waits until the other nodes can take over: etcd keeps its quorum, and every shard has a copy in sync. Then
-it terminates the machine, and the autoscaling group creates a new one. devctl continues when the new machine has
-joined with the stack's configuration and the stack is healthy. If that takes too long, it stops.
+devctl waits until the other nodes can take over: etcd keeps its quorum, and data with replicas has one in sync. It
+also waits for missing nodes, and for the end of a fault from "chaos". Then it replaces the machine. It continues
+when the new one has joined with the stack's configuration and the stack is healthy. If that takes too long, it stops.
+A single main or data node is away meanwhile, and comes back with its disk.
 
-The first Ctrl-C finishes the current node. The second stops at once, but AWS still replaces a terminated machine.
+The first Ctrl-C finishes the current node, and the second stops at once. Run the command again to continue.
 
-"up" replaces outdated workers after its deployment. On both clouds, "roll workers" does that without one.
-On local, "up" replaces all outdated nodes. On DigitalOcean, use "up --allow-replace NODE" for main and data nodes.`,
+"up" replaces outdated workers after its deployment. On clouds, "roll workers" does that without one.
+On local, "up" replaces all outdated nodes, and "roll" without names continues an "up" that has left some.`,
 		Example: `  devctl roll
   devctl roll main-2            # even if it is not outdated
   devctl roll workers
@@ -84,7 +84,11 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if err != nil {
 		return err
 	}
-	if slices.Equal(opts.nodes, []string{"workers"}) {
+	workers := slices.Equal(opts.nodes, []string{"workers"})
+	if d.Driver(spec.Provider).Rolls && (workers || len(opts.nodes) == 0) {
+		return finishUpdate(ctx, d, spec)
+	}
+	if workers {
 		return rollWorkers(ctx, d, spec, opts.timeout)
 	}
 	if err := rollable(spec, opts.nodes); err != nil {
@@ -95,12 +99,23 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 		return err
 	}
 	defer release()
+	if ops.NeedsRenewal(spec) { // an interrupted roll may have left a node without a machine
+		if err := prepare(ctx, d, spec, Options{}); err != nil {
+			return err
+		}
+		if _, err := renew(ctx, d, spec, "", opts.timeout); err != nil {
+			return err
+		}
+	}
 	c, out, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	st, err := session.AskStatus(ctx, d, c)
+	st, err := d.Stack(c).StatusToRoll(ctx, spec, opts.timeout)
+	if err == nil && len(opts.nodes) == 0 {
+		st, err = d.Stack(c).AwaitMissing(ctx, st, opts.timeout)
+	}
 	if err != nil {
 		return err
 	}
@@ -110,9 +125,11 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 		d.Say("No changes: no main or data node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
 		return nil
 	}
-	machines, err := d.Slots(ctx, spec)
-	if err != nil {
-		return err
+	var machines driver.Slots
+	if !ops.NeedsRenewal(spec) {
+		if machines, err = d.Slots(ctx, spec); err != nil {
+			return err
+		}
 	}
 	for _, line := range rollPlan(spec, nodes, d.ErrStyle()) {
 		d.Say("%s", line)
@@ -125,9 +142,6 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 
 // rollWorkers replaces the workers that the last update has left outdated.
 func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, timeout time.Duration) error {
-	if d.Driver(spec.Provider).Rolls {
-		return ops.CheckRoll(spec, nil)
-	}
 	release, err := d.Hold(spec.Stack, "roll")
 	if err != nil {
 		return err
@@ -166,29 +180,47 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 // RollNodes replaces the machines of nodes, and shows the progress.
 func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, machines driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
 	show := d.Display()
-	defer show.Close()
+	defer func() { show.Close() }()
 	stack, err := d.Connected(out)
 	if err != nil {
 		return err
 	}
-	defer stack.API.Close()
+	defer func() { stack.API.Close() }()
 	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
 	show.Start("Rolling " + what)
-	began := d.Now()
+	began, first := d.Now(), show // Finishing runs in another goroutine
 	roll := ops.Roll{
-		Cloud: facts.Of(spec.Provider).Title,
+		Cloud: cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
 		Stack: stack, Machines: machines, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
+		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
+			show.Close() // the engine shows its own steps
+			out, err := renew(ctx, d, spec, node.Name, timeout)
+			if err != nil {
+				return stack, err
+			}
+			show = d.Display()
+			show.Start("Rolling " + what)
+			moved, err := d.Connected(out)
+			if err == nil {
+				stack.API.Close()
+				stack = moved
+			}
+			return stack, err
+		},
 		Replaced: func(node api.Identity, id string) {
 			show.Print(progress.Good, fmt.Sprintf("replaced %s by %s in %s", node.Name, id, progress.Elapsed(d.Now().Sub(began))))
 			began = d.Now()
 		},
 		Finishing: func(node api.Identity) {
-			show.Print(progress.Warn, "Interrupted: finishing "+node.Name+". Ctrl-C again stops at once.")
+			text := "Interrupted: finishing " + node.Name + ". Ctrl-C again stops at once."
+			if !first.Print(progress.Warn, text) {
+				fmt.Fprintln(d.Streams.Err, text)
+			}
 		},
 	}
 	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
 		show.Close()
-		return rollError(d, roll.Cloud, nodes, done, stopped, err)
+		return rollError(d, roll.Cloud, nodes, done, stopped && machines != nil, err)
 	}
 	show.Done("Rolled " + what)
 	return nil
@@ -206,7 +238,7 @@ func rollable(spec *stacks.Spec, names []string) error {
 			return &session.UsageError{Command: "devctl roll", Err: fmt.Errorf("stack %q has no main or data node %q%s (use %s)", spec.Stack, name, suggest.Hint(name, known), strings.Join(known, ", "))}
 		}
 	}
-	return ops.CheckRoll(spec, names)
+	return nil
 }
 
 // rollPlan says which nodes are replaced and what you will notice.
@@ -220,10 +252,23 @@ func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string 
 			}
 		}
 		if len(names) > 0 {
-			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+planview.InputOf(spec).NoticedOfRoll(role))
+			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+noticed(spec, role))
 		}
 	}
 	return lines
+}
+
+func noticed(spec *stacks.Spec, role api.Role) string {
+	alone := len(spec.Group(role)) == 1
+	switch {
+	case alone && role == api.RoleMain:
+		return "etcd keeps its data; the controller, the login and singletons stop until the node is back"
+	case alone:
+		return "users notice an outage: databases and services with volumes stop until the node is back"
+	case role == api.RoleData && spec.Redis.Shards == 0:
+		return "users notice a pause: databases fail over, and services with volumes stop until their node is back"
+	}
+	return planview.InputOf(spec).NoticedOfRoll(role)
 }
 
 // rollError says how far the roll got. done is the number of replaced nodes. stopped is set if the machine of the next one

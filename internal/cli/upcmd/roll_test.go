@@ -165,7 +165,7 @@ func TestRollInterrupted(t *testing.T) {
 	w.wantAsked()
 }
 
-func TestRollElsewhere(t *testing.T) {
+func TestRollRefuses(t *testing.T) {
 	t.Parallel()
 	w := newRollWorld(t)
 	w.Write("stacks/Pulumi.do.yaml", clitest.ExampleSpecs[stacks.ProviderDigitalOcean])
@@ -173,9 +173,6 @@ func TestRollElsewhere(t *testing.T) {
 		code int
 		said []string
 	}{
-		"-s local roll":           {session.ExitFailed, []string{`the nodes of stack "local" are on this machine: up replaces outdated ones, one by one`, "next: devctl -s local up\n"}},
-		"-s do roll main-3":       {session.ExitFailed, []string{`the nodes of stack "do" are droplets: use up to replace one`, "next: devctl -s do up --allow-replace main-3\n"}},
-		"-s do roll":              {session.ExitFailed, []string{"next: devctl -s do up --allow-replace NODE\n"}},
 		"roll dta-2":              {session.ExitUsage, []string{`stack "prod" has no main or data node "dta-2"; did you mean "data-2"?`, "next: devctl roll --help"}},
 		"roll worker-0a1b2c3d":    {session.ExitUsage, []string{"worker-0a1b2c3d is a worker: up replaces it when its configuration changes"}},
 		"-s do roll worker-1":     {session.ExitUsage, []string{"worker-1 is a worker: up replaces it when its configuration changes"}},

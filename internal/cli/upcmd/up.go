@@ -69,8 +69,7 @@ Main nodes, data nodes, their disks and the network are only deleted or replaced
 If the configuration of machines changes, main and data nodes are replaced one at a time:
 
 - On local, up replaces each node when the others can take over.
-- On AWS, run "devctl roll" after up.
-- On DigitalOcean, up replaces the node that --allow-replace names.
+- On clouds, run "devctl roll" after up.
 
 On clouds, up replaces outdated workers last. An old one goes when its successor is healthy and has taken over its
 work. If that takes more than 20 minutes, or --timeout, up stops and the old workers keep running.

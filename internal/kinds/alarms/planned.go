@@ -18,6 +18,8 @@ const (
 	patience = 10 * time.Minute
 	// shortestOutage lets Prometheus see the loss of a node that is back at once.
 	shortestOutage = 45 * time.Second
+	// reconnectTime is how long nodes may need to find a new main node.
+	reconnectTime = 3 * time.Minute
 )
 
 // presence is what the leaders know about a node.
@@ -103,7 +105,7 @@ func (p presence) next(s kind.State, d api.Deployment) presence {
 		if away && s.Time.Sub(p.Excused) >= patience {
 			p.Lost = s.Time
 		}
-	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d):
+	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d), reconnecting(s, d):
 		p.Excused = s.Time
 	default:
 		p.Lost = s.Time
@@ -116,6 +118,17 @@ func (p presence) next(s kind.State, d api.Deployment) presence {
 		p.Lost = time.Time{}
 	}
 	return p
+}
+
+// reconnecting reports whether the only main node of a cloud stack has just come back. The other nodes could not
+// report meanwhile, and their agents restart if it has a new address.
+func reconnecting(s kind.State, d api.Deployment) bool {
+	mains := kind.Group(d.Nodes, api.RoleMain)
+	if len(mains) != 1 || !d.Endpoint.Platform.Cloud() {
+		return false
+	}
+	n, live := s.Node(mains[0].Name)
+	return !live || n.Leaving || s.Time.Sub(n.Started) < reconnectTime
 }
 
 // mayLeave reports whether a node may go without saying so. Some clouds delete machines without a shutdown, and no controller sees

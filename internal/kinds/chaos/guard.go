@@ -69,7 +69,7 @@ func (g guard) updates() (out []string) {
 		configs[n.Role] = cmp.Or(configs[n.Role], n.Config)
 		switch {
 		case slices.Contains(g.taken, n.ID):
-			out = append(out, fmt.Sprintf("an update replaces %s; if it has stopped, run `devctl up` again", n.Name))
+			out = append(out, fmt.Sprintf("an update replaces %s; if it has stopped, run `devctl up` or `devctl roll` again", n.Name))
 		case n.Role == api.RoleMain && slices.Contains(g.old, n.Name):
 			out = append(out, n.Name+" runs an older devctl, whose controller cannot follow a fault")
 		case n.Config != configs[n.Role]:

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
 )
 
@@ -84,6 +85,24 @@ func choose(p api.ChaosPlan) (t api.ChaosTarget, found bool) {
 	return allowed[rand.N(len(allowed))], true
 }
 
+// yieldToRoll withdraws the stored fault if a roll has claimed a machine since the guard saw s. A roll looks for faults
+// after its claim, so at least one of the two sees the other.
+func (k keeper) yieldToRoll(ctx context.Context, s kind.State) error {
+	now, err := k.Look(ctx)
+	if err == nil && now.Secrets[takeover.Secret] == s.Secrets[takeover.Secret] {
+		return nil
+	}
+	withdrawn := key.Update(ctx, k.Store, func(r *record) error {
+		before := key.In(s.Values)
+		r.Fault, r.Lives, r.Ended = before.Fault, before.Lives, before.Ended
+		return nil
+	})
+	if err := errors.Join(err, withdrawn); err != nil {
+		return err
+	}
+	return kind.Refuse(http.StatusConflict, planHint, "nothing was ended: an update has begun to replace a machine")
+}
+
 // start stores a fault, and sends it to the agents. It fails if another fault has started since the guard saw s.
 func (k keeper) start(ctx context.Context, s kind.State, f api.Fault) (*api.Fault, error) {
 	var nodes []api.NodeRecord
@@ -121,6 +140,9 @@ func (k keeper) start(ctx context.Context, s kind.State, f api.Fault) (*api.Faul
 		return nil
 	})
 	if err != nil {
+		return nil, err
+	}
+	if err := k.yieldToRoll(ctx, s); err != nil {
 		return nil, err
 	}
 	var all sync.WaitGroup

@@ -1,0 +1,62 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// renew lets the engine replace the machine of a node, see ops.Renewal.
+func renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node string, timeout time.Duration) (*stacks.Outputs, error) {
+	last, err := d.Outputs(ctx, spec.Stack)
+	if err != nil {
+		return nil, err
+	}
+	env, err := d.Renew(ctx, spec, node)
+	if err != nil {
+		return nil, err
+	}
+	defer env.Close()
+	previewer, err := Previewer(d, spec, env)
+	if err != nil {
+		return nil, err
+	}
+	return ops.Renewal{
+		Up:   ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack)},
+		Node: node, Timeout: timeout,
+		Ask: func(ctx context.Context) error {
+			return session.Confirm(ctx, d, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
+		},
+		Operate: func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+			show := d.Display()
+			defer show.Close()
+			show.HideDetails()
+			return d.Operate(show)(ctx, op, title, done)
+		},
+	}.Run(ctx, last)
+}
+
+// finishUpdate is the roll of a stack whose updates replace all outdated nodes. Only an interrupted one leaves some.
+func finishUpdate(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	st, err := session.AskStatus(ctx, d, c)
+	if err != nil {
+		return err
+	}
+	ops.MarkOutdated(&st, out.Configs)
+	if len(ops.Outdated(st.Nodes)) == 0 {
+		d.Say("No changes: no node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
+		return nil
+	}
+	d.Say("An update has replaced only some nodes of stack %s. Continuing it.", spec.Stack)
+	return runUp(ctx, d, Options{Confirmed: d.Global.Yes, brief: true})
+}
