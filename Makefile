@@ -7,7 +7,7 @@ PREFIX ?= $(if $(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local)
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 
 # The platforms of a release. `make dist PLATFORMS=linux/amd64` builds one archive.
-PLATFORMS := linux/amd64 linux/arm64 darwin/arm64
+PLATFORMS := linux/amd64 linux/arm64 darwin/arm64 darwin/amd64
 
 # The ways to get Pulumi, in the order in which scripts/pulumi tries them.
 PULUMI_FROM ?= installed download source
@@ -27,6 +27,12 @@ staticcheck_pkg := honnef.co/go/tools/cmd/staticcheck
 gotestsum_pkg   := gotest.tools/gotestsum
 
 export CGO_ENABLED := 0
+
+# On a Mac, everything is built for the processor of the Docker engine. That is not Go's if one of them is emulated.
+ifeq ($(shell uname -s),Darwin)
+ON_MAC := yes
+export GOARCH := $(or $(GOARCH),$(strip $(shell docker version --format '{{.Server.Arch}}' 2>/dev/null)),$(shell go env GOARCH))
+endif
 
 # Programs, tests and linters use the same flags, to share the compiled code. Without data for debuggers, Go compiles in four
 # fifths of the time. Without inlining, it saves another fifth for Pulumi and its libraries, which mostly wait. The tag makes the
@@ -48,14 +54,23 @@ build: devctl tools ## Build devctl, its daemons and the pinned tools into bin/
 
 # Always run `go build`: if nothing has changed, it takes a second. The programs contain no commit ID, because a new devctld
 # replaces machines, and a commit to the docs must not do that.
+ifdef ON_MAC
+devctl: daemons client
+
+# An engine with another processor needs another etcd.
+$(addprefix $(BIN)/,$(ETCD)): $(BIN)/.for-$(GOARCH)
+$(BIN)/.for-$(GOARCH):
+	@mkdir -p $(BIN) && rm -f $(BIN)/.for-* && touch $@
+else
 devctl:
 	$(STEP) "build devctl" $(GO_BUILD) -o $(BIN)/ ./cmd/devctl ./cmd/devctld ./cmd/devctl-supervisor
+endif
 
 client:
 	$(STEP) "build devctl" $(GO_BUILD) -o $(BIN)/ ./cmd/devctl
 
 daemons:
-	$(STEP) "build the daemons" $(GO_BUILD) -o $(BIN)/ ./cmd/devctld ./cmd/devctl-supervisor
+	$(STEP) "build the daemons" env GOOS=linux $(GO_BUILD) -o $(BIN)/ ./cmd/devctld ./cmd/devctl-supervisor
 
 plugin: ## Build devctl's provider for the Pulumi CLI
 	$(STEP) "build the provider" $(GO_BUILD) -o $(BIN)/ ./cmd/pulumi-resource-devctl
@@ -78,7 +93,7 @@ $(BIN)/pulumi: tools/go.mod tools/go.sum
 	@scripts/pulumi $@ $(PULUMI_FROM)
 
 $(patsubst %,$(BIN)/%,$(ETCD) $(TEST_TOOLS) staticcheck): $(BIN)/%: tools/go.mod tools/go.sum
-	$(STEP) "build $*" go build -C tools -o ../$@ -ldflags '-s -w' $($*_pkg)
+	$(STEP) "build $*" $(if $(filter $*,$(ETCD)),env GOOS=linux) go build -C tools -o ../$@ -ldflags '-s -w' $($*_pkg)
 	@touch $@
 
 # It has its own module, so that it changes no library of Pulumi or etcd.
@@ -99,14 +114,14 @@ install: build ## Install devctl in ~/.local, or as root in /usr/local; PREFIX=D
 uninstall: ## Remove what make install has installed; stacks and their state are kept
 	rm -rf "$(DESTDIR)$(PREFIX)/bin/devctl" "$(DESTDIR)$(PREFIX)/lib/devctl"
 
-# All archives contain linux/amd64 programs for cloud machines. Only Linux can run local stacks, which need the most
-# programs. Pulumi is compiled, because the list of licences needs its source.
+# All archives contain linux/amd64 programs for cloud machines. They also have Linux programs for local nodes with their
+# own processor. Pulumi is compiled, because the list of licences needs its source.
 dist: ## Build the archives and Debian packages of a release into dist/
 	@git diff --quiet HEAD -- '*Pulumi*.yaml' || { echo "devctl contains the example specs, and they are changed: run git stash first" >&2; exit 1; }
 	@set -e; for platform in linux/amd64 $(filter-out linux/amd64,$(PLATFORMS)); do \
-	  bin=$(BIN)/$$platform; programs="client $$bin/pulumi"; \
-	  case $$platform in linux/*) programs="$$programs devctl $$bin/etcd $$bin/etcdctl $$bin/etcdutl" ;; esac; \
-	  GOOS=$${platform%/*} GOARCH=$${platform#*/} $(MAKE) --no-print-directory BIN=$$bin PULUMI_FROM=source $$programs; \
+	  export GOARCH=$${platform#*/}; bin=$(BIN)/$$platform; nodes=$(BIN)/linux/$$GOARCH; \
+	  $(MAKE) --no-print-directory BIN=$$nodes daemons $(addprefix $$nodes/,$(ETCD)); \
+	  GOOS=$${platform%/*} $(MAKE) --no-print-directory BIN=$$bin PULUMI_FROM=source client $$bin/pulumi; \
 	done
 	@go run ./internal/release $$(git log -1 --format=%ct) $(PLATFORMS)
 

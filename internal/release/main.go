@@ -14,7 +14,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +26,7 @@ const cloudPlatform = "linux/amd64"
 
 var (
 	client = []string{"devctl", "pulumi"}
-	// local are the other programs that local stacks need. These stacks only run on Linux.
+	// local are the other programs that local stacks need. They run in containers, so they are always for Linux.
 	local = []string{"devctl-supervisor", "devctld", "etcd", "etcdctl", "etcdutl"}
 	// cloud are the programs that devctl installs on cloud machines.
 	cloud = []string{"devctld", "etcd", "etcdctl"}
@@ -113,18 +112,20 @@ func pack(bin, platform string, created time.Time) ([]byte, error) {
 		return errors.Join(found.addProgram(name, program), add(name, 0o755, program))
 	}
 
-	names := client
-	if strings.HasPrefix(platform, "linux/") {
-		names = slices.Concat(client, local)
+	nodePlatform := "linux/" + filepath.Base(platform)
+	for _, name := range local {
+		if err := addProgram(name, filepath.Join(bin, nodePlatform, name)); err != nil {
+			return nil, err
+		}
 	}
-	for _, name := range names {
+	for _, name := range client {
 		if err := addProgram(name, filepath.Join(bin, platform, name)); err != nil {
 			return nil, err
 		}
 	}
 	for _, name := range cloud {
 		var err error
-		if platform == cloudPlatform {
+		if nodePlatform == cloudPlatform {
 			err = w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: folder(platform) + "/cloud/" + name, Linkname: "../" + name, Mode: 0o777, ModTime: created})
 		} else {
 			err = addProgram("cloud/"+name, filepath.Join(bin, cloudPlatform, name))

@@ -93,6 +93,9 @@ func TestSameBytes(t *testing.T) {
 		for _, name := range client {
 			link(t, program, filepath.Join(bin, platform, name))
 		}
+		for _, name := range local {
+			link(t, program, filepath.Join(bin, "linux/arm64", name))
+		}
 		for _, name := range cloud {
 			link(t, program, filepath.Join(bin, cloudPlatform, name))
 		}
@@ -117,6 +120,13 @@ func TestSameBytes(t *testing.T) {
 		if layer := contentOf(t, &copied, unpacked.Layers[0]); !strings.Contains(layer, "redis:!::") || !strings.Contains(layer, "Package: redis-server") {
 			t.Errorf("the image has the layer %q", layer)
 		}
+	}
+	unpacked, err := gzip.NewReader(bytes.NewReader(archives[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.HasPrefix(contentOf(t, unpacked, "devctl-darwin-arm64/devctld"), "\x7fELF") {
+		t.Error("the archive for Macs has no daemon for Linux")
 	}
 	if !bytes.Equal(archives[0], archives[1]) {
 		t.Error("the archives differ")
