@@ -1,5 +1,5 @@
-// Command devctl-supervisor does for a local stack what a cloud would do: it keeps the size of the node groups, and stores backups.
-// Each job has its own container, which `devctl up` starts.
+// Command devctl-supervisor does for a local stack what a cloud would do: it keeps the size of the node groups,
+// stores backups, and lets clients in. Each job has its own container, which `devctl up` starts.
 package main
 
 import (
@@ -15,11 +15,13 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/localcloud"
+	"devctl/internal/proxy/gateway"
 )
 
 const usage = `usage: devctl-supervisor keep STACK [CAPABILITY…]   replace missing nodes of the stack; nodes do not get the capabilities
        devctl-supervisor hold                       stop the supervisor from changing machines until stdin closes
        devctl-supervisor backups COUNT AGE          store backups; remove those beyond COUNT that are older than AGE
+       devctl-supervisor gateway                    lead published ports into the network of a stack
 `
 
 func main() {
@@ -33,6 +35,8 @@ func main() {
 		err = localcloud.Hold(localcloud.SupervisorDir, os.Stdin, os.Stdout)
 	case len(args) == 3 && args[0] == "backups":
 		err = storeBackups(ctx, args[1], args[2])
+	case len(args) == 1 && args[0] == "gateway":
+		err = gateway.Serve(ctx, gateway.SetupFile, slog.New(slog.NewTextHandler(os.Stderr, nil)))
 	default:
 		fmt.Fprint(os.Stderr, usage)
 		os.Exit(2)

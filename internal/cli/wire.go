@@ -41,12 +41,12 @@ func realDeps(s session.Streams) *session.Session {
 		Driver: localdriver.Among(local), Host: local.Host, Cloud: program.Cloud,
 	}
 	d.Dial = d.DialControllers
+	d.Gateway = func(ctx context.Context, out *stacks.Outputs) (session.Gateway, error) {
+		return openGateway(ctx, d, out)
+	}
 	d.Images = sync.OnceValues(func() (*images.Set, error) {
 		_, spec, err := d.Files()
 		if err != nil {
-			return nil, err
-		}
-		if err := host.CheckPlatform(spec.Provider); err != nil {
 			return nil, err
 		}
 		bin := host.BinDir(d.Getenv)
@@ -217,9 +217,8 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 			return nil, err
 		}
 		if d.Driver(spec.Provider).Host != nil {
-			bin := host.BinDir(d.Getenv)
-			if cloud.Supervisor, err = os.ReadFile(filepath.Join(bin, localcloud.SupervisorBinary)); err != nil {
-				return nil, ops.WithNext(fmt.Errorf("read the supervisor of local machines: %w", err), engine.Reinstall(bin))
+			if cloud.Supervisor, err = readSupervisor(d); err != nil {
+				return nil, err
 			}
 		}
 		spec.Build = ops.BuildOf(work.Images)

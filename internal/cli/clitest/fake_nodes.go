@@ -13,6 +13,7 @@ import (
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/clouds/localcloud/localdriver"
 	"devctl/internal/ops/host"
+	"devctl/internal/pki"
 	"devctl/stacks"
 )
 
@@ -26,6 +27,8 @@ func fakeLocal() *driver.Driver {
 	d.Host = &driver.Host{
 		Backups: &FakeBackups{}, BackupVolume: d.Host.BackupVolume, ErrNoSupervisor: d.Host.ErrNoSupervisor,
 		Preflight: func(context.Context, *stacks.Spec) []error { return nil },
+		Parked:    func(context.Context, string) (bool, error) { return false, nil },
+		Authority: func(_ context.Context, stack string) (pki.Pair, error) { return pki.NewAuthority(stack, Time) },
 		WithData:  func(context.Context, string) ([]string, error) { return nil, nil },
 	}
 	return d

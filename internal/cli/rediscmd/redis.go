@@ -131,7 +131,11 @@ func redisAt(ctx context.Context, d *session.Session, name string) (address stri
 	if o == nil {
 		return "", credentials, nil, ops.WithNext(fmt.Errorf("stack %q has no Redis Cluster", spec.Stack), "use a Redis server (--to NAME), or set devctl:redis.shards in its spec to 3, then "+d.Command("up"))
 	}
-	return view.JoinPort(o.Address, o.Port), redis.Credentials{User: o.Username, Password: o.Password}, out.ClientTLS(out.Endpoint.TLS), nil
+	if d.Gateway != nil {
+		_, err = d.Gateway(ctx, out)
+	}
+	credentials = redis.Credentials{User: o.Username, Password: o.Password}
+	return view.JoinPort(out.Endpoint.Address, out.Endpoint.Port), credentials, out.ClientTLS(out.Endpoint.TLS), err
 }
 
 // answerText formats an answer as text, with nested values indented.

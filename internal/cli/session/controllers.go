@@ -142,5 +142,5 @@ func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
 		return nil, fmt.Errorf("read the stack's admin certificate: %w", err)
 	}
 	c.Caller = d.caller()
-	return c, nil
+	return d.throughGateway(c, o)
 }

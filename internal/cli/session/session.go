@@ -88,6 +88,10 @@ type Session struct {
 	Credentials func(ctx context.Context, spec *stacks.Spec) error
 	Checks      func() []host.Check
 	Trust       host.Trust
+	// Gateway lets this process reach a local stack. It returns nil for other stacks, and may itself be nil.
+	Gateway func(context.Context, *stacks.Outputs) (Gateway, error)
+	// PublishLater is set by commands that call PublishAll at their end, so that the gateway restarts only once.
+	PublishLater bool
 }
 
 // Environment is one stack as the engine sees it.

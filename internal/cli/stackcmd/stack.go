@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/upcmd"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -29,14 +30,15 @@ type stackView struct {
 func NewStackCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "stack",
-		Short: "Create, select, move and remove stacks",
+		Short: "Create, select, stop, move and remove stacks",
 		Long: `A stack is one environment. Its spec is stacks/Pulumi.<stack>.yaml in the project. Its state is in devctl's data
 folder, or where the spec's devctl:state.backend says.`,
 		Example: `  devctl stack init alpha --from local
   devctl stack select alpha
   devctl stack ls`,
 	}, newStackInitCommand(d), newStackListCommand(d), newStackSelectCommand(d), newStackRemoveCommand(d),
-		newStackExportCommand(d), newStackImportCommand(d), newStackUnlockCommand(d))
+		newStackExportCommand(d), newStackImportCommand(d), newStackUnlockCommand(d),
+		upcmd.NewStackStopCommand(d), upcmd.NewStackStartCommand(d))
 }
 
 func newStackListCommand(d *session.Session) *cobra.Command {

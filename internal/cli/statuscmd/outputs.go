@@ -70,6 +70,9 @@ func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) er
 	if err != nil {
 		return err
 	}
+	if err := d.PublishOutputs(ctx, spec, out); err != nil {
+		d.Say("%s%s.", d.ErrStyle().Warn("warning: "), err)
+	}
 	v := publicOutputs(compose.WithPorts(*spec, d.Environ()), out, opts.showSecrets)
 	return output.Write(d.Streams.Out, opts.format, v, func(w io.Writer) error {
 		g := output.NewGrid()
@@ -93,16 +96,16 @@ func publicOutputs(spec *stacks.Spec, o *stacks.Outputs, showSecrets bool) outpu
 		Stack:       spec.Stack,
 		ClusterView: view.NewCluster(o, showSecrets),
 		Instances:   view.NewInstances(spec, o),
-		Endpoint:    endpointView{Address: o.Endpoint.Address, Port: o.Endpoint.Port},
-		Stats:       statsView{URL: o.StatsURL, Username: statsUser, Password: view.Masked},
+		Stats:       statsView{URL: view.ClientURL(o.StatsURL), Username: statsUser, Password: view.Masked},
 		API:         []string{},
 		CA:          o.CACert,
 	}
+	v.Endpoint.Address, v.Endpoint.Port = view.ForClients(o.Endpoint.Address, o.Endpoint.Port)
 	if showSecrets {
 		v.Stats.Password = o.Secrets[api.SecretStats]
 	}
 	for _, address := range o.Controllers {
-		v.API = append(v.API, "https://"+address)
+		v.API = append(v.API, view.ClientURL("https://"+address))
 	}
 	return v
 }

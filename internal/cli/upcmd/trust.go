@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -11,10 +12,12 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
 	"devctl/internal/kinds/front"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/internal/pki"
+	"devctl/internal/proxy/gateway"
 	"devctl/stacks"
 )
 
@@ -23,10 +26,11 @@ func NewTrustCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trust",
 		Short: "Let this machine's browsers open the hosts of a local stack",
-		Long: `Adds the hosts of a local stack's services to /etc/hosts, and the stack's CA to the system, Chrome and Firefox. Run
-it as yourself: it uses sudo for the system's files. Run it again after you add a host, or create the stack again.
+		Long: `Adds the stack's CA to the system, Chrome and Firefox, or on macOS to the keychain. It also adds the stack's hosts to
+/etc/hosts, unless they end in .localhost. Run it as yourself: it uses sudo for the system's files. Run it again after
+you add a host, or create the stack again.
 
-This machine then accepts the CA for any name, and the stack's state and main nodes have its key. --undo removes
+This machine accepts the CA only for these hosts, the names below them, and the stack's address. --undo removes
 everything, also after the stack is gone.`,
 		Example: "  devctl trust\n  devctl trust --undo",
 		Args:    session.Exactly(),
@@ -38,6 +42,9 @@ everything, also after the stack is gone.`,
 				return fmt.Errorf("remove the hosts and the CA of stack %q: %w", d.Global.Stack, err)
 			}
 			d.Say("This machine has neither the hosts nor the CA of stack %s.", d.Global.Stack)
+			if inWSL(d) {
+				d.Say("To remove the CA from Windows too, delete \"devctl %s\" in certmgr.msc.", d.Global.Stack)
+			}
 			return nil
 		},
 	}
@@ -63,9 +70,15 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	}
 	sites := sitesOf(spec, out, st)
 	if len(sites.Hosts) == 0 {
-		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.test} to a service, and run %s", "up")
+		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.localhost} to a service, and run %s", "up")
+	}
+	if sites.CA, err = limitedCA(ctx, d, sites); err != nil {
+		return err
 	}
 	switch err := d.Trust.Set(ctx, sites); {
+	case inWSL(d) && (err == nil || errors.Is(err, host.ErrNoCertutil)):
+		d.Say("%s", windowsAdvice(d.Trust.File(spec.Stack), sites))
+		return nil
 	case errors.Is(err, host.ErrNoCertutil):
 		return ops.WithNext(fmt.Errorf("programs such as curl can open the hosts, but %w", err), "then run %s again", "trust")
 	case err != nil:
@@ -75,9 +88,38 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	return nil
 }
 
+// limitedCA returns the stack's CA in a form that cannot vouch for other sites.
+func limitedCA(ctx context.Context, d *session.Session, sites host.Sites) (string, error) {
+	address, err := netip.ParseAddr(sites.Address)
+	if err != nil {
+		return "", err
+	}
+	ca, err := d.Host.Authority(ctx, sites.Stack)
+	if err != nil {
+		return "", err
+	}
+	return ca.Limited(sites.Hosts, []netip.Addr{address}, d.Now())
+}
+
+func inWSL(d *session.Session) bool { return d.Getenv("WSL_DISTRO_NAME") != "" }
+
+// windowsAdvice says what browsers outside WSL need. They have their own certificates and names.
+func windowsAdvice(file string, sites host.Sites) string {
+	text := "Programs in WSL can now open the hosts. For browsers on Windows, also run:\n" +
+		`  certutil.exe -user -addstore Root "$(wslpath -w ` + session.Quoted(file) + `)"`
+	names := strings.Join(slices.DeleteFunc(slices.Clone(sites.Hosts), gateway.IsLocalhost), " ")
+	switch {
+	case names == "":
+		return text
+	case sites.Address == gateway.Loopback.String():
+		return text + "\nThen add this line to " + `C:\Windows\System32\drivers\etc\hosts:` + "\n  " + sites.Address + " " + names
+	}
+	return text + "\nWindows only reaches hosts that end in .localhost, and not these: " + names
+}
+
 // sitesOf returns the hosts in a status. It checks them again, because root writes them into a file.
 func sitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
-	sites := host.Sites{Stack: spec.Stack, Address: out.Endpoint.Address, CA: string(pki.Bundle(out.CACert).Signer())}
+	sites := host.Sites{Stack: spec.Stack, Address: view.ClientAddress(out.Endpoint.Address, 0), CA: string(pki.Bundle(out.CACert).Signer())}
 	for _, url := range st.URLs() {
 		if site, err := front.ParseSite(strings.TrimPrefix(url, "https://")); err == nil && !slices.Contains(sites.Hosts, site.Host) {
 			sites.Hosts = append(sites.Hosts, site.Host)

@@ -154,12 +154,12 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 		return err
 	}
 	defer release()
+	d.PublishLater = true
 	now, err := BringUp(ctx, d, spec, approved, opts)
 	if err != nil {
 		return err
 	}
-	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
-	return writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed)
+	return publishAndWrite(ctx, d, spec, now)
 }
 
 // BringUp updates a stack that the caller has locked. saved is an approved plan, or nil.
@@ -168,6 +168,9 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 		return now, err
 	}
 	if err := prepare(ctx, d, spec, opts); err != nil {
+		return now, err
+	}
+	if err := resumeIfParked(ctx, d, spec); err != nil {
 		return now, err
 	}
 	approval := ops.Approval{
@@ -237,7 +240,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	reach, try := output.NewGrid(), output.NewGrid()
 	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
 	head += view.IntroduceKinds(d, spec, out, st, reach, try)
-	reach.Row("  Stats page", out.StatsURL)
+	reach.Row("  Stats page", view.ClientURL(out.StatsURL))
 	if url := st.ConsoleURL(); url != "" {
 		reach.Row("  Console", url)
 	}

@@ -8,6 +8,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/etcd/snapshot"
+	"devctl/internal/pki"
 	"devctl/stacks"
 )
 
@@ -25,6 +26,11 @@ type Host struct {
 	// Leftovers lists the resources of a stack, and Sweep removes them.
 	Leftovers func(ctx context.Context, stack string) ([]string, error)
 	Sweep     func(ctx context.Context, stack string) error
+	// Park stops a stack and keeps its data, until Resume starts its machines again.
+	Park, Resume func(ctx context.Context, stack string) error
+	Parked       func(ctx context.Context, stack string) (bool, error)
+	// Authority returns the stack's CA with its key.
+	Authority func(ctx context.Context, stack string) (pki.Pair, error)
 	// WithData returns the workers whose disks have files in volumes. It needs no controller.
 	WithData func(ctx context.Context, stack string) ([]string, error)
 	// Backups stay after their stack, in the volume that BackupVolume names.

@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -41,6 +42,11 @@ const (
 // callTimeout limits a normal call of Docker's API.
 const callTimeout = 60 * time.Second
 
+// joining is held while a node joins or leaves its network. Docker before 28.1 miscounts the containers of a network
+// if several join or leave at the same moment, and then refuses to remove the network until Docker restarts. A clean
+// shutdown takes too long to hold it.
+var joining sync.Mutex
+
 // Cloud uses one Docker engine.
 type Cloud struct {
 	docker *client.Client
@@ -48,10 +54,6 @@ type Cloud struct {
 	rolls  rolls
 	// creating is held while a machine is created. Docker then fills empty volumes from the image, and fails if two machines share one.
 	creating sync.Mutex
-	// joining is held while a node joins or leaves its network. Docker before 28.1 miscounts the containers of a network
-	// if several join or leave at the same moment, and then refuses to remove the network until Docker restarts. A clean
-	// shutdown takes too long to hold it.
-	joining sync.Mutex
 	// leaving is held while groups are removed: shared by data and worker nodes, and alone by main nodes.
 	leaving sync.RWMutex
 	// Spare, if set, is called before a node of a working group is removed. It waits until the other nodes have all of
@@ -101,9 +103,11 @@ func Connect(opts ...client.Opt) (*Cloud, error) {
 	return &Cloud{docker: docker, Dropped: droppedCapabilities()}, nil
 }
 
-// contextHost returns the socket of Docker's current context, or "" if there is no need for it. Colima has no other one.
+// contextHost returns the socket of Docker's current context, or "" if there is no need for it. Colima has no
+// other one. On a Mac, the default socket is Docker Desktop's, even while the user works with another engine.
 func contextHost() string {
-	if _, err := os.Stat(strings.TrimPrefix(client.DefaultDockerHost, "unix://")); err == nil || os.Getenv(client.EnvOverrideHost) != "" {
+	_, err := os.Stat(dockerSocket)
+	if err == nil && runtime.GOOS == "linux" || os.Getenv(client.EnvOverrideHost) != "" {
 		return ""
 	}
 	out, err := exec.Command("docker", "context", "inspect", "--format={{.Endpoints.docker.Host}}").Output()
@@ -111,6 +115,24 @@ func contextHost() string {
 		return host
 	}
 	return ""
+}
+
+// withCloud connects for one job.
+func withCloud(use func(*Cloud) error) error {
+	c, err := Connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return use(c)
+}
+
+// startAdvice says how to start Docker on this system.
+func startAdvice() string {
+	if runtime.GOOS == "darwin" {
+		return "open Docker Desktop or OrbStack, or run `colima start`"
+	}
+	return "start it with `systemctl start docker`, or with `dockerd` if there is no systemd"
 }
 
 // Close closes idle connections.
@@ -131,8 +153,8 @@ func (c *Cloud) explain(ctx context.Context, action string, err error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s: %w", action, ctx.Err())
 	case silent(err):
-		return fmt.Errorf("%s: Docker stopped answering (%w); start it with `systemctl start docker`, or with `dockerd` if there is "+
-			"no systemd, then run the command again; it continues where it stopped", action, err)
+		return fmt.Errorf("%s: Docker stopped answering (%w); %s, then run the command again; it continues where it stopped",
+			action, err, startAdvice())
 	default:
 		return fmt.Errorf("%s: %w", action, err)
 	}

@@ -136,6 +136,9 @@ func (c *Cloud) createNetwork(ctx context.Context, stack string, prefix netip.Pr
 // RemoveNetwork removes the stack's network and all machines that still use it. A killed run may have created machines
 // that are not in the state, and Docker does not delete a network in use. It does nothing if there is no network.
 func (c *Cloud) RemoveNetwork(ctx context.Context, stack string) error {
+	if err := errors.Join(c.leaveRouter(ctx, stack), c.removeProxies(ctx, roleGateway, stack, "")); err != nil {
+		return err
+	}
 	if err := c.RemoveGroup(ctx, stack, "", func(string) {}); err != nil {
 		return err
 	}
@@ -179,4 +182,19 @@ func subnets(n network.Summary) []netip.Prefix {
 		}
 	}
 	return all
+}
+
+// stackNetworks returns the networks of all stacks, by stack.
+func (c *Cloud) stackNetworks(ctx context.Context) (map[string]netip.Prefix, error) {
+	all := map[string]netip.Prefix{}
+	err := c.call(ctx, "list the networks of stacks", func(ctx context.Context) error {
+		networks, err := c.docker.NetworkList(ctx, network.ListOptions{Filters: labelled(labelStack)})
+		for _, n := range networks {
+			for _, prefix := range subnets(n) {
+				all[n.Labels[labelStack]] = prefix
+			}
+		}
+		return err
+	})
+	return all, err
 }

@@ -46,6 +46,7 @@ type Node struct {
 	Version     string // of the devctl that created it; "" for 0.1
 	Running     bool
 	Paused      bool // by `docker pause`
+	Parked      bool // by `devctl stack stop`
 	Moving      bool // its move to a new container was interrupted, so it does not count as running
 	// Ready is set if the node was ready once, and nobody has begun to remove it. Docker only restarts such nodes
 	// automatically.
@@ -78,6 +79,7 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 				Version:     f.Labels[labelVersion],
 				Running:     details.State.Running && !details.State.Paused && !details.State.Restarting && !moving,
 				Moving:      moving,
+				Parked:      details.HostConfig.RestartPolicy.Name == parkedPolicy,
 				Paused:      details.State.Paused,
 				Ready:       !details.HostConfig.RestartPolicy.IsNone() && !removed,
 			})
@@ -180,8 +182,8 @@ func secretFile(path string, data []byte) io.Reader {
 }
 
 func (c *Cloud) startNode(ctx context.Context, name, id string) error {
-	c.joining.Lock()
-	defer c.joining.Unlock()
+	joining.Lock()
+	defer joining.Unlock()
 	action := "start node " + name
 	if ctx.Err() != nil {
 		return c.explain(ctx, action, ctx.Err())
@@ -426,8 +428,8 @@ func (c *Cloud) stopNode(ctx context.Context, node api.Identity, id string) erro
 
 // removeContainer removes a container with its anonymous volumes, whatever its state.
 func (c *Cloud) removeContainer(ctx context.Context, id string) error {
-	c.joining.Lock()
-	defer c.joining.Unlock()
+	joining.Lock()
+	defer joining.Unlock()
 	return c.call(ctx, "remove container "+id, func(ctx context.Context) error {
 		err := c.docker.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true})
 		if errdefs.IsConflict(err) {

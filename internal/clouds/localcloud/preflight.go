@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,25 +55,12 @@ func (c *Cloud) preflight(ctx context.Context, args PreflightArgs) []error {
 	if err := c.checkEngine(ctx); err != nil {
 		return []error{err}
 	}
-	var problems []error
-	var info system.Info
-	err := c.call(ctx, "read Docker's system information", func(ctx context.Context) (err error) {
-		info, err = c.docker.Info(ctx)
-		return err
-	})
+	info, err := c.info(ctx)
 	if err != nil {
 		return []error{err}
 	}
-	if info.OSType != "linux" {
-		problems = append(problems, fmt.Errorf("the Docker engine runs %s containers: switch it to Linux containers", info.OSType))
-	}
-	if info.OperatingSystem == "Docker Desktop" || slices.Contains(info.SecurityOptions, "name=rootless") {
-		problems = append(problems, errors.New("this machine cannot reach the containers of Docker Desktop or of a rootless Docker; "+
-			"install Docker Engine, and run `docker context use default`"))
-	}
-	if info.MemTotal < minMemory {
-		problems = append(problems, fmt.Errorf("the Docker engine has %d MiB of memory, but a stack needs %d MiB; give its machine more", info.MemTotal>>20, minMemory>>20))
-	}
+	problems := engineProblems(info, runtime.GOARCH)
+	usable := len(problems) == 0
 	prefix, err := netip.ParsePrefix(args.CIDR)
 	if err != nil {
 		return append(problems, fmt.Errorf("network of stack %q: %w", args.Stack, err))
@@ -84,18 +72,51 @@ func (c *Cloud) preflight(ctx context.Context, args PreflightArgs) []error {
 	if err := overlap(prefix, taken); err != nil {
 		problems = append(problems, err)
 	}
-	others, err := c.nodesOfOthers(ctx, args.Stack)
-	if err != nil {
-		return append(problems, err)
+	if !usable {
+		return problems
 	}
-	// If the file cannot be read, Docker uses another kernel. If a node then does not boot, its error says what is
-	// missing.
-	if limit, err := os.ReadFile(inotifyLimit); err == nil {
-		if err := crowded(args.Nodes, others, info.CgroupVersion, string(limit)); err != nil {
-			problems = append(problems, err)
-		}
+	if err := c.checkInotify(ctx, args, info); err != nil {
+		problems = append(problems, err)
 	}
 	return problems
+}
+
+// engineProblems returns why an engine cannot run nodes whose programs are for a processor type.
+func engineProblems(info system.Info, processor string) (problems []error) {
+	problem := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
+	if info.OSType != "linux" {
+		problem("the Docker engine runs %s containers: switch it to Linux containers", info.OSType)
+	}
+	if slices.Contains(info.SecurityOptions, "name=rootless") {
+		problem("the Docker engine is rootless, but nodes need root's rights for systemd, podman and their firewall; " +
+			"use Docker Engine as root, Docker Desktop or Colima, and select it with `docker context use`")
+	}
+	if engine := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[info.Architecture]; engine != "" && engine != processor {
+		problem("the Docker engine runs on %s, but this devctl and its programs for nodes are for %s; "+
+			"run `make install` again, or use the archive for %[1]s", engine, processor)
+	}
+	if info.MemTotal < minMemory {
+		problem("the Docker engine has %d MiB of memory, but a stack needs %d MiB; give its machine more, "+
+			"in Docker Desktop's settings or with `colima start --memory 4`", info.MemTotal>>20, minMemory>>20)
+	}
+	return problems
+}
+
+// checkInotify checks the limit of the engine's kernel.
+func (c *Cloud) checkInotify(ctx context.Context, args PreflightArgs, info system.Info) error {
+	others, err := c.nodesOfOthers(ctx, args.Stack)
+	if err != nil {
+		return err
+	}
+	kernel, err := c.kernel(ctx, info)
+	if err != nil {
+		return err
+	}
+	err = crowded(args.Nodes, others, kernel.Cgroups, kernel.InotifyLimit)
+	if err != nil && !kernel.Own {
+		return fmt.Errorf("on Docker's machine, %w there, for example after `colima ssh`", err)
+	}
+	return err
 }
 
 // nodesOfOthers counts the running nodes of other stacks on this machine.
@@ -141,8 +162,11 @@ func (c *Cloud) checkEngine(ctx context.Context) error {
 		return fmt.Errorf("this user cannot access the Docker engine at %s (%w); run `sudo usermod -aG docker $USER`, then log out and in again",
 			c.docker.DaemonHost(), err)
 	case err != nil:
-		return fmt.Errorf("no Docker engine answers at %s (%w); start it with `systemctl start docker`, or with `dockerd` if there is no "+
-			"systemd; install it with `apt-get install docker.io`; if it runs elsewhere, set DOCKER_HOST", c.docker.DaemonHost(), err)
+		advice := startAdvice()
+		if runtime.GOOS == "linux" {
+			advice += "; install it with `apt-get install docker.io`"
+		}
+		return fmt.Errorf("%w at %s (%w); %s; if it runs elsewhere, set DOCKER_HOST", ErrNoEngine, c.docker.DaemonHost(), err, advice)
 	}
 	if versions.LessThan(ping.APIVersion, minAPIVersion) {
 		return fmt.Errorf("the Docker engine at %s has API version %s, but devctl needs %s (Docker 20.10) or newer; upgrade it",

@@ -2,6 +2,7 @@ package localcloud
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
 )
@@ -166,5 +168,21 @@ func TestNoDocker(t *testing.T) {
 		"then run the command again; it continues where it stopped"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestEngines(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*system.Info){
+		"[]":                             func(i *system.Info) { i.OperatingSystem = "Docker Desktop" },
+		"rootless, but nodes need root":  func(i *system.Info) { i.SecurityOptions = []string{"name=rootless"} },
+		"or use the archive for amd64":   func(i *system.Info) { i.Architecture = "x86_64" },
+		"engine has 1024 MiB of memory,": func(i *system.Info) { i.MemTotal = 1 << 30 },
+	} {
+		info := system.Info{OSType: "linux", Architecture: "aarch64", MemTotal: minMemory}
+		change(&info)
+		if got := fmt.Sprint(engineProblems(info, "arm64")); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

@@ -61,7 +61,7 @@ func Supervised(ctx context.Context, stack string) error {
 	return nil
 }
 
-// socket returns the path of Docker's socket on Docker's own machine.
+// socket returns the path of Docker's socket on this machine.
 func (c *Cloud) socket() (string, error) {
 	host, err := url.Parse(c.docker.DaemonHost())
 	if err != nil || host.Scheme != "unix" {
@@ -92,6 +92,13 @@ func (c *Cloud) Supervise(ctx context.Context, stack string) error {
 	socket, err := c.socket()
 	if err != nil {
 		return err
+	}
+	networks, err := c.stackNetworks(ctx)
+	if err != nil {
+		return err
+	}
+	if here, _ := bridgeTo(networks[stack].Addr()); !here { // this machine's socket only leads to the engine's
+		socket = dockerSocket
 	}
 	var node string
 	for _, g := range c.wanted {
@@ -129,7 +136,7 @@ func (c *Cloud) handOver(ctx context.Context, s *helper, g Group) error {
 
 func groupFile(dir string, role api.Role) string { return path.Join(dir, string(role)+".json") }
 
-// put writes a file into a supervisor's container. Only root can read SupervisorDir.
+// put writes a file into a helper or a proxy. Only root can read SupervisorDir.
 func (c *Cloud) put(ctx context.Context, id, file string, mode int64, data []byte) error {
 	var packed bytes.Buffer
 	w := tar.NewWriter(&packed)
@@ -141,7 +148,7 @@ func (c *Cloud) put(ctx context.Context, id, file string, mode int64, data []byt
 	_ = w.WriteHeader(&tar.Header{Name: strings.TrimPrefix(file, "/"), Mode: mode, Size: int64(len(data)), ModTime: now})
 	_, _ = w.Write(data)
 	_ = w.Close()
-	return c.call(ctx, "write "+file+" for the supervisor", func(ctx context.Context) error {
+	return c.call(ctx, "write "+file+" into a container", func(ctx context.Context) error {
 		return c.docker.CopyToContainer(ctx, id, "/", &packed, container.CopyToContainerOptions{})
 	})
 }

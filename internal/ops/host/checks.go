@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -54,11 +52,7 @@ func Fail(detail, fix string) Finding { return Finding{Verdict: VerdictFail, Det
 const (
 	gib = 1 << 30
 
-	diskFail, diskWarn    = 2 * gib, 8 * gib // images take about 2 GiB, nodes a few hundred MiB
-	memoryPerNode         = 160 << 20        // for systemd, the agent, podman and one service
-	capabilitySysResource = 24
-	capabilitySysAdmin    = 21
-	capabilityNetAdmin    = 12
+	diskFail, diskWarn = 2 * gib, 8 * gib // images take about 2 GiB, nodes a few hundred MiB
 )
 
 // NobodyElse are the permission bits that other users must not have on a secret file.
@@ -73,20 +67,8 @@ func machineChecks(home, bin, provider string) []Check {
 	}
 }
 
-// nodeChecks returns the checks for running nodes on this machine.
-func nodeChecks(nodes int) []Check {
-	return []Check{
-		{"memory", func(context.Context) Finding { return checkMemory(os.DirFS("/proc"), nodes) }},
-		{"cgroups", func(context.Context) Finding { return checkCgroups(os.DirFS("/sys/fs/cgroup")) }},
-		{"capabilities", func(context.Context) Finding { return checkCapabilities(os.DirFS("/proc")) }},
-	}
-}
-
 // checkBinaries looks for the programs that devctl starts or installs on nodes.
 func checkBinaries(bin, provider string) Finding {
-	if err := CheckPlatform(provider); err != nil {
-		return Fail(err.Error(), "")
-	}
 	nodes := NodeDir(bin, provider)
 	needed := []string{filepath.Join(bin, "pulumi"), filepath.Join(nodes, images.DaemonBinary), filepath.Join(nodes, "etcd"), filepath.Join(nodes, "etcdctl")}
 	if clouds.Driver(provider).HostImages {
@@ -152,71 +134,4 @@ func judgeDisk(dir string, free uint64) Finding {
 		return Warn(detail+", building images takes up to 8 GiB", fix)
 	}
 	return OK(detail)
-}
-
-func checkMemory(proc fs.FS, nodes int) Finding {
-	kib, err := field(proc, "meminfo", "MemAvailable")
-	if err != nil {
-		return Warn(err.Error(), "")
-	}
-	available, err := strconv.ParseUint(strings.TrimSuffix(kib, " kB"), 10, 64)
-	if err != nil {
-		return Warn(fmt.Sprintf("read /proc/meminfo: %s", err), "")
-	}
-	available *= 1024
-	need := uint64(nodes) * memoryPerNode
-	detail := fmt.Sprintf("%.1f GiB available, %d nodes take about %.1f GiB", float64(available)/gib, nodes, float64(need)/gib)
-	if available < need {
-		return Warn(detail, "stop other programs, or lower nodes.worker and nodes.data in the spec")
-	}
-	return OK(detail)
-}
-
-func checkCgroups(root fs.FS) Finding {
-	if _, err := fs.Stat(root, "cgroup.controllers"); err == nil {
-		return OK("version 2")
-	}
-	if entries, err := fs.ReadDir(root, "."); err != nil || len(entries) == 0 {
-		return Fail("no cgroups are mounted at /sys/fs/cgroup", "mount them: Docker needs them too (package cgroupfs-mount, or boot with systemd)")
-	}
-	return OK("version 1: containers on nodes are not limited by cgroups")
-}
-
-func checkCapabilities(proc fs.FS) Finding {
-	hex, err := field(proc, "self/status", "CapBnd")
-	if err != nil {
-		return Warn(err.Error(), "")
-	}
-	set, err := strconv.ParseUint(hex, 16, 64)
-	if err != nil {
-		return Warn(fmt.Sprintf("read /proc/self/status: %s", err), "")
-	}
-	has := func(bit int) bool { return set&(1<<bit) != 0 }
-	switch {
-	case !has(capabilitySysAdmin) || !has(capabilityNetAdmin):
-		// This only checks this process. Docker's daemon may have more capabilities.
-		return Warn("CAP_SYS_ADMIN or CAP_NET_ADMIN is missing here; Docker must give nodes both", "if nodes do not boot, run dockerd outside this container, or give the container these capabilities")
-	case !has(capabilitySysResource):
-		return OK("CAP_SYS_RESOURCE is missing here: nodes run without it")
-	}
-	return OK("nodes have all they need")
-}
-
-// field returns the value of a line "name: value" in a file.
-func field(fsys fs.FS, file, name string) (string, error) {
-	f, err := fsys.Open(file)
-	if err != nil {
-		return "", fmt.Errorf("read /proc/%s: %w", file, err)
-	}
-	defer func() { _ = f.Close() }()
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		if key, value, found := strings.Cut(lines.Text(), ":"); found && key == name {
-			return strings.TrimSpace(value), nil
-		}
-	}
-	if err := lines.Err(); err != nil {
-		return "", fmt.Errorf("read /proc/%s: %w", file, err)
-	}
-	return "", fmt.Errorf("read /proc/%s: it has no line %s", file, name)
 }

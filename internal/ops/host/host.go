@@ -3,13 +3,10 @@ package host
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/user"
 	"path/filepath"
-	"runtime"
 
-	"devctl/api/facts"
 	"devctl/internal/clouds"
 )
 
@@ -27,14 +24,6 @@ func BinDir(getenv func(string) string) string {
 		self = target
 	}
 	return filepath.Dir(self)
-}
-
-// CheckPlatform returns an error if this system cannot run the nodes of a local stack.
-func CheckPlatform(provider string) error {
-	if clouds.Driver(provider).HostImages && runtime.GOOS != "linux" {
-		return fmt.Errorf("local stacks need Linux; create a stack on a cloud with `devctl stack init NAME --from %s`", facts.Names()[0])
-	}
-	return nil
 }
 
 // NodeDir returns the folder in bin with the programs for a stack's nodes. An installed devctl has separate programs for

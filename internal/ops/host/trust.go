@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"devctl/internal/pki"
+	"devctl/internal/proxy/gateway"
 )
 
 // Trust lets this machine open the hosts of a local stack. It has their names in /etc/hosts, and the stack's CA in the stores of the system
@@ -54,6 +57,9 @@ func (t Trust) hostsFile() string { return filepath.Join(t.Root, "etc/hosts") }
 
 // anchor returns the stack's file in the system's store, or "" if there is no such store.
 func (t Trust) anchor(stack string) (file string, update []string) {
+	if t.keychain() != "" {
+		return filepath.Join(t.Root, keychainCopies, "devctl-"+stack+".crt"), nil
+	}
 	for _, store := range systemStores {
 		if _, err := os.Stat(filepath.Join(t.Root, store.dir)); err == nil {
 			return filepath.Join(t.Root, store.dir, "devctl-"+stack+".crt"), store.update
@@ -62,18 +68,26 @@ func (t Trust) anchor(stack string) (file string, update []string) {
 	return "", nil
 }
 
+// File returns where the system has a stack's CA, or "" if it has no store.
+func (t Trust) File(stack string) string {
+	file, _ := t.anchor(stack)
+	return file
+}
+
 // Has reports whether the system has all names and the CA.
 func (t Trust) Has(s Sites) bool {
 	text, _ := os.ReadFile(t.hostsFile())
-	file, _ := t.anchor(s.Stack)
+	file := t.File(s.Stack)
 	ca, _ := os.ReadFile(file)
-	return (file == "" || string(ca) == s.CA) && !slices.ContainsFunc(s.Hosts, func(host string) bool { return !strings.Contains(string(text), s.line(host)) })
+	missing := func(host string) bool { return !strings.Contains(string(text), s.line(host)) }
+	return (file == "" || pki.Vouches(string(ca), s.CA, s.Hosts)) && !slices.ContainsFunc(s.unresolved(), missing)
 }
 
-// Knows reports whether the system has names of a stack.
+// Knows reports whether the system has names or the CA of a stack.
 func (t Trust) Knows(stack string) bool {
 	text, _ := os.ReadFile(t.hostsFile())
-	return strings.Contains(string(text), mark+stack+"\n")
+	_, err := os.Stat(t.File(stack))
+	return err == nil || strings.Contains(string(text), mark+stack+"\n")
 }
 
 // Set replaces the entries of a stack. Without hosts and a CA, it removes them.
@@ -88,6 +102,9 @@ func (t Trust) Set(ctx context.Context, s Sites) error {
 	}
 	if _, err := put(ctx, t.hostsFile(), text); err != nil {
 		return err
+	}
+	if t.keychain() != "" {
+		return t.setInKeychain(ctx, s)
 	}
 	if file, update := t.anchor(s.Stack); file != "" {
 		changed, err := put(ctx, file, s.CA)
@@ -105,8 +122,14 @@ const mark = " # devctl trust: "
 
 func (s Sites) line(host string) string { return s.Address + " " + host + mark + s.Stack + "\n" }
 
+// unresolved returns the hosts that need a line in the hosts file.
+func (s Sites) unresolved() []string {
+	return slices.DeleteFunc(slices.Clone(s.Hosts), gateway.IsLocalhost)
+}
+
 // into returns a hosts file with the stack's names. It takes a name from another stack, but not from a line that the user wrote.
 func (s Sites) into(file string) (string, error) {
+	s.Hosts = s.unresolved()
 	var b strings.Builder
 	for line := range strings.Lines(file) {
 		line = strings.TrimSuffix(line, "\n")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,7 +28,7 @@ func TestHostsFile(t *testing.T) {
 		"10.0.0.2 a.test # devctl trust: dev2\n" + own:    own + ours,
 		"10.0.0.3 b.test A.test\n":                        "already leads a.test to 10.0.0.3: remove that line",
 	} {
-		got, err := Sites{Stack: "dev", Address: "10.0.0.1", Hosts: []string{"a.test"}}.into(before)
+		got, err := Sites{Stack: "dev", Address: "10.0.0.1", Hosts: []string{"a.test", "a.localhost"}}.into(before)
 		if err != nil {
 			got = err.Error()
 		}
@@ -58,7 +59,9 @@ func TestBrowserTrusts(t *testing.T) {
 		var err error
 		ca, err = pki.NewAuthority("dev", time.Now())
 		must(err)
-		sites := Sites{Stack: "dev", Address: "127.0.0.1", Hosts: []string{"wiki.test"}, CA: ca.Cert}
+		sites := Sites{Stack: "dev", Address: "127.0.0.1", Hosts: []string{"wiki.test"}}
+		sites.CA, err = ca.Limited(sites.Hosts, []netip.Addr{netip.MustParseAddr(sites.Address)}, time.Now())
+		must(err)
 		if must(trust.Set(t.Context(), sites)); !trust.Has(sites) || !trust.Knows("dev") {
 			t.Error("the names are missing")
 		}

@@ -22,6 +22,7 @@ func New() *driver.Driver {
 		Preflight: preflight, Artifacts: artifacts, Purge: localcloud.PurgeCache,
 		Supervised: localcloud.Supervised, ErrNoSupervisor: localcloud.ErrNoSocket,
 		Leftovers: localcloud.Leftovers, Sweep: localcloud.RemoveStack, WithData: localcloud.WorkersWithData,
+		Park: localcloud.Park, Resume: localcloud.Resume, Parked: localcloud.Parked, Authority: localcloud.Authority,
 		Backups: backups{}, BackupVolume: localcloud.BackupVolume, Scratch: localcloud.Scratch,
 		ReadBackups: func(stack string) backup.Reader { return localcloud.BackupsOf(stack) },
 	}

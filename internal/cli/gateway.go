@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/host"
+	"devctl/stacks"
+)
+
+// benchmarking is the range of RFC 2544, in which local stacks are by default.
+var benchmarking = netip.MustParsePrefix("198.18.0.0/15")
+
+// openGateway implements Session.Gateway.
+func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (session.Gateway, error) {
+	endpoint, _ := netip.ParseAddr(out.Endpoint.Address)
+	onCloud := out.EndpointID != "" || len(out.Nodes) > 0
+	byAccess := d.Global.Access != ""
+	if byAccess { // the file does not name the cloud
+		onCloud = !endpoint.IsPrivate() && !benchmarking.Contains(endpoint)
+	}
+	if onCloud || !endpoint.IsValid() {
+		return nil, nil
+	}
+	g := &localcloud.Gateway{Endpoint: endpoint, Images: d.Images}
+	g.Program = func() ([]byte, error) { return readSupervisor(d) }
+	err := g.Open(ctx)
+	if !errors.Is(err, localcloud.ErrNoEngine) {
+		return g, err
+	}
+	if !byAccess { // the stack may be on another machine, so the command still tries its addresses
+		d.Say("%s%s. Start Docker if the stack runs on this machine.", d.ErrStyle().Warn("warning: "), err)
+	}
+	return nil, nil
+}
+
+// readSupervisor returns the program of a local stack's supervisor, backup store and gateway.
+func readSupervisor(d *session.Session) ([]byte, error) {
+	bin := host.BinDir(d.Getenv)
+	program, err := os.ReadFile(filepath.Join(bin, localcloud.SupervisorBinary))
+	if err != nil {
+		return nil, ops.WithNext(fmt.Errorf("read the supervisor of local machines: %w", err), engine.Reinstall(bin))
+	}
+	return program, nil
+}

@@ -1,0 +1,148 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/api"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// NewStackStopCommand returns `stack stop`.
+func NewStackStopCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "stop",
+		Short: "Stop a local stack, and keep its data",
+		Long: `Shuts down all machines of a local stack. It then uses no processor and no memory, and keeps all its data. It stays
+stopped when Docker restarts. "devctl stack start" and "devctl up" start it again.
+
+Do not run "docker system prune" while a stack is stopped: that deletes its machines.`,
+		Example: "  devctl stack stop\n  devctl stack stop -s alpha",
+		Args:    session.Exactly(),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d) },
+	}
+}
+
+// NewStackStartCommand returns `stack start`.
+func NewStackStartCommand(d *session.Session) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "start",
+		Short: "Start a local stack that was stopped",
+		Long: `Starts the machines of a local stack, waits until it is healthy, and prints its addresses. It runs what it ran before
+"devctl stack stop". To apply changes too, use "devctl up".`,
+		Example: "  devctl stack start\n  devctl stack start -s alpha",
+		Args:    session.Exactly(),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStart(cmd.Context(), d, timeout) },
+	}
+	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait until the stack is healthy")
+	return cmd
+}
+
+// withLocalStack locks the selected stack, which must be up on this machine.
+func withLocalStack(ctx context.Context, d *session.Session, use func(*stacks.Spec, *stacks.Outputs) error) error {
+	spec, err := d.Spec()
+	if err != nil {
+		return err
+	}
+	if d.Driver(spec.Provider).Host == nil {
+		err := fmt.Errorf("stack %q runs on a cloud, and only local stacks can be stopped and started", spec.Stack)
+		return ops.WithNext(err, "%s stops one service", "service stop NAME")
+	}
+	out, err := d.Outputs(ctx, spec.Stack)
+	if err != nil {
+		return err
+	}
+	if err := d.CheckNameFree(ctx, spec.Stack); err != nil {
+		return err
+	}
+	release, err := d.Hold(spec.Stack, d.Arguments())
+	if err != nil {
+		return err
+	}
+	defer release()
+	return use(spec, out)
+}
+
+func runStackStop(ctx context.Context, d *session.Session) error {
+	return withLocalStack(ctx, d, func(spec *stacks.Spec, _ *stacks.Outputs) error {
+		show := d.Display()
+		defer show.Close()
+		show.Start("Stopping stack " + spec.Stack)
+		if err := d.Host.Park(ctx, spec.Stack); err != nil {
+			return ops.WithNext(err, "%s continues, and %s undoes it", "stack stop", "stack start")
+		}
+		show.Done("Stopped stack " + spec.Stack)
+		show.Close()
+		d.Say("It keeps its data. %s starts it again.", d.Command("stack start"))
+		return nil
+	})
+}
+
+func runStackStart(ctx context.Context, d *session.Session, timeout time.Duration) error {
+	d.PublishLater = true
+	return withLocalStack(ctx, d, func(spec *stacks.Spec, out *stacks.Outputs) error {
+		st, err := resume(ctx, d, spec.Stack, out, timeout)
+		if err != nil {
+			return ops.WithNext(err, "%s shows more, and %s repairs the stack", "status", "up")
+		}
+		return publishAndWrite(ctx, d, spec, ops.Running{Outputs: out, Status: st, Changed: true})
+	})
+}
+
+// resume starts the machines of a stack, and waits until it is healthy.
+func resume(ctx context.Context, d *session.Session, stack string, out *stacks.Outputs, timeout time.Duration) (api.Status, error) {
+	show := d.Display()
+	defer show.Close()
+	show.Start("Starting stack " + stack)
+	if err := d.Host.Resume(ctx, stack); err != nil {
+		return api.Status{}, err
+	}
+	s, err := d.Connected(out)
+	if err != nil {
+		return api.Status{}, err
+	}
+	defer s.API.Close()
+	st, err := s.WaitResumed(ctx, timeout)
+	if err == nil {
+		show.Done("Started stack " + stack)
+	}
+	return st, err
+}
+
+// resumePatience is how long an update waits for a stopped stack to become healthy. The update may be its repair.
+const resumePatience = time.Minute
+
+// resumeIfParked starts a stopped stack, because an update must know what runs on it.
+func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
+	if d.Driver(spec.Provider).Host == nil {
+		return nil
+	}
+	if parked, err := d.Host.Parked(ctx, spec.Stack); err != nil || !parked {
+		return err
+	}
+	out, err := session.ReadOutputs(ctx, d, spec.Stack)
+	if err != nil || out == nil { // the update refuses the machines of another state
+		return err
+	}
+	if _, err := resume(ctx, d, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
+		d.Say("%s%s", d.ErrStyle().Warn("warning: "), err)
+	}
+	return ctx.Err()
+}
+
+// publishAndWrite lets this machine's programs reach a stack, and prints its addresses.
+func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now ops.Running) error {
+	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
+	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
+	if err := writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed); err != nil || unreachable == nil {
+		return err
+	}
+	err := fmt.Errorf("stack %q runs, but not all of its addresses work: %w", spec.Stack, unreachable)
+	return ops.WithNext(err, "solve this, and run %s", "up")
+}

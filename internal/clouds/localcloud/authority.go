@@ -1,0 +1,58 @@
+package localcloud
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+
+	"devctl/api"
+	"devctl/internal/pki"
+)
+
+// Authority returns the stack's CA with its key, from the disk of a main node.
+func Authority(ctx context.Context, stack string) (ca pki.Pair, err error) {
+	err = withCloud(func(c *Cloud) error {
+		ca, err = c.authority(ctx, stack)
+		return err
+	})
+	return ca, err
+}
+
+func (c *Cloud) authority(ctx context.Context, stack string) (pki.Pair, error) {
+	mains, err := c.Nodes(ctx, stack, api.RoleMain)
+	if err != nil {
+		return pki.Pair{}, err
+	}
+	err = errors.New("it has no main node")
+	for _, n := range mains {
+		cert, certErr := c.readPKI(ctx, n, "ca.crt")
+		key, keyErr := c.readPKI(ctx, n, "ca.key")
+		if err = errors.Join(certErr, keyErr); err == nil {
+			return pki.Pair{Cert: cert, Key: key}, nil
+		}
+	}
+	return pki.Pair{}, fmt.Errorf("read the CA of stack %q: %w", stack, err)
+}
+
+// readPKI also works while the node boots or is stopped.
+func (c *Cloud) readPKI(ctx context.Context, n Node, name string) (string, error) {
+	const maxSize = 64 << 10
+	var text []byte
+	err := c.call(ctx, "read "+name+" on "+n.Name, func(ctx context.Context) error {
+		packed, _, err := c.docker.CopyFromContainer(ctx, n.ID, path.Join(api.PKIDir, name))
+		if err != nil {
+			return err
+		}
+		defer packed.Close()
+		files := tar.NewReader(packed)
+		if _, err := files.Next(); err != nil {
+			return err
+		}
+		text, err = io.ReadAll(io.LimitReader(files, maxSize))
+		return err
+	})
+	return string(text), err
+}
