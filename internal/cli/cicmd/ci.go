@@ -48,7 +48,7 @@ func newInitCommand(d *session.Session) *cobra.Command {
 
 - A pull request gets a preview as a comment, and its own environment on staging. Forks only get the preview.
 - A merge updates staging. After an approval, production gets the same images.
-- A nightly check finds drift and updates.
+- A nightly job finds drift, and opens a pull request with security updates. Its merge replaces the machines.
 
 Jobs install the version of devctl that Pulumi.yaml pins. devctl has no public download, so name its source with
 --git, or an archive from "make dist" with --archive and --sha256.`,

@@ -62,12 +62,14 @@ func (c Config) Steps() (steps []string) {
 			"Save the file of this command as the variable DEVCTL_STAGING_ACCESS, not protected:\n"+grant,
 			"Add these as protected variables:\n"+secrets,
 			"For comments, save a token with the role Reporter and the scope api as DEVCTL_COMMENT_TOKEN, not protected.",
+			"For updates, save a token with the role Developer and the scope write_repository as DEVCTL_UPDATE_TOKEN, protected.",
 			"Add a nightly pipeline schedule.")
 	}
 	return append(steps,
 		"Save the file of this command as the repository's secret DEVCTL_STAGING_ACCESS:\n"+grant,
 		fmt.Sprintf("Create the environment \"stacks\" for the branch %s only, with these secrets:\n%s", c.Branch, secrets),
-		`Create the environment "production", with required reviewers.`)
+		`Create the environment "production", with required reviewers.`,
+		"For security updates, allow GitHub Actions to create pull requests, under Settings, Actions.")
 }
 
 // specSteps returns what keeps a hosted runner from using a stack.

@@ -3,7 +3,7 @@
 .devctl:
   stage: deploy
   image: golang:1.26-trixie
-  timeout: 90 minutes
+  timeout: 3 hours
   variables:
     DEVCTL_INSTALL_ARCHIVE: [[printf "%q" .Source.Archive]]
     DEVCTL_INSTALL_SHA256: [[printf "%q" .Source.SHA256]]
@@ -112,6 +112,7 @@ devctl-staging:
   dependencies: []
   script:
     - devctl up -s [[.Staging.Stack]] --yes
+    - devctl roll -s [[.Staging.Stack]] --yes
     - devctl preview -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --save-plan "$work/plan.json"
     - mv "$work/plan.json" devctl-plan.json
   artifacts: {paths: [devctl-plan.json], expire_in: 4 weeks}
@@ -128,6 +129,7 @@ devctl-production:
   script:
     - mv devctl-plan.json "$work/plan.json"
     - devctl up -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --plan "$work/plan.json"
+    - devctl roll -s [[.Production.Stack]] --yes
 
 devctl-rollback:
   extends: .devctl-admin
@@ -138,7 +140,7 @@ devctl-rollback:
   script:
     - devctl rollback -s [[.Production.Stack]] --yes -- ${RELEASE:+"$RELEASE"}
 
-# Fails if a stack differs from this branch, or if there are newer packages or images.
+# Fails if a stack differs from this branch.
 devctl-check:
   extends: .devctl-admin
   needs: []
@@ -147,6 +149,30 @@ devctl-check:
   parallel:
     matrix:
       - STACK: ["[[.Staging.Stack]]", "[[.Production.Stack]]"]
-        COMMAND: [preview, outdated]
   script:
-    - devctl "$COMMAND" -s "$STACK" --detailed-exitcode
+    - devctl preview -s "$STACK" --detailed-exitcode
+
+# Proposes security updates. Fails if the services have newer images, which no file pins.
+devctl-update:
+  extends: .devctl-admin
+  needs: []
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
+  script:
+    - |
+      for stack in [[.Staging.Stack]] [[.Production.Stack]]; do
+        printf '\n%s:\n```\n' "$stack"
+        devctl outdated --update -s "$stack"
+        echo '```'
+      done > "$work/updates.md"
+    - |
+      if test -n "$(git status --porcelain --untracked-files=all -- '*Pulumi.*')"; then
+        git add -- '*Pulumi.*'
+        { echo "Install security updates"; cat "$work/updates.md"; } |
+          git -c user.name=devctl -c user.email=devctl@localhost commit --quiet --file -
+        : "${DEVCTL_UPDATE_TOKEN:?set this variable}"
+        login='!printf "username=devctl\npassword=%s\n" "$DEVCTL_UPDATE_TOKEN"; :'
+        git -c credential.helper= -c credential.helper="$login" push --force -o merge_request.create \
+          -o merge_request.target=[[.Branch]] "$CI_PROJECT_URL.git" HEAD:refs/heads/devctl/updates
+      fi
+    - devctl outdated -s [[.Production.Stack]] --detailed-exitcode

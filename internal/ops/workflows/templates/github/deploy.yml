@@ -11,6 +11,7 @@ jobs:
     concurrency: devctl-[[.Staging.Stack]]
     [[template "admin" .]]
       - run: devctl up -s [[.Staging.Stack]] --yes
+      - run: devctl roll -s [[.Staging.Stack]] --yes
       - name: Plan the update of [[.Production.Stack]]
         run: >-
           devctl preview -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --save-plan "$RUNNER_TEMP/plan.json"
@@ -47,3 +48,4 @@ jobs:
           name: plan
           path: ${{ runner.temp }}
       - run: devctl up -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --plan "$RUNNER_TEMP/plan.json"
+      - run: devctl roll -s [[.Production.Stack]] --yes

@@ -1,4 +1,4 @@
-# Fails if a stack differs from this branch, or if there are newer packages or images.
+# Proposes security updates. Fails if a stack differs from this branch, or if its services have newer images.
 name: devctl nightly
 on:
   schedule:
@@ -12,9 +12,37 @@ jobs:
       max-parallel: 1
       matrix:
         stack: ["[[.Staging.Stack]]", "[[.Production.Stack]]"]
-        command: [preview, outdated]
     [[template "admin" .]]
       - env:
           STACK: ${{ matrix.stack }}
-          COMMAND: ${{ matrix.command }}
-        run: devctl "$COMMAND" -s "$STACK" --detailed-exitcode
+        run: devctl preview -s "$STACK" --detailed-exitcode
+  update:
+    permissions: {contents: write, pull-requests: write, id-token: write}
+    [[template "signed-in" .]]
+      - name: Look for newer packages and a newer Fedora CoreOS
+        run: |
+          for stack in [[.Staging.Stack]] [[.Production.Stack]]; do
+            printf '\n%s:\n```\n' "$stack"
+            devctl outdated --update -s "$stack"
+            echo '```'
+          done > "$RUNNER_TEMP/updates.md"
+      - name: Open a pull request, or update the open one
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          if test -n "$(git status --porcelain --untracked-files=all -- '*Pulumi.*')"; then
+            git add -- '*Pulumi.*'
+            { echo "Install security updates"; cat "$RUNNER_TEMP/updates.md"; } |
+              git -c user.name=devctl -c user.email=devctl@localhost commit --quiet --file -
+            git -c credential.helper='!gh auth git-credential' push --force origin HEAD:refs/heads/devctl/updates
+            open=$(gh pr list --head devctl/updates --json number,isCrossRepository \
+              --jq '.[] | select(.isCrossRepository | not) | .number')
+            if test -n "$open"; then
+              gh pr edit "$open" --body-file "$RUNNER_TEMP/updates.md"
+            else
+              gh pr create --head devctl/updates --base [[.Branch]] --title "Install security updates" \
+                --body-file "$RUNNER_TEMP/updates.md"
+            fi
+          fi
+      - name: Look for newer images of the services, which no file pins
+        run: devctl outdated -s [[.Production.Stack]] --detailed-exitcode
