@@ -3,10 +3,10 @@ package rehearsal
 import (
 	"os"
 	"path/filepath"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
-	"devctl/test/clouds/account"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/network"
 )
@@ -18,12 +18,12 @@ const specFile = "stacks/Pulumi." + lab.Stack + ".yaml"
 var tunedKeys = []string{"devctl:nodes", "devctl:redis", "devctl:endpoint", "devctl:apiCidrs", "devctl:acme"}
 
 // initSpec lets `stack init` derive the spec from the Compose file.
-func (s *scenario) initSpec() {
+func (s *scenario) initSpec(flags ...string) {
 	s.Write("admin.pub", s.SSHKey)
-	s.Devctl(append([]string{
-		"-C", "stacks", "stack", "init", lab.Stack, "--domain", "rehearsal." + account.Zone, "--ssh-key", "admin.pub",
+	s.Devctl(slices.Concat([]string{
+		"-C", "stacks", "stack", "init", lab.Stack, "--ssh-key", "admin.pub",
 		"--admin-cidr", network.Admin, "--backups", backups,
-	}, s.initFlags...)...)
+	}, s.initFlags, flags)...)
 }
 
 // tuned returns the derived spec with the tunedKeys of another one.

@@ -12,6 +12,7 @@ import (
 func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
 	// These are the guide's scopes, except those that only the provider needs.
 	user := cloud.Token("droplet:create", "droplet:read", "droplet:update", "droplet:delete", "tag:read", "tag:delete",
+		"account:read", "sizes:read", "ssh_key:read", "ssh_key:create",
 		"block_storage:read", "domain:read", "firewall:read", "image:read", "project:read", "reserved_ip:read", "spaces_key:read", "vpc:read")
 	return provider{
 		spec: `  devctl:provider: digitalocean
@@ -20,7 +21,6 @@ func digitalOcean(l *lab.Lab, cloud *dosim.Cloud, settings string) provider {
 		small: "s-1vcpu-2gb", larger: "s-2vcpu-4gb",
 		secrets: "DIGITALOCEAN_TOKEN=" + user + "\ndigitalocean-token=" + cloud.Token("reserved_ip:update") + "\n",
 		lose:    cloud.Lose,
-		roll:    func(node string) { l.Devctl("up", "--allow-replace", node) },
 	}
 }
 
@@ -41,5 +41,14 @@ func TestDigitalOceanWithPool(t *testing.T) {
 		p := digitalOcean(l, dosim.New(l), "")
 		p.needsUp, p.skip = true, []string{"firewall", "verify", "team", "ssh-keys", "autoscale", "backup", "restore", "etcd", "recover"}
 		rehearse(l, p)
+	})
+}
+
+func TestSmallDigitalOcean(t *testing.T) {
+	lab.Run(t, "digitalocean", func(l *lab.Lab) {
+		p := digitalOcean(l, dosim.New(l), "")
+		p.initFlags = []string{"--from", "digitalocean", "--region", dosim.Region, "--hosted-zone", account.Zone}
+		p.needsUp, p.zones = true, 1
+		rehearseSmall(l, p)
 	})
 }

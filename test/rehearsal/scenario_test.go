@@ -30,7 +30,7 @@ type provider struct {
 	secrets       string                // to import
 	lose          func(id string) error // ends a machine without a shutdown
 	needsUp       bool                  // only `up` creates lost main and data nodes again
-	roll          func(node string)     // applies a changed spec, and replaces a data node
+	zones         int                   // of a region
 	scaling       string                // more keys for the workers
 	skip          []string              // steps
 }
@@ -38,8 +38,13 @@ type provider struct {
 // backups is the user's own bucket.
 const backups = "kept"
 
-// nodes is the smallest number with which a stack survives the loss of any one.
-const nodes = 3 + 2 + 3
+// size is the number of nodes.
+type size struct{ mains, workers, data int }
+
+func (s size) nodes() int { return s.mains + s.workers + s.data }
+
+// fullSize is the smallest with which a stack keeps serving without any one node.
+var fullSize = size{mains: 3, workers: 2, data: 3}
 
 const spec = `config:
 %[1]s
@@ -78,6 +83,7 @@ volumes: {notes: {}}
 type scenario struct {
 	*lab.Lab
 	provider
+	size
 	compose string
 	checks  map[string]func() error
 }
@@ -110,16 +116,20 @@ var steps = []step{
 
 // rehearse creates a stack with data, and checks the data after each step.
 func rehearse(l *lab.Lab, p provider) {
-	s := &scenario{Lab: l, provider: p, compose: services}
+	s := &scenario{Lab: l, provider: p, size: fullSize, compose: services}
+	s.runAll((*scenario).up, steps)
+}
+
+func (s *scenario) runAll(up func(*scenario), steps []step) {
 	only := strings.Fields(strings.ReplaceAll(*chosen, ",", " "))
 	for _, name := range only {
 		if !slices.ContainsFunc(steps, func(one step) bool { return one.name == name }) {
-			l.T.Fatalf("-steps: unknown step %q", name)
+			s.T.Fatalf("-steps: unknown step %q", name)
 		}
 	}
-	s.run(step{"up", (*scenario).up})
+	s.run(step{"up", up})
 	for _, one := range steps {
-		if slices.Contains(only, one.name) || len(only) == 0 && !slices.Contains(p.skip, one.name) {
+		if slices.Contains(only, one.name) || len(only) == 0 && !slices.Contains(s.skip, one.name) {
 			s.run(one)
 		}
 	}
@@ -161,13 +171,18 @@ func importSecrets(l *lab.Lab, secrets string) {
 	}
 }
 
-func (s *scenario) up() {
+// prepare creates the bucket for backups, and the app.
+func (s *scenario) prepare() {
 	s.Check(s.Store.Create(backups))
 	s.Store.Expire(backups, 28)
 	s.Write("stacks/compose.yaml", services)
 	writeApp(s.Lab)
+}
+
+func (s *scenario) up() {
+	s.prepare()
 	if s.initFlags != nil {
-		s.initSpec()
+		s.initSpec("--size", "ha", "--domain", "rehearsal."+account.Zone)
 	}
 	s.writeSpec(s.small, s.small)
 	importSecrets(s.Lab, s.secrets)
@@ -199,7 +214,7 @@ func (s *scenario) waitFor(what string, reached func(api.Status) bool) (st api.S
 
 func (s *scenario) waitHealthy() api.Status {
 	return s.waitFor("a healthy stack", func(st api.Status) bool {
-		return st.Healthy && st.Settled && len(st.Nodes) == nodes && st.Etcd.Members == 3 && st.Etcd.Healthy == 3
+		return st.Healthy && st.Settled && len(st.Nodes) == s.nodes() && st.Etcd.Members == s.mains && st.Etcd.Healthy == s.mains
 	})
 }
 
@@ -231,11 +246,13 @@ func (s *scenario) loseNode(name string) {
 	lost := s.node(name)
 	s.Check(s.lose(lost.ID))
 	s.waitFor("the loss of "+name, func(st api.Status) bool { return !hasMachine(st, lost.ID) })
-	poll.Until(s.T, "the Redis Cluster without "+name, s.checkCluster)
+	if check := s.checks["the Redis Cluster"]; check != nil {
+		poll.Until(s.T, "the Redis Cluster without "+name, check)
+	}
 	if s.needsUp && lost.Role != api.RoleWorker {
 		s.Devctl("up")
 	}
-	s.waitFor("the successor of "+name, func(st api.Status) bool { return len(st.Nodes) == nodes })
+	s.waitFor("the successor of "+name, func(st api.Status) bool { return len(st.Nodes) == s.nodes() })
 	s.waitHealthy()
 }
 
@@ -281,7 +298,8 @@ func (s *scenario) badRelease() {
 func (s *scenario) rollNodes() {
 	before, name := s.waitHealthy(), s.volumeNode()
 	s.writeSpec(s.larger, s.larger)
-	s.roll(name)
+	s.Devctl("up", "--timeout", "20m")
+	s.Devctl("roll", name)
 	for _, n := range s.waitHealthy().Nodes {
 		replace := n.Name == name || n.Role == api.RoleWorker
 		if kept := hasMachine(before, n.ID); kept == replace || n.Outdated != (n.Role == api.RoleData && !replace) {

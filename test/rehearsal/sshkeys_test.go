@@ -105,7 +105,7 @@ func (s *scenario) sshKeys() {
 		s.T.Error("the open session has ended without an error")
 	}
 	after := s.waitFor("the keys on all nodes", func(st api.Status) bool {
-		return len(st.Nodes) == nodes && !strings.Contains(strings.Join(st.Problems, ""), "SSH")
+		return len(st.Nodes) == s.nodes() && !strings.Contains(strings.Join(st.Problems, ""), "SSH")
 	})
 	for _, n := range after.Nodes {
 		if keys := s.Devctl("exec", n.Name, "--", "cat", "/home/core/.ssh/authorized_keys.d/devctl"); keys != "" || !hasMachine(before, n.ID) {

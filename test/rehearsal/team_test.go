@@ -102,7 +102,8 @@ func (s *scenario) checkCopies() error {
 	}
 	slices.Sort(databases)
 	slices.Sort(folders)
-	return wantText(fmt.Sprint(databases, folders), nil, "[data-1 data-2 data-3] [data-1 data-2 data-3]")
+	all := []string{"data-1", "data-2", "data-3"}[:s.data]
+	return wantText(fmt.Sprint(databases, folders), nil, fmt.Sprint(all, all))
 }
 
 // team adds the wiki to the running stack. The later steps check it too.

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -154,6 +155,13 @@ func (l *Lab) FinishReboot(id string) error {
 		}
 	}
 	return fmt.Errorf("there is no machine %s", id)
+}
+
+// Runs reports whether the machine with an ID has started, and the cloud has not stopped it.
+func (l *Lab) Runs(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.machines, func(m *machine.Machine) bool { return m.ID == id && !m.Stopped.Load() })
 }
 
 // explain helps to find out why the test has failed.

@@ -56,6 +56,7 @@ func buildImages(t *testing.T) {
 	}
 	defer func() { _ = docker.Close() }()
 	spec := stacks.Spec{Composed: []api.Service{{Postgres: "any", Folders: []api.Volume{{Name: "any"}}}}} // these need more images
+	spec.Settings = map[string]any{api.SettingMonitoring: new(true)}
 	set, err := spec.Images(imageSet(t))
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"devctl/internal/clouds/metadata"
@@ -46,8 +47,9 @@ type Config struct {
 // Machine is a machine that has started.
 type Machine struct {
 	Config
-	Link      string // the router's interface to it
-	Container string // Docker's name for it
+	Link      string      // the router's interface to it
+	Container string      // Docker's name for it
+	Stopped   atomic.Bool // by Shutdown or Kill
 }
 
 // Variables are the environment of all programs on a machine.
@@ -136,12 +138,14 @@ func (m *Machine) Sh(script string) (string, error) {
 
 // Shutdown stops the machine's units, and then the machine. Like a cloud, it does not wait for ever.
 func (m *Machine) Shutdown() error {
+	defer m.Stopped.Store(true)
 	_, err := program.Output("docker", "stop", "-t", "180", m.Container)
 	return err
 }
 
 // Kill is a loss of power. The link goes first, so that no peer learns that its connections have ended.
 func (m *Machine) Kill() error {
+	defer m.Stopped.Store(true)
 	_, _ = program.Output("ip", "link", "delete", m.Link) // a machine that has stopped has none
 	_, err := program.Output("docker", "stop", "-t", "0", m.Container)
 	return err
