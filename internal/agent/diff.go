@@ -12,6 +12,7 @@ type wanted struct {
 	// Broken means that the files cannot be created now, for example because a secret is missing. The unit stays as it is.
 	Broken  bool
 	Volumes []string
+	Ports   []int  // of the node
 	Image   string // the unit that downloads its image, if there is one
 	Task    bool   // it is a run of a task, whose attempts are limited
 	Adapted string // why its files differ from those of the assignment
@@ -30,6 +31,7 @@ type applied struct {
 	Shard    int      `json:"shard,omitempty"`
 	Endpoint string   `json:"endpoint,omitempty"`
 	Volumes  []string `json:"volumes,omitempty"`
+	Ports    []int    `json:"ports,omitempty"`
 	// Singleton is that of an instance.
 	Singleton bool `json:"singleton,omitempty"`
 }
@@ -66,13 +68,14 @@ type task struct {
 
 // diff compares the wanted units with those that the agent owns, and with the state in systemd. Units to remove come
 // first, because a port may pass from one unit to the next. It does not wait: a later diff removes a unit that has to
-// stop first. A new unit is only installed when those with its volumes have stopped.
+// stop first. A new unit is only installed when those with its volumes or ports have stopped.
 //
 // With again set, it also starts wanted units that do not run. systemd itself restarts crashed units. So such a unit
 // was stopped by hand, or systemd gave up.
 func diff(want map[string]wanted, owned map[string]applied, live map[string]unitState, again bool) []task {
 	var tasks []task
 	var inUse []string // volumes of the units that have to stop
+	var bound []int    // their ports
 	for _, unit := range slices.Sorted(maps.Keys(owned)) {
 		if _, ok := want[unit]; ok {
 			continue
@@ -80,6 +83,7 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 		state := live[unit]
 		if !state.rests() {
 			inUse = append(inUse, owned[unit].Volumes...)
+			bound = append(bound, owned[unit].Ports...)
 		}
 		switch {
 		case state.rests():
@@ -97,6 +101,8 @@ func diff(want map[string]wanted, owned map[string]applied, live map[string]unit
 		state := live[unit]
 		switch {
 		case !ok && slices.ContainsFunc(w.Volumes, func(name string) bool { return slices.Contains(inUse, name) }):
+		// Its start would take the port's rule away. Clients would then wait at podman's own socket, until that is closed.
+		case slices.ContainsFunc(w.Ports, func(port int) bool { return slices.Contains(bound, port) }):
 		// A new machine gets all units of its predecessor at once. Their failed starts would slow down the downloads.
 		case !ok && want[w.Image].Hash != "" && live[w.Image].Active != "active":
 		case !ok:

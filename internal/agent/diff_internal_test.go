@@ -128,3 +128,17 @@ func TestFailedRunStaysFailed(t *testing.T) {
 		}
 	}
 }
+
+// A node that was away hears at once that one instance has left, and that another one gets its port.
+func TestDiffWaitsForAPort(t *testing.T) {
+	t.Parallel()
+	const old, heir = "app-api-1.service", "app-web-2.service"
+	want := map[string]wanted{heir: {Hash: "h", Ports: []int{20001, 29999}}}
+	owned := map[string]applied{old: {Hash: "h", Ports: []int{20001}}}
+	for state, installs := range map[unitState]bool{running: false, stopping: false, stopped: true} {
+		tasks := diff(want, owned, map[string]unitState{old: state}, true)
+		if slices.ContainsFunc(tasks, func(t task) bool { return t.Kind == install }) != installs {
+			t.Errorf("while the old instance is %s: %v", state.Active, tasks)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
 	"devctl/units"
 )
 
@@ -202,6 +203,7 @@ func (r *reconciler) render(ctx context.Context) {
 		w := wanted{Hash: a.Hash, Content: content, Broken: err != nil, Adapted: reason}
 		if a.Instance != nil {
 			w.Volumes, w.Task = a.Instance.Volumes, a.Instance.Run > 0
+			w.Ports = slices.Sorted(slices.Values(schedule.NodePorts(a)))
 		}
 		if units.IsImage(a.Needs) {
 			w.Image = a.Needs
@@ -287,7 +289,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		}
 		a, w := r.desired[unit], r.want[unit]
 		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes,
-			Singleton: a.Instance != nil && a.Instance.Singleton}
+			Ports: w.Ports, Singleton: a.Instance != nil && a.Instance.Singleton}
 	}
 	r.owned = owned
 	if err := saveOwned(r.stateFile, owned); err != nil {
