@@ -34,6 +34,8 @@ type RedisSpec struct {
 	Endpoint string `json:"endpoint,omitempty"`
 	// Open lets clients in without a login.
 	Open bool `json:"open,omitempty"`
+	// Engine is also that of new servers, unless they ask for another one.
+	Engine Engine `json:"engine,omitempty"`
 }
 
 // Defaults for Redis failover, in seconds.

@@ -57,6 +57,11 @@ type RedisServer struct {
 	PerNode int `json:"perNode,omitempty"`
 	// Restoring is the name of a backup of which it only has a part so far.
 	Restoring string `json:"restoring,omitempty"`
+	Engine    Engine `json:"engine,omitempty"`
+	// Linked is set once the services that name it can connect.
+	Linked bool `json:"linked,omitempty"`
+	// Environment names the one with which it is deleted, if any.
+	Environment string `json:"environment,omitempty"`
 	// Replicas is the wanted number of copies in addition to the first one. The fields below are only used if there are any.
 	Replicas int    `json:"replicas,omitempty"`
 	Group    string `json:"group,omitempty"`   // its name for the Sentinels; no other server ever had it
@@ -72,14 +77,18 @@ type SavedServer struct {
 	Durable  bool   `json:"durable,omitempty"`
 	Instance string `json:"instance,omitempty"`
 	PerNode  int    `json:"perNode,omitempty"`
+	Engine   Engine `json:"engine,omitempty"`
 }
 
 // Saved returns the servers that belong into a backup: all but those that are deleted, or end by themselves.
 func Saved(all []RedisServer) []SavedServer {
 	var out []SavedServer
 	for _, s := range all {
-		if !s.Deleted && !s.FromPage() {
-			out = append(out, SavedServer{Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable, Instance: s.Instance, PerNode: s.PerNode})
+		if !s.Deleted && !s.FromPage() && s.Environment == "" {
+			out = append(out, SavedServer{
+				Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable,
+				Instance: s.Instance, PerNode: s.PerNode, Engine: s.Engine,
+			})
 		}
 	}
 	return out
@@ -153,6 +162,7 @@ type RedisServerRequest struct {
 	Memory   int64  `json:"memory,omitempty"`   // bytes
 	Replicas *int   `json:"replicas,omitempty"` // copies in addition to the first one
 	Durable  bool   `json:"durable,omitempty"`  // only for POST
+	Engine   Engine `json:"engine,omitempty"`   // a new server gets that of the stack
 	// ID lets a controller recognize a POST that is repeated because its answer was lost. It is sent as ?request=ID.
 	ID string `json:"-"`
 }

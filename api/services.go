@@ -89,6 +89,7 @@ type Service struct {
 	// Postgres names its database, see SplitPostgres.
 	Postgres string         `json:"postgres,omitempty"`
 	Metrics  ServiceMetrics `json:"metrics,omitzero"`
+	ServerLink
 }
 
 // Trigger says when a service runs that ends by itself: at fixed times, or when instances of other services go up or down.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"devctl/api"
 )
 
 // App is what the Compose files of a project need from a new stack.
@@ -15,6 +17,8 @@ type App struct {
 	Parts    []AppPart
 	Volumes  bool
 	Postgres bool
+	Servers  bool // a service names a Redis server
+	Valkey   bool // the stack on which it runs today has this engine
 	Redis    bool // the stack on which it runs today has a Redis Cluster
 }
 
@@ -43,6 +47,7 @@ func (p *Project) FindApp(dir, from string) (app App, err error) {
 		model.Services = composeFilesIn(p.Root)
 	}
 	app.Redis = model.Redis.Shards > 0
+	app.Valkey = api.Engine(model.Redis.Engine) == api.EngineValkey
 	for i := range model.Services {
 		file, name := model.ComposeFile(i)
 		folder, err := physical(filepath.Dir(file))

@@ -256,6 +256,7 @@ func (s *Spec) wanted() api.Deployment {
 		MaxLag:        s.Redis.Failover.MaxLag.Seconds(),
 		MaxWait:       s.Redis.Failover.MaxWait.Seconds(),
 		Open:          s.Redis.Open,
+		Engine:        api.Engine(s.Redis.Engine).Stored(),
 	}
 	balancer := api.BalancerSpec{Instances: min(balancers, s.Nodes.Worker.Min), Port: s.EndpointPort(), StatsPort: s.Endpoint.StatsPort, TLS: s.Endpoint.TLS}
 	balancer.Shards = s.ShardPorts()

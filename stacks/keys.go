@@ -163,7 +163,7 @@ func commonKeys() []key {
 			field: func(s *Spec) any { return &s.Nodes.Data.Disk }},
 
 		{path: "devctl:redis", doc: "The Redis Cluster.",
-			want: "a mapping with the keys shards, replicas, maxmemory, failover and open"},
+			want: "a mapping with the keys shards, replicas, maxmemory, failover, open and engine"},
 		{path: "devctl:redis.shards", example: 3, min: 0, max: api.MaxShards,
 			doc:   "Number of shards. Redis Cluster needs three primaries to agree on a failover. With 0, the stack has no Redis and no data nodes.",
 			want:  wantShards,
@@ -183,6 +183,11 @@ func commonKeys() []key {
 				"change all keys, and read the password of the replicas.",
 			want:  "true or false",
 			field: func(s *Spec) any { return &s.Redis.Open }},
+		{path: "devctl:redis.engine", example: string(api.EngineValkey), want: "redis or valkey",
+			doc: "The program of the cluster and of new Redis servers: Redis 7.0 or Valkey 8. A running cluster changes " +
+				"to Valkey in place, but only returns through a backup. Default: redis.",
+			enum:  []string{string(api.EngineRedis), string(api.EngineValkey)},
+			field: func(s *Spec) any { return &s.Redis.Engine }},
 		{path: "devctl:redis.failover", doc: "When a replica takes over from a primary that does not respond.",
 			want: "a mapping with the keys maxLag and maxWait"},
 		{path: "devctl:redis.failover.maxLag", example: "30s", min: int(10 * time.Second),

@@ -74,6 +74,9 @@ func (s *Spec) missingBackups() (out []Problem) {
 	if s.Redis.Shards > 0 {
 		data = append(data, "the Redis Cluster")
 	}
+	if slices.ContainsFunc(s.Composed, func(service api.Service) bool { return service.Server != "" }) {
+		data = append(data, "the Redis servers")
+	}
 	if s.cloud() && s.Backups.Bucket == "" && len(data) > 0 {
 		out = append(out, s.source.problem("devctl:backups", "", "is missing, so nothing backs up "+
 			strings.Join(data, " or ")+": create a bucket, and add the line `devctl:backups: {bucket: NAME}`"))

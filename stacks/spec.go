@@ -183,7 +183,8 @@ type Redis struct {
 	Replicas  int      `json:"replicas"`  // per primary
 	MaxMemory Size     `json:"maxmemory"` // per instance
 	Failover  Failover `json:"failover"`
-	Open      bool     `json:"open,omitempty"` // clients need no login
+	Open      bool     `json:"open,omitempty"`   // clients need no login
+	Engine    string   `json:"engine,omitempty"` // an api.Engine
 }
 
 // Failover says when a replica takes over from a primary that does not respond.

@@ -40,6 +40,7 @@ func DeployedValues(d api.Deployment) Values {
 	values.set("endpoint.tls", d.Balancer.TLS)
 	values.set("endpoint.trustedProxies", d.Endpoint.TrustedProxies)
 	values.set("redis.open", d.Redis.Open)
+	values.set("redis.engine", d.Redis.Engine)
 	if d.Redis.Shards > 0 {
 		values.set("redis.replicas", d.Redis.Replicas)
 		values.set("redis.maxmemory", Size(d.Redis.MaxMemory))

@@ -27,6 +27,7 @@ func (l *leader) keepCertificate(ctx context.Context, s state) error {
 	if !s.deployment.Endpoint.Platform.Cloud() {
 		names = append(names, "127.0.0.1") // for the clients of a gateway
 	}
+	names = append(names, "localhost") // older versions of pg for Node.js verify this name instead of an IP address
 	reason := s.endpoint.Due(l.authority.Cert, names, l.now())
 	if reason == "" {
 		return nil

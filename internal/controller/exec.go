@@ -11,6 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/execstream"
 	"devctl/internal/base/duplex"
+	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -87,9 +88,7 @@ func (s state) ownService(node, unit string) (api.Service, error) {
 	if at < 0 {
 		return api.Service{}, kind.Refuse(http.StatusConflict, "", "%.80q on %.80q is not one of your services", unit, node)
 	}
-	service := *s.deployment.Service(s.assignments[at].Service)
-	service.Disk = s.assignments[at].Instance.Disk
-	return service, nil
+	return containers.AsAssigned(*s.deployment.Service(s.assignments[at].Service), s.assignments[at]), nil
 }
 
 // dialExec returns a connection at which the agent with this address waits for a command.

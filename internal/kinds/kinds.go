@@ -25,6 +25,7 @@ import (
 	"devctl/internal/kinds/redisservers"
 	"devctl/internal/kinds/routes"
 	"devctl/internal/kinds/transport"
+	"devctl/internal/kinds/valkey"
 	"devctl/internal/kinds/volumebackups"
 )
 
@@ -40,6 +41,7 @@ var All = []kind.Kind{
 	login.Kind,
 	redishost.Kind,
 	redisservers.Kind,
+	valkey.Kind,
 	postgreshost.Kind,
 	postgresservers.Kind,
 	postgresbackups.Kind,
@@ -99,6 +101,11 @@ func PartOf(a api.Assignment) (out int) {
 // Saved reports whether a node has such a copy complete on its disk.
 func Saved(n api.NodeRecord, a api.Assignment) bool {
 	return slices.ContainsFunc(All, func(k kind.Kind) bool { return k.Saved != nil && k.Part(a) > 0 && k.Saved(n, a) })
+}
+
+// Stranded reports whether such a copy can only get in sync after it has changed.
+func Stranded(a api.Assignment, current []api.Assignment, nodes kind.Nodes) bool {
+	return slices.ContainsFunc(All, func(k kind.Kind) bool { return k.Stranded != nil && k.Stranded(a, current, nodes) })
 }
 
 // ChecksPasswords reports whether a unit is a copy of data that the Passwords of its kind protect. Its files have their hashes.

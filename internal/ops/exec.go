@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/suggest"
+	"devctl/internal/kinds/containers"
 	"devctl/internal/ops/remote"
 	"devctl/stacks"
 )
@@ -143,7 +144,7 @@ func (o Once) Run(ctx context.Context, name string, argv []string) error {
 	if err != nil {
 		return err
 	}
-	service.Disk = found.Instance.Disk
+	service = containers.AsAssigned(service, found)
 	number := 1 + rand.N[uint16](math.MaxUint16)
 	req := api.ExecRequest{Action: api.ExecRun, Node: found.Node, Unit: found.Unit, Number: number, Argv: argv}
 	err = o.Attach(ctx, Command{req, service})

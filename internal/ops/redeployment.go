@@ -225,7 +225,8 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		base.AddServices(&before, before.Services)
 		spec.AddServices(&after, after.Services)
 		before.Postgres = postgreshost.Arrange(before)
-		now.Deployment, now.Postgres = &before, before.Postgres
+		before.Servers = arrangeServers(before)
+		now.Deployment, now.Postgres, now.Servers = &before, before.Postgres, before.Servers
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}
@@ -284,6 +285,7 @@ func redeployment(want api.Deployment, now api.Assigned) Redeployment {
 		}
 	}
 	want.Postgres = postgreshost.Arrange(want)
+	want.Servers = arrangeServers(want)
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.OwnServices()
 	if now.Deployment != nil {

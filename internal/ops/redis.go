@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/kinds/redisservers"
 	"devctl/internal/redis"
 	"devctl/stacks"
 )
@@ -31,6 +32,9 @@ type Servers interface {
 
 // ServerUser is the user of every Redis server, so that clients can log in with the password alone.
 const ServerUser = "default"
+
+// arrangeServers returns the servers of a deployment, with those that its services would create.
+func arrangeServers(d api.Deployment) []api.RedisServer { return redisservers.Arrange(d) }
 
 // ServerChange is Servers.CreateRedis or Servers.UpdateRedis.
 type ServerChange func(Servers, context.Context, api.RedisServerRequest) (api.RedisServerStatus, error)

@@ -29,7 +29,7 @@ func Files(spec api.RedisSpec, shard int, self api.Identity, valid map[string][]
 	}
 	files = []api.File{
 		file("redis.conf", config(spec, shard, self, data, path.Join(folder, "users.acl"))),
-		file("users.acl", defaultUser(spec.Open)+users(valid)),
+		file("users.acl", defaultUser(spec.Open)+users(spec.Engine, valid)),
 	}
 	if spec.Open {
 		files[0].Content += "\n# Redis would only let its own machine in.\nprotected-mode no\n"
@@ -142,8 +142,17 @@ func defaultUser(open bool) string {
 	return "user default reset off sanitize-payload ~* &* +@all\n"
 }
 
+// handshakeRules returns what a replica may tell its primary. Valkey must not learn its version: CLUSTER SETSLOT would
+// then wait for that replica, and crash the primary in migrate.lua. It treats a replica without a version as Redis does.
+func handshakeRules(engine api.Engine) string {
+	if engine == api.EngineValkey {
+		return "+replconf|listening-port +replconf|ip-address +replconf|capa +replconf|ack +replconf|rdb-only"
+	}
+	return "+replconf"
+}
+
 // users returns the rest of the ACL file. AUTH, HELLO and QUIT need no permission. valid is Deployment.Passwords.
-func users(valid map[string][]string) string {
+func users(engine api.Engine, valid map[string][]string) string {
 	user := func(name, secret string, rules ...string) string {
 		hashes := valid[secret]
 		if len(hashes) == 0 {
@@ -160,7 +169,7 @@ func users(valid map[string][]string) string {
 		"+cluster", "-cluster|reset", "-cluster|flushslots", "-cluster|delslots", "-cluster|delslotsrange") +
 		// A replica connects to its primary as this user. openCommand adds +psync once the member owns or holds keys.
 		// Otherwise a primary that came back empty would empty its replicas.
-		user(api.RedisUserReplication, api.SecretRedisReplication, "+ping", "+replconf") +
+		user(api.RedisUserReplication, api.SecretRedisReplication, "+ping", handshakeRules(engine)) +
 		// HAProxy's health check.
 		user(api.RedisUserCheck, api.SecretRedisCheck, "+ping", "+info", "+cluster|info") +
 		user(api.RedisUserApp, api.SecretRedisApp, clientRules)

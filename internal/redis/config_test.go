@@ -128,7 +128,7 @@ func TestTransactionsSurviveARestart(t *testing.T) {
 	if keys, err := s.as(adminCreds).DBSize(t.Context()).Result(); err != nil || keys != 2 {
 		t.Errorf("%d of 2 keys are left: %v", keys, err)
 	}
-	if !Renews("user default reset off sanitize-payload\n"+users(nil), defaultUser(false)+users(nil)) {
+	if !Renews("user default reset off sanitize-payload\n"+users("", nil), defaultUser(false)+users("", nil)) {
 		t.Error("the members of an older devctl restart for this")
 	}
 }

@@ -87,6 +87,7 @@ func FuzzFindHoles(f *testing.F) {
 func TestMendLog(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir(), api.RedisSpec{MaxMemory: 16 << 20, NodeTimeoutMS: 2000}, 1, "data-1", loopback()+".7")
+	s.args = []string{"--aof-use-rdb-preamble", "no"} // redis-check-aof then also reads the files of Valkey
 	s.start()
 	s.kill()
 	_, log, err := storedIn(s.data)

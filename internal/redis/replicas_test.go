@@ -65,7 +65,7 @@ func newReplicated(t *testing.T, network string, spec api.RedisServer) *replicat
 		if err := errors.Join(os.WriteFile(users, []byte(files[0].Content), 0o600), os.WriteFile(filepath.Join(dir, "sentinel.conf"), []byte("sentinel announce-ip "+address+"\n"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		r.watchers = append(r.watchers, program.Start(t, "redis-server", filepath.Join(dir, "sentinel.conf"), "--sentinel",
+		r.watchers = append(r.watchers, program.Start(t, program.RedisServer(t), filepath.Join(dir, "sentinel.conf"), "--sentinel",
 			"--port", fmt.Sprint(api.SentinelPort), "--bind", address, "--aclfile", users, "--dir", dir))
 		r.sentinels = append(r.sentinels, fmt.Sprintf("%s:%d", address, api.SentinelPort))
 	}
@@ -113,7 +113,7 @@ func (c *serverCopy) start(t *testing.T) {
 func (c *serverCopy) run(t *testing.T) {
 	t.Helper()
 	// The Sentinels let it rewrite its configuration. That must fail, as in its container.
-	c.process = program.Start(t, "/bin/sh", "-c", `exec redis-server - <"$0"`, filepath.Join(c.dir, "server.conf"))
+	c.process = program.Start(t, "/bin/sh", "-c", `exec "$0" - <"$1"`, program.RedisServer(t), filepath.Join(c.dir, "server.conf"))
 }
 
 func (c *serverCopy) join(t *testing.T) {
@@ -433,7 +433,7 @@ func (r *replicated) signalSentinels(s syscall.Signal) {
 }
 
 // refusals matches what Redis says if a user may not do something.
-var refusals = regexp.MustCompile("^NOPERM |^ERR DEBUG command not allowed|^ERR The user executing the script can't publish")
+var refusals = regexp.MustCompile("ACL failure in script|^NOPERM |^ERR DEBUG command not allowed|^ERR The user executing the script can't publish")
 
 // TestReplicatedRights checks what clients of a server with replicas may do. They must not become its manager, nor tell the Sentinels
 // anything.

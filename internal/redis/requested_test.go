@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // TestServer runs a Redis server on request. It must obey its limits, keep its data when it is killed, and let clients do only
@@ -30,7 +31,7 @@ func TestServer(t *testing.T) {
 	client := goredis.NewClient(&goredis.Options{Addr: address + ":6379", Password: "geheim", Protocol: 2, DisableIdentity: true})
 	defer client.Close()
 	start := func() *exec.Cmd {
-		server := exec.Command("redis-server", conf, "--logfile", filepath.Join(dir, "log"))
+		server := exec.Command(program.RedisServer(t), conf, "--logfile", filepath.Join(dir, "log"))
 		if err := server.Start(); err != nil {
 			t.Fatal(err)
 		}

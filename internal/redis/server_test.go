@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 // password returns the value of a secret in the tests.
@@ -76,6 +77,7 @@ func loopback() string {
 func newServer(t *testing.T, root string, spec api.RedisSpec, shard int, node, address string) *server {
 	t.Helper()
 	base := filepath.Join(root, node)
+	spec.Engine = program.Engine()
 	files, dirs := Files(spec, shard, api.Identity{Name: node, Address: address}, nil)
 	place := strings.NewReplacer(api.ServicesDir, filepath.Join(base, "services"), api.DataDir, filepath.Join(base, "data"),
 		"bind "+address+" 127.0.0.1", "bind "+address)
@@ -102,11 +104,7 @@ func (s *server) start() {
 	if err := os.MkdirAll(s.data, 0o700); err != nil {
 		s.t.Fatal(err)
 	}
-	program, err := exec.LookPath("redis-server")
-	if err != nil {
-		s.t.Fatalf("install the Debian package redis-server: %v", err)
-	}
-	s.process = exec.Command(program, append([]string{s.conf, "--logfile", s.log}, s.args...)...)
+	s.process = exec.Command(program.RedisServer(s.t), append([]string{s.conf, "--logfile", s.log}, s.args...)...)
 	s.process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := s.process.Start(); err != nil {
 		s.t.Fatal(err)

@@ -44,6 +44,7 @@ var parts = []part{
 	{"ports", (*bench).ports},
 	{"sites", (*bench).sites},
 	{"crowd", (*bench).crowd},
+	{"valkey", (*bench).engines},
 	{"reshard", (*bench).reshard},
 	{"folders", (*bench).folders},
 	{"postgres-failover", (*bench).postgresFailover},

@@ -22,11 +22,14 @@ const portion = 10_000
 // of shards. With soaking there are a million keys.
 func TestBackup(t *testing.T) {
 	t.Parallel()
+	backUpAndRestore(t, newStack(t, "e2ebackup", "198.18.79.0/24"))
+}
+
+func backUpAndRestore(t *testing.T, s *stack) {
 	total := 50_000
 	if soaking() {
 		total = 1_000_000
 	}
-	s := newStack(t, "e2ebackup", "198.18.79.0/24")
 	s.editSpec(t, "maxmemory: 64MiB", "maxmemory: 256MiB")
 	s.must(t, "up", "--yes")
 	docker(t, "kill", "devctl-"+s.name+"-backup-store") // the supervisor starts it again
@@ -52,7 +55,7 @@ func TestBackup(t *testing.T) {
 	if left := s.labelled(t); len(left) > 0 {
 		t.Errorf("destroy left %v", left)
 	}
-	if want := "docker volume rm devctl-e2ebackup-backups"; !strings.Contains(r.stderr, want) {
+	if want := "docker volume rm devctl-" + s.name + "-backups"; !strings.Contains(r.stderr, want) {
 		t.Errorf("destroy does not say %q:\n%s", want, r.stderr)
 	}
 	latest := func(table string) string { // its name

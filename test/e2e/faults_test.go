@@ -23,7 +23,10 @@ import (
 // must stay the same.
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, "e2efault", "198.18.80.0/24")
+	injectFaults(t, newStack(t, "e2efault", "198.18.80.0/24"))
+}
+
+func injectFaults(t *testing.T, s *stack) {
 	s.must(t, "up", "--yes")
 	writeAndReadBack(t, s.client(t), "before")
 	s.step(t, "a unit cannot start", breakUnits)

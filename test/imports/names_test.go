@@ -27,7 +27,7 @@ var names = []struct {
 			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
 			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go", "internal/ops/verify/redis.go",
 			"internal/backup/part.go", "internal/ops/redisbackups.go", "internal/cli/view/backups.go", "internal/cli/backupcmd/restore.go",
-			"internal/ops/backupcheck/redis.go", "internal/proxy/gateway", "internal/cli/session/gateway.go",
+			"internal/ops/backupcheck/redis.go", "internal/ops/compose/redis.go", "api/redisengine.go", "internal/kinds/valkey", "internal/proxy/gateway", "internal/cli/session/gateway.go",
 			"internal/redis/bench", "internal/kinds/alarms", "internal/kinds/chaos/holdings.go", "internal/ops/drill/redis.go",
 		},
 		exceptions: []string{

@@ -1,5 +1,5 @@
-// Package rdb reads the data files of Redis 7.0. It finds where each value ends but does not decode values, because
-// RESTORE accepts them as they are in the file.
+// Package rdb reads the data files of Redis 7.0 and Valkey 8. It finds where each value ends but decodes few values,
+// because RESTORE accepts them as they are in the file.
 package rdb
 
 import (
@@ -55,10 +55,11 @@ type Entry struct {
 
 // Reader reads the entries of one file.
 type Reader struct {
-	in  *bufio.Reader
-	err error  // the first error; after it, nothing is read
-	sum uint64 // of everything read so far
-	db  uint64 // of the next keys
+	in      *bufio.Reader
+	version int
+	err     error  // the first error; after it, nothing is read
+	sum     uint64 // of everything read so far
+	db      uint64 // of the next keys
 	// kept is what was read while keep was set.
 	kept []byte
 	keep bool
@@ -70,10 +71,12 @@ type Reader struct {
 func NewReader(r io.Reader) *Reader {
 	d := &Reader{in: bufio.NewReaderSize(r, 64<<10)}
 	head := d.take(9)
-	if found, err := strconv.Atoi(string(head[5:])); d.err == nil && (string(head[:5]) != "REDIS" || err != nil) {
+	found, err := strconv.Atoi(string(head[5:]))
+	d.version = found
+	if d.err == nil && (string(head[:5]) != "REDIS" || err != nil) {
 		d.err = errors.New("this is not a file of Redis data")
-	} else if d.err == nil && found != version {
-		d.err = fmt.Errorf("the file has version %d of Redis' format, and only version %d is supported", found, version)
+	} else if d.err == nil && found != version && found != valkeyVersion {
+		d.err = fmt.Errorf("the file has version %d of Redis' format, and only %d and %d are supported", found, version, valkeyVersion)
 	}
 	return d
 }
@@ -119,7 +122,7 @@ func (d *Reader) Next() (Entry, error) {
 			if d.err != nil {
 				break
 			}
-			e.Key, e.DB = d.key(), d.db
+			e.Key, e.DB = d.text(), d.db
 			d.kept, d.keep = append(d.kept[:0], kind), !d.skim
 			d.value(kind)
 			e.Payload = d.payload()
@@ -175,16 +178,22 @@ func (d *Reader) value(kind byte) {
 			d.strings(1)
 		})
 	case typeStream:
-		d.stream()
+		d.stream(false)
+	case typeStreamActive:
+		d.kept[0] = typeStream
+		d.stream(true)
+	case typeSetPacked:
+		d.unpackSet()
 	default:
 		if d.err == nil {
-			d.err = fmt.Errorf("the type %d of a value is unknown: Redis 7.0 without modules does not write it", kind)
+			d.err = fmt.Errorf("the type %d of a value is unknown: Redis 7.0 and Valkey 8 do not write it without modules", kind)
 		}
 	}
 }
 
-// stream reads the value of a stream: its entries, its counters, and the groups with their consumers.
-func (d *Reader) stream() {
+// stream reads the value of a stream: its entries, its counters, and the groups with their consumers. With active,
+// it drops the second time of each consumer.
+func (d *Reader) stream(active bool) {
 	const id, milliseconds = 16, 8
 	d.each(func() { d.strings(2) })
 	// These are the number of entries, last ID, first ID, last deleted ID, and number of entries ever added. Here an ID is
@@ -200,6 +209,10 @@ func (d *Reader) stream() {
 		d.each(func() { // consumers
 			d.strings(1)
 			d.pass(milliseconds)
+			if kept := len(d.kept); active {
+				d.pass(milliseconds)
+				d.kept = d.kept[:kept]
+			}
 			d.each(func() { d.pass(id) }) // their pending entries
 		})
 	})
@@ -277,8 +290,8 @@ func (d *Reader) strings(n int) {
 	}
 }
 
-// key reads one string and unpacks it.
-func (d *Reader) key() []byte {
+// text reads one string and unpacks it.
+func (d *Reader) text() []byte {
 	size, packed := d.header()
 	switch {
 	case !packed:

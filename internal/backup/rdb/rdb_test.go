@@ -22,11 +22,13 @@ import (
 // server starts a real redis-server that listens on a socket in its own folder.
 func server(t *testing.T, args ...string) (client *redis.Client, dir string) {
 	t.Helper()
-	program, err := exec.LookPath("redis-server")
+	return serverOf(t, "redis-server", args...)
+}
+
+func serverOf(t *testing.T, program string, args ...string) (client *redis.Client, dir string) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "rdb-*") // the path of a socket has at most 107 bytes
 	if err != nil {
-		t.Fatalf("install the Debian package redis-server: %v", err)
-	}
-	if dir, err = os.MkdirTemp("", "rdb-*"); err != nil { // the path of a socket has at most 107 bytes
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
@@ -204,7 +206,7 @@ func TestDamage(t *testing.T) {
 		want string
 	}{
 		"another file":       {[]byte("PK\x03\x04 something else"), "this is not a file of Redis data"},
-		"a later version":    {append([]byte("REDIS0011"), data[9:]...), "the file has version 11 of Redis' format, and only version 10 is supported"},
+		"a later version":    {append([]byte("REDIS0012"), data[9:]...), "the file has version 12 of Redis' format, and only 10 and 11 are supported"},
 		"more than one file": {append(bytes.Clone(data), data...), "the file is damaged: data follows its end"},
 	} {
 		if _, err := rdb.Count(bytes.NewReader(tc.data)); err == nil || err.Error() != tc.want {
@@ -221,6 +223,7 @@ func FuzzReader(f *testing.F) {
 		head + "\xfc00000000\x00\xc3\x05\x0c\x00a\xe0\x02\x00\x01b", // a compressed key
 		head + "\x00\x81\xff\xff\xff\xff\xff\xff\xff\xff",           // a wrong length
 		head + "\x13\x01s\x01\x0100000000\x01\x01g0000",             // a stream
+		"REDIS0011\x14\x01s\x0c000000\x81a\x02\x07\x01\xff",         // a packed set
 		head + "\x12\x01l\x02\x02\x01a\x01\x01b", head + "\x05\x01z\x01\x01a00000000", head + "\x04\x01h\x01\x01a\x01b",
 	} {
 		f.Add([]byte(seed))

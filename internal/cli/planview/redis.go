@@ -8,6 +8,7 @@ import (
 	"devctl/api"
 	"devctl/ignition/diff"
 	"devctl/internal/engine"
+	"devctl/internal/kinds/valkey"
 	"devctl/internal/ops/resources"
 	"devctl/internal/redis"
 	"devctl/stacks"
@@ -70,12 +71,34 @@ func (d *Deployment) knowsServices() bool {
 	return d.compared() && d.Unreadable == nil && len(d.Before) > 0
 }
 
+// ofServer compares the Redis servers of a service.
+func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
+	copies := filter(before, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: s.Server}.Service() })
+	switch {
+	case old.Server == "" || old.Server == s.Server:
+	case s.Server == "":
+		r.add(NoticeDataLoss, "%s no longer gets Redis server %s, which keeps its data.", s.Name, old.Server)
+	case len(copies) > 0:
+		r.add(NoticeDataLoss, "%s gets another Redis server, %s. Its data stays in %s.", s.Name, s.Server, old.Server)
+	default:
+		r.add(NoticeDataLoss, "%s gets the new, empty Redis server %s. Its data stays in %s.", s.Name, s.Server, old.Server)
+	}
+	if s.ServerEngine == api.EngineValkey && len(copies) > 0 && !slices.ContainsFunc(copies, valkey.Runs) {
+		r.add(NoticeProtection, "Redis server %s of %s %s", s.Server, s.Name, toValkey)
+	}
+}
+
+const toValkey = "changes to Valkey. The only way back to Redis is through a backup."
+
 func (r *risks) ofShards(before, after stacks.Values) {
 	if before["redis.shards"] == "0" {
 		return
 	}
 	if before["redis.open"] == "" && after["redis.open"] != "" {
 		r.add(NoticeProtection, "Redis lets clients in without a password.")
+	}
+	if engine := after["redis.engine"]; engine == string(api.EngineValkey) && len(before) > 0 && before["redis.engine"] != engine {
+		r.add(NoticeProtection, "The Redis Cluster %s", toValkey)
 	}
 	if after["redis.shards"] == "0" {
 		r.add(NoticeDataLoss, "The Redis Cluster is removed with its data.")

@@ -34,6 +34,7 @@ func risksOf(in Input) []Risk {
 			r.ofVolumes(old, d.ServicesAfter)
 			if s := find(d.ServicesAfter, old.Name); s != nil {
 				r.ofDatabase(old, *s, d.Databases)
+				r.ofServer(old, *s, d.Before)
 				r.ofConnections(old, *s)
 			}
 		}

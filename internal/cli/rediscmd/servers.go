@@ -17,6 +17,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/kinds/redisservers"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
 	"devctl/stacks"
@@ -34,6 +35,7 @@ type serverView struct {
 	// Replicas are the nodes of its replicas.
 	Replicas []string    `json:"replicas,omitempty"`
 	Memory   stacks.Size `json:"memory"`
+	Engine   api.Engine  `json:"engine"`
 	Address  string      `json:"address"`
 	Port     int         `json:"port"`
 	URL      string      `json:"url"`
@@ -46,7 +48,7 @@ func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 	endpoint, s.Port = view.ForClients(endpoint, s.Port)
 	v := serverView{
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
-		Created: s.Created, Instance: s.Instance,
+		Created: s.Created, Instance: s.Instance, Engine: cmp.Or(s.Engine, api.EngineRedis),
 	}
 	v.URL, v.TLSURL = view.LoginURLs(view.JoinPort(endpoint, s.Port), url.UserPassword(ops.ServerUser, s.Password), s.TLS, s.Password != "")
 	return v
@@ -57,12 +59,13 @@ func newRedisCreateCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	var replicas int
 	var durable bool
-	memory := 64 * stacks.MiB
+	var engine string
+	memory := stacks.Size(redisservers.DefaultMemory)
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a Redis server, and print its address",
 		Long: `Creates a Redis server and waits until it answers. Then it prints the URL for clients, with the password. The address
-stays the same as long as the server exists.
+stays the same as long as the server exists. A service in a Compose file only needs "x-devctl: {redis: NAME}".
 
 The server refuses writes when its data reaches --memory. One node keeps its data on disk. If that machine is lost,
 the server waits until the machine is back.
@@ -78,12 +81,15 @@ or portCidrs.redisServers.`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}, timeout, format, true)
+			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}
+			req.Engine = api.Engine(engine)
+			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, req, timeout, format, true)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
 	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of copies that can take over")
 	cmd.Flags().BoolVar(&durable, "durable", false, "write to the disk before a write is confirmed (slower)")
+	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: redis or valkey (default: devctl:redis.engine)")
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
 	session.AddFormat(cmd, &format)
 	return cmd
@@ -135,29 +141,34 @@ func newRedisUpdateCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var memory stacks.Size
+	var engine string
 	var replicas int
 	cmd := &cobra.Command{
-		Use:   "update NAME [--memory SIZE] [--replicas N]",
-		Short: "Change the memory or the replicas of a Redis server",
+		Use:   "update NAME [--memory SIZE] [--replicas N] [--engine valkey]",
+		Short: "Change the memory, the replicas or the engine of a Redis server",
 		Long: `Changes the maximum size of the data or the number of replicas, and waits until the server is as wanted. Clients
-keep their connections, unless their primary is one of the copies that go.`,
+keep their connections, unless their primary is one of the copies that go.
+
+With --engine valkey, the copies restart one at a time with all keys, and clients reconnect once. The only way back to
+Redis is through a backup.`,
 		Example: `  devctl redis update cache --memory 256MiB
   devctl redis update cache --replicas 1`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory)}
+			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory), Engine: api.Engine(engine)}
 			if cmd.Flags().Changed("replicas") {
 				req.Replicas = &replicas
 			}
-			if req.Replicas == nil && memory == 0 {
-				return session.Usagef(cmd, "--memory or --replicas is missing:\n%s", cmd.Example)
+			if req.Replicas == nil && memory == 0 && engine == "" {
+				return session.Usagef(cmd, "--engine, --memory or --replicas is missing:\n%s", cmd.Example)
 			}
 			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
 	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of copies that can take over")
+	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: valkey")
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
 	session.AddFormat(cmd, &format)
 	return cmd
@@ -265,6 +276,9 @@ func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, 
 			g.Row("with TLS", s.TLSURL)
 		}
 		g.Row("memory", s.Memory.String())
+		if s.Engine != api.EngineRedis {
+			g.Row("engine", string(s.Engine))
+		}
 		g.Row("state", s.State)
 		if s.Node != "" {
 			g.Row(hostLabel(out), s.Node)

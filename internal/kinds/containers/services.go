@@ -23,6 +23,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		return append(out, disks(d, "")...)
 	}
 	d.Services = postgreshost.Connect(d)
+	d.Services = redishost.Connect(d)
 	p := schedule.New(d, current)
 	all := p.Instances
 	own, copies := all, []schedule.Instance(nil) // the servers are the last services
@@ -37,6 +38,12 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
 	}
 	return slices.Concat(out, redishost.Copies(d, current, copies), runs(d, p, current))
+}
+
+// AsAssigned returns a service with the disk and the files that it has in one of its units.
+func AsAssigned(s api.Service, a api.Assignment) api.Service {
+	s.Disk, s.Files = a.Instance.Disk, postgreshost.FilesOf(s, a)
+	return s
 }
 
 // files returns the firewall, the environment and the files of an instance.

@@ -78,7 +78,8 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 				out = append(out, fmt.Sprintf("the name %s would belong to environment %s and to another service", s.Name, e.Name))
 			}
 			_, database := api.SplitPostgres(s.Postgres)
-			if e.Owns(database) || slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return e.Owns(v.Name) }) {
+			mounts := slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return e.Owns(v.Name) })
+			if mounts || e.Owns(database) || e.Owns(s.Server) {
 				out = append(out, fmt.Sprintf("%s would use data that is deleted with environment %s", s.Name, e.Name))
 			}
 		}

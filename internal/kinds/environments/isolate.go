@@ -55,6 +55,9 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 			s.Auth = new(*s.Auth)
 			s.Auth.Callers = edited(s.Auth.Callers, rename)
 		}
+		if s.Server != "" {
+			s.Server = shorten(e.Scope() + s.Server)
+		}
 		if s.Postgres != "" {
 			server, database := api.SplitPostgres(s.Postgres)
 			s.Postgres = server + "/" + shorten(e.Scope()+database)

@@ -96,6 +96,9 @@ func Remains(e api.Environment, now kind.State) string {
 	if a, found := instanceOf(e, now.Assignments); found {
 		return a.Node + " to stop " + a.Service
 	}
+	if name := serverOf(e, kind.Complete(api.Deployment{}, now.Values)); name != "" {
+		return "the nodes to delete server " + name
+	}
 	if volumes := volumesOf(e, now.Volumes); len(volumes) > 0 {
 		node, _ := api.SplitLocation(now.Volumes[volumes[0]])
 		return node + " to delete volume " + volumes[0]
@@ -116,6 +119,17 @@ func instanceOf(e api.Environment, current []api.Assignment) (api.Assignment, bo
 	return api.Assignment{}, false
 }
 
+// serverOf returns a Redis server of an environment, or "". The servers' keeper deletes it with its volumes, before the
+// other volumes go.
+func serverOf(e api.Environment, d api.Deployment) string {
+	for _, s := range d.Servers {
+		if s.Environment == e.Name {
+			return s.Name
+		}
+	}
+	return ""
+}
+
 // volumesOf returns the volumes of an environment, also those that only its earlier versions had.
 func volumesOf(e api.Environment, locations map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(locations)), func(name string) bool { return !e.Owns(name) })
@@ -124,7 +138,7 @@ func volumesOf(e api.Environment, locations map[string]string) []string {
 // discards returns the units that delete the volumes of removed environments, after their services have ended.
 func discards(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
 	for _, e := range d.Environments {
-		if _, runs := instanceOf(e, current); runs || !e.Removing {
+		if _, runs := instanceOf(e, current); runs || !e.Removing || serverOf(e, d) != "" {
 			continue
 		}
 		for _, volume := range volumesOf(e, d.Volumes) {

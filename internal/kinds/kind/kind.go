@@ -46,6 +46,8 @@ type Kind struct {
 	// Saved reports whether a node has that copy complete on its disk.
 	Part  func(a api.Assignment) int
 	Saved func(n api.NodeRecord, a api.Assignment) bool
+	// Stranded reports whether the current version of such a copy cannot get in sync. Its change then waits for nothing.
+	Stranded func(a api.Assignment, current []api.Assignment, nodes Nodes) bool
 	// Status returns what the state of the units does not say.
 	Status func(v View) Status
 	// Dispensable reports whether the stack is healthy without a unit. It returns false for those of other kinds.

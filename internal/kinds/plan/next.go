@@ -189,7 +189,7 @@ func nextCopies(ops []Operation, starting bool, current []api.Assignment, now Ob
 			}
 			continue
 		}
-		free := now.down(a)
+		free := now.down(a) || kinds.Stranded(a, current, now.Records)
 		if op.Kind == Delete {
 			if !dataSurvives(a, current, gone, now) {
 				continue

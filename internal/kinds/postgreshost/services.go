@@ -1,6 +1,7 @@
 package postgreshost
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +12,12 @@ import (
 
 // URLVariable is the variable with which a service finds its database.
 const URLVariable = "DATABASE_URL"
+
+// nodeTrust names a file with CAs that Node.js trusts in addition to its own.
+const nodeTrust = "NODE_EXTRA_CA_CERTS"
+
+// authorities is the stack's CA in a container. It comes from the machine, so it follows `ca rotate` and `recover`.
+var authorities = api.File{Path: "/etc/devctl/stack-ca.crt", Mode: 0o444, Content: api.Authorities}
 
 // Connect returns the services of d with the variables for their databases. A service neither starts nor changes before its
 // database exists.
@@ -24,6 +31,10 @@ func Connect(d api.Deployment) []api.Service {
 		at := slices.IndexFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
 		if at >= 0 {
 			out[i].Environment = variables(d.Postgres[at], d.Endpoint.Address, database)
+			if d.Transport.ClientsTLS() { // all agents are new enough to fill in the CA
+				out[i].Files = append(slices.Clip(service.Files), authorities)
+				addForOtherClients(out[i].Environment, service)
+			}
 			maps.Copy(out[i].Environment, service.Environment)
 		}
 		if at < 0 || !d.Postgres[at].HasDatabase(database) { // its creation is like a task that has not ended
@@ -31,6 +42,25 @@ func Connect(d api.Deployment) []api.Service {
 		}
 	}
 	return out
+}
+
+// FilesOf returns the files that a service has in one of its units: its own, and what Connect has added.
+func FilesOf(s api.Service, a api.Assignment) []api.File {
+	if slices.ContainsFunc(a.Files, func(f api.File) bool { return f.Content == authorities.Content }) {
+		return append(slices.Clip(s.Files), authorities)
+	}
+	return s.Files
+}
+
+// addForOtherClients adds to the result of variables. JDBC has its own kind of URL, and pg for Node.js always verifies
+// the certificate.
+func addForOtherClients(env map[string]string, s api.Service) {
+	env["JDBC_DATABASE_URL"] = fmt.Sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s&sslmode=require",
+		env["PGHOST"], env["PGPORT"], env["PGDATABASE"], env["PGUSER"], env["PGPASSWORD"])
+	env[nodeTrust] = authorities.Path
+	if _, own := s.Environment[nodeTrust]; own { // it only takes one file
+		env[URLVariable] += "&sslrootcert=" + authorities.Path
+	}
 }
 
 // variables returns the URL, and its parts as PostgreSQL's own clients read them.

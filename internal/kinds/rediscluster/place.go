@@ -16,11 +16,12 @@ import (
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	var out []kind.Unit
 	p := placement{shards: d.Redis.Shards, copies: 1 + d.Redis.Replicas, pool: kind.Group(d.Regular(d.Nodes), api.RoleData)}
+	image := d.Images.Of(d.Redis.Engine)
 	for _, m := range p.place(current) {
-		unit := redis.MemberUnit(m.shard, d.Images.Redis)
+		unit := redis.MemberUnit(m.shard, image)
 		files, dirs := redis.Files(d.Redis, m.shard, p.node(m.node), d.Passwords)
 		a := api.Assignment{Node: m.node, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Shard: m.shard, Service: api.ServiceRedis}
-		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Redis, Reason: m.reason})
+		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: m.reason})
 	}
 	return out
 }
@@ -40,7 +41,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 			holders[a.Shard] = append(holders[a.Shard], a.Node)
 		}
 	}
-	out := overflow(d)
+	out := append(overflow(d), engineObstacles(d, current)...)
 	if have := len(holders); have > 0 && d.Redis.Shards == 0 {
 		out = append(out, fmt.Sprintf("the number of Redis shards cannot change from %d to 0: this would delete all keys", have))
 	}

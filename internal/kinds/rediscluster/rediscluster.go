@@ -29,6 +29,7 @@ var Kind = kind.Kind{
 	Ports:     ports,
 	Part:      func(a api.Assignment) int { return a.Shard },
 	Saved:     func(n api.NodeRecord, a api.Assignment) bool { return slices.Contains(n.Copies(), a.Shard) },
+	Stranded:  stranded,
 	Units:     place,
 	Obstacles: obstacles,
 	Supports:  supports,

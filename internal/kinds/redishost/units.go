@@ -1,6 +1,7 @@
 package redishost
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/valkey"
 	"devctl/internal/redis"
 	"devctl/units"
 )
@@ -20,14 +22,14 @@ import (
 func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instance) (out []kind.Unit) {
 	for _, i := range copies {
 		u := copyUnit(i)
-		if d.Images.Source != "" {
-			image := serverImage(d, u.Node)
+		if d.Images.Source != "" && u.Image != "" {
+			image := serverImage(d, u.Node, i.Server.Engine)
 			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
 				out = append(out, image)
 			}
 			u.Image, u.Needs = "", image.Unit
 		}
-		if awaitsReplica(i, current) {
+		if awaitsReplica(i, current) || awaitsValkey(i, current) {
 			if before := slices.DeleteFunc(slices.Clone(current), func(a api.Assignment) bool { return a.Unit != u.Unit }); len(before) == 1 {
 				u = kind.Unit{Assignment: before[0]}
 			}
@@ -52,6 +54,19 @@ func awaitsReplica(i schedule.Instance, current []api.Assignment) bool {
 	return i.Server.Durable && i.Server.Copies() > 1 && !slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == i.Service.Name && a.Instance != nil && !a.Once() && a.Instance.Number != i.Number
 	})
+}
+
+// awaitsValkey reports whether a copy cannot change to Valkey yet. The primary is the last, because a replica with Redis
+// would delete its data, and then fail to read the new copy. The image can be missing after a restore of etcd.
+func awaitsValkey(i schedule.Instance, current []api.Assignment) bool {
+	if i.Server.Engine != api.EngineValkey {
+		return false
+	}
+	older := func(a api.Assignment) bool {
+		return a.Service == i.Service.Name && !a.Once() && a.Instance.Number != i.Number &&
+			a.Instance.Number <= i.Server.Copies() && !valkey.Runs(a)
+	}
+	return i.Service.Image == "" || i.Number == max(1, i.Server.Primary) && slices.ContainsFunc(current, older)
 }
 
 // sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. They stay where they are.
@@ -85,12 +100,13 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 
 // Sentinels returns the units of the Redis Sentinels, and their addresses (host:port).
 func Sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, addresses []string) {
+	image := d.Images.Of(d.Redis.Engine)
 	for _, n := range sentinelNodes(d, current) {
-		unit := redis.SentinelUnit(d.Images.Redis)
+		unit := redis.SentinelUnit(image)
 		at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 })
 		files, dirs := redis.SentinelFiles(d.Servers[at].Manager)
 		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Service: api.ServiceSentinel}
-		out = append(out, kind.Unit{Assignment: a, Image: d.Images.Redis, Reason: "replaces failed primaries of Redis servers"})
+		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: "replaces failed primaries of Redis servers"})
 		addresses = append(addresses, net.JoinHostPort(n.Address, strconv.Itoa(api.SentinelPort)))
 	}
 	return out, addresses
@@ -139,10 +155,10 @@ func Discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 	return out
 }
 
-// serverImage returns the unit that downloads the image for all Redis servers of a data node. Unlike that of the Redis Cluster, it
+// serverImage returns the unit that downloads an engine for all Redis servers of a data node. Unlike that of the Redis Cluster, it
 // waits for the disk.
-func serverImage(d api.Deployment, node string) kind.Unit {
-	unit := units.Image("redis_servers", d.Images.Redis, d.Images.Source)
+func serverImage(d api.Deployment, node string, engine api.Engine) kind.Unit {
+	unit := units.Image(string(cmp.Or(engine, api.EngineRedis))+"_servers", d.Images.Of(engine), d.Images.Source)
 	a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Needs: units.DiskName(d.Disks[node].ID)}
 	return kind.Unit{Assignment: a, Reason: "a Redis server there needs it"}
 }

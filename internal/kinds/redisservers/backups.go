@@ -102,6 +102,9 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	switch {
 	case err != nil:
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
+		if s.hasValkey() { // otherwise Redis gets its keys
+			req.Engine = saved.Engine
+		}
 		one = newServer(req, s.Time)
 		if s.Deployment != nil && s.Deployment.Backups.Recovering != "" {
 			if err := k.recoverPassword(ctx, &one); err != nil {

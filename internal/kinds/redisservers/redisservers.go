@@ -1,5 +1,5 @@
-// Package redisservers creates, changes and deletes Redis servers on request: for the API, for the web page, and for clients of
-// mr-redis. Package schedule places them, and package redishost runs them.
+// Package redisservers creates, changes and deletes Redis servers on request: for the API, for services, for the web page,
+// and for clients of mr-redis. Package schedule places them, and package redishost runs them.
 package redisservers
 
 import (
@@ -12,7 +12,10 @@ import (
 )
 
 // Kind is the Redis servers on request.
-var Kind = kind.Kind{Settings: settings, Ports: ports, Listeners: listeners, Keeper: newKeeper, Rollout: rollout}
+var Kind = kind.Kind{
+	Settings: settings, Ports: ports, Listeners: listeners, Keeper: newKeeper, Rollout: rollout,
+	Obstacles: obstacles, Supports: supports,
+}
 
 // rollout deletes replicas last. A durable primary refuses writes if its last replica goes before it knows.
 func rollout(service string) kind.Rollout {
@@ -48,7 +51,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 
 func pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.Event, error) {
 	s := stateOf(now)
-	failed := keepServers(ctx, l, &s)
+	failed := errors.Join(keepNamed(ctx, l, &s), keepServers(ctx, l, &s))
 	news, err := keepReplicas(ctx, l, &s)
 	Key.Set(s.Values, s.servers)
 	return news, errors.Join(failed, err)

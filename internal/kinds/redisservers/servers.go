@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -39,9 +38,6 @@ type List struct {
 
 	published []int // ports of the stack's own services, which no new server gets
 }
-
-// serverName matches the names of Redis servers. They are parts of the names of containers and volumes.
-var serverName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$`)
 
 const (
 	minServerMemory = 3 << 20 // an empty Redis takes 1 MiB of it
@@ -117,9 +113,10 @@ func (s state) silentHost(one api.RedisServer) string {
 	return ""
 }
 
-// apply sets the memory and the replicas that a request names.
+// apply sets the memory, the engine and the replicas that a request names.
 func (one *server) apply(req api.RedisServerRequest) {
 	one.Memory = cmp.Or(req.Memory, one.Memory)
+	one.Engine = cmp.Or(req.Engine.Stored(), one.Engine)
 	if req.Replicas != nil {
 		if one.Copies() == 1 && *req.Replicas > 0 { // the Sentinels may remember replicas that it had before
 			one.Group = one.Name + "-" + strings.ToLower(rand.Text()[:8])
@@ -130,6 +127,12 @@ func (one *server) apply(req api.RedisServerRequest) {
 
 // fit changes a server as requested. It refuses what cannot run in the stack.
 func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
+	if s.servers.index(one.Name) < 0 && s.Deployment != nil { // a new one
+		req.Engine = cmp.Or(req.Engine, s.Deployment.Redis.Engine)
+	}
+	if err := s.checkEngine(one.RedisServer, req.Engine); err != nil {
+		return err
+	}
 	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, patience) })
 	if req.Memory != 0 && req.Memory < one.Memory {
 		info, err := ask()
@@ -200,7 +203,7 @@ func (k *keeper) postServer(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// putServer changes the memory or the number of replicas of a Redis server.
+// putServer changes the memory, the engine or the number of replicas of a Redis server.
 func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
 	req, s, err := k.readServer(r)
 	if err != nil {
@@ -282,9 +285,9 @@ func (s state) checkServer(req api.RedisServer) error {
 	no := func(status int, hint, format string, args ...any) error {
 		return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
 	}
-	switch {
-	case !serverName.MatchString(req.Name):
-		return no(http.StatusBadRequest, "", "%q is not a name for a Redis server: use up to 40 lowercase letters, digits and hyphens", req.Name)
+	switch err := api.CheckRedisServer(req.Name); {
+	case err != nil:
+		return no(http.StatusBadRequest, "", "%v", err)
 	case req.Memory < minServerMemory:
 		return no(http.StatusBadRequest, "", "%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
 	case req.Replicas < 0 || req.Replicas > maxReplicas:
@@ -321,6 +324,16 @@ func (s state) checkRoom(all *List, req api.RedisServer) error {
 // deleteServer marks a Redis server as deleted. The leader then deletes its data.
 func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request) error {
 	name := r.URL.Query().Get("name")
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	if s.Deployment != nil {
+		if user := userOf(s.Target(), name); user != "" {
+			return kind.Refuse(http.StatusConflict, "Remove its line x-devctl.redis, and run `devctl deploy`.",
+				"service %s uses it", user)
+		}
+	}
 	if err := k.changeServers(r.Context(), func(all *List) error { return all.discard(name) }); err != nil {
 		return err
 	}
@@ -331,7 +344,7 @@ func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request) error {
 
 // discard marks a server as deleted.
 func (all *List) discard(name string) error {
-	i := slices.IndexFunc(all.All, func(one server) bool { return one.Name == name })
+	i := all.index(name)
 	if i < 0 {
 		return noServer(name)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/valkey"
 	"devctl/internal/redis"
 )
 
@@ -82,6 +83,7 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 		_, live := s.Node(a.Node)
 		// After a change, the old configuration is still assigned for a moment.
 		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
+		latest = latest && valkey.Runs(a) == (one.Engine == api.EngineValkey)
 		switch {
 		case !live:
 			st.Problem = a.Node + " does not respond"

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/proxy/haproxy"
 	"devctl/internal/redis"
+	"devctl/units"
 )
 
 // SSHPort belongs to the machines of clouds, on all of their addresses.
@@ -275,6 +276,23 @@ func serverPorts(d api.Deployment, copies []schedule.Instance) haproxy.Servers {
 		out.Routes[s.Port], out.Last = r, max(out.Last, api.EndOfBlock(s.Port))
 		if i.Number == 1 && s.TLSWith(d.Balancer) != out.TLS {
 			out.Plain = append(out.Plain, s.Port)
+		}
+		names := func(service api.Service) bool { return service.Server == s.Name }
+		if i.Number == 1 && (s.Linked || slices.ContainsFunc(d.Services, names)) {
+			out.Internal = append(out.Internal, s.Port)
+		}
+	}
+	out.Insiders = serviceSources(d)
+	return out
+}
+
+// serviceSources returns from where the stack's services reach the endpoint: directly, or through another node. The
+// workers of a cloud all have the endpoint's address.
+func serviceSources(d api.Deployment) []string {
+	out := []string{units.ContainerNetwork}
+	for _, n := range d.VolumeNodes() {
+		if address(n.Address).IsValid() {
+			out = append(out, n.Address)
 		}
 	}
 	return out

@@ -71,7 +71,7 @@ func Servers(d api.Deployment) []api.Service {
 	var out []api.Service
 	for _, s := range d.Servers {
 		if !s.Deleted {
-			out = append(out, redis.Server(s, d.Images.Redis))
+			out = append(out, redis.Server(s, d.Images.Of(s.Engine)))
 		}
 	}
 	return out

@@ -6,6 +6,8 @@ import (
 
 	"devctl/images"
 	"devctl/internal/backup"
+	"devctl/internal/backup/rdb"
+	"devctl/internal/kinds/valkey"
 	"devctl/internal/ops"
 )
 
@@ -42,9 +44,26 @@ until [ "$(redis-cli -s socket ping 2>&1)" = PONG ]; do
 done
 redis-cli -s socket info persistence | grep -E '^rdb_last_load_keys_(expired|loaded):' | sort | cut -d: -f2`
 
+// engineFor returns the image of the program that wrote a file.
+func (b Backup) engineFor(ctx context.Context, number int) (images.Extra, error) {
+	file, err := backup.OpenPlain(ctx, b.Files, b.Info, number, b.Keys)
+	if err != nil {
+		return images.Extra{}, err
+	}
+	defer file.Close()
+	if rdb.NewReader(file).FromValkey() {
+		return imageOf(valkey.Kind, valkey.Setting), nil
+	}
+	return images.Extra{Name: "redis"}, nil
+}
+
 func (b Backup) checkRDB(ctx context.Context, number int) (string, error) {
 	var expired, loaded int
-	err := b.withContainer(ctx, images.Extra{Name: "redis"}, func(c container) error {
+	engine, err := b.engineFor(ctx, number)
+	if err != nil {
+		return "", err
+	}
+	err = b.withContainer(ctx, engine, func(c container) error {
 		if err := c.feed(ctx, b.file(ctx, number), shell("cat >/tmp/dump.rdb")...); err != nil {
 			return err
 		}

@@ -31,6 +31,7 @@ var composeKeys = map[string]string{
 	"autoscale.downAfter": "autoscale.down_after", "health": "healthcheck", "healthcheck.command": "healthcheck.test",
 	"healthcheck.startPeriod": "healthcheck.start_period", "memory": "mem_limit", "shmSize": "shm_size",
 	"instances": "replicas", "copies.image": "mounted files", "copies.mounts": "mounts",
+	serverKey + "Engine": serverKey + ".engine",
 }
 
 // Describe returns everything that defines a service. It starts from the service's JSON, so it cannot miss a new field.
@@ -151,7 +152,7 @@ func suffix(set bool, text string) string {
 }
 
 // MainKeys say the most about a service.
-var MainKeys = []string{"image", "replicas", "schedule", "host", "ports", "auth", "postgres", "volumes"}
+var MainKeys = []string{"image", "replicas", "schedule", "host", "ports", "auth", "postgres", serverKey, "volumes"}
 
 // Differences returns the keys whose values differ in another description: first the MainKeys, then the others by name.
 func (d Description) Differences(other Description) []string {

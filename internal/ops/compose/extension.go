@@ -44,13 +44,14 @@ type extension struct {
 	Login string `json:"login"`
 	// Postgres is SERVER or SERVER/DATABASE.
 	Postgres *string `json:"postgres"`
+	serverExtension
 }
 
 // examples are valid values of all keys of an extension.
 var examples = map[string]string{
 	"certificate": stackCertificate, "egress": "[10.0.0.0/8]", "login": "SECRET", "schedule": `"0 3 * * *"`, "singleton": "true",
 	"auth": "true", "host": "wiki.example.com", "port": "8080", "postgres": "NAME", "timeout": "5m", "watch": "[SERVICE]",
-	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100",
+	"alarm.cooldown": "5m", "alarm.names": "[NodeDown]", "alarm.resolved": "true", "metrics": "9100", serverKey: "NAME",
 	"autoscale.cpu": "70", "autoscale.down_after": "5m", "autoscale.max": "10", "autoscale.min": "2",
 	"check.expect": `"ok"`, "check.interval": "5s", "check.tolerance": "3", "check.url": `"http://127.0.0.1:PORT/"`,
 }
@@ -119,6 +120,9 @@ func (l *reader) extend(out *Service, s types.ServiceConfig) {
 	}
 	if e.Postgres != nil {
 		out.Postgres = l.postgres(path+".postgres", s, *e.Postgres)
+	}
+	if e.Server != nil {
+		out.ServerLink = l.server(path+"."+serverKey, s, *e.Server)
 	}
 	if e.Login != "" {
 		out.Login = l.login(path+".login", s, e.Login)

@@ -24,6 +24,7 @@ func Survey(app *stacks.App, stack string, env []string) error {
 			s := l.service(written)
 			app.Volumes = app.Volumes || len(s.Stored()) > 0
 			app.Postgres = app.Postgres || s.Postgres != ""
+			app.Servers = app.Servers || s.Server != ""
 			var e extension
 			_ = decode(written.Extensions[extensionKey], &e) // `config check` reports it
 			inFiles := l.keysInFiles("services." + name)[1]

@@ -21,7 +21,10 @@ type Servers struct {
 	First, Last int    // 0 if there are none
 	TLS         string // as in api.BalancerSpec
 	Plain       []int  // ports that never require TLS
-	Routes      map[int]Route
+	// Internal are ports that do not require it from Insiders, which are addresses and ranges.
+	Internal []int
+	Insiders []string
+	Routes   map[int]Route
 }
 
 // Route says where one of these ports leads.
@@ -68,6 +71,7 @@ func (s Servers) listener(others []Listener) string {
 			for _, port := range s.Plain {
 				fmt.Fprintf(&b, "    tcp-request content accept if { dst_port %d }\n", port)
 			}
+			b.WriteString(s.admitInsiders())
 			b.WriteString("    tcp-request content reject unless { src 127.0.0.1 }\n") // decrypted connections come from this node
 		}
 		b.WriteString("    use_backend encrypted if { req.ssl_hello_type 1 }\n")
@@ -80,6 +84,20 @@ func (s Servers) listener(others []Listener) string {
     timeout connect 200ms
     retries 7
 `)
+	return b.String()
+}
+
+func (s Servers) admitInsiders() string {
+	if len(s.Internal) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	for _, source := range s.Insiders {
+		fmt.Fprintf(&b, "    acl insider src %s\n", source)
+	}
+	for _, port := range s.Internal {
+		fmt.Fprintf(&b, "    tcp-request content accept if insider { dst_port %d }\n", port)
+	}
 	return b.String()
 }
 

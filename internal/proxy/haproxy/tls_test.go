@@ -79,11 +79,13 @@ func TestServerTLS(t *testing.T) {
 	instances := []Instance{{Name: "cache-1", Addr: "127.0.0.1", Port: 17035}}
 	route := Route{Copies: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:17035")}}
 	files := ServicesFiles([]Listener{{Service: "store", Port: 6379, Published: []int{17036}, Certificate: "PEM", Instances: instances}},
-		Servers{First: 17037, Last: 17038, TLS: api.TLSRequired, Plain: []int{17038}, Routes: map[int]Route{17037: route, 17038: route}})
+		Servers{First: 17037, Last: 17039, TLS: api.TLSRequired, Plain: []int{17038},
+			Internal: []int{17039}, Insiders: []string{"127.0.0.3"}, Routes: map[int]Route{17037: route, 17038: route, 17039: route}})
 	write(t, conf, strings.NewReplacer(files[1].Path, own, files[2].Path, own).Replace(files[0].Content))
 	program.Start(t, "haproxy", "-W", "-db", "-f", conf)
+	from := net.IPv4(127, 0, 0, 2)
 	ping := func(port int, config *tls.Config) error {
-		outside := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+		outside := &net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}
 		dial := outside.DialContext
 		if config != nil {
 			dial = (&tls.Dialer{NetDialer: outside, Config: config}).DialContext
@@ -98,10 +100,14 @@ func TestServerTLS(t *testing.T) {
 			t.Errorf("port %d with TLS: %v", port, err)
 		}
 	}
-	for _, port := range []int{17036, 17037} {
+	for _, port := range []int{17036, 17037, 17039} {
 		if err := ping(port, nil); err == nil {
 			t.Errorf("port %d accepts clients without TLS", port)
 		}
+	}
+	from = net.IPv4(127, 0, 0, 3)
+	if named, other := ping(17039, nil), ping(17037, nil); named != nil || other == nil {
+		t.Errorf("without TLS, a service gets %v from its server, and %v from another one", named, other)
 	}
 }
 

@@ -1,0 +1,79 @@
+// Package valkey gives the nodes Valkey if a stack asks for it. The kinds for Redis run it with their usual units.
+//
+// Valkey reads the files of Redis 7.0, and can be its replica. The reverse does not work, so an engine only changes in
+// one direction.
+package valkey
+
+import (
+	"embed"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/base/version"
+	"devctl/internal/kinds/kind"
+)
+
+// Setting is the key of the spec that gives the nodes Valkey although nothing else in the files names it.
+const Setting = "devctl:valkey"
+
+const image = string(api.EngineValkey)
+
+//go:embed valkey
+var sources embed.FS
+
+// Kind has no units.
+var Kind = kind.Kind{
+	Settings: []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
+		Doc: "Gives the nodes Valkey, for `devctl redis create --engine valkey`. `{}` turns it on. " +
+			"`engine: valkey` does so too, under `devctl:redis` or `x-devctl.redis`."}},
+	Images: wantedImages, Obstacles: obstacles, Supports: supports,
+}
+
+// On reports whether the nodes can run Valkey.
+func On(d api.Deployment) bool { return d.Images.Of(api.EngineValkey) != "" }
+
+// Runs reports whether a unit runs Valkey.
+func Runs(a api.Assignment) bool { return strings.Contains(a.Text, "/devctl/"+image+":") }
+
+// named reports whether the spec or a service has Valkey as an engine.
+func named(d api.Deployment) bool {
+	asks := func(s api.Service) bool { return s.ServerEngine == api.EngineValkey }
+	return d.Redis.Engine == api.EngineValkey || slices.ContainsFunc(d.Services, asks)
+}
+
+// wantedImages also keeps the image of a local stack that has it, because a server may still need it.
+func wantedImages(d api.Deployment) []kind.Image {
+	if !named(d) && !kind.Value[bool](d, Setting) && !On(d) {
+		return nil
+	}
+	return []kind.Image{{Name: image, Role: api.RoleData, Sources: sources, Suite: images.Trixie}}
+}
+
+// obstacles returns what needs Valkey, if the nodes would not have it.
+func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+	if On(d) {
+		return nil
+	}
+	if named(d) {
+		out = append(out, "the nodes have no Valkey yet (an admin must run `devctl up`)")
+	}
+	for _, s := range d.Servers {
+		if s.Engine == api.EngineValkey && !s.Deleted {
+			out = append(out, fmt.Sprintf("Redis server %s would lose Valkey (add `%s: {}` to the spec)", s.Name, Setting))
+		}
+	}
+	return out
+}
+
+// supports refuses Valkey during an upgrade. An old controller that becomes the leader would start Redis on its files.
+func supports(before, after api.Deployment, nodes kind.Nodes) error {
+	for _, n := range nodes {
+		if On(after) && !On(before) && version.Before(n.Version, "0.3.0") {
+			return fmt.Errorf("%s runs devctl %s, which cannot run Valkey", n.Name, n.Version)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+package compose
+
+import (
+	"encoding/json"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"devctl/api"
+	"devctl/internal/kinds/redishost"
+)
+
+const serverKey = "redis"
+
+// serverExtension is the part of an extension that names a Redis server.
+type serverExtension struct {
+	Server *serverSetting `json:"redis"`
+}
+
+// serverSetting is a mapping, or only the name.
+type serverSetting struct {
+	Name    string     `json:"name"`
+	Engine  api.Engine `json:"engine"`
+	invalid bool
+}
+
+func (s *serverSetting) UnmarshalJSON(text []byte) error {
+	type mapping serverSetting
+	s.invalid = json.Unmarshal(text, &s.Name) != nil && decode(json.RawMessage(text), (*mapping)(s)) != nil
+	return nil
+}
+
+// server checks the Redis server that a service names.
+func (l *reader) server(path string, s types.ServiceConfig, wanted serverSetting) api.ServerLink {
+	if wanted.invalid {
+		l.report(path, "must be NAME or {name: NAME, engine: valkey}; `devctl redis update` sets memory and replicas")
+		return api.ServerLink{}
+	}
+	if err := api.CheckRedisServer(wanted.Name); err != nil {
+		l.report(path, "must name a server: %s", err)
+	}
+	if err := wanted.Engine.Check(); err != nil {
+		l.report(path+".engine", "has an %s", err)
+	}
+	if _, own := s.Environment[redishost.URLVariable]; own {
+		l.report(path, "sets %s, which the service's environment has too: remove one of the two", redishost.URLVariable)
+	}
+	return api.ServerLink{Server: wanted.Name, ServerEngine: wanted.Engine}
+}
