@@ -1,6 +1,7 @@
 package redisservers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -103,7 +104,7 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	case err != nil:
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
 		if s.hasValkey() { // otherwise Redis gets its keys
-			req.Engine = saved.Engine
+			req.Engine = cmp.Or(saved.Engine, api.EngineRedis)
 		}
 		one = newServer(req, s.Time)
 		if s.Deployment != nil && s.Deployment.Backups.Recovering != "" {
