@@ -53,6 +53,7 @@ var parts = []part{
 	{"alarms", (*bench).alarms},
 	{"idle", (*bench).idle},
 	{"up", (*bench).up},
+	{"start", (*bench).startAgainstUp},
 	{"sizes", (*bench).sizes},
 	{"fleet", (*bench).fleet},
 	{"console-load", (*bench).consoleLoad},
