@@ -25,8 +25,9 @@ const (
 
 // Paths of the controller's API for PostgreSQL servers.
 const (
-	PathPostgres        = "/v1/postgres"         // POST or PUT PostgresRequest → PostgresAccess, GET ?name=NAME → the same, DELETE ?name=NAME
-	PathPostgresPrimary = "/v1/postgres/primary" // PUT SwitchoverRequest → nothing
+	PathPostgres         = "/v1/postgres"          // POST or PUT PostgresRequest → PostgresAccess, GET ?name=NAME → the same, DELETE ?name=NAME
+	PathPostgresPrimary  = "/v1/postgres/primary"  // PUT SwitchoverRequest → nothing
+	PathPostgresPassword = "/v1/postgres/password" // POST ?name=NAME → PostgresAccess
 )
 
 // PostgresServer is a PostgreSQL with one address, and with copies on several nodes. It contains no secrets.
@@ -42,6 +43,10 @@ type PostgresServer struct {
 	Grows    bool `json:"grows,omitempty"`
 	// Async means that commits do not wait for a replica. A failover may then lose the last ones.
 	Async bool `json:"async,omitempty"`
+	// Settings are the parameters of PostgreSQL that users have set, by their names in lower case.
+	Settings map[string]string `json:"settings,omitempty"`
+	// Restored is set from a restore until a replica has the data.
+	Restored bool `json:"restored,omitempty"`
 	// Archive names one life of the data. A restore starts another one.
 	Archive string `json:"archive"`
 	// Founder is the number of the only copy that may create empty data. It is 0 once the server has data.
@@ -55,6 +60,8 @@ type PostgresServer struct {
 type PostgresDatabase struct {
 	Name    string `json:"name"`
 	Archive string `json:"archive,omitempty"` // of the server, when both were created there
+	// PasswordID changes each time that the password is replaced.
+	PasswordID string `json:"passwordId,omitempty"`
 }
 
 // PostgresCopy is a copy of a server's data. A node has at most one.
@@ -125,7 +132,16 @@ func (s PostgresServer) findCopy(fits func(PostgresCopy) bool) (PostgresCopy, bo
 
 // HasDatabase reports whether a database and its user exist in the server's data.
 func (s PostgresServer) HasDatabase(name string) bool {
-	return slices.Contains(s.Databases, PostgresDatabase{Name: name, Archive: s.Archive})
+	db := s.Database(name)
+	return db.Name != "" && db.Archive == s.Archive
+}
+
+// Database returns the database with this name, or the zero value.
+func (s PostgresServer) Database(name string) PostgresDatabase {
+	if at := slices.IndexFunc(s.Databases, func(db PostgresDatabase) bool { return db.Name == name }); at >= 0 {
+		return s.Databases[at]
+	}
+	return PostgresDatabase{}
 }
 
 // Problem says what the server lacks, or returns "".
@@ -143,7 +159,7 @@ func (s PostgresServer) Problem() string {
 	}
 	for _, db := range s.Databases {
 		if !s.HasDatabase(db.Name) {
-			return "its database " + db.Name + " does not exist yet"
+			return "its database " + db.Name + " is not ready yet"
 		}
 	}
 	return ""
@@ -194,6 +210,14 @@ type PostgresRequest struct {
 	Replicas *int   `json:"replicas,omitempty"`
 	Async    *bool  `json:"async,omitempty"`
 	Version  int    `json:"version,omitempty"`
+	// Settings are only for PUT, because the running server checks them.
+	Settings *PostgresSettings `json:"settings,omitempty"`
+}
+
+// PostgresSettings changes parameters of PostgreSQL. Their names are in lower case.
+type PostgresSettings struct {
+	Set   map[string]string `json:"set,omitempty"`
+	Reset []string          `json:"reset,omitempty"` // these get their defaults
 }
 
 // PostgresAccess is a server, and the login to one of its databases.
@@ -232,6 +256,13 @@ func (c *Client) Postgres(ctx context.Context, name string) (PostgresAccess, err
 	var out PostgresAccess
 	err := c.call(ctx, http.MethodGet, PathPostgres+"?name="+url.QueryEscape(name), nil, &out)
 	return out, wrap("find PostgreSQL server", err)
+}
+
+// RotatePostgres replaces the password of a SERVER or a SERVER/DATABASE. It returns before the new one works.
+func (c *Client) RotatePostgres(ctx context.Context, name string) (PostgresAccess, error) {
+	var out PostgresAccess
+	err := c.call(ctx, http.MethodPost, PathPostgresPassword+"?name="+url.QueryEscape(name), struct{}{}, &out)
+	return out, wrap("replace the password", err)
 }
 
 // Switchover asks a replica to become the primary. It returns before that has happened.

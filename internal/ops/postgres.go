@@ -22,6 +22,7 @@ type Databases interface {
 	Postgres(ctx context.Context, name string) (api.PostgresAccess, error)
 	CreatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
 	UpdatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
+	RotatePostgres(ctx context.Context, name string) (api.PostgresAccess, error)
 	Switchover(ctx context.Context, req api.SwitchoverRequest) error
 	DeletePostgres(ctx context.Context, name string) error
 }
@@ -138,6 +139,28 @@ func (s Stack) Switchover(ctx context.Context, name, node, endpoint string, time
 	})
 	if err == nil {
 		s.Show.Done("The primary of " + now.Name + " is on " + node)
+	}
+	return now, err
+}
+
+// RotatePostgres replaces the password of a SERVER or a SERVER/DATABASE, and waits until the new one works.
+func (s Stack) RotatePostgres(ctx context.Context, name string, timeout time.Duration) (api.PostgresAccess, error) {
+	now, err := s.API.RotatePostgres(ctx, name)
+	if err != nil {
+		return now, err
+	}
+	s.Show.Start("Replacing the password of " + name)
+	err = s.awaitPostgres(ctx, now.Name, "has the new password", timeout, func(ctx context.Context) string {
+		if now, err = s.API.Postgres(ctx, name); err != nil {
+			return err.Error()
+		}
+		if !now.HasDatabase(now.Database) {
+			return now.Problem()
+		}
+		return ""
+	})
+	if err == nil {
+		s.Show.Done("Replaced the password of " + name)
 	}
 	return now, err
 }

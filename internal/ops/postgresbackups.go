@@ -236,7 +236,7 @@ func (l Lost) catchUp(ctx context.Context, b Stored) (Stored, error) {
 		return b, err
 	}
 	all, err := archive.Entries(ctx, "")
-	later := postgresbackups.CatchUp(b.Info, wal.Ranges(all))
+	later := postgresbackups.CatchUp(b.Info, all)
 	b.caughtUp = slices.DeleteFunc(slices.Clone(later.Postgres), func(p wal.Point) bool { return slices.Contains(b.Postgres, p) })
 	if b.Info = later; b.files != nil {
 		b.archive = archive

@@ -38,11 +38,12 @@ type Cluster struct {
 
 // report is what a Patroni says about its copy.
 type report struct {
-	Role        string `json:"role"`
-	State       string `json:"state"`
-	Replication string `json:"replication_state"`
-	Position    int64  `json:"xlog_location"`
-	URL         string `json:"api_url"`
+	Role        string             `json:"role"`
+	State       string             `json:"state"`
+	Replication string             `json:"replication_state"`
+	Position    int64              `json:"xlog_location"`
+	URL         string             `json:"api_url"`
+	Pending     map[string]pending `json:"pending_restart_reason"`
 }
 
 // ReadCluster decodes the values of a server's Keys. Nodes write them, so it takes an invalid value for a missing one.
@@ -92,6 +93,11 @@ func (c Cluster) CountsOnRemoved(s api.PostgresServer) bool {
 	return c.Settings.Synchronous != "off" && slices.ContainsFunc(c.voters, func(voter string) bool {
 		return !slices.ContainsFunc(s.Copies, func(one api.PostgresCopy) bool { return member(one.Number) == voter })
 	})
+}
+
+// ChangesMode reports whether the primary has yet to start or stop waiting for replicas.
+func (c Cluster) ChangesMode(s api.PostgresServer) bool {
+	return c.Settings.Synchronous != SettingsOf(s, c, false).Synchronous || s.Async && len(c.voters) > 0
 }
 
 // HasPlainAPI reports whether one of the Patronis serves its API without TLS.

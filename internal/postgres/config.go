@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"text/template"
@@ -19,6 +20,7 @@ type Copy struct {
 	Number    int
 	Address   string // of the node
 	Transport api.Transport
+	Libraries []string // that it loads for the extensions in the spec
 }
 
 // Files in the folder of a copy's unit.
@@ -73,7 +75,7 @@ var configTemplate = sync.OnceValue(func() *template.Template { return template.
 type account struct{ Name, Password string }
 
 func (c Copy) config() string {
-	s, mib := c.Server, c.Server.Memory>>20
+	s := c.Server
 	user := func(name string) account { return account{name, Placeholder(s, name)} }
 	var text strings.Builder
 	err := configTemplate().Execute(&text, struct {
@@ -82,19 +84,35 @@ func (c Copy) config() string {
 		DataDir, ArchiveDir, Bin, Sockets, Certificate, KeptWAL string
 		APICertificate, Authorities                             string
 		Patroni, Superuser, Replicator                          account
-		BuffersMiB, CacheMiB                                    int64
+		Defaults                                                map[string]string
 	}{
 		Copy: c, Namespace: path.Clean(Prefix(s)), Member: member(c.Number), Unit: UnitName(s, c.Number),
 		Bridges: strings.Join(BridgeAddresses(), ", "), API: hostPort(c.Address, APIPort(s)), Listen: hostPort(c.Address, Port(s)),
 		DataDir: DataDir(s), ArchiveDir: ArchiveDir(s), Bin: Bin, Sockets: sockets, Certificate: certificate, KeptWAL: keptWAL,
 		APICertificate: apiCertificate, Authorities: authorities,
 		Patroni: user(patroniUser), Superuser: user(Superuser), Replicator: user(Replicator),
-		BuffersMiB: mib / 4, CacheMiB: mib * 3 / 4,
+		Defaults: c.defaults(),
 	})
 	if err != nil {
 		panic(err) // the template and the fields are constant
 	}
 	return text.String()
+}
+
+// defaults returns the parameters that users can set, and have not. Patroni prefers its file to their settings in etcd.
+func (c Copy) defaults() map[string]string {
+	mib := c.Server.Memory >> 20
+	out := map[string]string{
+		"shared_buffers": fmt.Sprint(mib/4, "MB"), "effective_cache_size": fmt.Sprint(mib*3/4, "MB"),
+		"log_line_prefix": "%q%u@%d ", "log_checkpoints": "off",
+	}
+	if slices.Contains(c.Libraries, "pg_cron") { // it only works in one database, and nothing listens on localhost
+		out["cron.database_name"], out["cron.use_background_workers"] = c.Server.Name, "on"
+	}
+	for name := range c.Server.Settings {
+		delete(out, name)
+	}
+	return out
 }
 
 // keptWAL is how much WAL a copy keeps for another one that is away.
@@ -127,10 +145,8 @@ type Settings struct {
 	Strict   bool  `json:"synchronous_mode_strict"`
 	MaxLag   int64 `json:"maximum_lag_on_failover"` // bytes
 	Postgres struct {
-		Rewind     bool `json:"use_pg_rewind"`
-		Parameters struct {
-			Connections int `json:"max_connections"`
-		} `json:"parameters"`
+		Rewind     bool              `json:"use_pg_rewind"`
+		Parameters map[string]string `json:"parameters"`
 	} `json:"postgresql"`
 }
 
@@ -140,12 +156,13 @@ const maxLag = 32 << 20
 // SettingsOf returns the settings that a server should have. now is what Patroni knows.
 //
 // Two copies are not strict, because each fault would stop all writes. More copies become strict once a replica is in sync.
-func SettingsOf(s api.PostgresServer, now Cluster) Settings {
+// After a restore, clients are already there. So all servers are strict until then, if a replica is coming.
+func SettingsOf(s api.PostgresServer, now Cluster, coming bool) Settings {
 	out := Settings{TTL: 20, LoopWait: 1, RetryTimeout: 6, Failsafe: true, CheckTimeline: true, Synchronous: "off", MaxLag: maxLag}
-	out.Postgres.Rewind, out.Postgres.Parameters.Connections = true, 200
+	out.Postgres.Rewind, out.Postgres.Parameters = true, parameters(s)
 	if !s.Async && len(s.Copies) > 1 {
 		out.Synchronous, out.MaxLag = "quorum", 1<<62 // what a replica lacks was not confirmed
-		out.Strict = len(s.Copies) > 2 && (now.Settings.Strict || len(now.voters) > 0)
+		out.Strict = len(s.Copies) > 2 && (now.Settings.Strict || len(now.voters) > 0) || s.Restored && coming
 	}
 	return out
 }

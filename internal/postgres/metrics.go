@@ -26,7 +26,7 @@ func Measure(ctx context.Context, unit, host string, port int, to metric.Subject
 	if password == nil {
 		return fmt.Errorf("the configuration of %s has no password", unit)
 	}
-	conn, err := connectAsSuperuser(ctx, host, port, string(password[1]))
+	conn, err := connectAsSuperuser(ctx, host, port, string(password[1]), "postgres")
 	if err != nil {
 		return err
 	}

@@ -93,13 +93,10 @@ func Users(s api.PostgresServer) []string {
 	return out
 }
 
-// Secrets returns the start of the names of a server's passwords. The user's name follows.
+// Secrets returns the start of the names of a server's passwords. A PasswordName follows.
 func Secrets(s api.PostgresServer) string { return SecretPrefix + s.ID + "-" }
 
 // Placeholder stands for a user's password in the files of an assignment.
 func Placeholder(s api.PostgresServer, user string) string {
-	return "${secret:" + Secrets(s) + user + "}"
+	return "${secret:" + Secrets(s) + PasswordName(s, user) + "}"
 }
-
-// Password returns a user's password. All passwords of a server follow from its secret.
-func Password(secret, user string) string { return api.ServiceHash([]byte(secret), user)[:40] }

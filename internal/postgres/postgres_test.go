@@ -118,7 +118,7 @@ func TestSettings(t *testing.T) {
 		"three, when both are lost":    {3, false, strict, "quorum true"},
 		"asynchronous":                 {3, true, strict, "off false"},
 	} {
-		got := SettingsOf(api.PostgresServer{Async: c.async, Copies: make([]api.PostgresCopy, c.copies)}, c.now)
+		got := SettingsOf(api.PostgresServer{Async: c.async, Copies: make([]api.PostgresCopy, c.copies)}, c.now, true)
 		if fmt.Sprint(got.Synchronous, " ", got.Strict) != c.want || got.TTL < got.LoopWait+2*got.RetryTimeout {
 			t.Errorf("%s: got %+v, want %s", name, got, c.want)
 		}
@@ -128,8 +128,9 @@ func TestSettings(t *testing.T) {
 func TestLoginSQL(t *testing.T) {
 	t.Parallel()
 	const user = `a"; DROP ROLE b; --`
-	got := LoginSQL("secret", user)
-	if !strings.HasPrefix(got, `ALTER ROLE "a""; DROP ROLE b; --" LOGIN PASSWORD 'SCRAM-SHA-256$4096:`) || strings.Contains(got, Password("secret", user)) {
+	admin := Admin{Secret: "secret"}
+	got := admin.LoginSQL(user)
+	if !strings.HasPrefix(got, `ALTER ROLE "a""; DROP ROLE b; --" LOGIN PASSWORD 'SCRAM-SHA-256$4096:`) || strings.Contains(got, admin.Password(user)) {
 		t.Errorf("got %s", got)
 	}
 }

@@ -35,6 +35,7 @@ const (
 	History Kind = "history" // where a timeline has left its parents, after a failover
 	Base    Kind = "base"
 	Piece   Kind = "piece"
+	Deleted Kind = "deleted" // is empty, and says that a user has deleted the server
 )
 
 // Entry is one file of an archive. Its time is that of the end of its segment.
@@ -52,7 +53,7 @@ const MaxSize = segmentSize + 1<<20
 
 const timeFormat = "20060102T150405.000Z"
 
-var entryName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]*)_([0-9A-Za-z.]+)_([0-9a-f]+)_([0-9T.]+Z)_([0-9A-F]{24})\.(wal|history|base|piece)\.([0-9]{1,9})$`)
+var entryName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]*)_([0-9A-Za-z.]+)_([0-9a-f]+)_([0-9T.]+Z)_([0-9A-F]{24})\.(wal|history|base|piece|deleted)\.([0-9]{1,9})$`)
 
 // Name returns the name of the entry's file. It starts with Prefix.
 func (e Entry) Name() string {

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/kinds/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backupcheck"
 	"devctl/internal/ops/host"
@@ -143,6 +144,9 @@ func (o openOptions) open(ctx context.Context, d *session.Session, name string) 
 		return b, err
 	}
 	b = backupcheck.Backup{Info: stored.Info, Scratch: d.Host.Scratch, Packages: backups.Spec.Packages}
+	if names, set := backups.Spec.Settings[postgreshost.SettingExtensions].(*[]string); set {
+		b.Extensions = *names
+	}
 	if b.Keys, err = o.keys(ops.BackupKeysOf(home, backups.Spec.Stack)); err != nil {
 		return b, err
 	}

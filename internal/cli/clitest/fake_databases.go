@@ -30,6 +30,10 @@ func (c *fakeDatabases) UpdatePostgres(ctx context.Context, req api.PostgresRequ
 	return c.CreatePostgres(ctx, req)
 }
 
+func (c *fakeDatabases) RotatePostgres(ctx context.Context, name string) (api.PostgresAccess, error) {
+	return c.Postgres(ctx, name)
+}
+
 func (c *fakeDatabases) Switchover(context.Context, api.SwitchoverRequest) error {
 	return c.DatabaseRefusal
 }

@@ -96,10 +96,11 @@ type archiver struct {
 	state atomic.Pointer[api.PostgresBackups]
 	ended atomic.Bool
 
-	codec   Codec
-	entries []wal.Entry // of all archives of the server
-	listed  time.Time
-	marked  time.Time
+	codec     Codec
+	entries   []wal.Entry // of all archives of the server
+	listed    time.Time
+	marked    time.Time
+	preserved time.Time
 	// ranges, lastBase and broken follow from the entries, for the archive in summed.
 	summed   wal.Archive
 	ranges   []api.PostgresRange
@@ -127,11 +128,25 @@ func (a *archiver) run(ctx context.Context) {
 		if !found {
 			return
 		}
+		a.unlock(ctx, s, one)
 		place := a.Backups(s.Deployment)
 		state := api.PostgresBackups{Server: a.name, Archive: one.Archive, Off: place == nil}
 		state.Problem = a.problem(a.round(ctx, s, one, place))
 		state.Ranges = a.ranges
 		a.state.Store(&state)
+	}
+}
+
+// unlock sets the passwords of the superuser and the replicas again, if a user has changed them. Only jobs get in
+// without a password.
+func (a *archiver) unlock(ctx context.Context, s kind.State, one postgresservers.Server) {
+	primary, leads := one.Primary()
+	if !one.LockedOut || !leads {
+		return
+	}
+	j := job{Step: setLogins, Server: one.PostgresServer, Copy: primary, Logins: one.LoginSQL()}
+	if err := j.run(ctx, a.Controller, s, nil, nil); err != nil {
+		a.Log.Warn("cannot set the passwords of PostgreSQL again, retrying", "server", a.name, "error", err)
 	}
 }
 
@@ -167,6 +182,13 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 	if archive := a.codec.archive(a.name, one.Archive); a.summed != archive {
 		a.summed, a.ranges = archive, wal.Ranges(a.entries)
 		a.lastBase, a.broken = wal.LastBase(a.entries, archive)
+	}
+	if s.Deployment.Backups.Folder != "" && time.Since(a.preserved) > listEvery { // a local store keeps the last range
+		a.preserved = time.Now()
+		added, err := a.codec.preserve(ctx, place, a.entries, a.Now())
+		if failed = cmp.Or(failed, err); added {
+			a.listed = time.Time{}
+		}
 	}
 	if _, found := one.Primary(); !found || failed != nil {
 		return failed

@@ -13,7 +13,7 @@ import (
 	"devctl/internal/postgres/pgbackrest"
 )
 
-// step is what a job does. None changes the data of a server that runs.
+// step is what a job does. Only setLogins changes the data of a server that runs.
 type step string
 
 const (
@@ -22,6 +22,7 @@ const (
 	markLog     step = "mark"    // lets the primary archive its commits now
 	takeBase    step = "base"    // answers with a new base backup
 	restoreData step = "restore" // restores data into the folder of a new archive
+	setLogins   step = "logins"  // sets the passwords that the copies and the controllers use
 )
 
 // job is one step for one copy of a server.
@@ -34,6 +35,7 @@ type job struct {
 	// Tidy lets nextFile delete the data that a restore has replaced.
 	Tidy    bool        `json:"tidy,omitempty"`
 	Restore *restoreJob `json:"restore,omitempty"`
+	Logins  string      `json:"logins,omitempty"` // the SQL of setLogins
 }
 
 type restoreJob struct {

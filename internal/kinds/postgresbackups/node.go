@@ -103,6 +103,11 @@ func (n *node) do(ctx context.Context, request io.Reader, accept func(), answer 
 			return err
 		}
 		answer(result{Time: at}, nil)
+	case setLogins:
+		if err := t.volume.RunSQL(ctx, t.run, t.Logins); err != nil {
+			return err
+		}
+		answer(result{}, nil)
 	case takeBase:
 		return t.base(ctx, answer)
 	default:

@@ -102,8 +102,19 @@ func Describe(ranges []api.PostgresRange) string {
 	return text
 }
 
-// CatchUp returns a backup with the latest point of each server that its stack had then, or has had since.
-func CatchUp(info backup.Info, ranges []api.PostgresRange) backup.Info {
+// CatchUp returns a backup with the latest point of each server that its stack had then, or has had since. It leaves
+// out the servers that users have deleted.
+func CatchUp(info backup.Info, all []wal.Entry) backup.Info {
+	info = extend(info, wal.Ranges(all))
+	info.Postgres = slices.DeleteFunc(info.Postgres, func(p wal.Point) bool {
+		return slices.ContainsFunc(all, func(e wal.Entry) bool {
+			return e.Kind == wal.Deleted && e.Server == p.Server && e.KeyID == p.KeyID && e.ID >= original(p.ID)
+		})
+	})
+	return info
+}
+
+func extend(info backup.Info, ranges []api.PostgresRange) backup.Info {
 	info.Postgres, info.Missing = slices.Clone(info.Postgres), maps.Clone(info.Missing)
 	for _, r := range ranges {
 		if info.Secrets == nil || r.KeyID != info.Secrets.KeyID { // of another stack with this name

@@ -48,7 +48,7 @@ func TestCatchUp(t *testing.T) {
 		Time: hour(5), Secrets: &api.SealedSecrets{KeyID: "a"}, Postgres: []wal.Point{wal.End(span("wiki", "1", "a", 1, 5))},
 		Missing: map[string]string{backup.MissingPostgres + "broken": "it has no primary"},
 	}
-	got := CatchUp(info, []api.PostgresRange{
+	got := extend(info, []api.PostgresRange{
 		span("deleted", "1", "a", 1, 3), span("broken", "1", "a", 1, 4), span("wiki", "1", "a", 1, 6), span("new", "1", "a", 6, 8),
 		span("wiki", "2", "a", 7, 8), span("wiki", "3", "of a later stack", 9, 10),
 	})

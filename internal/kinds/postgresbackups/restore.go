@@ -94,7 +94,7 @@ func (k keeper) restore(ctx context.Context, req Restore, sent io.Reader) error 
 		if _, stays := now.Copy(j.Copy.Number); now.ID != one.ID || now.Archive != one.Archive || !stays {
 			return errors.New("the server has changed during the restore")
 		}
-		now.Archive, now.Founder = j.Restore.Archive, 0
+		now.Archive, now.Founder, now.Restored = j.Restore.Archive, 0, true
 		for i := range now.Copies {
 			now.Copies[i].State = api.CopyDown
 		}

@@ -3,7 +3,6 @@
 package postgreshost
 
 import (
-	"embed"
 	"fmt"
 	"regexp"
 	"slices"
@@ -20,13 +19,11 @@ const Setting = "devctl:postgres"
 // Image is the name of the image with PostgreSQL, Patroni and pgBackRest.
 const Image = "postgres"
 
-//go:embed postgres
-var sources embed.FS
-
 // Kind is what nodes do for PostgreSQL servers.
 var Kind = kind.Kind{
-	Settings: []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
-		Doc: "Gives the nodes PostgreSQL, for `devctl postgres create`. `{}` turns it on. A service with `x-devctl.postgres` does so too."}},
+	Settings: []kind.Setting{{Key: Setting, Want: "a mapping, for example {} or {extensions: [postgis]}",
+		Doc: "Gives the nodes PostgreSQL, for `devctl postgres create`. `{}` turns it on. A service with `x-devctl.postgres` does so too."},
+		extensionsSetting},
 	Images: wantedImages, Ports: ports, Rights: rights, Units: Units, Obstacles: obstacles, Supports: supports, Rollout: rollout, Part: part,
 	Probe: probe, Metrics: metrics, Measure: measure, Commands: commands,
 }
@@ -43,7 +40,7 @@ func wantedImages(d api.Deployment) []kind.Image {
 	if !Wanted(d) {
 		return nil
 	}
-	return []kind.Image{{Name: Image, Role: api.RoleData, Sources: sources, Suite: images.Trixie}}
+	return []kind.Image{{Name: Image, Role: api.RoleData, Sources: Sources(extensions(d)), Suite: images.Trixie}}
 }
 
 func ports(d api.Deployment) []kind.Port {

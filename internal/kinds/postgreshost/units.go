@@ -79,6 +79,7 @@ func shared(d api.Deployment, n api.Identity) []kind.Unit {
 
 func copyUnit(d api.Deployment, s api.PostgresServer, number int, n api.Identity) kind.Unit {
 	one, disk := postgres.Copy{Server: s, Number: number, Address: n.Address, Transport: d.Transport}, d.Disks[n.Name].ID
+	one.Libraries = libraries(d)
 	unit := one.Unit(d.Images.Ref(Image), disk)
 	a := api.Assignment{
 		Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: one.Files(), Service: s.Service(), Needs: postgres.BridgeName, Reloads: true,

@@ -2,12 +2,12 @@ package postgresservers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/postgres"
 )
 
 // Drop deletes a database that no service names, with its user and its password. It does nothing while the server has no
@@ -20,8 +20,7 @@ func Drop(ctx context.Context, l kind.Leader, now kind.State, s Server, database
 	}
 	ctx, cancel := context.WithTimeout(ctx, workTimeout)
 	defer cancel()
-	admin := postgres.Admin{Server: s.PostgresServer, Secret: s.Secret}
-	if err := admin.DropDatabase(ctx, node.Address, database); err != nil {
+	if err := s.admin().DropDatabase(ctx, node.Address, database); err != nil {
 		return fmt.Errorf("delete database %s: %w", database, err)
 	}
 	err := Key.Update(ctx, l.Store, func(all *List) error {
@@ -34,5 +33,5 @@ func Drop(ctx context.Context, l kind.Leader, now kind.State, s Server, database
 	if err != nil {
 		return err
 	}
-	return l.Store.Put(ctx, secretKeys(s)+database, nil)
+	return errors.Join(l.Store.Put(ctx, secretKeys(s)+database, nil), l.Forget(ctx, secretKeys(s)+database+"."))
 }

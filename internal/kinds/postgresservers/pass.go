@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"devctl/api"
@@ -39,6 +40,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			if _, leads := s.Primary(); leads && cluster.Initialized {
 				s.Founder = 0
 			}
+			s.Restored = s.Restored && len(s.Copies) > 1 && !replicated(s)
 			kept, clusters[s.ID] = append(kept, s), cluster
 		}
 		all.All = kept
@@ -57,15 +59,20 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 		if s.Deleted {
 			continue
 		}
-		errs = append(errs, storePasswords(ctx, l, s), steer(ctx, l, s, clusters[s.ID]))
+		errs = append(errs, storePasswords(ctx, l, s), steer(ctx, l, now, s, clusters[s.ID]))
+		wake(k.present)
 		if s.Problem() != "" {
-			select {
-			case k.lacking <- struct{}{}:
-			default:
-			}
+			wake(k.lacking)
 		}
 	}
 	return nil, errors.Join(errs...)
+}
+
+func wake(worker chan<- struct{}) {
+	select {
+	case worker <- struct{}{}:
+	default:
+	}
 }
 
 // gone reports whether nothing is left of a deleted server on the nodes.
@@ -101,8 +108,9 @@ func secretKeys(s Server) string { return api.SecretsPrefix + postgres.Secrets(s
 func storePasswords(ctx context.Context, l kind.Leader, s Server) error {
 	stored, err := l.List(ctx, secretKeys(s))
 	for _, user := range postgres.Users(s.PostgresServer) {
-		if password := postgres.Password(s.Secret, user); err == nil && string(stored[user]) != password {
-			err = l.Store.Put(ctx, secretKeys(s)+user, []byte(password))
+		name, password := postgres.PasswordName(s.PostgresServer, user), s.admin().Password(user)
+		if err == nil && string(stored[name]) != password {
+			err = l.Store.Put(ctx, secretKeys(s)+name, []byte(password))
 		}
 	}
 	if err != nil {
@@ -112,13 +120,14 @@ func storePasswords(ctx context.Context, l kind.Leader, s Server) error {
 }
 
 // steer gives the Patronis of a server their settings. If the primary is a copy that should go, it lets another one take over.
-func steer(ctx context.Context, l kind.Leader, s Server, cluster postgres.Cluster) (err error) {
+func steer(ctx context.Context, l kind.Leader, now kind.State, s Server, cluster postgres.Cluster) (err error) {
 	keys := postgres.Keys(s.PostgresServer)
+	wanted := postgres.SettingsOf(s.PostgresServer, cluster, replicaCanCome(now, s))
 	if _, stays := s.Copy(cluster.Leader()); cluster.Leader() > 0 && !stays {
 		if at := slices.IndexFunc(s.Copies, api.PostgresCopy.InSync); at >= 0 {
 			err = l.Store.Put(ctx, keys+postgres.SwitchoverKey, postgres.Switchover(cluster.Leader(), s.Copies[at].Number))
 		}
-	} else if wanted := postgres.SettingsOf(s.PostgresServer, cluster); wanted != cluster.Settings {
+	} else if !reflect.DeepEqual(wanted, cluster.Settings) {
 		text, _ := json.Marshal(wanted) // it is plain data
 		err = l.Store.Put(ctx, keys+postgres.SettingsKey, text)
 	}

@@ -31,11 +31,18 @@ type Server struct {
 	api.PostgresServer
 	Secret  string `json:"secret"`            // all its passwords follow from it
 	Request string `json:"request,omitempty"` // ID of the request that has created it
+	// Changing is set until all copies run with the latest settings.
+	Changing bool `json:"changing,omitempty"`
+	Findings
+}
+
+func (s Server) admin() postgres.Admin {
+	return postgres.Admin{Server: s.PostgresServer, Secret: s.Secret}
 }
 
 // LoginSQL returns the statements that set the passwords which the copies and the controllers use.
 func (s Server) LoginSQL() string {
-	return postgres.LoginSQL(s.Secret, postgres.Superuser) + postgres.LoginSQL(s.Secret, postgres.Replicator)
+	return s.admin().LoginSQL(postgres.Superuser) + s.admin().LoginSQL(postgres.Replicator)
 }
 
 // identify gives a new server its ID and its secret.
@@ -65,6 +72,17 @@ func (all List) Find(name string) (*Server, error) {
 	return nil, kind.Refuse(http.StatusNotFound, "`devctl postgres list` shows all.", "there is no PostgreSQL server %.80q", name)
 }
 
+// updateServer changes the stored form of a server, unless another one has got its name.
+func updateServer(ctx context.Context, store kind.Store, s api.PostgresServer, change func(stored *Server)) error {
+	return Key.Update(ctx, store, func(all *List) error {
+		stored, err := all.Find(s.Name)
+		if err == nil && stored.ID == s.ID {
+			change(stored)
+		}
+		return err
+	})
+}
+
 // arrange adds the servers and databases that the services of d name, and gives all servers their copies.
 func (all *List) arrange(d api.Deployment, now time.Time) {
 	all.AddTo(&d)
@@ -82,10 +100,11 @@ func (all *List) arrange(d api.Deployment, now time.Time) {
 type keeper struct {
 	kind.Controller
 	lacking chan struct{} // holds a value when a pass has found a server that needs work
+	present chan struct{} // the same for any server
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{Controller: c, lacking: make(chan struct{}, 1)}
+	k := keeper{Controller: c, lacking: make(chan struct{}, 1), present: make(chan struct{}, 1)}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
@@ -95,6 +114,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodGet, Path: api.PathPostgres, Role: api.Operator, Handle: k.get},
 			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Handle: k.delete},
 			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Handle: k.switchover},
+			{Method: http.MethodPost, Path: api.PathPostgresPassword, Role: api.Operator, Handle: k.rotate},
 		},
 	}
 }

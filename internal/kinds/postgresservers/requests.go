@@ -40,6 +40,7 @@ func change(ctx context.Context, c kind.Controller, apply func(now kind.State, a
 // Add creates a server from a saved one. It has no data, and none of its copies creates any.
 func Add(ctx context.Context, c kind.Controller, s Server) error {
 	s.Copies, s.Founder, s.Deleted = nil, 0, false
+	s.Findings = Findings{}
 	s.Databases = slices.Clone(s.Databases)
 	for i := range s.Databases {
 		s.Databases[i].Archive = ""
@@ -99,6 +100,9 @@ func checkLimits(d api.Deployment, s Server) error {
 		return kind.Refuse(http.StatusConflict, "Ask for fewer replicas, or add nodes to the spec and run `devctl up`.",
 			"each of the %d copies needs its own %s, and the stack has %d", 1+s.Replicas, d.VolumeHost(), hosts)
 	}
+	if err := postgres.CheckSize(s.PostgresServer); err != nil {
+		return kind.Refuse(http.StatusBadRequest, "Change the settings, or ask for more with --memory.", "%v", err)
+	}
 	return nil
 }
 
@@ -130,6 +134,9 @@ func (s *Server) apply(req api.PostgresRequest) {
 	if req.Async != nil {
 		s.Async = *req.Async
 	}
+	if req.Settings != nil {
+		s.configure(*req.Settings)
+	}
 }
 
 // post creates a server. The answer comes before it runs.
@@ -137,6 +144,9 @@ func (k keeper) post(w http.ResponseWriter, r *http.Request) error {
 	var req api.PostgresRequest
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
+	}
+	if req.Settings != nil {
+		return kind.Refuse(http.StatusBadRequest, "Create the server, and then update it.", "a new server takes no settings")
 	}
 	err := change(r.Context(), k.Controller, func(now kind.State, all *List) error {
 		s := Server{PostgresServer: postgreshost.New(req.Name), Request: fmt.Sprintf("%.64s", r.URL.Query().Get("request"))}
@@ -155,6 +165,11 @@ func (k keeper) put(w http.ResponseWriter, r *http.Request) error {
 	var req api.PostgresRequest
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
+	}
+	if req.Settings != nil {
+		if err := k.checkSettings(r.Context(), req.Name, *req.Settings); err != nil {
+			return err
+		}
 	}
 	err := change(r.Context(), k.Controller, func(now kind.State, all *List) error {
 		s, err := all.Find(req.Name)
@@ -217,9 +232,10 @@ func (k keeper) describe(w http.ResponseWriter, r *http.Request, name string) er
 		return kind.Refuse(http.StatusNotFound, fmt.Sprintf("`devctl postgres show %s` lists them.", server), "PostgreSQL server %s has no database %.80q", server, database)
 	}
 	httpbody.WriteJSON(w, http.StatusOK, api.PostgresAccess{
-		PostgresServer: s.PostgresServer, Database: database, Password: postgres.Password(s.Secret, database),
-		Applied: applied(now, s) && !cluster.CountsOnRemoved(s.PostgresServer),
-		Awaits:  awaits(now, s),
+		PostgresServer: s.PostgresServer, Database: database, Password: s.admin().Password(database),
+		Applied: applied(now, s) && !s.Changing && !cluster.ChangesMode(s.PostgresServer) &&
+			!cluster.CountsOnRemoved(s.PostgresServer),
+		Awaits: awaits(now, s),
 	})
 	return nil
 }
@@ -247,7 +263,8 @@ func applied(now kind.State, s Server, ignored ...string) bool {
 		if a.Service != s.Service() || slices.Contains(ignored, a.Node) {
 			continue
 		}
-		if running++; !now.Done(a) || !slices.ContainsFunc(wanted, func(u kind.Unit) bool { return u.Unit == a.Unit && u.Text == a.Text }) {
+		same := func(u kind.Unit) bool { return u.Unit == a.Unit && u.Text == a.Text && slices.Equal(u.Files, a.Files) }
+		if running++; !now.Done(a) || !slices.ContainsFunc(wanted, same) {
 			return false
 		}
 	}
@@ -260,7 +277,7 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 	if err := httpbody.ReadJSON(r, &req); err != nil {
 		return err
 	}
-	_, s, _, err := k.look(r.Context(), req.Name)
+	now, s, _, err := k.look(r.Context(), req.Name)
 	if err != nil {
 		return err
 	}
@@ -274,6 +291,11 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 	case !next.InSync():
 		return kind.Refuse(http.StatusConflict, hint, "the copy of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
 	case next != primary:
+		// After an error, the next inspection adopts the settings.
+		_ = withPrimary(r.Context(), now, s, func(ctx context.Context, session postgres.Session) error {
+			_, err := adopt(ctx, k.Controller, session)
+			return err
+		})
 		if err := k.Store.Put(r.Context(), postgres.Keys(s.PostgresServer)+postgres.SwitchoverKey, postgres.Switchover(primary.Number, next.Number)); err != nil {
 			return k.Unavailable(r.Context(), err)
 		}
@@ -286,23 +308,28 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 // delete marks a server as deleted. The leader then deletes its data.
 func (k keeper) delete(w http.ResponseWriter, r *http.Request) error {
 	name := r.URL.Query().Get("name")
+	var seen kind.State
+	var deleted Server
 	err := change(r.Context(), k.Controller, func(now kind.State, all *List) error {
 		for _, service := range now.Deployment.Services {
 			if server, _ := api.SplitPostgres(service.Postgres); server == name && name != "" {
 				return kind.Refuse(http.StatusConflict, "Remove x-devctl.postgres from it, and run `devctl deploy`.", "service %s uses PostgreSQL server %s", service.Name, name)
 			}
 		}
-		if slices.ContainsFunc(all.All, func(s Server) bool { return s.Name == name && s.Deleted }) { // the first answer was lost
-			return nil
+		at := slices.IndexFunc(all.All, func(s Server) bool { return s.Name == name }) // a request may be repeated
+		if at < 0 {
+			_, err := all.Find(name)
+			return err
 		}
-		s, err := all.Find(name)
-		if err == nil {
-			s.Deleted = true
-		}
-		return err
+		all.All[at].Deleted = true
+		seen, deleted = now, all.All[at]
+		return nil
 	})
 	if err != nil {
 		return err
+	}
+	if err := k.markDeleted(r.Context(), seen, deleted); err != nil {
+		k.Record(r, "the backups do not know that PostgreSQL server %s is deleted: %v", name, err)
 	}
 	k.Record(r, "PostgreSQL server %s deleted", name)
 	httpbody.WriteJSON(w, http.StatusOK, struct{}{})

@@ -24,6 +24,12 @@ func status(v kind.View) (st kind.Status) {
 		if problem := s.Problem(); problem != "" {
 			st.Warnings = append(st.Warnings, fmt.Sprintf("%s: %s; see why: devctl logs %s", subject, problem, s.Service()))
 		}
+		for _, warning := range s.Warnings {
+			st.Warnings = append(st.Warnings, subject+": "+warning)
+		}
+		if s.LockedOut {
+			st.Warnings = append(st.Warnings, subject+": a password that its copies need was changed in SQL; devctl sets it again")
+		}
 		primary, leads := s.Primary()
 		if !leads || slices.ContainsFunc(s.Copies, lags) {
 			st.Lagging = append(st.Lagging, s.Service())

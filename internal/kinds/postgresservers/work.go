@@ -2,8 +2,10 @@ package postgresservers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"devctl/api"
@@ -16,6 +18,8 @@ const (
 	workPause = time.Second
 	// workTimeout limits the work for one server, so that a primary that hangs does not hold up the others for long.
 	workTimeout = 30 * time.Second
+	// loginTimeout is how long a request waits for a primary.
+	loginTimeout = 5 * time.Second
 	// startPatience is how long a replica may try to start without the primary's WAL. Until it has started, it does not say which it needs.
 	startPatience = 5 * time.Minute
 )
@@ -45,6 +49,9 @@ func (s stall) next(position int64, now time.Time) stall {
 
 // work does what needs a connection to the copies. It rests while no server lacks anything.
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
+	var inspecting sync.WaitGroup
+	defer inspecting.Wait()
+	inspecting.Go(func() { k.inspectAll(ctx, l) })
 	for {
 		select {
 		case <-ctx.Done():
@@ -88,22 +95,31 @@ func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
 		return err
 	}
 	node, _ := now.Node(primary.Node)
-	admin := postgres.Admin{Server: s.PostgresServer, Secret: s.Secret}
+	admin := s.admin()
 	for _, c := range s.Copies {
 		if err := r.recopy(ctx, now, admin, cluster, c, node.Address); err != nil {
 			return fmt.Errorf("repair the copy on %s: %w", c.Node, err)
 		}
 	}
 	// The first clients of a server wait for a replica, if one can come. Their commits would otherwise be on one disk.
-	replicated := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
-	coming := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool {
-		_, live := now.Node(c.Node)
-		return live && c != primary
-	})
-	if !replicated && coming && s.Databases[0].Archive == "" {
+	if !replicated(s) && replicaCanCome(now, s) && (s.Databases[0].Archive == "" || s.Restored && !s.Async) {
 		return nil
 	}
 	return r.createDatabases(ctx, admin, node.Address)
+}
+
+func replicated(s Server) bool {
+	return slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
+}
+
+// replicaCanCome reports whether the nodes of two copies respond.
+func replicaCanCome(now kind.State, s Server) bool {
+	count := 0
+	for _, c := range s.Copies {
+		_, live := now.Node(c.Node)
+		count += kind.Bit(live)
+	}
+	return count > 1
 }
 
 // recopy gives a replica new data if it cannot catch up. primary is the address of the primary's node.
@@ -130,23 +146,20 @@ func (r repairs) recopy(ctx context.Context, now kind.State, admin postgres.Admi
 
 func (r repairs) createDatabases(ctx context.Context, admin postgres.Admin, primary string) error {
 	s := admin.Server
-	for at, db := range s.Databases {
+	var errs []error
+	for _, db := range s.Databases {
 		if s.HasDatabase(db.Name) {
 			continue
 		}
 		if err := admin.CreateDatabase(ctx, primary, db.Name); err != nil {
-			return fmt.Errorf("create database %s: %w", db.Name, err)
+			errs = append(errs, fmt.Errorf("create database %s: %w", db.Name, err))
+			continue
 		}
-		err := Key.Update(ctx, r.Store, func(all *List) error {
-			stored, err := all.Find(s.Name)
-			if err == nil && stored.ID == s.ID && at < len(stored.Databases) && stored.Databases[at].Name == db.Name {
+		errs = append(errs, updateServer(ctx, r.Store, s, func(stored *Server) {
+			if at := slices.Index(stored.Databases, db); at >= 0 {
 				stored.Databases[at].Archive = s.Archive
 			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
+		}))
 	}
-	return nil
+	return errors.Join(errs...)
 }

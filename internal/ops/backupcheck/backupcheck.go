@@ -18,12 +18,13 @@ import (
 
 // Backup is a backup with all that opens it.
 type Backup struct {
-	Info     backup.Info
-	Files    backup.Reader
-	Keys     backup.Keys
-	Scratch  process.Scratch
-	Packages images.Packages // of the stack, so that its images are used
-	Show     ops.Progress
+	Info       backup.Info
+	Files      backup.Reader
+	Keys       backup.Keys
+	Scratch    process.Scratch
+	Packages   images.Packages // of the stack, so that its images are used
+	Extensions []string        // of its PostgreSQL
+	Show       ops.Progress
 }
 
 // Result is the outcome for one part.

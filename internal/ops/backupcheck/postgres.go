@@ -17,7 +17,7 @@ import (
 // CatchUp moves the PostgreSQL servers on to the last commits that are archived next to the backup.
 func (b *Backup) CatchUp(ctx context.Context) error {
 	entries, err := b.Files.Entries(ctx, "")
-	b.Info = postgresbackups.CatchUp(b.Info, wal.Ranges(entries))
+	b.Info = postgresbackups.CatchUp(b.Info, entries)
 	return err
 }
 
@@ -59,7 +59,9 @@ func (b Backup) withPostgres(ctx context.Context, p wal.Point, use func(containe
 	if err != nil {
 		return err
 	}
-	return b.withContainer(ctx, imageOf(postgreshost.Kind, postgreshost.Setting), func(c container) error {
+	image := imageOf(postgreshost.Kind, postgreshost.Setting)
+	image.Sources = postgreshost.Sources(b.Extensions)
+	return b.withContainer(ctx, image, func(c container) error {
 		if err := c.unpack(ctx, repository, pgbackrest.RepoDir, "--touch"); err != nil {
 			return err
 		}

@@ -44,6 +44,17 @@ func (v Volume) Archives() (out []string) {
 	return out
 }
 
+// RunSQL runs statements on a primary, without a password and without waiting for replicas.
+func (v Volume) RunSQL(ctx context.Context, run Runner, sql string) error {
+	const file = "run.sql" // arguments would show the hashes of passwords
+	if err := errors.Join(v.WriteFile(file, []byte(sql), 0o600), v.hand(file)); err != nil {
+		return err
+	}
+	_, err := run(ctx, "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--dbname=postgres",
+		"--command=SET synchronous_commit = local", "--file="+path.Join(postgres.Mount, file))
+	return errors.Join(err, v.Remove(file))
+}
+
 // hand gives a folder with its content to the server's user.
 func (v Volume) hand(folder string) error {
 	return fs.WalkDir(v.FS(), folder, func(name string, _ fs.DirEntry, err error) error {

@@ -1,0 +1,216 @@
+package postgresservers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/postgres"
+)
+
+const (
+	inspectEvery = 10 * time.Second
+	changePause  = 2 * time.Second // between two inspections while settings change
+	undoneFor    = time.Hour       // how long the status tells of an ALTER SYSTEM that was undone
+)
+
+// Findings are what the leader has last seen inside a server.
+type Findings struct {
+	Warnings []string `json:"warnings,omitempty"`
+	// LockedOut means that the password of the superuser or of the replicas was changed. Only the node can set it again.
+	LockedOut bool `json:"lockedOut,omitempty"`
+}
+
+func (f *Findings) warn(format string, args ...any) {
+	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
+}
+
+// inspector looks for what users have changed in SQL, in one life of a server's data.
+type inspector struct {
+	kind.Leader
+	next     time.Time
+	collated map[string]bool
+	undone   map[string]time.Time // by the reason
+	restart  api.PostgresCopy     // was due at the last inspection
+	failure  string               // the last one, so that it is logged once
+}
+
+// inspectAll runs until ctx ends. It rests while there are no servers.
+func (k keeper) inspectAll(ctx context.Context, l kind.Leader) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-k.present:
+		}
+		var inspectors map[string]*inspector
+		for range backoff.Ticks(ctx, changePause) {
+			now, err := l.Look(ctx)
+			if err != nil {
+				continue
+			}
+			if inspectors = inspectDue(ctx, l, now, inspectors); len(inspectors) == 0 {
+				break
+			}
+		}
+	}
+}
+
+// inspectDue returns the inspectors for the next round.
+func inspectDue(ctx context.Context, l kind.Leader, now kind.State, known map[string]*inspector) map[string]*inspector {
+	next := map[string]*inspector{}
+	for _, s := range Key.In(now.Values).All {
+		i := known[s.ID+s.Archive]
+		if i == nil {
+			i = &inspector{Leader: l, collated: map[string]bool{}, undone: map[string]time.Time{}}
+		}
+		next[s.ID+s.Archive] = i
+		if s.Deleted || s.Founder > 0 || !s.Changing && time.Now().Before(i.next) {
+			continue
+		}
+		i.next = time.Now().Add(inspectEvery)
+		if err := i.inspect(ctx, s.Name); err != nil && ctx.Err() == nil && err.Error() != i.failure {
+			i.failure = err.Error()
+			l.Log.Warn("cannot inspect a PostgreSQL server, retrying", "server", s.Name, "error", err)
+		}
+	}
+	return next
+}
+
+func (i *inspector) inspect(ctx context.Context, name string) error {
+	limited, cancel := context.WithTimeout(ctx, workTimeout)
+	defer cancel()
+	now, s, cluster, err := keeper{Controller: i.Controller}.look(limited, name)
+	if _, leads := s.Primary(); err != nil || !leads {
+		return err
+	}
+	var found Findings
+	var incomplete error // does not hold up the settings
+	loaded, pending := true, false
+	failed := eachCopy(limited, now, s, func(c api.PostgresCopy, session postgres.Session) error {
+		if c.State == api.CopyPrimary {
+			incomplete = i.inspectPrimary(limited, session, &found)
+		}
+		has, waits, err := session.HasSettings(limited)
+		loaded, pending = loaded && has, pending || waits
+		return errors.Join(err, i.adoptOrUndo(limited, session))
+	})
+	found.LockedOut = found.LockedOut || postgres.IsWrongPassword(failed)
+	if postgres.IsFull(failed) {
+		found.warn("all its connections are in use")
+	}
+	maps.DeleteFunc(i.undone, func(_ string, at time.Time) bool { return time.Since(at) > undoneFor })
+	for _, why := range slices.Sorted(maps.Keys(i.undone)) {
+		found.warn("devctl has undone ALTER SYSTEM for %s", why)
+	}
+	next, due := cluster.NextRestart(s.PostgresServer)
+	whole := !slices.ContainsFunc(s.Copies, lags)
+	if due && !whole {
+		found.warn("some settings need a restart, which waits until all copies are in sync")
+	}
+	ready := failed == nil && whole && loaded && applied(now, s)
+	err = errors.Join(incomplete, failed, i.store(ctx, s, found, ready && !due && !pending))
+	// An upgrade replaces nodes, which restarts their copies anyway.
+	upgrading := slices.ContainsFunc(now.Nodes, func(n api.NodeRecord) bool { return n.Version != now.Nodes[0].Version })
+	if !ready || !due || upgrading && !s.Changing {
+		i.restart = api.PostgresCopy{}
+		return err
+	}
+	return errors.Join(err, i.restartCopy(limited, now, s, next))
+}
+
+// restartCopy only acts when two inspections agree, because Patroni's reports lag.
+func (i *inspector) restartCopy(ctx context.Context, now kind.State, s Server, c api.PostgresCopy) error {
+	if i.restart != c {
+		i.restart = c
+		return nil
+	}
+	i.restart = api.PostgresCopy{}
+	i.Log.Info("restarting PostgreSQL for its settings", "server", s.Name, "node", c.Node)
+	node, _ := now.Node(c.Node)
+	return s.admin().Restart(ctx, i.Nodes, now.Target().Transport, node.Address)
+}
+
+// eachCopy calls use for the copies that are in sync, the primary last.
+func eachCopy(ctx context.Context, now kind.State, s Server, use func(api.PostgresCopy, postgres.Session) error) error {
+	var errs []error
+	for _, state := range []string{api.CopyReplica, api.CopyPrimary} {
+		for _, c := range s.Copies {
+			if c.State != state {
+				continue
+			}
+			node, _ := now.Node(c.Node)
+			session, err := s.admin().Connect(ctx, node.Address)
+			if err == nil {
+				err = use(c, session)
+				session.Close(ctx)
+			}
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (i *inspector) inspectPrimary(ctx context.Context, session postgres.Session, found *Findings) error {
+	name := session.Server.Name
+	used, limit, err := session.Connections(ctx)
+	if err != nil {
+		return err
+	}
+	if used*10 >= limit*9 {
+		found.warn("90%% or more of its %d connections for clients are in use; use smaller pools, or run: "+
+			"devctl postgres update %s --set max_connections=N", limit, name)
+	}
+	changed, err := session.ChangedPasswords(ctx)
+	if err != nil {
+		return err
+	}
+	for _, user := range changed {
+		if user == postgres.Replicator {
+			found.LockedOut = true
+			continue
+		}
+		found.warn("the password of %s was changed in SQL, so its URL is refused; set a new one: "+
+			"devctl postgres rotate %s/%[1]s", user, name)
+	}
+	taken, err := session.CompleteDatabases(ctx, i.collated)
+	for _, database := range taken {
+		found.warn("cannot create %s: %v; drop it, or choose another name", database, postgres.ErrTaken)
+	}
+	return errors.Join(err, session.Exempt(ctx))
+}
+
+// adoptOrUndo leaves nothing of ALTER SYSTEM on a copy.
+func (i *inspector) adoptOrUndo(ctx context.Context, session postgres.Session) error {
+	refused, err := adopt(ctx, i.Controller, session)
+	if err != nil || len(refused) == 0 {
+		return err
+	}
+	for name, why := range refused {
+		if err := session.ResetAltered(ctx, name); err != nil {
+			return err
+		}
+		i.Log.Warn("ALTER SYSTEM was undone", "server", session.Server.Name, "setting", name, "reason", why)
+		i.undone[fmt.Sprintf("%.80q: %v", name, why)] = time.Now()
+	}
+	return session.Reload(ctx)
+}
+
+// store saves what an inspection of s has found. settled means that all copies run with its settings.
+func (i *inspector) store(ctx context.Context, s Server, found Findings, settled bool) error {
+	if slices.Equal(found.Warnings, s.Warnings) && found.LockedOut == s.LockedOut && !(s.Changing && settled) {
+		return nil
+	}
+	return updateServer(ctx, i.Store, s.PostgresServer, func(stored *Server) {
+		stored.Findings = found
+		if settled && maps.Equal(stored.Settings, s.Settings) {
+			stored.Changing = false
+		}
+	})
+}

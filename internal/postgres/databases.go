@@ -1,0 +1,122 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"devctl/api"
+)
+
+// ErrTaken means that another user has already created a database with the wanted name.
+var ErrTaken = errors.New("another user has created a database of this name")
+
+// CreateSQL returns the statement that creates a database with the sort order of the official image. The templates of
+// servers from devctl 0.2 have another one.
+func CreateSQL(database, owner string) string {
+	return fmt.Sprintf("CREATE DATABASE %s OWNER %s TEMPLATE template0 LOCALE_PROVIDER libc LOCALE 'en_US.utf8'",
+		identifier(database), identifier(owner))
+}
+
+// PrivateSQL returns the statements that keep other users out of a database. Its user may create more databases, because
+// frameworks try that even if theirs exists.
+func PrivateSQL(database, user string) string {
+	return fmt.Sprintf("REVOKE CONNECT ON DATABASE %s FROM PUBLIC; GRANT CONNECT ON DATABASE %[1]s TO %s; "+
+		"ALTER ROLE %[2]s CREATEDB;", identifier(database), identifier(user))
+}
+
+// CollationsSQL adds the image's locales to a database whose template was created without them.
+const CollationsSQL = `SELECT pg_import_system_collations('pg_catalog')
+	WHERE NOT EXISTS (SELECT FROM pg_collation WHERE collname = 'en_US')`
+
+// CreateDatabase creates a database and its owner, unless they exist, and sets the owner's password. It ends with a
+// commit, so a replica has everything that an earlier attempt has left.
+func (a Admin) CreateDatabase(ctx context.Context, primary, name string) error {
+	s, err := a.Connect(ctx, primary)
+	if err != nil {
+		return err
+	}
+	defer s.Close(ctx)
+	found, err := s.query(ctx, fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = %s),
+		(SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %[1]s)`, literal(name)))
+	if err != nil {
+		return err
+	}
+	hasUser, owner := found[0][0] == "t", found[0][1]
+	if !hasUser && owner != "" && owner != Superuser {
+		return ErrTaken
+	}
+	var steps []string
+	if !hasUser {
+		steps = append(steps, "CREATE ROLE "+identifier(name))
+	}
+	if owner == "" {
+		steps = append(steps, CreateSQL(name, name))
+	}
+	if err := s.exec(ctx, steps...); err != nil {
+		return err
+	}
+	if owner == "" {
+		if _, err := s.addCollations(ctx, name); err != nil {
+			return err
+		}
+	}
+	return s.exec(ctx, PrivateSQL(name, name)+a.LoginSQL(name))
+}
+
+// DropDatabase deletes a database, its owner and the owner's other databases. It disconnects their clients.
+func (a Admin) DropDatabase(ctx context.Context, primary, name string) error {
+	s, err := a.Connect(ctx, primary)
+	if err != nil {
+		return err
+	}
+	defer s.Close(ctx)
+	owned, err := s.query(ctx,
+		"SELECT datname, datistemplate FROM pg_database WHERE "+literal(name)+" IN (datname, pg_get_userbyid(datdba))")
+	if err != nil {
+		return err
+	}
+	var steps []string
+	for _, row := range owned {
+		if row[1] == "t" {
+			steps = append(steps, "ALTER DATABASE "+identifier(row[0])+" IS_TEMPLATE false")
+		}
+		steps = append(steps, "DROP DATABASE "+identifier(row[0])+" WITH (FORCE)")
+	}
+	return s.exec(ctx, append(steps, "DROP ROLE IF EXISTS "+identifier(name))...)
+}
+
+// CompleteDatabases does what CreateDatabase would have done to the databases that users or devctl 0.2 have created.
+// collated remembers which have all locales. It returns the wanted databases whose names are taken.
+func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool) (taken []string, err error) {
+	all, err := s.query(ctx, `SELECT datname, pg_get_userbyid(datdba), oid, has_database_privilege('public', oid, 'connect')
+		FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1`)
+	errs := []error{err}
+	for _, row := range all {
+		name, user, id, public := row[0], row[1], row[2], row[3] == "t"
+		if s.Server.HasDatabase(name) {
+			user = name
+		} else if s.Server.Database(name) != (api.PostgresDatabase{}) && user != name && user != Superuser {
+			taken = append(taken, name)
+		}
+		if public && s.Server.HasDatabase(user) {
+			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, user)))
+		}
+		if !collated[id] {
+			collated[id], err = s.addCollations(ctx, name)
+			errs = append(errs, err)
+		}
+	}
+	return taken, errors.Join(errs...)
+}
+
+// addCollations reports false while the copy still runs an image without the locales.
+func (s Session) addCollations(ctx context.Context, database string) (bool, error) {
+	inside, err := s.connectTo(ctx, s.address, database)
+	if err != nil {
+		return false, err
+	}
+	defer inside.Close(ctx)
+	found, err := inside.query(ctx, commitAlone+CollationsSQL+"; SELECT 1 FROM pg_collation WHERE collname = 'en_US'")
+	return len(found) > 0, err
+}
