@@ -145,7 +145,7 @@ func TestPostgres(t *testing.T) {
 		s.prints(t, "reports|one,two", "postgres", "connect", "shop/reports", "-Atc",
 			"SELECT user, string_agg(tablename, ',' ORDER BY tablename) FROM pg_tables WHERE tableowner = user")
 		for want, url := range map[string]string{
-			"no pg_hba.conf entry":           strings.Replace(s.url, "/shop?", "/reports?", 1),
+			"permission denied for database": strings.Replace(s.url, "/shop?", "/reports?", 1),
 			"no encryption":                  strings.Replace(s.url, "sslmode=require", "sslmode=disable", 1),
 			"password authentication failed": strings.Replace(s.url, "@", "0@", 1),
 		} {
@@ -204,13 +204,24 @@ func TestPostgres(t *testing.T) {
 		s.step(t, "a replica misses more WAL than the primary keeps", s.missWAL)
 		s.step(t, "several faults at once", s.soak)
 	}
+	s.step(t, "asynchronous commits need no replica, and fail over", func(t *testing.T, _ *stack) {
+		s.prints(t, "asynchronous", "postgres", "update", "shop", "--async")
+		s.awaitOutput(t, "async,async", "postgres", "connect", "--superuser", "shop", "-Atc",
+			"SELECT string_agg(sync_state, ',') FROM pg_stat_replication")
+		primary, _ := s.primary(t)
+		resume := stopCopy(t, primary) // unlike a crash, this must lose nothing
+		s.failsOver(t, primary)
+		resume()
+		s.recovered(t)
+		s.must(t, "postgres", "update", "shop", "--async=false")
+		s.sql(t, "SHOW synchronous_standby_names", "ANY 1")
+	})
 	s.step(t, "one of two copies continues alone", func(t *testing.T, _ *stack) {
 		s.must(t, "postgres", "update", "shop", "--replicas", "1")
 		primary, _ := s.primary(t)
-		docker(t, "exec", primary.ID, "systemctl", "kill", "--signal=STOP", "devctl-agent") // it would start the copy again
-		docker(t, "exec", primary.ID, "systemctl", "stop", "app-shop_postgres-*")
+		resume := stopCopy(t, primary)
 		s.failsOver(t, primary)
-		docker(t, "exec", primary.ID, "systemctl", "restart", "devctl-agent")
+		resume()
 		s.recovered(t)
 	})
 	s.step(t, "without its line, the server stays until it is deleted", func(t *testing.T, _ *stack) {
@@ -233,6 +244,14 @@ func TestPostgres(t *testing.T) {
 			t.Errorf("the new server has the tables %v and the URL %s: %v", tables, created.URL, err)
 		}
 	})
+}
+
+// stopCopy shuts a node's copy down.
+func stopCopy(t *testing.T, n api.NodeStatus) (resume func()) {
+	t.Helper()
+	docker(t, "exec", n.ID, "systemctl", "kill", "--signal=STOP", "devctl-agent") // it would start the copy again
+	docker(t, "exec", n.ID, "systemctl", "stop", "app-shop_postgres-*")
+	return func() { docker(t, "exec", n.ID, "systemctl", "restart", "devctl-agent") }
 }
 
 // killPatroni kills the first process of a copy's container, and so all others.

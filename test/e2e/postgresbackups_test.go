@@ -1,10 +1,13 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestPostgresBackups restores a server with a replica: in place, after `delete`, and after `destroy`.
@@ -40,6 +43,8 @@ func TestPostgresBackups(t *testing.T) {
 		}
 		return server.URL
 	}
+	s.must(t, "postgres", "rotate", "shop", "--yes")
+	s.must(t, "postgres", "update", "shop", "--set", "max_connections=300", "--set", "idle_session_timeout=5s")
 	firstURL := url(t)
 	sql(t, "shop", "CREATE TABLE words AS SELECT 'a' AS word")
 	s.must(t, "backup", "create")
@@ -59,10 +64,25 @@ func TestPostgresBackups(t *testing.T) {
 		want(t, "shop", "z")
 	})
 	s.step(t, "a restore brings a dropped table and database back", func(t *testing.T, s *stack) {
+		// This commit only succeeds in the restored data. It returns what it had to wait for.
+		const commit = "UPDATE words SET word = 'a' WHERE word = 'a' RETURNING current_setting('synchronous_standby_names')"
+		client := startTraffic(t, "a client", func(context.Context, int) error {
+			time.Sleep(100 * time.Millisecond) // each login costs a process
+			replicas, err := query(firstURL, commit)
+			if err == nil && slices.Contains(replicas, "") {
+				t.Error("a commit was confirmed without a replica")
+			}
+			return err
+		})
 		s.must(t, "postgres", "restore", "shop", "--to", beforeDrop, "--yes")
+		client.more(t, 2)
+		client.end()
 		want(t, "shop", "a b")
 		s.must(t, append(superuser, `\connect admin`)...)
 		s.must(t, "backup", "create")
+		if out := s.must(t, "postgres", "show", "shop").stdout; !regexp.MustCompile(`earlier +\S+Z to `).MatchString(out) {
+			t.Errorf("the times before the restore are missing:\n%s", out)
+		}
 		for _, command := range [][]string{{"status"}, {"postgres", "show", "shop"}} {
 			if out := s.must(t, command...).stdout; !regexp.MustCompile(`Z to \S+Z, archived \w+ ago`).MatchString(out) {
 				t.Errorf("%v lacks the range:\n%s", command, out)
@@ -89,7 +109,10 @@ func TestPostgresBackups(t *testing.T) {
 		want(t, "shop", "a b c")
 	})
 	s.step(t, "a destroyed stack comes back with its last commit", func(t *testing.T, s *stack) {
+		s.must(t, "postgres", "create", "unwanted", "--replicas", "0")
+		s.must(t, "backup", "create")
 		s.must(t, "backup", "save") // the latest backup is not next to the archive
+		s.must(t, "postgres", "delete", "unwanted", "--yes")
 		sql(t, "shop", "INSERT INTO words VALUES ('d')")
 		s.must(t, "destroy", "--yes", "--no-backup")
 		if out := s.must(t, "backup", "check").stdout; !strings.Contains(out, "3 databases (admin, postgres, shop)") {
@@ -97,6 +120,10 @@ func TestPostgresBackups(t *testing.T) {
 		}
 		t.Log(s.must(t, "recover", "--yes").stderr)
 		want(t, "shop", "a b c d")
+		fails(t, "there is no PostgreSQL server", "postgres", "show", "unwanted")
+		if got := sql(t, "shop", "SHOW max_connections"); got != "300" {
+			t.Errorf("max_connections is %s", got)
+		}
 		if got := url(t); got != firstURL {
 			t.Errorf("the URL is %s, want %s", got, firstURL)
 		}

@@ -73,5 +73,8 @@ func (u *wikiUsers) check(t *testing.T, s *stack) {
 		s.awaitOutput(t, "a shared page", "exec", instance, "--", "/app", "get", "http://127.0.0.1:8080/note")
 	}
 	u.commits.check(t)
+	if got, err := query(u.commits.url, "SELECT least('apple', 'Zebra')"); err != nil || got[0] != "Zebra" {
+		t.Errorf("the database sorts %v first: %v", got, err)
+	}
 	u.signIn(t, s)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -144,15 +145,21 @@ func turnOn(ctx context.Context, d *session.Session) error {
 
 func newUpdateCommand(d *session.Session) *cobra.Command {
 	var o settings
+	var set, reset []string
 	cmd := &cobra.Command{
-		Use:   "update NAME [--memory SIZE] [--replicas N] [--async]",
-		Short: "Change the memory, the replicas or the commits of a PostgreSQL server",
+		Use:   "update NAME [--memory SIZE] [--replicas N] [--async] [--set SETTING=VALUE]",
+		Short: "Change the memory, the replicas or the settings of a PostgreSQL server",
 		Long: `Changes a server, and waits until it is as wanted. With other memory, the copies restart one at a time, and the primary
 last. Its clients then reconnect. With fewer replicas, those that are not in sync go first, and their data is deleted.
+
+--set gives all copies a setting of PostgreSQL, and restarts them if it needs that. Settings that could endanger
+failover or backups are refused.
 
 It refuses another major version, and prints the steps for that. Minor versions come with "devctl up".`,
 		Example: `  devctl postgres update shop --memory 2GiB
   devctl postgres update shop --replicas 2
+  devctl postgres update shop --set max_connections=400 --set statement_timeout=5min
+  devctl postgres update shop --reset statement_timeout
   devctl postgres update shop --async=false`,
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -161,12 +168,36 @@ It refuses another major version, and prints the steps for that. Minor versions 
 			if err != nil {
 				return err
 			}
+			if req.Settings, err = parseSettings(set, reset); err != nil {
+				return session.Usagef(cmd, "%v", err)
+			}
 			if req == (api.PostgresRequest{Name: req.Name}) {
-				return session.Usagef(cmd, "--memory, --replicas or --async is missing:\n%s", cmd.Example)
+				return session.Usagef(cmd, "--memory, --replicas, --async, --set or --reset is missing:\n%s", cmd.Example)
 			}
 			return o.apply(cmd.Context(), d, "Updating", ops.Databases.UpdatePostgres, req, false)
 		},
 	}
 	o.addFlags(cmd, "")
+	cmd.Flags().StringArrayVar(&set, "set", nil, "change a `SETTING=VALUE` of PostgreSQL; can be repeated")
+	cmd.Flags().StringSliceVar(&reset, "reset", nil, "give a `SETTING` its default; can be repeated")
 	return cmd
+}
+
+// parseSettings returns nil without flags, because older controllers refuse the field.
+func parseSettings(set, reset []string) (*api.PostgresSettings, error) {
+	if len(set)+len(reset) == 0 {
+		return nil, nil
+	}
+	out := api.PostgresSettings{Set: map[string]string{}}
+	for _, pair := range set {
+		name, value, both := strings.Cut(pair, "=")
+		if !both {
+			return nil, fmt.Errorf("--set is %.80q, must be like max_connections=400", pair)
+		}
+		out.Set[strings.ToLower(strings.TrimSpace(name))] = value
+	}
+	for _, name := range reset {
+		out.Reset = append(out.Reset, strings.ToLower(name))
+	}
+	return &out, nil
 }

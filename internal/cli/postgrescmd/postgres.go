@@ -23,7 +23,8 @@ import (
 // NewPostgresCommand returns the group, which also gets the commands in more.
 func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Command {
 	own := []*cobra.Command{
-		newCreateCommand(d), newListCommand(d), newShowCommand(d), newUpdateCommand(d), newConnectCommand(d), newSwitchoverCommand(d), newDeleteCommand(d),
+		newCreateCommand(d), newListCommand(d), newShowCommand(d), newUpdateCommand(d), newConnectCommand(d),
+		newImportCommand(d), newDumpCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newDeleteCommand(d),
 	}
 	return session.NewGroup(&cobra.Command{
 		Use:   "postgres",
@@ -52,6 +53,11 @@ func named(databases bool) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// namedFirst checks that the first argument is a SERVER or a SERVER/DATABASE.
+func namedFirst(cmd *cobra.Command, args []string) error {
+	return named(true)(cmd, args[:min(1, len(args))])
 }
 
 // withStack connects to the controllers of the selected stack. endpoint is its address for clients.
@@ -96,10 +102,10 @@ func newShowCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME[/DATABASE]",
 		Short: "Show the state and the URL of a PostgreSQL server",
-		Long: `Shows the copies and the databases of a server, and the URL for clients. The password is hidden unless you use
---show-secrets. Without a database, the URL leads to the one that is named like the server.`,
+		Long: `Shows the URL, the copies, the databases and the settings of a server, and all times that can be restored. The password
+is hidden unless you use --show-secrets. Without a database, the URL leads to the one that is named like the server.`,
 		Example: `  devctl postgres show shop
-  pg_dump "$(devctl postgres show shop -o json --show-secrets | jq -r .url)"`,
+  psql "$(devctl postgres show shop -o json --show-secrets | jq -r .url)"`,
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -132,32 +138,40 @@ func newConnectCommand(d *session.Session) *cobra.Command {
 runs on the primary's node.`,
 		Example: `  devctl postgres connect shop
   devctl postgres connect shop -c 'SELECT now()'
-  devctl postgres connect shop < dump.sql
-  devctl postgres connect --superuser shop -c 'CREATE EXTENSION pg_buffercache'`,
-		Args:              func(cmd *cobra.Command, args []string) error { return named(true)(cmd, args[:min(1, len(args))]) },
+  devctl postgres connect shop -v ON_ERROR_STOP=1 < changes.sql
+  devctl postgres connect --superuser shop -c 'CREATE ROLE analyst'`,
+		Args:              namedFirst,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runConnect(cmd.Context(), d, args[0], superuser, args[1:])
 		},
 	}
-	cmd.Flags().BoolVar(&superuser, "superuser", false, "log in as the superuser, for example to create extensions")
+	cmd.Flags().BoolVar(&superuser, "superuser", false, "log in as the superuser, for example to create roles")
 	cmd.Flags().SetInterspersed(false) // flags after NAME belong to psql
 	return cmd
 }
 
-func runConnect(ctx context.Context, d *session.Session, name string, superuser bool, args []string) error {
+// findPrimary fails unless a SERVER or a SERVER/DATABASE can be used now.
+func findPrimary(ctx context.Context, d *session.Session, name string) (server api.PostgresAccess, primary api.PostgresCopy, err error) {
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
-		return err
+		return server, primary, err
 	}
 	defer c.Close()
-	server, err := c.Postgres(ctx, name)
-	if err != nil {
-		return err
+	if server, err = c.Postgres(ctx, name); err != nil {
+		return server, primary, err
 	}
 	primary, leads := server.Primary()
 	if !leads || !server.HasDatabase(server.Database) {
-		return ops.WithNext(fmt.Errorf("connect to PostgreSQL server %s: %s", server.Name, server.Problem()), d.Command("postgres show "+server.Name)+" shows its state")
+		err = fmt.Errorf("connect to PostgreSQL server %s: %s", server.Name, server.Problem())
+	}
+	return server, primary, ops.WithNext(err, "%s shows its state", "postgres show "+server.Name)
+}
+
+func runConnect(ctx context.Context, d *session.Session, name string, superuser bool, args []string) error {
+	server, primary, err := findPrimary(ctx, d, name)
+	if err != nil {
+		return err
 	}
 	user := server.Database
 	if superuser {

@@ -3,6 +3,8 @@ package postgrescmd
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,11 +30,13 @@ type serverView struct {
 	Copies    []api.PostgresCopy `json:"copies"`
 	Databases []string           `json:"databases"`
 	Created   time.Time          `json:"created"`
+	Settings  map[string]string  `json:"settings,omitempty"`
 	// Backups are only set by show.
 	Backups *api.PostgresBackups `json:"backups,omitempty"`
 }
 
 func newServerView(endpoint string, s api.PostgresAccess, secrets bool) serverView {
+	endpoint, s.Port = view.ForClients(endpoint, s.Port)
 	if !secrets {
 		s.Password = "xxxxx"
 	}
@@ -40,6 +44,7 @@ func newServerView(endpoint string, s api.PostgresAccess, secrets bool) serverVi
 	v := serverView{
 		Name: s.Name, State: "running", Problem: s.Problem(), URL: s.URL(endpoint, s.Database, s.Password), Address: endpoint, Port: s.Port,
 		Version: s.Version, Memory: stacks.Size(s.Memory), Async: s.Async, Primary: primary.Node, Copies: s.Copies, Created: s.Created,
+		Settings: s.Settings,
 	}
 	for _, db := range s.Databases {
 		v.Databases = append(v.Databases, db.Name)
@@ -82,14 +87,31 @@ func writeServer(d *session.Session, format output.Format, v serverView) error {
 		g.Row("memory", v.Memory.String())
 		g.Row("commits", v.commits())
 		g.Row("databases", strings.Join(v.Databases, ", "))
+		for _, name := range slices.Sorted(maps.Keys(v.Settings)) {
+			g.Row("setting", name+"="+v.Settings[name])
+		}
 		for _, c := range v.Copies {
 			g.Row(fmt.Sprint("copy ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
 		}
 		if v.Backups != nil {
 			g.Row("backups", v.Backups.Summary(d.Now()))
+			for _, times := range earlierTimes(*v.Backups) {
+				g.Row("earlier", times)
+			}
 		}
 		return g.Write(w)
 	})
+}
+
+// earlierTimes returns the ranges before a gap or a restore, newest first. Copies of an archive repeat theirs.
+func earlierTimes(b api.PostgresBackups) (out []string) {
+	latest, _ := b.Latest()
+	for _, r := range slices.Backward(b.Ranges) {
+		if r.String() != latest.String() {
+			out = append(out, r.String())
+		}
+	}
+	return slices.Compact(out)
 }
 
 func writeServers(d *session.Session, format output.Format, endpoint string, servers []api.PostgresServer) error {

@@ -1,0 +1,184 @@
+package postgrescmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/cli/nodecmd"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+	"devctl/internal/postgres"
+	"devctl/internal/postgres/dump"
+)
+
+func newImportCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "import NAME[/DATABASE] FILE|URL",
+		Short: "Replace a database with a dump, or with a copy from another server",
+		Long: `Loads a file of pg_dump, or copies the database at a postgresql:// URL. A file can be SQL or an archive, also with
+gzip. "-" reads the standard input. All objects then belong to the database's user.
+
+The data goes into a new database, which replaces the old one at the end. Clients then reconnect. A failed import
+changes nothing. If the database has tables, the command asks first.`,
+		Example: `  devctl postgres import shop shop.sql.gz
+  devctl postgres import shop "$OLD_DATABASE_URL"
+  docker compose exec -T db pg_dump -U postgres shop | devctl postgres import shop - --yes`,
+		Args: cobra.MatchAll(session.Exactly("NAME", "FILE"), namedFirst),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name, from := args[0], args[1]
+			switch scheme, _, isURL := strings.Cut(from, "://"); {
+			case from == "-":
+				return runImport(cmd, d, name, dump.FromFile(d.Streams.In), 0)
+			case !isURL:
+				return importFile(cmd, d, name, from)
+			case scheme != "postgres" && scheme != "postgresql":
+				return session.Usagef(cmd, "a URL must start with postgresql://; for a download, run: "+
+					"curl -fL URL | devctl postgres import %s - --yes", name)
+			}
+			source, err := dump.FromServer(from)
+			if err != nil {
+				return session.Usagef(cmd, "%v", err)
+			}
+			return runImport(cmd, d, name, source, 0)
+		},
+	}
+}
+
+func importFile(cmd *cobra.Command, d *session.Session, name, path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	stat, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	if stat.IsDir() {
+		return ops.WithNext(errors.New(path+" is a folder"), "`pg_restore --file=FILE FOLDER` turns a dump into a file")
+	}
+	return runImport(cmd, d, name, dump.FromFile(file), stat.Size())
+}
+
+// runImport gets the size of the source, or 0.
+func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.Source, size int64) error {
+	ctx := cmd.Context()
+	db, err := openDatabase(ctx, d, name)
+	if err != nil {
+		return err
+	}
+	tables, err := db.Tables(ctx)
+	if err != nil {
+		return fmt.Errorf("read database %s: %w", name, err)
+	}
+	if tables > 0 {
+		if err := session.MayAsk(cmd, d); err != nil {
+			return err
+		}
+		question := fmt.Sprintf("Replace database %s, with all data in its %s?", name, ops.Count(tables, "table", "tables"))
+		if err := session.Confirm(ctx, d, question); err != nil {
+			return err
+		}
+	}
+	show := d.Display()
+	defer show.Close()
+	show.Start("Importing into " + name)
+	db.Progress = showBytes(show, size)
+	if err := db.Import(ctx, from); err != nil {
+		return explain(fmt.Errorf("import into %s: %w", name, err), name)
+	}
+	show.Done("Imported into " + name)
+	return nil
+}
+
+// explain adds the next step to the usual errors of an import.
+func explain(err error, name string) error {
+	switch text := err.Error(); {
+	case strings.Contains(text, "ERROR:  extension \""), strings.Contains(text, "to create extension"):
+		return ops.WithNext(err, "add it to devctl:postgres.extensions in the spec, and run %s", "up")
+	case strings.Contains(text, "ERROR:  role \""):
+		return ops.WithNext(err, "create it with %s", "postgres connect --superuser "+name+" -c 'CREATE ROLE NAME'")
+	}
+	return err
+}
+
+func newDumpCommand(d *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "dump NAME[/DATABASE] [FILE]",
+		Short: "Write a database to a file",
+		Long: `Runs the server's own pg_dump, and writes SQL to a file or to the standard output. A name that ends in .gz gets
+compressed SQL, and one that ends in .dump an archive for pg_restore. The file only appears when it is complete.
+
+The dump has no owners and no rights, so any user can load it into any server.`,
+		Example: `  devctl postgres dump shop shop.dump
+  devctl postgres dump shop/reports | less`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) < 2 {
+				return namedFirst(cmd, args)
+			}
+			return cobra.MatchAll(session.Exactly("NAME", "FILE"), namedFirst)(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := runDump(cmd.Context(), d, args[0], append(args, "-")[1]); err != nil {
+				return fmt.Errorf("dump %s: %w", args[0], err)
+			}
+			return nil
+		},
+	}
+}
+
+func runDump(ctx context.Context, d *session.Session, name, path string) error {
+	if stat, err := os.Lstat(path); err == nil && !stat.Mode().IsRegular() && path != "-" {
+		return fmt.Errorf("%s is not a regular file; without FILE, the dump goes to the standard output", path)
+	}
+	db, err := openDatabase(ctx, d, name)
+	if err != nil {
+		return err
+	}
+	if path == "-" { // progress would disturb a pager
+		return db.Dump(ctx, path, d.Streams.Out)
+	}
+	show := d.Display()
+	defer show.Close()
+	show.Start("Dumping " + name)
+	db.Progress = showBytes(show, 0)
+	err = atomicfile.Fill(path, 0o600, func(file *os.File) error { return db.Dump(ctx, path, file) })
+	if err == nil {
+		show.Done("Dumped " + name + " to " + path)
+	}
+	return err
+}
+
+func openDatabase(ctx context.Context, d *session.Session, name string) (dump.Database, error) {
+	server, primary, err := findPrimary(ctx, d, name)
+	enter := []string{"podman", "exec", "--interactive", postgres.Container(server.PostgresServer, primary.Number)}
+	exec := func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
+		return nodecmd.ExecOn(d)(ctx, primary.Node, slices.Concat(enter, argv), in, out, errs)
+	}
+	return dump.Database{Name: server.Database, Exec: exec, Progress: func(int64) {}}, err
+}
+
+// showBytes returns a function that shows each new MiB. size may be 0.
+func showBytes(show ops.Progress, size int64) func(int64) {
+	var shown atomic.Int64
+	return func(bytes int64) {
+		switch mib := bytes >> 20; {
+		case bytes == size:
+			show.Wait("indexes and statistics")
+		case shown.Swap(mib) == mib:
+		case size > 0:
+			show.Wait(fmt.Sprintf("the data: %d of %d MiB", mib, size>>20))
+		default:
+			show.Wait(fmt.Sprintf("the data: %d MiB so far", mib))
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package postgrescmd
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/ops"
+)
+
+func newRotateCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	var timeout time.Duration
+	var secrets bool
+	cmd := &cobra.Command{
+		Use:   "rotate NAME[/DATABASE]",
+		Short: "Replace the password of a database",
+		Long: `Gives the user of a database a new password, and waits until it works. The old one stops working at once, but open
+connections stay. Services that name the database then restart with the new URL, as in a deployment.`,
+		Example: `  devctl postgres rotate shop
+  devctl postgres rotate shop/reports --yes --show-secrets`,
+		Args:              named(true),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
+			ctx, name := cmd.Context(), args[0]
+			question := "Replace the password of " + name + "? Its services restart, and other clients need the new URL."
+			if err := session.Confirm(ctx, d, question); err != nil {
+				return err
+			}
+			return withStack(ctx, d, func(s ops.Stack, endpoint string) error {
+				server, err := s.RotatePostgres(ctx, name, timeout)
+				if err != nil {
+					return err
+				}
+				return writeServer(d, format, newServerView(endpoint, server, secrets))
+			})
+		}),
+	}
+	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show the new password")
+	session.AddTimeout(cmd, &timeout, 2*time.Minute, "how long to wait until the new password works")
+	session.AddFormat(cmd, &format)
+	return cmd
+}

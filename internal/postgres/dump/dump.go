@@ -1,0 +1,85 @@
+// Package dump moves one database into and out of a server. PostgreSQL's own tools do that, in the primary's container.
+package dump
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+)
+
+// Database is a database on a primary.
+type Database struct {
+	Name string // also of its owner; api.CheckPostgres accepts it
+	// Exec runs a program in the primary's container, and returns its exit code. in may be nil.
+	Exec func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error)
+	// Progress gets the number of bytes so far.
+	Progress func(bytes int64)
+}
+
+// Dump writes the database without owners and rights, so that any user can load it. The end of file's name chooses the
+// format.
+func (db Database) Dump(ctx context.Context, file string, to io.Writer) error {
+	format := "--format=plain"
+	switch {
+	case strings.HasSuffix(file, ".dump"):
+		format = "--format=custom"
+	case strings.HasSuffix(file, ".gz"):
+		format = "--compress=gzip"
+	}
+	counted := io.MultiWriter(to, &counter{report: db.Progress})
+	return db.run(ctx, nil, counted, `exec pg_dump --no-owner --no-privileges "$@"`, format, db.Name)
+}
+
+// prelude starts each script. The server's settings are for apps, and must not end a long statement.
+const prelude = `set -euo pipefail
+export PGOPTIONS='-c statement_timeout=0 -c transaction_timeout=0 -c idle_session_timeout=0
+  -c idle_in_transaction_session_timeout=0 -c client_min_messages=error'
+sql() { psql --no-psqlrc --quiet --no-align --tuples-only --set=ON_ERROR_STOP=1 "$@"; }
+`
+
+// run runs a script, and fails with its messages.
+func (db Database) run(ctx context.Context, in io.Reader, out io.Writer, script string, args ...string) error {
+	var said tail
+	code, err := db.Exec(ctx, append([]string{"bash", "-c", prelude + script, "bash"}, args...), in, out, &said)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil && code != 0:
+		return fmt.Errorf("%s (exit code %d)", said.String(), code)
+	}
+	return err
+}
+
+// tail keeps the end of a program's messages.
+type tail []byte
+
+func (t *tail) Write(p []byte) (int, error) {
+	const size = 4000
+	all := append(*t, p...)
+	*t = all[max(0, len(all)-size):]
+	return len(p), nil
+}
+
+// String keeps texts from a dump from controlling a terminal.
+func (t tail) String() string {
+	return strings.Map(func(r rune) rune {
+		if r != '\n' && unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.TrimSpace(strings.ReplaceAll(string(t), "psql:<stdin>:", "line ")))
+}
+
+// counter reports how many bytes it has got.
+type counter struct {
+	report func(int64)
+	total  int64
+}
+
+func (c *counter) Write(p []byte) (int, error) {
+	c.total += int64(len(p))
+	c.report(c.total)
+	return len(p), nil
+}
