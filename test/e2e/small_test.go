@@ -38,6 +38,10 @@ func TestSmallStack(t *testing.T) {
 	s.step(t, "the main node is lost", func(t *testing.T, s *stack) {
 		remembers(t, 2, func() { remove(t, s.mains(t)...) })
 	})
+	s.step(t, "the main node is rolled", func(t *testing.T, s *stack) {
+		s.must(t, "roll", "--yes") // nothing is outdated
+		remembers(t, 2, func() { s.must(t, "roll", "main-1", "--yes") })
+	})
 	s.step(t, "all machines are replaced", func(t *testing.T, s *stack) {
 		s.editSpec(t, "[a, b, c]", "[b, c, a]")
 		remembers(t, 2, func() { s.must(t, "up", "--yes") })

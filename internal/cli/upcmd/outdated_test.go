@@ -114,7 +114,7 @@ func TestUpTellsWhichNodesAreOutdated(t *testing.T) {
 // TestPreviewShowsWhatWaits checks that a preview lists the machines that up keeps, although no resource changes.
 func TestPreviewShowsWhatWaits(t *testing.T) {
 	t.Parallel()
-	for provider, by := range map[string]string{stacks.ProviderAWS: "devctl roll", stacks.ProviderDigitalOcean: "devctl up --allow-replace NODE"} {
+	for provider, by := range map[string]string{stacks.ProviderAWS: "devctl roll", stacks.ProviderDigitalOcean: "devctl roll"} {
 		w := clitest.NewWorld(t)
 		w.Write("stacks/Pulumi."+provider+".yaml", clitest.ExampleSpecs[provider])
 		w.Environ["DEVCTL_STACK"] = provider
@@ -162,7 +162,7 @@ func TestRenewal(t *testing.T) {
 		},
 		stacks.ProviderDigitalOcean: {
 			"worker-2: devctl up replaces them, new ones first",
-			"main-2, data-2: devctl up --allow-replace main-2 replaces one; continue with the next when devctl status says healthy",
+			"main-2, data-2: devctl roll replaces them one by one; DigitalOcean never does by itself",
 		},
 	} {
 		if diff := cmp.Diff(want, upcmd.Renewal(d, provider, st.Nodes)); diff != "" {

@@ -76,6 +76,7 @@ func TestPlannedWork(t *testing.T) {
 		"deploy":   func(h *history) { h.d.Services = []api.Service{{Name: "web"}} },
 		"wait":     func(h *history) { h.state.Time = h.state.Time.Add(patience) },
 		"elastic":  func(h *history) { h.d.Workers = &api.ElasticWorkers{Min: 1} },
+		"cloud":    func(h *history) { h.d.Endpoint.Platform = "aws" },
 		"successor": func(h *history) {
 			h.d.Nodes = append(h.d.Nodes, api.Identity{Name: "worker-2", Role: api.RoleWorker})
 			boot(h, "")
@@ -90,6 +91,9 @@ func TestPlannedWork(t *testing.T) {
 		"drain gone":                     "calm planned",
 		"takeover gone":                  "calm planned",
 		"upgrade main deploy":            "calm calm calm",
+		"cloud wait main gone boot wait": "planned calm calm planned planned calm",
+		"cloud wait main gone wait":      "planned calm calm planned lost",
+		"cloud wait gone":                "planned calm lost",
 		"add wait":                       "planned lost",
 		"remove wait":                    "planned calm",
 		"elastic remove wait successor":  "planned lost lost planned",

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
 )
 
@@ -188,6 +189,24 @@ func TestRequests(t *testing.T) {
 	// The zone has used the day's turn of all groups.
 	if told := w.pass(50); !strings.Contains(told, "healed") || len(w.crashes) != 3 || len(w.crashes["data-2"]) != 1 {
 		t.Errorf("got the crashes %v and\n%s", w.crashes, told)
+	}
+}
+
+func TestFaultYieldsToARoll(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	l := w.elect()
+	l.Look = func(context.Context) (kind.State, error) {
+		s := w.state()
+		if w.stored != nil { // at the last moment
+			s.Secrets = map[string]string{takeover.Secret: "i-1"}
+		}
+		return s, nil
+	}
+	f := api.Fault{ID: "1", Target: api.ChaosTarget{Scope: api.ScopeNode, Nodes: []string{"main-3"}}}
+	_, err := l.start(t.Context(), w.state(), f)
+	if !strings.Contains(fmt.Sprint(err), "an update has begun") || len(w.crashes) > 0 || string(w.stored) != "{}" {
+		t.Errorf("got the crashes %v and the record %s: %v", w.crashes, w.stored, err)
 	}
 }
 
