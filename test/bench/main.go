@@ -49,6 +49,7 @@ var parts = []part{
 	{"folders", (*bench).folders},
 	{"postgres-failover", (*bench).postgresFailover},
 	{"postgres-throughput", (*bench).postgresThroughput},
+	{"postgres-backups", (*bench).postgresBackups},
 	{"environment", (*bench).environment},
 	{"alarms", (*bench).alarms},
 	{"idle", (*bench).idle},

@@ -41,7 +41,7 @@ func (b *bench) postgres(args ...string) (db database, err error) {
 }
 
 // withPostgres calls measure with a server on three workers, in a stack without Redis. It removes that stack afterwards.
-func (b *bench) withPostgres(measure func(db database) error) (err error) {
+func (b *bench) withPostgres(measure func(db database) error, flags ...string) (err error) {
 	defer func() { err = errors.Join(err, b.destroy(), b.spec()) }()
 	err = errors.Join(b.destroy(), b.spec("min: 2", "min: 3", "max: 2", "max: 3", "count: 3                 # Redis", "count: 0",
 		"shards: 3", "shards: 0", "config:\n", "config:\n  devctl:postgres: {}\n"))
@@ -52,7 +52,7 @@ func (b *bench) withPostgres(measure func(db database) error) (err error) {
 	if _, err := b.devctl("up", "--yes"); err != nil {
 		return err
 	}
-	db, err := b.postgres("create")
+	db, err := b.postgres(append([]string{"create"}, flags...)...)
 	if err != nil {
 		return err
 	}

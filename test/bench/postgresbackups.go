@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"devctl/internal/postgres"
+)
+
+// maxOverPlain bounds the time of devctl, as a multiple of pgBackRest's.
+const maxOverPlain = 1.5
+
+// fillRows adds a number of MB, which compress to about half.
+const fillRows = `CREATE TABLE IF NOT EXISTS noise (a text);
+INSERT INTO noise SELECT (SELECT string_agg(md5(n || '.' || i), '') FROM generate_series(1, 30) i)
+FROM generate_series(1, %d * 977) n; CHECKPOINT`
+
+// The scripts of plain pgBackRest run in the copy's container, with their own repository. $0 is the server's data.
+const (
+	plainCommand = `plain() { pgbackrest --no-config --stanza=plain --repo1-path=/data/plain/repo --log-level-file=off "$@"; }
+set -e; `
+	plainBackup = `set -- --pg1-path="$0" --pg1-port="$PGPORT" --pg1-socket-path=/tmp
+rm -rf /data/plain; mkdir /data/plain; plain stanza-create "$@"
+plain backup "$@" --type=full --start-fast --no-archive-check --compress-type=zst --repo1-bundle`
+	plainRestore = `plain restore --pg1-path=/data/plain/data`
+)
+
+// postgresBackups compares backups and restores of two sizes with plain pgBackRest.
+func (b *bench) postgresBackups() (section, error) {
+	s := section{
+		title: "Backup and restore of PostgreSQL",
+		text: "`devctl backup save` and `devctl backup restore` for a server with one copy, against pgBackRest with a repository on\n" +
+			"the same disk. devctl also encrypts the data, moves it through a controller, and after a restore starts the server.\n" +
+			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.",
+		head: []string{"", "data", "devctl", "pgBackRest", "ratio", "bound", "", "memory of devctl", "of a controller"},
+	}
+	err := b.withPostgres(func(database) error {
+		filled := 0
+		for _, size := range []int{200, 2000} {
+			progress("filling PostgreSQL with %d MB", size)
+			fill := fmt.Sprintf(fillRows, size-filled)
+			if _, err := b.devctl("postgres", "connect", "--superuser", "bench", "-c", fill); err != nil {
+				return err
+			}
+			filled = size
+			for _, step := range []struct{ name, plain, ours string }{
+				{"backup", plainBackup, "backup save"},
+				{"restore", plainRestore, "backup restore --latest --postgres bench --yes"},
+			} {
+				row, err := b.compareWithPlain(step.plain, strings.Fields(step.ours))
+				if err != nil {
+					return err
+				}
+				progress("%s of %d MB: %v", step.name, size, row)
+				s.rows = append(s.rows, append([]string{step.name, fmt.Sprint(size, " MB")}, row...))
+			}
+		}
+		return nil
+	}, "--replicas=0")
+	return s, err
+}
+
+func (b *bench) compareWithPlain(script string, args []string) ([]string, error) {
+	// Otherwise the archive's own work would compete.
+	begun := time.Now()
+	if _, err := b.devctl("postgres", "connect", "--superuser", "bench", "-c", "SELECT pg_current_xact_id()",
+		"-c", "SELECT pg_switch_wal()"); err != nil {
+		return nil, err
+	}
+	st, err := b.status()
+	for ; err == nil; st, err = b.status() {
+		if latest, _ := st.BackupsOfPostgres("bench").Latest(); latest.Until.After(begun) {
+			break
+		}
+		time.Sleep(2 * time.Second)
+	}
+	if err != nil {
+		return nil, err
+	}
+	server := st.Postgres[0]
+	only := server.Copies[0]
+	plain, err := timed(func() error {
+		_, err := b.command("docker", "exec", container(only.Node), "podman", "exec", postgres.Container(server, only.Number),
+			"sh", "-c", plainCommand+script, postgres.DataDir(server))
+		return err
+	})()
+	if err != nil {
+		return nil, err
+	}
+	ours, memory, err := b.measureDevctl(args)
+	if err != nil {
+		return nil, err
+	}
+	var controller float64
+	for _, node := range []string{"main-1", "main-2", "main-3"} {
+		status, err := b.onNode(node, "cat /proc/$(systemctl show --property MainPID --value devctl-controller)/status")
+		if err != nil {
+			return nil, err
+		}
+		controller = max(controller, megabytes(status, "VmHWM:"))
+	}
+	ratio := float64(ours) / float64(plain)
+	row := append([]string{seconds(ours), seconds(plain), fmt.Sprintf("%.2f", ratio)}, atMost(ratio, maxOverPlain)...)
+	return append(row, fmt.Sprintf("%.0f MB", memory), fmt.Sprintf("%.0f MB", controller)), nil
+}
+
+// measureDevctl returns the time of a command, and its highest resident size in MB.
+func (b *bench) measureDevctl(args []string) (took time.Duration, memory float64, err error) {
+	binary, err := filepath.Abs("bin/devctl")
+	if err != nil {
+		return 0, 0, err
+	}
+	cmd := exec.CommandContext(b.ctx, binary, append([]string{"--stack", stackName}, args...)...)
+	cmd.Dir, cmd.Env = b.dir, append(os.Environ(), "DEVCTL_HOME="+b.home())
+	begun := time.Now()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return 0, 0, fmt.Errorf("devctl %v: %w\n%s", args, err, out)
+	}
+	return time.Since(begun), float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) * 1.024 / 1000, nil
+}
