@@ -22,6 +22,9 @@ func (r *resourceType) diff(state, old, wanted property.Map) differences {
 		if _, given := was[name]; !given && rule.Computed {
 			was[name] = state.Get(name)
 		}
+		if real := state.Get(name); rule.Type == kindSet && rule.Of.Type == kindObject && was[name].IsArray() && real.IsArray() {
+			was[name] = property.New(ordered(real.AsArray().AsSlice())) // a refresh may have mixed up the inputs
+		}
 	}
 	d := differences{}
 	d.object("", r.Inputs, property.NewMap(was), wanted)
@@ -84,7 +87,7 @@ func (d differences) value(path string, rule *field, old, wanted property.Value)
 func (d differences) array(path string, rule *field, old, wanted []property.Value) {
 	if rule.Type == kindSet {
 		old, wanted = ordered(old), ordered(wanted)
-		old, wanted = without(old, wanted), without(wanted, old)
+		rule.element().dropCommon(old, wanted)
 	}
 	at := func(values []property.Value, i int) property.Value {
 		if i < len(values) {
@@ -113,18 +116,18 @@ func ordered(values []property.Value) []property.Value {
 	return values
 }
 
-// without returns the values, with null instead of those that are also in others. Each of the others only counts once.
-func without(values, others []property.Value) []property.Value {
-	others = slices.Clone(others)
-	left := make([]property.Value, len(values))
-	for i, v := range values {
-		if at := slices.IndexFunc(others, func(o property.Value) bool { return same(v, o) }); at >= 0 {
-			others = slices.Delete(others, at, at+1)
-			continue
+// dropCommon sets the elements to null that are in both sets. Each only counts once.
+func (rule *field) dropCommon(old, wanted []property.Value) {
+	for i, was := range old {
+		at := slices.IndexFunc(wanted, func(is property.Value) bool {
+			d := differences{}
+			d.value("", rule, was, is)
+			return !is.IsNull() && len(d) == 0
+		})
+		if at >= 0 {
+			old[i], wanted[at] = property.Value{}, property.Value{}
 		}
-		left[i] = v
 	}
-	return left
 }
 
 func (d differences) note(path string, replaces bool, change, replace p.DiffKind) {

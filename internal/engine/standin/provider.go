@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
@@ -57,6 +58,10 @@ func (s *provider) diff(_ context.Context, req p.DiffRequest) (p.DiffResponse, e
 	if err != nil {
 		return p.DiffResponse{}, err
 	}
+	given := func(name string) bool { return !req.Inputs.Get(name).IsNull() }
+	if len(r.NeedsRule) > 0 && !slices.ContainsFunc(r.NeedsRule, given) {
+		return p.DiffResponse{}, errors.New("at least one rule must be specified")
+	}
 	d := r.diff(req.State, req.OldInputs, req.Inputs)
 	first := r.DeleteFirst == "always" || !req.Inputs.Get(r.DeleteFirst).IsNull()
 	return p.DiffResponse{HasChanges: len(d) > 0, DeleteBeforeReplace: first && d.replaces(), DetailedDiff: d}, nil
@@ -92,14 +97,21 @@ func (s *provider) read(_ context.Context, req p.ReadRequest) (p.ReadResponse, e
 	if s.world == nil {
 		return p.ReadResponse{ID: req.ID, Properties: req.Properties, Inputs: req.Inputs}, nil
 	}
-	if req.Properties.Len() == 0 { // real providers take this as an import
-		req.ID = s.world.resolve(r, string(req.Urn.Type()), req.ID)
+	token := string(req.Urn.Type())
+	imports := req.Properties.Len() == 0 // as for real providers
+	id := s.world.resolve(r, token, req.ID)
+	if !imports {
+		id = s.world.entries(r, token, req.ID, req.Properties)[0]
 	}
-	t, found := s.world.read(string(req.Urn.Type()), req.ID)
-	if !found {
+	t, found := s.world.read(token, id)
+	if !found || imports && r.NoImport {
 		return p.ReadResponse{}, nil
 	}
-	return p.ReadResponse{ID: t.ID, Properties: t.Outputs, Inputs: r.returned(t.Inputs)}, nil
+	inputs := r.returned(t.Inputs)
+	if !imports {
+		inputs = refreshed(property.New(req.Inputs), property.New(inputs)).AsMap()
+	}
+	return p.ReadResponse{ID: t.ID, Properties: t.Outputs, Inputs: inputs}, nil
 }
 
 func (s *provider) update(ctx context.Context, req p.UpdateRequest) (p.UpdateResponse, error) {
@@ -113,7 +125,8 @@ func (s *provider) update(ctx context.Context, req p.UpdateRequest) (p.UpdateRes
 	if s.world == nil {
 		return p.UpdateResponse{}, s.previewsOnly("update", req.Urn)
 	}
-	t, err := s.world.update(r, req.Urn, req.ID, req.Inputs)
+	id := s.world.entries(r, string(req.Urn.Type()), req.ID, req.State)[0]
+	t, err := s.world.update(r, req.Urn, id, req.Inputs)
 	if err == nil {
 		t, err = s.world.watched("update", t)
 	}
@@ -131,12 +144,18 @@ func (s *provider) delete(ctx context.Context, req p.DeleteRequest) error {
 	if req.Timeout < r.Deletion {
 		return s.report(ctx, fmt.Errorf("delete %s: timeout while waiting for it to shut down", req.ID))
 	}
-	if t, found := s.world.read(string(req.Urn.Type()), req.ID); found {
-		if _, err := s.world.watched("delete", t); err != nil {
+	token := string(req.Urn.Type())
+	for _, id := range s.world.entries(r, token, req.ID, req.Properties) {
+		if t, found := s.world.read(token, id); found {
+			if _, err := s.world.watched("delete", t); err != nil {
+				return s.report(ctx, err)
+			}
+		}
+		if err := s.world.remove(r, req.Urn, id); err != nil {
 			return s.report(ctx, err)
 		}
 	}
-	return s.report(ctx, s.world.remove(r, req.Urn, req.ID))
+	return nil
 }
 
 // report returns an error of the world as real providers do: once in the log, with positions in their source code, and
@@ -166,6 +185,9 @@ func (s *provider) invoke(_ context.Context, req p.InvokeRequest) (p.InvokeRespo
 		return p.InvokeResponse{}, err
 	}
 	id := s.lookup(name)
+	if id == "" {
+		return p.InvokeResponse{}, errors.New("your query returned no results")
+	}
 	return p.InvokeResponse{Return: req.Args.Set("id", property.New(id)).Set("imageId", property.New(id)).Set("name", property.New(name))}, nil
 }
 

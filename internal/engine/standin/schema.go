@@ -30,6 +30,13 @@ type resourceType struct {
 	ID string `json:"id"`
 	// Import is the pattern of the IDs that the provider imports, if they differ from ID. They are unique too. See importID.
 	Import string `json:"import"`
+	// NoImport is set if the provider finds nothing when it should import the type.
+	NoImport bool `json:"noImport"`
+	// Each is an input with a list. The cloud keeps an entry for each element, and the provider finds these by their
+	// content instead of an ID.
+	Each string `json:"each"`
+	// NeedsRule are inputs of which a diff needs at least one.
+	NeedsRule []string `json:"needsRule"`
 	// Idempotent is set if a repeated request to create a resource succeeds, and creates no second one.
 	Idempotent bool `json:"idempotent"`
 	// DeleteFirst is an input with a name that the provider would otherwise generate. If it is set, a replacement can

@@ -24,7 +24,7 @@ type Options struct {
 	// World contains the resources. Without one, only previews work: all resources in the state are assumed to exist
 	// unchanged.
 	World *World
-	// Known are the answers to lookups in the cloud: image IDs by name.
+	// Known are the answers to lookups in the cloud: image IDs by name. An empty one means that there is no such image.
 	Known map[string]string
 }
 

@@ -199,6 +199,19 @@ func (w *World) resolve(r *resourceType, token, id string) string {
 	return ""
 }
 
+// entries returns the IDs of what a saved resource stands for, see resourceType.Each. That of a missing entry is "".
+func (w *World) entries(r *resourceType, token, id string, saved property.Map) (ids []string) {
+	list := saved.Get(r.Each)
+	if !list.IsArray() || list.AsArray().Len() == 0 {
+		return []string{id}
+	}
+	for _, element := range list.AsArray().All {
+		entry := saved.Set(r.Each, property.New([]property.Value{element})).Delete(r.Inputs[r.Each].Conflicts...)
+		ids = append(ids, w.resolve(r, token, r.importID(&Thing{Inputs: entry})))
+	}
+	return ids
+}
+
 func (w *World) create(r *resourceType, urn resource.URN, inputs property.Map) (Thing, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
