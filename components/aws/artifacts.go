@@ -1,9 +1,12 @@
 package aws
 
 import (
+	"errors"
+	"fmt"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/s3"
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+	"strings"
 
 	"devctl/api"
 	"devctl/api/facts"
@@ -41,7 +44,10 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 	c.guards = guards
 	c.ready = append(append(c.ready, daemon), images...)
 	name := imageName(c.options.Release)
-	image := c.image(ctx, name)
+	image, err := c.image(ctx, name)
+	if err != nil {
+		return components.Artifacts{}, err
+	}
 	return components.Artifacts{NodeImage: image, Store: c.bucket, Lookups: pulumi.StringMap{name: image}}, nil
 }
 
@@ -147,10 +153,18 @@ const fedora = "125523088429"
 func imageName(release string) string { return "fedora-coreos-" + release + "-x86_64" }
 
 // image returns the ID of an image in the region. This is the program's only request to AWS.
-func (c *Cloud) image(ctx *pulumi.Context, name string) pulumi.StringOutput {
-	return ec2.LookupAmiOutput(ctx, ec2.LookupAmiOutputArgs{
-		Owners:            pulumi.ToStringArray([]string{fedora}),
-		IncludeDeprecated: pulumi.Bool(true), // AWS marks images as deprecated after two years, but the stack may still use the release
-		Filters:           ec2.GetAmiFilterArray{ec2.GetAmiFilterArgs{Name: pulumi.String("name"), Values: pulumi.ToStringArray([]string{name})}},
-	}, c.provider).ImageId()
+func (c *Cloud) image(ctx *pulumi.Context, name string) (pulumi.StringOutput, error) {
+	found, err := ec2.LookupAmi(ctx, &ec2.LookupAmiArgs{
+		Owners:            []string{fedora},
+		IncludeDeprecated: new(true), // AWS marks images as deprecated after two years, but the stack may still use the release
+		Filters:           []ec2.GetAmiFilter{{Name: "name", Values: []string{name}}},
+	}, c.provider)
+	if err == nil {
+		return pulumi.String(found.ImageId).ToStringOutput(), nil
+	}
+	if strings.Contains(err.Error(), "returned no results") {
+		err = errors.New("AWS has no such image; choose a release of the stable stream")
+	}
+	return pulumi.StringOutput{}, fmt.Errorf("devctl:aws.coreos.release: find Fedora CoreOS %s in %s: %w",
+		c.options.Release, c.options.Region, err)
 }

@@ -24,8 +24,9 @@ func TestEgressWithoutDisks(t *testing.T) {
 		}
 	}
 	want := map[string]string{
-		"SecurityGroupRule worker-to-udp-53":        "egress udp 53-53 [0.0.0.0/0]",
-		"SecurityGroupRule worker-to-tcp-9000-9100": "egress tcp 9000-9100 [10.0.0.0/8 198.51.100.7/32]",
+		"SecurityGroupRule worker-udp-53-to-0.0.0.0/0":              "egress udp 53-53 [0.0.0.0/0]",
+		"SecurityGroupRule worker-tcp-9000-9100-to-10.0.0.0/8":      "egress tcp 9000-9100 [10.0.0.0/8]",
+		"SecurityGroupRule worker-tcp-9000-9100-to-198.51.100.7/32": "egress tcp 9000-9100 [198.51.100.7/32]",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("new resources (-want +got):\n%s", diff)
@@ -99,7 +100,7 @@ func TestMainNodesReachTheIssuer(t *testing.T) {
 			added = append(added, name)
 		}
 	}
-	if diff := cmp.Diff([]string{"SecurityGroupRule main-to-tcp-8443"}, added); diff != "" {
+	if diff := cmp.Diff([]string{"SecurityGroupRule main-tcp-8443-to-0.0.0.0/0"}, added); diff != "" {
 		t.Errorf("new rules (-want +got):\n%s", diff)
 	}
 }

@@ -254,12 +254,3 @@ func (c *Cloud) outbound(ctx *pulumi.Context, role api.Role, cidr string) error 
 
 // protocols are the names of protocols in security groups.
 var protocols = map[components.Protocol]string{components.TCP: "tcp", components.UDP: "udp", components.VRRP: "112"}
-
-func (c *Cloud) rule(ctx *pulumi.Context, role api.Role, name string, inputs *ec2.SecurityGroupRuleArgs) error {
-	inputs.SecurityGroupId = c.groups[role]
-	name = string(role) + "-" + name
-	inputs.Description = c.mark(name) // this type has no tags
-	rule, err := ec2.NewSecurityGroupRule(ctx, name, inputs, c.child(ctx))
-	c.ready = append(c.ready, rule)
-	return err
-}

@@ -326,7 +326,7 @@ func TestPreviewNamesAddressesForEgress(t *testing.T) {
 	text := strings.Replace(clitest.ExampleSpecs[stacks.ProviderAWS], "data: {", "data: {disk: 20GiB, ", 1)
 	w := paperWorld(t, stacks.ProviderAWS, text+"  devctl:egress: {}\n", upOnPaper(t, stacks.ProviderAWS, text))
 	out := w.Run("-s", stacks.ProviderAWS, "preview", "--offline").Want(t, 0).Out
-	clitest.WantWords(t, out, "create 4 addresses", "each data node gets a public address, which costs money", "data-to-tcp-443: tcp 443 to 0.0.0.0/0")
+	clitest.WantWords(t, out, "create 4 addresses", "each data node gets a public address, which costs money", "rule of data nodes: tcp 443 to 0.0.0.0/0")
 }
 
 // newWorld returns devctl with the real programs of the clouds.

@@ -75,6 +75,9 @@ func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err 
 	if missing, ok := errors.AsType[*cliError](err); ok && strings.Contains(missing.said, "no stack named") {
 		return state, false, nil
 	}
+	if err != nil && strings.Contains(err.Error(), "NoSuchBucket") {
+		err = fmt.Errorf("the bucket does not exist; `devctl cloud setup -s %s` creates it", o.Stack)
+	}
 	if err == nil {
 		state, err = decodeState(data)
 	}

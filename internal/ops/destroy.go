@@ -94,6 +94,9 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, ope
 // resources destroys the resources in the stack's state, and those on a cloud that are missing there.
 func (x Destroy) resources(ctx context.Context, state Destroyable, left Leftovers, operate Operate) (done Destroyed, err error) {
 	done.Found, done.Unsearched = true, left.unsearchable(ctx)
+	if err := left.markBackups(ctx); err != nil {
+		return done, err
+	}
 	if _, err := left.AdoptSuccessors(ctx); err != nil {
 		return done, err
 	}

@@ -33,6 +33,7 @@ const KeyOutput = "adminKey"
 
 // Leftovers handles resources of a cloud stack that are not in its state.
 type Leftovers struct {
+	Project string // its name
 	Stack   string
 	Spec    *stacks.Spec // nil if it is broken or missing
 	State   State
@@ -69,6 +70,10 @@ func resourceOf(r engine.BasisResource) driver.Resource {
 
 func (l Leftovers) read(ctx context.Context) (saved, error) {
 	basis, err := l.State.Basis(ctx, KeyOutput)
+	return savedIn(basis), err
+}
+
+func savedIn(basis engine.Basis) saved {
 	s := saved{secrets: basis.Secrets}
 	for _, r := range basis.Resources {
 		if !r.Deleted {
@@ -78,7 +83,7 @@ func (l Leftovers) read(ctx context.Context) (saved, error) {
 			s.id = components.StackID(cert)
 		}
 	}
-	return s, err
+	return s
 }
 
 // Adopt adds resources to the state that an interrupted update has created, but not saved. The next run then continues with them.
@@ -124,7 +129,7 @@ func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err 
 		if r.Extra {
 			r.Name = engine.Extra(r.Name, r.ID)
 		}
-		existing = append(existing, engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID})
+		existing = append(existing, engine.Existing{Type: r.Type, Name: r.Name, ID: r.ID, NoImport: resources.TypeOf(r.Type).NoImport})
 		names = append(names, resources.Noun(r.Type, r.Name))
 	}
 	if len(existing) == 0 {

@@ -11,7 +11,10 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/price"
 	"devctl/internal/engine"
+	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/planfile"
 	"devctl/stacks"
 )
@@ -24,6 +27,9 @@ type Previewer struct {
 	Deployment func(context.Context) Redeployment
 	// Step runs the comparison as a step that users see.
 	Step func(func() (engine.Summary, error)) error
+	// Account opens the stack's cloud account, with the imported token if there is one. It is nil offline.
+	Account func(ctx context.Context, token string) (driver.Account, error)
+	Say     func(format string, args ...any)
 
 	// Saved plans also depend on these.
 	Project  string // its name
@@ -47,6 +53,11 @@ type Preview struct {
 	Idle       bool // no resource changes
 	Deployment Redeployment
 	Secrets    []string // must not be shown
+
+	// Only stacks on clouds have these.
+	Price    *price.Estimate
+	Refusals []string // why the account cannot take the update
+	cloud    cloudaccount.Update
 
 	Offline      bool
 	Placeholders []string // they replace values that are not known offline
@@ -72,6 +83,12 @@ func (p Previewer) Run(ctx context.Context) (found Preview, err error) {
 		err = all.Wait()
 		return summary, err
 	})
+	if err == nil {
+		err = p.inspect(ctx, &found)
+	}
+	if err == nil && p.onCloud() {
+		found.Price = found.cloud.Price(ctx)
+	}
 	return found, err
 }
 
@@ -129,7 +146,7 @@ func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (found Pre
 	} else {
 		ask, err = a.Show(found)
 	}
-	if err = cmp.Or(err, a.guard(p.Spec, Losses(found.Events)), found.Deployment.Check()); err != nil || !ask {
+	if err = cmp.Or(err, a.guard(p.Spec, Losses(found.Events)), found.Deployment.Check(), found.CheckAccount()); err != nil || !ask {
 		return found, err
 	}
 	return found, a.Ask(ctx)
@@ -137,14 +154,17 @@ func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (found Pre
 
 // checkConfirmed is check for an update whose changes nobody sees. It only compares what it has to.
 func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
-	if isNew { // it cannot lose anything
+	if isNew && !p.onCloud() { // it cannot lose anything, and no account can refuse it
 		return found, a.guard(p.Spec, nil)
 	}
 	if err := p.Step(func() (engine.Summary, error) { return p.resources(ctx, &found) }); err != nil {
 		return found, err
 	}
+	if err := p.inspect(ctx, &found); err != nil {
+		return found, err
+	}
 	losses := Losses(found.Events)
-	if err := a.guard(p.Spec, losses); err != nil || found.Idle {
+	if err := cmp.Or(a.guard(p.Spec, losses), found.CheckAccount()); err != nil || found.Idle || isNew {
 		return found, err
 	}
 	found.Deployment = p.Deployment(ctx)

@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )
@@ -68,10 +69,11 @@ type Update struct {
 	op     Operation
 	events []engine.Event // of the preview
 	losses []Loss
-	basis  engine.Basis  // the state that the approval is for
-	ran    *api.Assigned // the deployment that the approval is for, if it is known
-	isNew  bool          // the stack has no machines
-	idle   bool          // the machines are as the spec says
+	cloud  cloudaccount.Update // zero for a local stack
+	basis  engine.Basis        // the state that the approval is for
+	ran    *api.Assigned       // the deployment that the approval is for, if it is known
+	isNew  bool                // the stack has no machines
+	idle   bool                // the machines are as the spec says
 }
 
 // Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
@@ -105,7 +107,7 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 		return Update{}, err
 	}
 	update.op, update.losses, update.idle = op, Losses(found.Events), found.Idle && !strays
-	update.events, update.ran = found.Events, found.Deployment.Running
+	update.events, update.ran, update.cloud = found.Events, found.Deployment.Running, found.cloud
 	return update, update.makeWay(ctx, func(s Stack, last *stacks.Outputs) error {
 		err := s.Spare(ctx, u.Previewer.Spec, last.Configs, update.losses)
 		if errors.Is(err, errVolumesUnknown) {
@@ -157,6 +159,9 @@ type Running struct {
 
 // Run updates the stack and waits until it is settled. The deployment needs no Stack and no Outputs.
 func (u Update) Run(ctx context.Context, operate Operate, d Deploy) (now Running, err error) {
+	if err := u.cloud.Prepare(ctx); err != nil {
+		return now, WithNext(err, "check the permissions of your credentials; %s tries again", again(u.losses))
+	}
 	u.takeOver(ctx)
 	if err := u.removeShards(ctx, d); err != nil {
 		return now, err

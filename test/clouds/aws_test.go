@@ -65,8 +65,9 @@ func TestAWS(t *testing.T) {
 		change{"nothing", editing(t), nil},
 		change{"one more data node", editing(t, dataSize, strings.Replace(dataSize, "3", "4", 1)), each("create % data-4", "NetworkInterface", "LaunchTemplate", "Group")},
 		change{"room for more workers", editing(t, "max: 6", "max: 7"), []string{"update Group worker: maxSize"}},
-		change{"a port of the team's services", publishing, []string{"create SecurityGroupRule worker-port-8080-from-clients"}},
-		change{"who may connect", editing(t, "203.0.113.0/24", "198.51.100.0/24"), each("replace SecurityGroupRule worker-%-from-clients: cidrBlocks[]", "redis", "shards")},
+		change{"a port of the team's services", publishing, []string{"create SecurityGroupRule worker-tcp-8080-from-" + clients}},
+		change{"who may connect", editing(t, "192.0.2.0/24", "192.0.2.0/24, "+office),
+			each("create SecurityGroupRule %-from-"+office, "main-tcp-22", "main-tcp-9443", "worker-tcp-22", "worker-tcp-7020", "data-tcp-22")},
 	)
 	s.plans("release", v.edit(t, release, nextRelease), relaunched("imageId userData", all...)...)
 	s.changesImages(v, relaunched("userData", mains...)...)

@@ -38,11 +38,11 @@ func TestDigitalOcean(t *testing.T) {
 
 	s.createsInTwoGoes(v, typeDroplet, "creating this/these droplet(s) will exceed your droplet limit", map[string]int{
 		"CustomImage": 1, "Droplet": 9, "DropletAutoscale": 1, "Firewall": 3, "Project": 1, "ProjectResources": 3, "ReservedIp": 1,
-		"SpacesBucket": 1, "SpacesBucketObject": 9, "SpacesKey": 1, "Tag": 3, "Vpc": 1,
+		"SpacesBucket": 1, "SpacesBucketObject": 10, "SpacesKey": 1, "Tag": 3, "Vpc": 1,
 	})
 
 	// Other machines look up the name and address of a replaced main node in the bucket. The project shows them too.
-	mainMoved := []string{"update ProjectResources main: resources[]", "update SpacesBucketObject mains: content"}
+	mainMoved := []string{"update ProjectResources main: resources[]", "update SpacesBucketObject mains: content", "update SpacesBucketObject main-addresses: content"}
 	dataMoved := []string{"update ProjectResources data: resources[]"}
 	configs := each("replace SpacesBucketObject %: content key", "main-config", "worker-config", "data-config")
 	outputs, err := s.open(v).Outputs(t.Context())
@@ -84,7 +84,7 @@ func TestDigitalOcean(t *testing.T) {
 
 	moved := v.edit(t, "10.20.0.0/20", "10.21.0.0/20")
 	want := slices.Concat(dataMoved, each("replace Droplet %: userData vpcUuid", mains...), each("replace Droplet %: userData vpcUuid", data...),
-		each("replace SpacesBucketObject %: content key", "mains", "main-config", "worker-config", "data-config"),
+		each("replace SpacesBucketObject %: content key", "mains", "main-addresses", "main-config", "worker-config", "data-config"),
 		each("update Firewall %: outboundRules[].destinationAddresses[]", "main", "worker", "data"),
 		[]string{
 			"replace Vpc network: ipRange name",
@@ -133,7 +133,7 @@ func TestDigitalOceanKeepsWhatIsNotNamed(t *testing.T) {
 	newer := v.edit(t, "44.20260802.3.1", "44.20260902.3.1", "s-1vcpu-2gb", "s-2vcpu-2gb").withImage("etcd", "two")
 	others := append(each("replace SpacesBucketObject %: content key", "main-config", "worker-config", "data-config"), "replace Bundle etcd: image key",
 		"replace CustomImage coreos: url", "update DropletAutoscale worker: dropletTemplate.image dropletTemplate.size dropletTemplate.userData")
-	moved := []string{"update ProjectResources main: resources[]", "update SpacesBucketObject mains: content"}
+	moved := []string{"update ProjectResources main: resources[]", "update SpacesBucketObject mains: content", "update SpacesBucketObject main-addresses: content"}
 
 	before := s.ids("Droplet")
 	replacing()

@@ -69,8 +69,10 @@ func TestAWSDisks(t *testing.T) {
 	s.ups(v)
 	v = v.withDisks(t)
 	s.does("up with disks", up, v, slices.Concat(each("create Volume disk-%", data...), []string{"update RolePolicy data: policy"},
-		each("create SecurityGroupRule %-from-data", "ec2", "data-instances", "worker-instances", "worker-endpoint", "worker-shards", "worker-servers", "data-tunnel", "worker-tunnel"),
-		each("create SecurityGroupRule %", "data-instances-from-worker", "data-tunnel-from-worker", "data-instances-from-main", "worker-servers-from-clients"))...)
+		each("create SecurityGroupRule %-20000-29999", "data-instances-from-data", "worker-instances-from-data", "data-instances-from-worker", "data-instances-from-main"),
+		each("create SecurityGroupRule %-4789", "data-tunnel-from-data", "worker-tunnel-from-data", "data-tunnel-from-worker"),
+		each("create SecurityGroupRule %", "ec2-from-data", "worker-endpoint-from-data-7010", "worker-shards-from-data-7101-7103",
+			"worker-servers-from-data-30000-31999", "worker-tcp-30000-31999-from-"+clients))...)
 	s.knowsNothingElse("aws")
 	id := s.ids("Volume")["disk-data-2"]
 

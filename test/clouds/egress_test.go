@@ -22,13 +22,14 @@ func TestAWSEgress(t *testing.T) {
 	without := shipped(t, "aws").withDisks(t).edit(t, "# hostedZone", "hostedZone")
 	with := without.withEgress(t)
 	changes := func(op string) []string {
-		data, ports := []string{"data-1", "data-2", "data-3"}, []string{"tcp-53", "udp-53", "tcp-587", "udp-8125-8126"}
+		data := []string{"data-1", "data-2", "data-3"}
+		ports := append(each("%-to-0.0.0.0/0", "tcp-53", "udp-53", "tcp-587"), each("udp-8125-8126-to-198.51.100.%/32", "7", "10")...)
 		return slices.Concat(each(op+" Eip %", data...), each(op+" EipAssociation %", data...), []string{"update VpcEndpoint s3: policy"},
-			each(op+" SecurityGroupRule worker-to-%", ports...), each(op+" SecurityGroupRule data-to-%", append(ports, "tcp-443")...))
+			each(op+" SecurityGroupRule worker-%", ports...), each(op+" SecurityGroupRule data-%", append(ports, "tcp-443-to-0.0.0.0/0")...))
 	}
 	s.ups(without)
 	s.plans("egress", with, changes("create")...)
-	s.losesAnswers(with, []string{"Eip data-2", "SecurityGroupRule data-to-udp-8125-8126"})
+	s.losesAnswers(with, []string{"Eip data-2", "SecurityGroupRule data-udp-8125-8126-to-198.51.100.7/32"})
 	s.does("up without egress", up, without, changes("delete")...)
 }
 

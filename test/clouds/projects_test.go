@@ -58,7 +58,7 @@ func TestPulumiProjects(t *testing.T) {
 			args := []string{"preview", "--json", "--config-file", filepath.Join(copied, tc.spec)}
 			if _, err := exec.LookPath("pulumi-language-go"); err != nil {
 				t.Log("pulumi-language-go is not installed, so the test starts the program")
-				args = append(args, "--client", serveGoRun(t))
+				args = append(args, "--client", serveRuntime(t, goRun{}))
 			}
 			var plan struct {
 				Steps []struct{ NewState savedResource }
@@ -88,12 +88,12 @@ type goRun struct {
 	rpc.UnimplementedLanguageRuntimeServer
 }
 
-func serveGoRun(t *testing.T) (address string) {
+func serveRuntime(t *testing.T, runtime rpc.LanguageRuntimeServer) (address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	server := grpc.NewServer()
-	rpc.RegisterLanguageRuntimeServer(server, goRun{})
+	rpc.RegisterLanguageRuntimeServer(server, runtime)
 	go func() { _ = server.Serve(listener) }() // pulumi fails if this does
 	t.Cleanup(server.Stop)
 	return listener.Addr().String()

@@ -1,10 +1,10 @@
 package clouds
 
 import (
+	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +17,6 @@ import (
 
 	"devctl/api"
 	"devctl/components"
-	"devctl/internal/engine/standin"
 	"devctl/stacks"
 )
 
@@ -68,12 +67,6 @@ func TestReleasedState(t *testing.T) {
 		t.Run(pkg, func(t *testing.T) {
 			t.Parallel()
 			s, v := newReleasedStack(t, pkg)
-			// Without a world, the stand-in assumes that everything in the state exists, and refuses all changes.
-			served, err := standin.Serve(t.Context(), standin.Options{Packages: []string{pkg}, Known: map[string]string{awsImage: ami}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			maps.Copy(s.options.Providers, served.Ports)
 			before := unzip(t, filepath.Join(released, pkg+".json.gz"))
 			if err := s.open(v).Import(t.Context(), before, false); err != nil {
 				t.Fatal(err)
@@ -85,8 +78,12 @@ func TestReleasedState(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			s.plans("the released stack", v)
-			s.does("up of the released stack", up, v)
+			var added []string
+			if pkg == stacks.ProviderDigitalOcean {
+				added = []string{"create SpacesBucketObject main-addresses"}
+			}
+			s.plans("the released stack", v, added...)
+			s.does("up of the released stack", up, v, added...)
 
 			// A preview does not show providers, options, dependencies, or which values are secret.
 			after, err := s.open(v).Export(t.Context())
@@ -95,14 +92,30 @@ func TestReleasedState(t *testing.T) {
 			}
 			checkParents(t, after)
 			varying := cmpopts.IgnoreMapEntries(func(key string, _ any) bool {
-				return slices.Contains([]string{"ciphertext", "path"}, key) // of a secret, and of the daemon's file
+				return strings.HasSuffix(key, "::main-addresses") ||
+					slices.Contains([]string{"ciphertext", "path"}, key) // of a secret, and of the daemon's file
 			})
 			unordered := cmpopts.SortSlices(func(a, b string) bool { return a < b })
-			if diff := cmp.Diff(savedResources(t, before), savedResources(t, withoutComponents(t, after)), varying, unordered, cmpopts.EquateEmpty()); diff != "" {
+			if diff := cmp.Diff(savedResources(t, withRuleNames(t, before, after)), savedResources(t, withoutComponents(t, after)), varying, unordered, cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("state (-released +now):\n%s", diff)
 			}
 		})
 	}
+}
+
+// withRuleNames returns a state whose rules have the names of those with the same IDs in a newer one.
+func withRuleNames(t *testing.T, exported, newer []byte) []byte {
+	t.Helper()
+	urns := map[string]string{}
+	for urn, r := range savedResources(t, withoutComponents(t, newer)) {
+		urns[r.ID] = urn
+	}
+	for urn, r := range savedResources(t, exported) {
+		if strings.Contains(urn, awsRule) {
+			exported = bytes.ReplaceAll(exported, []byte(urn+`"`), []byte(urns[r.ID]+`"`))
+		}
+	}
+	return exported
 }
 
 // withImageRights returns a state in which the main nodes may pass on the images of operators.
@@ -116,7 +129,7 @@ func withImageRights(exported []byte) []byte {
 	return []byte(strings.ReplaceAll(string(exported), escape(next), escape(rights+next)))
 }
 
-// withUpdatedWorkers returns a state after the update of the workers' group, which the stand-in cannot make without a world.
+// withUpdatedWorkers returns a state after the update of the workers' group, which is not in the test's world.
 func withUpdatedWorkers(t *testing.T, exported []byte, spec *stacks.Spec) []byte {
 	t.Helper()
 	type object = map[string]any

@@ -27,6 +27,7 @@ func TestAWSSparesAndPages(t *testing.T) {
 	s.does("refresh while the spare runs", refresh, v, "update Group data-4: ")
 	v = v.edit(t, "  devctl:redis:", "  devctl:page: {}\n  devctl:mrRedis: {}\n  devctl:redis:")
 	s.does("up with pages, which keeps the spare", up, v,
-		each("create SecurityGroupRule %", "main-mr-redis-from-worker", "main-page-from-worker", "worker-port-8080-from-clients", "worker-port-5656-from-clients")...)
+		each("create SecurityGroupRule %", "main-mr-redis-from-worker-9446", "main-page-from-worker-9444",
+			"worker-tcp-8080-from-"+clients, "worker-tcp-5656-from-"+clients)...)
 	s.destroys(v)
 }

@@ -283,8 +283,8 @@ func TestDigitalOceanUnsaved(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "digitalocean", nil, digitalOcean)
 	v := shipped(t, "digitalocean").withDisks(t).edit(t, "# hostedZone", "hostedZone")
-	s.losesAnswers(v, []string{"SpacesBucket bucket", "ReservedIp endpoint", "Droplet main-2"},
-		"Droplet", "DropletAutoscale", "ReservedIp", "SpacesKey")
+	s.losesAnswers(v, []string{"SpacesBucket bucket", "ReservedIp endpoint", "Droplet main-2", "CustomImage coreos", "SpacesKey reader", "Firewall main"},
+		"CustomImage", "Droplet", "DropletAutoscale", "ReservedIp", "SpacesKey")
 	s.savesIDFirst(v)
 	s.plans("what is adopted", v)
 	s.plans("the zone's own name", v.edit(t, "hostedZone: example.com", "hostedZone: do.example.com"), "replace DnsRecord endpoint: domain name")

@@ -1318,7 +1318,7 @@ SecurityGroup worker:
   after:
     - Authority authority
     - Vpc network
-SecurityGroupRule data-agent-from-main:
+SecurityGroupRule data-agent-from-main-9445:
   inputs:
     description: e9b6d048158a/data-agent-from-main
     fromPort: 9445
@@ -1331,7 +1331,7 @@ SecurityGroupRule data-agent-from-main:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup main
-SecurityGroupRule data-redis-bus-from-data:
+SecurityGroupRule data-redis-bus-from-data-17101-17103:
   inputs:
     description: e9b6d048158a/data-redis-bus-from-data
     fromPort: 17101
@@ -1343,7 +1343,7 @@ SecurityGroupRule data-redis-bus-from-data:
   after:
     - Authority authority
     - SecurityGroup data
-SecurityGroupRule data-redis-from-data:
+SecurityGroupRule data-redis-from-data-7101-7103:
   inputs:
     description: e9b6d048158a/data-redis-from-data
     fromPort: 7101
@@ -1355,7 +1355,7 @@ SecurityGroupRule data-redis-from-data:
   after:
     - Authority authority
     - SecurityGroup data
-SecurityGroupRule data-redis-from-main:
+SecurityGroupRule data-redis-from-main-7101-7103:
   inputs:
     description: e9b6d048158a/data-redis-from-main
     fromPort: 7101
@@ -1368,7 +1368,7 @@ SecurityGroupRule data-redis-from-main:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup main
-SecurityGroupRule data-redis-from-worker:
+SecurityGroupRule data-redis-from-worker-7101-7103:
   inputs:
     description: e9b6d048158a/data-redis-from-worker
     fromPort: 7101
@@ -1381,20 +1381,7 @@ SecurityGroupRule data-redis-from-worker:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup worker
-SecurityGroupRule data-ssh-from-admins:
-  inputs:
-    cidrBlocks:
-      - 192.0.2.0/24
-    description: e9b6d048158a/data-ssh-from-admins
-    fromPort: 22
-    protocol: tcp
-    securityGroupId: id of data
-    toPort: 22
-    type: ingress
-  after:
-    - Authority authority
-    - SecurityGroup data
-SecurityGroupRule data-ssh-from-main:
+SecurityGroupRule data-ssh-from-main-22:
   inputs:
     description: e9b6d048158a/data-ssh-from-main
     fromPort: 22
@@ -1407,6 +1394,19 @@ SecurityGroupRule data-ssh-from-main:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup main
+SecurityGroupRule data-tcp-22-from-192.0.2.0/24:
+  inputs:
+    cidrBlocks:
+      - 192.0.2.0/24
+    description: e9b6d048158a/data-ssh-from-admins
+    fromPort: 22
+    protocol: tcp
+    securityGroupId: id of data
+    toPort: 22
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup data
 SecurityGroupRule data-to-nodes:
   inputs:
     cidrBlocks:
@@ -1420,7 +1420,7 @@ SecurityGroupRule data-to-nodes:
   after:
     - Authority authority
     - SecurityGroup data
-SecurityGroupRule data-to-s3:
+SecurityGroupRule data-to-s3-443:
   inputs:
     description: e9b6d048158a/data-to-s3
     fromPort: 443
@@ -1447,7 +1447,7 @@ SecurityGroupRule ec2:
     - Authority authority
     - SecurityGroup ec2
     - SecurityGroup worker
-SecurityGroupRule main-agent-from-main:
+SecurityGroupRule main-agent-from-main-9445:
   inputs:
     description: e9b6d048158a/main-agent-from-main
     fromPort: 9445
@@ -1459,20 +1459,7 @@ SecurityGroupRule main-agent-from-main:
   after:
     - Authority authority
     - SecurityGroup main
-SecurityGroupRule main-controller-from-admins:
-  inputs:
-    cidrBlocks:
-      - 192.0.2.0/24
-    description: e9b6d048158a/main-controller-from-admins
-    fromPort: 9443
-    protocol: tcp
-    securityGroupId: id of main
-    toPort: 9443
-    type: ingress
-  after:
-    - Authority authority
-    - SecurityGroup main
-SecurityGroupRule main-controller-from-data:
+SecurityGroupRule main-controller-from-data-9443:
   inputs:
     description: e9b6d048158a/main-controller-from-data
     fromPort: 9443
@@ -1485,7 +1472,7 @@ SecurityGroupRule main-controller-from-data:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup main
-SecurityGroupRule main-controller-from-worker:
+SecurityGroupRule main-controller-from-worker-9443:
   inputs:
     description: e9b6d048158a/main-controller-from-worker
     fromPort: 9443
@@ -1498,7 +1485,7 @@ SecurityGroupRule main-controller-from-worker:
     - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
-SecurityGroupRule main-etcd-from-data:
+SecurityGroupRule main-etcd-from-data-2379:
   inputs:
     description: e9b6d048158a/main-etcd-from-data
     fromPort: 2379
@@ -1511,7 +1498,7 @@ SecurityGroupRule main-etcd-from-data:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup main
-SecurityGroupRule main-etcd-from-main:
+SecurityGroupRule main-etcd-from-main-2379:
   inputs:
     description: e9b6d048158a/main-etcd-from-main
     fromPort: 2379
@@ -1523,7 +1510,7 @@ SecurityGroupRule main-etcd-from-main:
   after:
     - Authority authority
     - SecurityGroup main
-SecurityGroupRule main-etcd-from-worker:
+SecurityGroupRule main-etcd-from-worker-2379:
   inputs:
     description: e9b6d048158a/main-etcd-from-worker
     fromPort: 2379
@@ -1536,7 +1523,7 @@ SecurityGroupRule main-etcd-from-worker:
     - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
-SecurityGroupRule main-etcd-peers-from-main:
+SecurityGroupRule main-etcd-peers-from-main-2380:
   inputs:
     description: e9b6d048158a/main-etcd-peers-from-main
     fromPort: 2380
@@ -1548,7 +1535,7 @@ SecurityGroupRule main-etcd-peers-from-main:
   after:
     - Authority authority
     - SecurityGroup main
-SecurityGroupRule main-ssh-from-admins:
+SecurityGroupRule main-tcp-22-from-192.0.2.0/24:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
@@ -1561,7 +1548,7 @@ SecurityGroupRule main-ssh-from-admins:
   after:
     - Authority authority
     - SecurityGroup main
-SecurityGroupRule main-to-https:
+SecurityGroupRule main-tcp-443-to-0.0.0.0/0:
   inputs:
     cidrBlocks:
       - 0.0.0.0/0
@@ -1571,6 +1558,19 @@ SecurityGroupRule main-to-https:
     securityGroupId: id of main
     toPort: 443
     type: egress
+  after:
+    - Authority authority
+    - SecurityGroup main
+SecurityGroupRule main-tcp-9443-from-192.0.2.0/24:
+  inputs:
+    cidrBlocks:
+      - 192.0.2.0/24
+    description: e9b6d048158a/main-controller-from-admins
+    fromPort: 9443
+    protocol: tcp
+    securityGroupId: id of main
+    toPort: 9443
+    type: ingress
   after:
     - Authority authority
     - SecurityGroup main
@@ -1587,7 +1587,7 @@ SecurityGroupRule main-to-nodes:
   after:
     - Authority authority
     - SecurityGroup main
-SecurityGroupRule worker-agent-from-main:
+SecurityGroupRule worker-agent-from-main-9445:
   inputs:
     description: e9b6d048158a/worker-agent-from-main
     fromPort: 9445
@@ -1600,7 +1600,7 @@ SecurityGroupRule worker-agent-from-main:
     - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
-SecurityGroupRule worker-endpoint-from-worker:
+SecurityGroupRule worker-endpoint-from-worker-7010:
   inputs:
     description: e9b6d048158a/worker-endpoint-from-worker
     fromPort: 7010
@@ -1612,7 +1612,7 @@ SecurityGroupRule worker-endpoint-from-worker:
   after:
     - Authority authority
     - SecurityGroup worker
-SecurityGroupRule worker-instances-from-worker:
+SecurityGroupRule worker-instances-from-worker-20000-29999:
   inputs:
     description: e9b6d048158a/worker-instances-from-worker
     fromPort: 20000
@@ -1624,46 +1624,7 @@ SecurityGroupRule worker-instances-from-worker:
   after:
     - Authority authority
     - SecurityGroup worker
-SecurityGroupRule worker-port-8080-from-clients:
-  inputs:
-    cidrBlocks:
-      - 203.0.113.0/24
-    description: e9b6d048158a/worker-port-8080-from-clients
-    fromPort: 8080
-    protocol: tcp
-    securityGroupId: id of worker
-    toPort: 8080
-    type: ingress
-  after:
-    - Authority authority
-    - SecurityGroup worker
-SecurityGroupRule worker-redis-from-clients:
-  inputs:
-    cidrBlocks:
-      - 203.0.113.0/24
-    description: e9b6d048158a/worker-redis-from-clients
-    fromPort: 7010
-    protocol: tcp
-    securityGroupId: id of worker
-    toPort: 7010
-    type: ingress
-  after:
-    - Authority authority
-    - SecurityGroup worker
-SecurityGroupRule worker-shards-from-clients:
-  inputs:
-    cidrBlocks:
-      - 203.0.113.0/24
-    description: e9b6d048158a/worker-shards-from-clients
-    fromPort: 7101
-    protocol: tcp
-    securityGroupId: id of worker
-    toPort: 7103
-    type: ingress
-  after:
-    - Authority authority
-    - SecurityGroup worker
-SecurityGroupRule worker-shards-from-worker:
+SecurityGroupRule worker-shards-from-worker-7101-7103:
   inputs:
     description: e9b6d048158a/worker-shards-from-worker
     fromPort: 7101
@@ -1675,20 +1636,7 @@ SecurityGroupRule worker-shards-from-worker:
   after:
     - Authority authority
     - SecurityGroup worker
-SecurityGroupRule worker-ssh-from-admins:
-  inputs:
-    cidrBlocks:
-      - 192.0.2.0/24
-    description: e9b6d048158a/worker-ssh-from-admins
-    fromPort: 22
-    protocol: tcp
-    securityGroupId: id of worker
-    toPort: 22
-    type: ingress
-  after:
-    - Authority authority
-    - SecurityGroup worker
-SecurityGroupRule worker-ssh-from-main:
+SecurityGroupRule worker-ssh-from-main-22:
   inputs:
     description: e9b6d048158a/worker-ssh-from-main
     fromPort: 22
@@ -1701,7 +1649,46 @@ SecurityGroupRule worker-ssh-from-main:
     - Authority authority
     - SecurityGroup main
     - SecurityGroup worker
-SecurityGroupRule worker-stats-from-admins:
+SecurityGroupRule worker-tcp-22-from-192.0.2.0/24:
+  inputs:
+    cidrBlocks:
+      - 192.0.2.0/24
+    description: e9b6d048158a/worker-ssh-from-admins
+    fromPort: 22
+    protocol: tcp
+    securityGroupId: id of worker
+    toPort: 22
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup worker
+SecurityGroupRule worker-tcp-443-to-0.0.0.0/0:
+  inputs:
+    cidrBlocks:
+      - 0.0.0.0/0
+    description: e9b6d048158a/worker-to-https
+    fromPort: 443
+    protocol: tcp
+    securityGroupId: id of worker
+    toPort: 443
+    type: egress
+  after:
+    - Authority authority
+    - SecurityGroup worker
+SecurityGroupRule worker-tcp-7010-from-203.0.113.0/24:
+  inputs:
+    cidrBlocks:
+      - 203.0.113.0/24
+    description: e9b6d048158a/worker-redis-from-clients
+    fromPort: 7010
+    protocol: tcp
+    securityGroupId: id of worker
+    toPort: 7010
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup worker
+SecurityGroupRule worker-tcp-7020-from-192.0.2.0/24:
   inputs:
     cidrBlocks:
       - 192.0.2.0/24
@@ -1714,16 +1701,29 @@ SecurityGroupRule worker-stats-from-admins:
   after:
     - Authority authority
     - SecurityGroup worker
-SecurityGroupRule worker-to-https:
+SecurityGroupRule worker-tcp-7101-7103-from-203.0.113.0/24:
   inputs:
     cidrBlocks:
-      - 0.0.0.0/0
-    description: e9b6d048158a/worker-to-https
-    fromPort: 443
+      - 203.0.113.0/24
+    description: e9b6d048158a/worker-shards-from-clients
+    fromPort: 7101
     protocol: tcp
     securityGroupId: id of worker
-    toPort: 443
-    type: egress
+    toPort: 7103
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup worker
+SecurityGroupRule worker-tcp-8080-from-203.0.113.0/24:
+  inputs:
+    cidrBlocks:
+      - 203.0.113.0/24
+    description: e9b6d048158a/worker-port-8080-from-clients
+    fromPort: 8080
+    protocol: tcp
+    securityGroupId: id of worker
+    toPort: 8080
+    type: ingress
   after:
     - Authority authority
     - SecurityGroup worker
@@ -1740,7 +1740,7 @@ SecurityGroupRule worker-to-nodes:
   after:
     - Authority authority
     - SecurityGroup worker
-SecurityGroupRule worker-tunnel-from-worker:
+SecurityGroupRule worker-tunnel-from-worker-4789:
   inputs:
     description: e9b6d048158a/worker-tunnel-from-worker
     fromPort: 4789
@@ -1858,40 +1858,40 @@ VpcEndpoint ec2:
     - RouteTableAssociation eu-central-1b
     - RouteTableAssociation eu-central-1c
     - SecurityGroup ec2
-    - SecurityGroupRule data-agent-from-main
-    - SecurityGroupRule data-redis-bus-from-data
-    - SecurityGroupRule data-redis-from-data
-    - SecurityGroupRule data-redis-from-main
-    - SecurityGroupRule data-redis-from-worker
-    - SecurityGroupRule data-ssh-from-admins
-    - SecurityGroupRule data-ssh-from-main
+    - SecurityGroupRule data-agent-from-main-9445
+    - SecurityGroupRule data-redis-bus-from-data-17101-17103
+    - SecurityGroupRule data-redis-from-data-7101-7103
+    - SecurityGroupRule data-redis-from-main-7101-7103
+    - SecurityGroupRule data-redis-from-worker-7101-7103
+    - SecurityGroupRule data-ssh-from-main-22
+    - SecurityGroupRule data-tcp-22-from-192.0.2.0/24
     - SecurityGroupRule data-to-nodes
-    - SecurityGroupRule data-to-s3
+    - SecurityGroupRule data-to-s3-443
     - SecurityGroupRule ec2
-    - SecurityGroupRule main-agent-from-main
-    - SecurityGroupRule main-controller-from-admins
-    - SecurityGroupRule main-controller-from-data
-    - SecurityGroupRule main-controller-from-worker
-    - SecurityGroupRule main-etcd-from-data
-    - SecurityGroupRule main-etcd-from-main
-    - SecurityGroupRule main-etcd-from-worker
-    - SecurityGroupRule main-etcd-peers-from-main
-    - SecurityGroupRule main-ssh-from-admins
-    - SecurityGroupRule main-to-https
+    - SecurityGroupRule main-agent-from-main-9445
+    - SecurityGroupRule main-controller-from-data-9443
+    - SecurityGroupRule main-controller-from-worker-9443
+    - SecurityGroupRule main-etcd-from-data-2379
+    - SecurityGroupRule main-etcd-from-main-2379
+    - SecurityGroupRule main-etcd-from-worker-2379
+    - SecurityGroupRule main-etcd-peers-from-main-2380
+    - SecurityGroupRule main-tcp-22-from-192.0.2.0/24
+    - SecurityGroupRule main-tcp-443-to-0.0.0.0/0
+    - SecurityGroupRule main-tcp-9443-from-192.0.2.0/24
     - SecurityGroupRule main-to-nodes
-    - SecurityGroupRule worker-agent-from-main
-    - SecurityGroupRule worker-endpoint-from-worker
-    - SecurityGroupRule worker-instances-from-worker
-    - SecurityGroupRule worker-port-8080-from-clients
-    - SecurityGroupRule worker-redis-from-clients
-    - SecurityGroupRule worker-shards-from-clients
-    - SecurityGroupRule worker-shards-from-worker
-    - SecurityGroupRule worker-ssh-from-admins
-    - SecurityGroupRule worker-ssh-from-main
-    - SecurityGroupRule worker-stats-from-admins
-    - SecurityGroupRule worker-to-https
+    - SecurityGroupRule worker-agent-from-main-9445
+    - SecurityGroupRule worker-endpoint-from-worker-7010
+    - SecurityGroupRule worker-instances-from-worker-20000-29999
+    - SecurityGroupRule worker-shards-from-worker-7101-7103
+    - SecurityGroupRule worker-ssh-from-main-22
+    - SecurityGroupRule worker-tcp-22-from-192.0.2.0/24
+    - SecurityGroupRule worker-tcp-443-to-0.0.0.0/0
+    - SecurityGroupRule worker-tcp-7010-from-203.0.113.0/24
+    - SecurityGroupRule worker-tcp-7020-from-192.0.2.0/24
+    - SecurityGroupRule worker-tcp-7101-7103-from-203.0.113.0/24
+    - SecurityGroupRule worker-tcp-8080-from-203.0.113.0/24
     - SecurityGroupRule worker-to-nodes
-    - SecurityGroupRule worker-tunnel-from-worker
+    - SecurityGroupRule worker-tunnel-from-worker-4789
     - SecurityGroupRule worker-vrrp-from-worker
     - Subnet eu-central-1a
     - Subnet eu-central-1b

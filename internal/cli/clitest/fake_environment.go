@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -172,6 +173,7 @@ func (w *World) wire() {
 		}
 		return w.Env.Outputs, nil
 	}
+	w.Session.Account = func(context.Context, *stacks.Spec, string) (driver.Account, error) { return nil, nil }
 	w.Session.Exists = func(string) bool { return w.Env.Present }
 	w.Session.State = func(_ context.Context, stack string, moved bool) (session.StateStore, error) {
 		return w.State.open(stack, moved)

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/alarmcmd"
 	"devctl/internal/cli/backupcmd"
 	"devctl/internal/cli/cicmd"
+	"devctl/internal/cli/cloudcmd"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/consolecmd"
 	"devctl/internal/cli/nodecmd"
@@ -154,7 +155,8 @@ func commands(d *session.Session) []*cobra.Command {
 			statuscmd.NewVerifyCommand(d), statuscmd.NewChaosCommand(d), secretcmd.NewAccessCommand(d)}},
 		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
 			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d), postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))}},
-		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), cicmd.NewCICommand(d), secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), upcmd.NewTrustCommand(d), configcmd.NewRenderCommand(d)}},
+		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), cloudcmd.NewCloudCommand(d), cicmd.NewCICommand(d),
+			secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), upcmd.NewTrustCommand(d), configcmd.NewRenderCommand(d)}},
 		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d)}},
 	}
 	var all []*cobra.Command

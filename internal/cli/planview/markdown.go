@@ -78,6 +78,7 @@ func (p Plan) markdownHead() string {
 			fmt.Fprintf(&b, "| **%s** | %s | %s | %s |\n", g.Name, cell(g.resourceWords()), cell(g.machineWords()), cell(strings.TrimPrefix(g.sentence(), "users notice ")))
 		}
 	}
+	b.WriteString(p.priceMarkdown())
 	b.WriteString(p.packagesText())
 	if p.Against != "" {
 		fmt.Fprintf(&b, "\nCompared with the spec in `%s`.\n", p.Against)

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition/diff"
+	"devctl/internal/clouds"
 )
 
 // window is the shortest piece of a secret that is masked.
@@ -20,6 +21,18 @@ const shortest = 4
 type masker struct {
 	pieces map[string]bool // of length window
 	short  []string        // secrets of at most that length
+}
+
+// secretParts leaves out the public values that a cloud stores together with secrets.
+func secretParts(provider string, secrets []string) (parts []string) {
+	split := clouds.Driver(provider).SecretParts
+	if split == nil {
+		return secrets
+	}
+	for _, s := range secrets {
+		parts = append(parts, split(s)...)
+	}
+	return parts
 }
 
 func newMasker(secrets []string) masker {

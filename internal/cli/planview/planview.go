@@ -17,6 +17,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/price"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/resources"
@@ -37,7 +38,7 @@ type Plan struct {
 	Unknowns []string `json:"unknowns"`
 	// Uncompared names what the preview could not compare, such as a secret that this machine lacks.
 	Uncompared []string `json:"uncompared,omitempty"`
-	// Refusals say why the controllers would refuse the deployment.
+	// Refusals say why the controllers would refuse the deployment, or why the cloud account cannot take the update.
 	Refusals []string `json:"refusals,omitempty"`
 	// Risks are the changes that cost data or protection, the worst first.
 	Risks []Risk `json:"risks,omitempty"`
@@ -45,6 +46,8 @@ type Plan struct {
 	Services []ServiceChange `json:"services,omitempty"`
 	// Spec are the keys of the spec that change. Without Against, it only has those that are part of a deployment.
 	Spec []KeyChange `json:"spec,omitempty"`
+	// Price is what a stack on a cloud costs in a month.
+	Price *price.Estimate `json:"price,omitempty"`
 	// Summary is the number of resources by operation, including unchanged ones ("same").
 	Summary map[engine.Op]int `json:"summary"`
 	// Notice is the worst effect on users.
@@ -114,6 +117,8 @@ type Input struct {
 	Outdated   []string
 	Displaced  []string         // nodes that stay in a zone that the spec no longer lists
 	Packages   []images.Package // that change in the images
+	Price      *price.Estimate  // nil for a local stack
+	Refusals   []string         // of the cloud account
 	Deployment *Deployment      // nil: not checked
 }
 
@@ -122,7 +127,7 @@ func New(in Input) Plan {
 	p := Plan{
 		Format: Format, Stack: in.Stack, Provider: in.Provider, Against: in.Against, Unknowns: append([]string{}, in.Unknowns...),
 		Changes: []Change{}, Groups: []Group{}, Summary: counts(), Notice: NoticeNothing,
-		Packages: in.Packages,
+		Packages: in.Packages, Price: in.Price, Refusals: slices.Clone(in.Refusals),
 	}
 	p.Summary[engine.OpSame] = 0
 	b := newBuilder(in)
@@ -173,11 +178,11 @@ func New(in Input) Plan {
 		p.Unknowns = append(p.Unknowns, what+": "+d.Unknown+".")
 	}
 	if in.Deployment != nil {
-		p.Refusals = slices.Clone(in.Deployment.Obstacles)
+		p.Refusals = append(p.Refusals, in.Deployment.Obstacles...)
 		p.Unknowns, in.Secrets = append(p.Unknowns, in.Deployment.Unknowns...), slices.Concat(in.Secrets, in.Deployment.Secrets)
 	}
 	relate(p.Groups)
-	p.mask(newMasker(in.Secrets))
+	p.mask(newMasker(secretParts(in.Provider, in.Secrets)))
 	return p
 }
 

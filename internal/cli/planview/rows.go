@@ -71,7 +71,7 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 		case resources.TypeOf(first.Type).Part == driver.PartLocalNodes && machines:
 		case first.brief() != "" && len(rules) <= maxRules:
 			for _, c := range same {
-				rows = append(rows, row{op, string(op) + " " + resources.Noun(c.Type, c.Name) + ": " + c.brief(), nil})
+				rows = append(rows, row{op, string(op) + " " + c.ruleNoun() + ": " + c.brief(), nil})
 			}
 		case resources.TypeOf(first.Type).Part == driver.PartDisk && first.extent != "":
 			parts = append(parts, number(len(same), "disk", "disks")+" of "+first.extent)
@@ -121,6 +121,14 @@ func (c Change) lines() []string {
 }
 
 func (c Change) follows(i int) bool { return i < len(c.follow) && c.follow[i] }
+
+// ruleNoun names a firewall rule. The name of one with an address range would only repeat brief.
+func (c Change) ruleNoun() string {
+	if strings.Contains(c.Name, "/") {
+		return "rule of " + string(c.Role) + " nodes"
+	}
+	return resources.Noun(c.Type, c.Name)
+}
 
 // brief describes in a few words what a firewall rule allows. It returns "" for other resources.
 func (c Change) brief() string {

@@ -59,6 +59,7 @@ func (p Plan) Lines(s output.Style) []string {
 		}
 		lines = append(lines, "")
 	}
+	lines = append(lines, p.priceLines(s)...)
 	if len(p.Unknowns) > 0 {
 		lines = append(lines, s.Bold("What this preview cannot know"))
 		for _, u := range p.Unknowns {

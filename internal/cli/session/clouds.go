@@ -28,6 +28,9 @@ func (d *Session) LeftoversOf(stack string, spec *stacks.Spec, state ops.State) 
 	if spec != nil {
 		left.Token = d.Getenv(clouds.Driver(spec.Provider).Token.Env)
 	}
+	if project, err := stacks.FindProject(d.Global.Dir); err == nil { // without a project, there is no spec either
+		left.Project = project.Name
+	}
 	return left
 }
 

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
@@ -41,6 +42,7 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 	}
 	if spec, err := project.Load(o.Stack); err == nil {
 		o.Backend, o.SecretsProvider = spec.State.Backend, spec.State.Secrets
+		o.Migration = ops.Migration(spec.Provider)
 		return o, nil
 	}
 	return o.AsBefore()
@@ -68,7 +70,7 @@ func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 	}
 	var all []engine.StackInfo
 	for _, backend := range backends {
-		o, err := d.EngineOptions(engine.Options{Backend: backend})
+		o, err := d.EngineOptions(engine.Options{Backend: backend, ReadFolder: clouds.ReadStateFolder})
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package upcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/session"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -40,7 +42,7 @@ func NewPreviewCommand(d *session.Session) *cobra.Command {
 		Short:   "Show what up would change",
 		Long: `Shows what "up" would change, without changing anything. Lost data and lost protection come first, then one line
 for each service. You also see which machines it replaces and in which order, and the effects on users. Secrets that
-change are named, but never shown.
+change are named, but never shown. On a cloud, it also shows the monthly price, and checks the account's quotas.
 
 With -o markdown, it prints a comment for a pull request: a table, then folded details, at most 65,000 characters.
 
@@ -197,7 +199,7 @@ func showPlan(ctx context.Context, d *session.Session, p ops.Previewer, found op
 	if err := printPlan(d, opts.format, folded(plan, opts.verbose), "preview --verbose"); err != nil {
 		return err
 	}
-	if err := found.Deployment.Check(); err != nil {
+	if err := cmp.Or(found.Deployment.Check(), found.CheckAccount()); err != nil {
 		return err
 	}
 	if opts.savePlan != "" {
@@ -267,7 +269,10 @@ func Previewer(d *session.Session, spec *stacks.Spec, env ops.Previewable) (ops.
 	}
 	set, err := d.Images()
 	return ops.Previewer{
-		Spec: spec, Engine: env, Project: project.Name, Images: set, Services: d.Services(), Now: d.Now,
+		Spec: spec, Engine: env, Project: project.Name, Images: set, Services: d.Services(), Now: d.Now, Say: d.Say,
+		Account: func(ctx context.Context, token string) (driver.Account, error) {
+			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
+		},
 		Deployment: func(ctx context.Context) ops.Redeployment { return previewDeployment(ctx, d, spec) },
 		Step: func(compare func() (engine.Summary, error)) error {
 			show := d.Display()
@@ -291,6 +296,7 @@ func OfflineInput(spec *stacks.Spec, s *offline.Stack) planview.Input {
 func PlanOf(in planview.Input, found ops.Preview) planview.Plan {
 	in.Events, in.Secrets, in.Deployment = found.Events, found.Secrets, (*planview.Deployment)(&found.Deployment)
 	in.Outdated, in.Packages = found.Deployment.Outdated, found.Deployment.Packages
+	in.Price, in.Refusals = found.Price, found.Refusals
 	return planview.New(in)
 }
 

@@ -70,6 +70,12 @@ func RefusedForGood(err error) bool {
 		retry.IsErrorRetryables(retry.DefaultRetryables).IsErrorRetryable(r) != aws.TrueTernary
 }
 
+// Code returns AWS's name for the reason why it has refused a call, or "".
+func Code(err error) string {
+	r, _ := refusalOf(err)
+	return r.code
+}
+
 // refusedWith reports whether AWS has refused a call with this status.
 func refusedWith(err error, status int) bool {
 	r, ok := refusalOf(err)

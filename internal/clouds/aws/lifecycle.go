@@ -25,8 +25,8 @@ func (c Client) Expiries(ctx context.Context, folder string) (all []Expiry, err 
 	if err != nil {
 		return nil, err
 	}
-	found, err := c.s3().GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &bucket})
-	if refusal, _ := refusalOf(err); refusal.code == "NoSuchLifecycleConfiguration" {
+	found, err := c.S3().GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &bucket})
+	if Code(err) == "NoSuchLifecycleConfiguration" {
 		return nil, nil
 	}
 	if err != nil {
@@ -67,7 +67,7 @@ func (c Client) Expires(ctx context.Context, object string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	found, err := c.s3().HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+	found, err := c.S3().HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
 	if err != nil {
 		return time.Time{}, Cause(err)
 	}

@@ -34,7 +34,7 @@ func TestPutInParts(t *testing.T) {
 	if found, err := c.Exists(t.Context(), object); found || err != nil {
 		t.Errorf("a failed upload has left an object: %v", err)
 	}
-	open, err := c.s3().ListMultipartUploads(t.Context(), &s3.ListMultipartUploadsInput{Bucket: new("images")})
+	open, err := c.S3().ListMultipartUploads(t.Context(), &s3.ListMultipartUploadsInput{Bucket: new("images")})
 	if err != nil || len(open.Uploads) > 0 {
 		t.Errorf("a failed upload has left parts: %v", err)
 	}

@@ -3,6 +3,7 @@ package aws
 import (
 	"context"
 	"net/url"
+	"slices"
 )
 
 // Rule is a rule of a security group. It has one of CIDR, PrefixList and Group.
@@ -46,4 +47,23 @@ type Reservation struct {
 // Reservations returns the reserved IPv4 ranges of a subnet.
 func (c Client) Reservations(ctx context.Context, subnet string) ([]Reservation, error) {
 	return describe[Reservation](ctx, c, "GetSubnetCidrReservations", "subnetIpv4CidrReservationSet", url.Values{"SubnetId": {subnet}})
+}
+
+// Tag is a tag in EC2.
+type Tag struct {
+	Key   string `xml:"key"`
+	Value string `xml:"value"`
+}
+
+// Address is an Elastic IP.
+type Address struct {
+	Pool    string `xml:"publicIpv4Pool"`
+	Service string `xml:"serviceManaged"`
+	Tags    []Tag  `xml:"tagSet>item"`
+}
+
+// Addresses returns the region's Elastic IPs that count against the account's quota.
+func (c Client) Addresses(ctx context.Context) ([]Address, error) {
+	all, err := describe[Address](ctx, c, "DescribeAddresses", "addressesSet", url.Values{})
+	return slices.DeleteFunc(all, func(a Address) bool { return a.Pool != "amazon" || a.Service != "" }), err
 }

@@ -28,7 +28,8 @@ func newS3(config aws.Config) *s3.Client {
 	})
 }
 
-func (c Client) s3() *s3.Client { return newS3(c.Config("s3")) }
+// S3 returns the SDK's client for calls with small requests and answers.
+func (c Client) S3() *s3.Client { return newS3(c.Config("s3")) }
 
 // split returns the parts of s3://bucket/key.
 func split(object string) (bucket, key string, err error) {
@@ -45,7 +46,7 @@ func split(object string) (bucket, key string, err error) {
 func (c Client) Claim(ctx context.Context, object, text string) (string, error) {
 	bucket, key, err := split(object)
 	if err == nil {
-		_, err = c.s3().PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, IfNoneMatch: new("*"), Body: strings.NewReader(text)})
+		_, err = c.S3().PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, IfNoneMatch: new("*"), Body: strings.NewReader(text)})
 	}
 	if err == nil {
 		return text, nil
@@ -53,7 +54,7 @@ func (c Client) Claim(ctx context.Context, object, text string) (string, error) 
 	if !refusedWith(err, http.StatusPreconditionFailed) {
 		return "", fmt.Errorf("claim %s: %w", object, Cause(err))
 	}
-	there, err := c.s3().GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
+	there, err := c.S3().GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
 	if err != nil {
 		return "", fmt.Errorf("read %s: %w", object, Cause(err))
 	}
@@ -74,6 +75,21 @@ func (c Client) Open(ctx context.Context, object string) (*http.Response, error)
 		return nil, Cause(err)
 	}
 	return awsmiddleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response).Response, nil
+}
+
+// ReadSmall returns the first megabyte of an object (s3://bucket/key), or nil if it does not exist.
+func (c Client) ReadSmall(ctx context.Context, object string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	resp, err := c.Open(ctx, object)
+	if refusedWith(err, http.StatusNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", object, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	return io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 }
 
 // Put writes an object (s3://bucket/key) of the given size and SHA-256, in hex. An incomplete upload creates no object.
@@ -100,7 +116,7 @@ func (c Client) Put(ctx context.Context, object string, header http.Header, body
 func (c Client) Delete(ctx context.Context, object string) error {
 	bucket, key, err := split(object)
 	if err == nil {
-		_, err = c.s3().DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
+		_, err = c.S3().DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 	}
 	if err != nil && !refusedWith(err, http.StatusNotFound) {
 		return fmt.Errorf("delete %s: %w", object, Cause(err))
@@ -142,7 +158,7 @@ func (c Client) hasHash(ctx context.Context, object, hash string) bool {
 func (c Client) Exists(ctx context.Context, object string) (bool, error) {
 	bucket, key, err := split(object)
 	if err == nil {
-		_, err = c.s3().HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+		_, err = c.S3().HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
 	}
 	if refusedWith(err, http.StatusNotFound) {
 		return false, nil
@@ -160,7 +176,7 @@ type Object struct {
 func (c Client) List(ctx context.Context, folder string) ([]Object, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(folder, "s3://"), "/")
 	var all []Object
-	for pages := s3.NewListObjectsV2Paginator(c.s3(), &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &prefix}); pages.HasMorePages(); {
+	for pages := s3.NewListObjectsV2Paginator(c.S3(), &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &prefix}); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", folder, Cause(err))
@@ -183,7 +199,7 @@ func (c Client) EmptyBucket(ctx context.Context, bucket string) (bool, error) {
 
 // BucketCreated returns when the account created a bucket. It returns the zero time if the account does not own it.
 func (c Client) BucketCreated(ctx context.Context, bucket string) (time.Time, error) {
-	for pages := s3.NewListBucketsPaginator(c.s3(), nil); pages.HasMorePages(); {
+	for pages := s3.NewListBucketsPaginator(c.S3(), nil); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if RefusedForGood(err) {
 			break
@@ -203,7 +219,7 @@ func (c Client) BucketCreated(ctx context.Context, bucket string) (time.Time, er
 // BucketTag returns the value of a bucket's tag. It is empty if the bucket or the tag does not exist, or if the bucket is
 // in another account.
 func (c Client) BucketTag(ctx context.Context, bucket, key string) (string, error) {
-	found, err := c.s3().GetBucketTagging(ctx, &s3.GetBucketTaggingInput{Bucket: &bucket})
+	found, err := c.S3().GetBucketTagging(ctx, &s3.GetBucketTaggingInput{Bucket: &bucket})
 	if RefusedForGood(err) {
 		return "", nil
 	}

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 
 	"devctl/stacks"
@@ -14,6 +15,12 @@ type Resource struct {
 	// Extra is set if the state has another resource with this name. A repeated request has created this one, or it is a
 	// replacement whose answer was lost.
 	Extra bool
+}
+
+// Decode fills a struct with the properties. It skips those of another type, such as values that are not known yet.
+func (r Resource) Decode(into any) {
+	text, _ := json.Marshal(r.Properties) // they come from JSON
+	_ = json.Unmarshal(text, into)
 }
 
 // Account finds resources in the account of a stack.
@@ -50,6 +57,11 @@ func Unsaved(made, saved []Resource) []Resource {
 // Has reports whether a resource has the type and the name.
 func Has(all []Resource, typ, name string) bool {
 	return slices.ContainsFunc(all, func(r Resource) bool { return r.Type == typ && r.Name == name })
+}
+
+// OfType returns the resources that have the type.
+func OfType(all []Resource, typ string) []Resource {
+	return slices.DeleteFunc(slices.Clone(all), func(r Resource) bool { return r.Type != typ })
 }
 
 // HasID reports whether a resource has the ID.

@@ -7,6 +7,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/driver/process"
+	"devctl/internal/clouds/price"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/bundle"
 	"devctl/stacks"
@@ -20,6 +21,11 @@ type Driver struct {
 	Buckets func(ctx context.Context, region string, keys Keys) (bundle.Client, error)
 	// Account opens the account of a stack. token is the value of Token.
 	Account func(ctx context.Context, spec *stacks.Spec, token string, keys Keys) (Account, error)
+	// Usage returns what the cloud charges for. Prices is devctl's own table. Clouds with an Account need both.
+	Usage  func(Change) (before, after price.Usage)
+	Prices func(region string) price.List
+	// Policy returns the permissions that previews of a stack need, or those for its changes.
+	Policy func(project string, spec *stacks.Spec, changes bool) string
 	// Types describe resources in previews, by the last part of their type's name.
 	Types map[string]Type
 	// Remedies say what to do about errors that a second run alone may not solve, by a part of their message.
@@ -37,6 +43,11 @@ type Driver struct {
 	Cipher func(address string) Cipher
 	// Places finds the ranges of zones and the addresses of nodes in a state. Clouds with facts.Cloud.Zones need it.
 	Places func(saved []Resource) (ranges, addresses map[string]string)
+	// Migrate returns the resources that take the place of one in an older state, with the properties that differ.
+	// It returns nil if the resource stays.
+	Migrate func(old Resource) []Resource
+	// SecretParts returns what a preview must hide of a secret. Some also contain public values, such as machine types.
+	SecretParts func(secret string) []string
 	// Slots opens the slots of a stack. Clouds with facts.Cloud.Slots need it.
 	Slots func(ctx context.Context, spec *stacks.Spec) (Slots, error)
 	// SignedURL returns a URL for a private object. Clouds with facts.Cloud.Anonymous need it.

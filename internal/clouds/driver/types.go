@@ -8,6 +8,8 @@ type Type struct {
 	Part  Part
 	// Opens is set if a change affects who can connect.
 	Opens bool
+	// NoImport is set if the provider cannot import the type.
+	NoImport bool
 	// Follows are properties that only change because of other changes, such as versions and hashes.
 	Follows []string
 

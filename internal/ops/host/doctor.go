@@ -149,8 +149,10 @@ func (d Doctor) checkState(ctx context.Context) Finding {
 	for _, info := range infos {
 		switch info.State() {
 		case engine.Changing:
-			return Warn(fmt.Sprintf("a command is changing stack %s, or was killed", info.Name),
-				fmt.Sprintf("if no command is running, `devctl up -s %[1]s` or `devctl destroy -s %[1]s` repairs it", info.Name))
+			holder, fix, _ := strings.Cut(info.Locks[0].Error(), "; ")
+			return Warn(holder, fix)
+		case engine.StateUnknown:
+			return Warn(fmt.Sprintf("cannot read the locks of stack %s: %v", info.Name, info.Unknown), "")
 		case engine.Created:
 			created++
 		}

@@ -139,6 +139,7 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 // Compare runs the preview. The engine of the previewer is this stack.
 func (s *Stack) Compare(ctx context.Context, p ops.Previewer) (ops.Preview, error) {
 	p.Deployment = func(context.Context) ops.Redeployment { return s.deployment }
+	p.Account = nil
 	found, err := p.Run(ctx)
 	s.keep = err != nil // the error names the log
 	found.Offline = true

@@ -41,6 +41,9 @@ func tags(t standin.Thing) []tag {
 }
 
 func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if a.serveAccount(w, r) {
+		return
+	}
 	if name, isTag := strings.CutPrefix(r.URL.Path, "/v2/tags/"); isTag {
 		a.serveTag(w, r, name)
 		return
@@ -253,6 +256,8 @@ func (a account) parts(r *http.Request) (answer string, found bool) {
 	switch id := r.Form.Get("Filter.1.Value.1"); r.Form.Get("Action") {
 	case "DescribeSecurityGroupRules":
 		return items("securityGroupRuleSet", "SecurityGroupRule", "securityGroupId", id, describeRule), true
+	case "DescribeAddresses":
+		return items("addressesSet", "Eip", "domain", "vpc", describeAddress), true
 	case "DescribeRouteTables":
 		return Element("routeTableSet>item", items("routeSet", "Route", "routeTableId", id, only("destinationCidrBlock"))+
 			items("associationSet", "RouteTableAssociation", "routeTableId", id, only("subnetId"))), true

@@ -27,6 +27,10 @@ var Driver = driver.Driver{
 	Environment:      environment,
 	Schemes:          []string{"s3", "awskms"},
 	Cipher:           newKMSKey,
+	Usage:            usage,
+	Prices:           listPrices,
+	Policy:           policy,
+	Migrate:          splitRule,
 	Places:           places,
 	Slots:            openSlots,
 	Snapshots:        driver.Folder(openFolder).Snapshots,
@@ -55,6 +59,8 @@ var remedies = map[string]string{
 	"VolumeInUse": driver.DetachDisk,
 	"AddressLimitExceeded": "raise \"EC2-VPC Elastic IPs\" in AWS's Service Quotas: the endpoint and each main node need one, " +
 		"and with devctl:egress each data node with a disk",
+	"RulesPerSecurityGroupLimitExceeded": "new rules come before old ones go: remove ranges or ports in an earlier update, " +
+		"or raise the rules per security group in AWS's Service Quotas",
 	// devctl does not continue with these if you created them, or if it cannot delete them.
 	"InvalidPermission.Duplicate": deleteUnsaved + "under VPC, Security groups, the rule that the error names",
 	"RouteAlreadyExists":          deleteUnsaved + "under VPC, Route tables, the route to 0.0.0.0/0 in the stack's new table",

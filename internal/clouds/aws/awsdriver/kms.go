@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
+	"devctl/stacks"
 )
 
 // kmsKey is a key in AWS KMS.
@@ -20,7 +21,15 @@ type kmsKey struct {
 }
 
 // newKMSKey takes the part of Pulumi's URL after awskms://.
-func newKMSKey(address string) driver.Cipher {
+func newKMSKey(address string) driver.Cipher { return parseKey(address) }
+
+// keyOf returns the key that encrypts the secrets in a stack's state.
+func keyOf(spec *stacks.Spec) (key kmsKey, found bool) {
+	address, found := strings.CutPrefix(spec.State.Secrets, "awskms://")
+	return parseKey(address), found
+}
+
+func parseKey(address string) kmsKey {
 	id, rest, _ := strings.Cut(strings.TrimPrefix(address, "/"), "?")
 	query, _ := url.ParseQuery(rest) // Pulumi reports an invalid one
 	key := kmsKey{id: id, region: query.Get("region"), endpoint: query.Get("endpoint"), context: map[string]string{}}

@@ -1,12 +1,8 @@
 package awsdriver
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"devctl/api/facts"
 	"devctl/internal/clouds/driver"
@@ -35,8 +31,7 @@ func (a Account) parts(ctx context.Context, spec *stacks.Spec, prefix string, ma
 		i := slices.IndexFunc(saved, func(s driver.Resource) bool { return s.Type == r.Type && s.ID == r.ID })
 		switch {
 		case r.Type == ec2Types["security-group"]:
-			parts, err = a.rules(ctx, r, prefix, i < 0)
-			parts = slices.DeleteFunc(parts, func(r driver.Resource) bool { return driver.Has(saved, r.Type, r.Name) })
+			parts, err = a.rules(ctx, r, prefix, saved)
 		case i < 0: // the engine saves a resource before it creates its parts
 		case r.Type == ec2Types["route-table"]:
 			parts, err = a.routes(ctx, r, made, saved)
@@ -56,38 +51,6 @@ func (a Account) parts(ctx context.Context, spec *stacks.Spec, prefix string, ma
 // hasPart reports whether a saved resource of the type names the parent in a property.
 func hasPart(saved []driver.Resource, typ, property string, parent driver.Resource) bool {
 	return slices.ContainsFunc(saved, func(r driver.Resource) bool { return r.Type == typ && r.Properties[property] == parent.ID })
-}
-
-// rules returns the rules of a group whose descriptions begin with prefix. AWS lists a rule once for each of its sources.
-//
-// A new group allows all outgoing traffic until the provider deletes that rule. An unsaved group may still have it. It gets a name
-// that the program does not contain, so the next run deletes it.
-func (a Account) rules(ctx context.Context, group driver.Resource, prefix string, unsaved bool) (found []driver.Resource, err error) {
-	all, err := a.Client.Rules(ctx, group.ID)
-	heads, sources := map[string]string{}, map[string][]string{} // parts of IDs, by name
-	for _, r := range all {
-		name, ours := strings.CutPrefix(r.Description, prefix)
-		if unsaved && r.Egress && r.Description == "" && r.Protocol == "-1" && r.CIDR == anywhere {
-			name, ours = "default-of-"+group.ID, true
-		}
-		if !ours {
-			continue
-		}
-		direction := "ingress"
-		if r.Egress {
-			direction = "egress"
-		}
-		if r.Group == group.ID {
-			r.Group = "self"
-		}
-		heads[name] = fmt.Sprintf("%s_%s_%s_%d_%d_", group.ID, direction, r.Protocol, max(r.First, 0), max(r.Last, 0))
-		sources[name] = append(sources[name], cmp.Or(r.CIDR, r.PrefixList, r.Group))
-	}
-	for _, name := range slices.Sorted(maps.Keys(heads)) {
-		slices.Sort(sources[name]) // as in the program: another order would replace the rule
-		found = append(found, driver.Resource{Type: typeRule, Name: name, ID: heads[name] + strings.Join(sources[name], "_")})
-	}
-	return found, err
 }
 
 // routes returns a table's route to the internet, and its associations with the stack's own subnets, unless they are saved.

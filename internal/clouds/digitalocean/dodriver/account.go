@@ -21,6 +21,7 @@ import (
 const (
 	typeAddress = "digitalocean:index/reservedIp:ReservedIp"
 	typeBucket  = "digitalocean:index/spacesBucket:SpacesBucket"
+	typeVolume  = "digitalocean:index/volume:Volume"
 	typeRecord  = "digitalocean:index/dnsRecord:DnsRecord"
 )
 
@@ -62,8 +63,8 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 		{a.API.Projects, "digitalocean:index/project:Project", "project"},
 		{a.API.Images, "digitalocean:index/customImage:CustomImage", "coreos"},
 	}
-	if spec.Nodes.Data.Disk > 0 { // other stacks' tokens need no scope for them
-		kinds = append(kinds, kind{a.API.Volumes, "digitalocean:index/volume:Volume", ""})
+	if spec.Nodes.Data.Disk > 0 || spec.HasEtcdDisk() { // other stacks' tokens need no scope for them
+		kinds = append(kinds, kind{a.API.Volumes, typeVolume, ""})
 	}
 	var made []driver.Resource
 	var ranges []string

@@ -24,14 +24,17 @@ var Driver = driver.Driver{
 	Account: func(_ context.Context, spec *stacks.Spec, token string, keys driver.Keys) (driver.Account, error) {
 		return Account{newClient(token), spaces(spec.DigitalOcean.Region, keys)}, nil
 	},
-	Types:     types,
-	Remedies:  remedies,
-	Token:     driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
-	SignedURL: facts.SignedURL,
-	Snapshots: driver.Folder(openFolder).Snapshots,
-	Backups:   driver.Folder(openFolder).Backups,
-	Folder:    openFolder,
-	Sweeper:   func(token string) driver.Sweeper { return Sweeper{newClient(token)} },
+	Types:       types,
+	Remedies:    remedies,
+	Token:       driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
+	Usage:       usage,
+	Prices:      listPrices,
+	SecretParts: secretParts,
+	SignedURL:   facts.SignedURL,
+	Snapshots:   driver.Folder(openFolder).Snapshots,
+	Backups:     driver.Folder(openFolder).Backups,
+	Folder:      openFolder,
+	Sweeper:     func(token string) driver.Sweeper { return Sweeper{newClient(token)} },
 }
 
 func newClient(token string) digitalocean.Client {
@@ -49,10 +52,11 @@ func spaces(region string, keys driver.Keys) aws.Client {
 	return aws.Client{
 		Region:   region,
 		Endpoint: func(string) string { return digitalocean.SpacesURL(region) },
-		Credentials: sdk.CredentialsProviderFunc(func(ctx context.Context) (sdk.Credentials, error) {
+		// Reading an imported key starts two processes.
+		Credentials: sdk.NewCredentialsCache(sdk.CredentialsProviderFunc(func(ctx context.Context) (sdk.Credentials, error) {
 			id, secret, err := keys(ctx, spacesKey)
 			return sdk.Credentials{AccessKeyID: id, SecretAccessKey: secret}, err
-		}),
+		})),
 	}
 }
 

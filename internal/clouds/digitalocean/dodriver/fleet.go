@@ -27,10 +27,6 @@ var (
 	_ driver.FleetAccount  = Account{}
 )
 
-func ofType(saved []driver.Resource, typ string) []driver.Resource {
-	return slices.DeleteFunc(slices.Clone(saved), func(r driver.Resource) bool { return r.Type != typ })
-}
-
 // templatesIn returns the templates in a state, and the URL of their object. There are none unless the controllers manage the droplets.
 func templatesIn(saved []driver.Resource) (templates facts.DropletTemplates, object string, err error) {
 	i := slices.IndexFunc(saved, func(r driver.Resource) bool { return r.Name == facts.FleetObject })
@@ -52,7 +48,7 @@ func (a Account) workersIn(stack, network string) digitalocean.Workers {
 
 // Workers returns the droplets of the workers.
 func (a Account) Workers(spec *stacks.Spec, saved []driver.Resource) (driver.Workers, error) {
-	if pools := ofType(saved, typePool); len(pools) > 0 {
+	if pools := driver.OfType(saved, typePool); len(pools) > 0 {
 		template, _ := pools[0].Properties["dropletTemplate"].(map[string]any)
 		return pooled{a.workersIn(spec.Stack, fmt.Sprint(template["vpcUuid"])), pools[0].ID}, nil
 	}
@@ -111,7 +107,7 @@ func (p pooled) List(ctx context.Context) (all []driver.Worker, err error) {
 
 // ReleaseWorkers implements driver.FleetAccount.
 func (a Account) ReleaseWorkers(ctx context.Context, saved []driver.Resource) (err error) {
-	for _, pool := range ofType(saved, typePool) {
+	for _, pool := range driver.OfType(saved, typePool) {
 		err = errors.Join(err, a.API.ReleasePool(ctx, pool.ID))
 	}
 	return err
@@ -127,12 +123,12 @@ func (a Account) RemoveWorkers(ctx context.Context, spec *stacks.Spec, saved []d
 	if err != nil {
 		return nil, err
 	}
-	for _, network := range ofType(saved, typeNetwork) {
+	for _, network := range driver.OfType(saved, typeNetwork) {
 		if err := a.removeAll(ctx, a.workersIn(spec.Stack, network.ID)); err != nil {
 			return nil, err
 		}
 	}
-	return slices.Concat(ofType(saved, typePool), ofType(saved, typeDroplet)), nil
+	return slices.Concat(driver.OfType(saved, typePool), driver.OfType(saved, typeDroplet)), nil
 }
 
 // removeAll deletes the pools first, also those in no state. They would create the droplets again.
@@ -166,7 +162,7 @@ func (a Account) Successors(ctx context.Context, saved []driver.Resource) (found
 		if len(droplets) != 1 {
 			continue
 		}
-		if id := strconv.FormatInt(droplets[0].ID, 10); !driver.HasID(ofType(saved, typeDroplet), id) {
+		if id := strconv.FormatInt(droplets[0].ID, 10); !driver.HasID(driver.OfType(saved, typeDroplet), id) {
 			found = append(found, driver.Resource{Type: typeDroplet, Name: node, ID: id})
 		}
 	}

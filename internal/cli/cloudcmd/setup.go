@@ -1,0 +1,138 @@
+package cloudcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/ops"
+	"devctl/internal/ops/cloudaccount"
+	"devctl/internal/ops/workflows"
+)
+
+type setupOptions struct {
+	gitHub, gitLab, branch string
+	format                 output.Format
+}
+
+func newSetupCommand(d *session.Session) *cobra.Command {
+	var opts setupOptions
+	cmd := &cobra.Command{
+		Use:   "setup",
+		Short: "Create the buckets for state and backups, the KMS key and the role for CI",
+		Long: `Creates what the spec names in devctl:state and devctl:backups: the buckets with their rules, and the KMS key.
+It shows the list and asks first. It does not change a bucket that has files or rules. "destroy" removes none of these.
+
+On AWS, --github or --gitlab also creates the role for the jobs of "ci init", and prints its variables. Run this for
+each stack of these jobs, and again after you change a bucket or the hosted zone.`,
+		Example: `  devctl cloud setup -s prod
+  devctl cloud setup -s prod --github example/shop`,
+		Args: session.Exactly(),
+		RunE: d.Asking(func(cmd *cobra.Command, _ []string) error { return runSetup(cmd, d, opts) }),
+	}
+	cmd.Flags().StringVar(&opts.gitHub, "github", "", "create a role for the jobs of `OWNER/REPOSITORY`")
+	cmd.Flags().StringVar(&opts.gitLab, "gitlab", "", "create a role for the jobs of `GROUP/PROJECT`, or of a project's URL")
+	cmd.Flags().StringVar(&opts.branch, "branch", "", "with --gitlab: the `BRANCH` to deploy, if not the default one")
+	session.AddFormat(cmd, &opts.format)
+	return cmd
+}
+
+// jobs returns nil if no flag asks for a role.
+func (o setupOptions) jobs(ctx context.Context, dir string) (*driver.Jobs, error) {
+	switch {
+	case o.gitHub != "" && o.gitLab != "":
+		return nil, errors.New("use either --github or --gitlab")
+	case o.gitLab != "":
+		repository, _ := workflows.FindRepository(ctx, dir) // it has a branch even without git
+		return cloudaccount.GitLabJobs(o.gitLab, cmp.Or(o.branch, repository.Branch))
+	case o.branch != "":
+		return nil, errors.New("--branch only works with --gitlab")
+	case o.gitHub != "":
+		return cloudaccount.GitHubJobs(o.gitHub)
+	}
+	return nil, nil
+}
+
+func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
+	ctx := cmd.Context()
+	project, spec, err := d.Project()
+	if err != nil {
+		return err
+	}
+	if d.Driver(spec.Provider).Account == nil {
+		return session.Usagef(cmd, "stack %q is not on a cloud: choose another one with -s", spec.Stack)
+	}
+	jobs, err := opts.jobs(ctx, project.Root)
+	if err != nil {
+		return session.Usagef(cmd, "%w", err)
+	}
+	steps, err := plan(ctx, d, driver.Setup{Project: project.Name, Spec: spec, BackupDays: ops.RetentionDays(spec), CI: jobs})
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if spec.Backups.Bucket == "" {
+		d.Say("The stack has no backups. For them, name a new bucket in devctl:backups.bucket, and run this again.")
+	}
+	if spec.State.Backend == "" {
+		d.Say("Only this machine has the state. To share it, name a new bucket in devctl:state.backend, and run this again.")
+	}
+	if err := apply(ctx, d, steps); err != nil {
+		return err
+	}
+	return output.Write(d.Streams.Out, opts.format, steps, func(w io.Writer) error {
+		lines := []string{fmt.Sprintf("The account is ready for stack %s.", spec.Stack)}
+		for _, step := range steps {
+			if len(step.Variables) > 0 {
+				lines = append(lines, "Set these variables in CI:", "  "+strings.Join(step.Variables, "\n  "))
+			}
+		}
+		return output.WriteLines(w, lines)
+	})
+}
+
+func plan(ctx context.Context, d *session.Session, setup driver.Setup) ([]driver.Step, error) {
+	if err := d.Credentials(ctx, setup.Spec); err != nil {
+		return nil, err
+	}
+	account, err := d.Account(ctx, setup.Spec, "")
+	if err != nil {
+		return nil, err
+	}
+	state, stateErr := clouds.PlanState(ctx, setup.Spec)
+	own, err := account.(driver.SetupAccount).PlanSetup(ctx, setup)
+	return append([]driver.Step{}, slices.Concat(state, own)...), errors.Join(stateErr, err)
+}
+
+// apply shows the steps, asks, and runs them.
+func apply(ctx context.Context, d *session.Session, steps []driver.Step) error {
+	grid := output.NewGrid()
+	var changes []driver.Step
+	for _, step := range steps {
+		grid.Row(string(step.Action), step.What, step.Details)
+		if step.Action != driver.Keep {
+			changes = append(changes, step)
+		}
+	}
+	if err := grid.Write(d.Streams.Err); err != nil || len(changes) == 0 {
+		return err
+	}
+	if err := session.Confirm(ctx, d, "Make these changes to the account?"); err != nil {
+		return err
+	}
+	for _, step := range changes {
+		if err := step.Run(ctx); err != nil {
+			return ops.WithNext(fmt.Errorf("%s %s: %w", step.Action, step.What, err), "run the command again to continue")
+		}
+	}
+	return nil
+}

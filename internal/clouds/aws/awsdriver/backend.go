@@ -1,0 +1,71 @@
+package awsdriver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/config"
+
+	"devctl/internal/clouds/aws"
+)
+
+// backend is a folder for states, in S3 or in a service with its protocol.
+type backend struct {
+	client         aws.Client // with the credentials that Pulumi uses
+	bucket, folder string
+}
+
+// openBackend takes the URL of a Pulumi backend.
+func openBackend(ctx context.Context, address string) (backend, error) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return backend{}, errors.New("devctl:state.backend is not a URL") // its parameters may be secret
+	}
+	query := u.Query()
+	client, err := newClient(ctx, query.Get("region"))
+	if name := query.Get("profile"); err == nil && name != "" {
+		client.Settings, err = config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(name))
+		client.Credentials = client.Settings.Credentials
+	}
+	client.Region = cmp.Or(client.Region, client.Settings.Region, globalRegion)
+	if endpoint := endpointOf(query); endpoint != "" {
+		client.Endpoint = func(string) string { return endpoint }
+	}
+	return backend{client, u.Host, strings.Trim(u.Path, "/")}, err
+}
+
+func endpointOf(query url.Values) string {
+	switch endpoint := query.Get("endpoint"); {
+	case endpoint == "" || strings.Contains(endpoint, "://"):
+		return endpoint
+	case query.Get("disableSSL") == "true" || query.Get("disable_https") == "true":
+		return "http://" + endpoint
+	default:
+		return "https://" + endpoint
+	}
+}
+
+// ReadStateFolder returns the small files in a folder of a Pulumi backend, by their URLs.
+func ReadStateFolder(ctx context.Context, address, folder string) (map[string][]byte, error) {
+	b, err := openBackend(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := b.client.List(ctx, "s3://"+path.Join(b.bucket, b.folder, folder)+"/")
+	contents := map[string][]byte{}
+	for _, o := range objects {
+		name := "s3://" + b.bucket + "/" + o.Key
+		content, err := b.client.ReadSmall(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if content != nil {
+			contents[name] = content
+		}
+	}
+	return contents, err
+}

@@ -1,0 +1,95 @@
+package awsdriver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/api/rulename"
+	"devctl/internal/clouds/driver"
+)
+
+// rules returns the rules of a group whose descriptions begin with prefix, unless they are saved.
+//
+// A new group allows all outgoing traffic until the provider deletes that rule. An unsaved group may still have it. It
+// gets a name that the program does not contain, so the next run deletes it.
+func (a Account) rules(ctx context.Context, group driver.Resource, prefix string, saved []driver.Resource) ([]driver.Resource, error) {
+	known := slices.Clone(saved)
+	for _, r := range saved {
+		known = append(known, splitRule(r)...)
+	}
+	var found []driver.Resource
+	all, err := a.Client.Rules(ctx, group.ID)
+	for _, r := range all {
+		purpose, ours := strings.CutPrefix(r.Description, prefix)
+		isDefault := r.Egress && r.Description == "" && r.Protocol == "-1" && r.CIDR == anywhere
+		if isDefault && !driver.HasID(saved, group.ID) {
+			purpose, ours = "default-of-"+group.ID, true
+		}
+		if r.Group == group.ID {
+			r.Group = "self"
+		}
+		rule := rulename.Rule{
+			Purpose: purpose, Egress: r.Egress, Protocol: r.Protocol, First: max(r.First, 0), Last: max(r.Last, 0), CIDR: r.CIDR,
+		}
+		if name := nameOf(rule); ours && !driver.Has(known, typeRule, name) {
+			id := importID(group.ID, rule, cmp.Or(r.CIDR, r.PrefixList, r.Group))
+			found = append(found, driver.Resource{Type: typeRule, Name: name, ID: id})
+		}
+	}
+	return found, err
+}
+
+// nameOf returns the name of a rule in the program. Those of a VPC endpoint never change, and only have a purpose.
+func nameOf(r rulename.Rule) string {
+	group, _, _ := strings.Cut(r.Purpose, "-")
+	if !slices.Contains(api.Roles(), api.Role(group)) {
+		return r.Purpose
+	}
+	return r.Name()
+}
+
+func importID(group string, r rulename.Rule, source string) string {
+	direction := "ingress"
+	if r.Egress {
+		direction = "egress"
+	}
+	return fmt.Sprintf("%s_%s_%s_%d_%d_%s", group, direction, r.Protocol, r.First, r.Last, source)
+}
+
+// splitRule implements driver.Driver.Migrate. Before devctl 0.3.0, a rule had its purpose as its name, and all its
+// ranges. AWS keeps a rule for each range, and the provider finds it by its content, so only the state changes.
+func splitRule(old driver.Resource) (parts []driver.Resource) {
+	if old.Type != typeRule {
+		return nil
+	}
+	var in struct {
+		Type, Protocol, SecurityGroupID string
+		FromPort, ToPort                int
+		CIDRBlocks                      []string
+	}
+	old.Decode(&in)
+	rule := rulename.Rule{
+		Purpose: old.Name, Egress: in.Type == "egress", Protocol: in.Protocol, First: in.FromPort, Last: in.ToPort,
+	}
+	hasRange := strings.Contains(old.Name, "/")
+	hasPorts := len(in.CIDRBlocks) == 0 && strings.HasSuffix(old.Name, fmt.Sprint("-", rule.Last))
+	isExtra := strings.Contains(old.Name, "@")
+	if hasRange || hasPorts || isExtra || nameOf(rule) == old.Name {
+		return nil
+	}
+	if len(in.CIDRBlocks) <= 1 {
+		rule.CIDR = cmp.Or(in.CIDRBlocks...)
+		return []driver.Resource{{Type: typeRule, Name: rule.Name(), ID: old.ID}}
+	}
+	for _, rule.CIDR = range in.CIDRBlocks {
+		parts = append(parts, driver.Resource{
+			Type: typeRule, Name: rule.Name(), ID: importID(in.SecurityGroupID, rule, rule.CIDR),
+			Properties: map[string]any{"cidrBlocks": []string{rule.CIDR}},
+		})
+	}
+	return parts
+}

@@ -1,0 +1,93 @@
+package awsdriver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/kms"
+	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
+
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/aws/buckets"
+	"devctl/internal/clouds/driver"
+	"devctl/stacks"
+)
+
+// PlanState returns the steps for the bucket and the key of a state, if the spec names them.
+func PlanState(ctx context.Context, spec *stacks.Spec) (steps []driver.Step, err error) {
+	if strings.HasPrefix(spec.State.Backend, "s3://") {
+		step, failed := planStateBucket(ctx, spec)
+		steps, err = append(steps, step), failed
+	}
+	if key, found := keyOf(spec); found {
+		step, failed := key.plan(ctx)
+		steps, err = append(steps, step), errors.Join(err, failed)
+	}
+	return steps, err
+}
+
+func planStateBucket(ctx context.Context, spec *stacks.Spec) (driver.Step, error) {
+	b, err := openBackend(ctx, spec.State.Backend)
+	if err != nil {
+		return driver.Step{}, err
+	}
+	if b.bucket == spec.Backups.Bucket {
+		return driver.Step{}, errors.New("the state needs another bucket than the backups, because a rule deletes old files there")
+	}
+	if _, own := spec.Bucket(); b.bucket == own {
+		return driver.Step{}, errors.New("the state needs another bucket than the stack's own, which is removed with the stack")
+	}
+	inS3 := b.client.Endpoint == nil
+	step, err := buckets.Bucket{Client: b.client, Name: b.bucket, Located: inS3}.ForState(ctx)
+	if err != nil && !inS3 {
+		err = fmt.Errorf("%w; AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must have the key for this bucket's service", err)
+	}
+	return step, err
+}
+
+// PlanSetup implements driver.SetupAccount.
+func (a Account) PlanSetup(ctx context.Context, s driver.Setup) (steps []driver.Step, err error) {
+	if name := s.Spec.Backups.Bucket; name != "" {
+		step, failed := buckets.Bucket{Client: a.Client, Name: name, Located: true}.ForBackups(ctx, s.BackupDays)
+		steps, err = append(steps, step), failed
+	}
+	if s.CI != nil {
+		step, failed := a.planRole(ctx, s)
+		steps, err = append(steps, step), errors.Join(err, failed)
+	}
+	return steps, err
+}
+
+func (k kmsKey) plan(ctx context.Context) (driver.Step, error) {
+	step := driver.Step{Action: driver.Keep, What: "KMS key " + k.id, Details: "for the secrets in the state"}
+	client, err := k.client(ctx)
+	if err == nil {
+		_, err = client.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &k.id})
+	}
+	switch {
+	case err == nil:
+		return step, nil
+	case !errors.As(err, new(*kmstypes.NotFoundException)):
+		return step, fmt.Errorf("look at the %s: %w", step.What, aws.Cause(err))
+	case !strings.HasPrefix(k.id, "alias/"):
+		return step, fmt.Errorf("the %s does not exist: for a new key, write awskms://alias/NAME in devctl:state.secrets", step.What)
+	}
+	step.Action = driver.Create
+	step.Run = func(ctx context.Context) error { return k.create(context.WithoutCancel(ctx), client) }
+	return step, nil
+}
+
+// create must not be interrupted, because nothing finds a key without its alias.
+func (k kmsKey) create(ctx context.Context, client *kms.Client) error {
+	made, err := client.CreateKey(ctx, &kms.CreateKeyInput{Description: new("Secrets of devctl, " + k.id)})
+	if err != nil {
+		return aws.Cause(err)
+	}
+	id := made.KeyMetadata.KeyId
+	if _, err := client.CreateAlias(ctx, &kms.CreateAliasInput{AliasName: &k.id, TargetKeyId: id}); err != nil {
+		return fmt.Errorf("%w; `aws kms create-alias --alias-name %s --target-key-id %s` names the new key", aws.Cause(err), k.id, *id)
+	}
+	return nil
+}

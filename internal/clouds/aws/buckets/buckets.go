@@ -1,0 +1,132 @@
+// Package buckets creates the buckets for states and backups, in S3 or in a service with its protocol.
+package buckets
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"devctl/internal/clouds/aws"
+	"devctl/internal/clouds/driver"
+)
+
+// Bucket is a private bucket.
+type Bucket struct {
+	Client aws.Client
+	Name   string
+	// Located is set if the request for a new bucket must name its region. Elsewhere, the endpoint decides.
+	Located bool
+}
+
+const (
+	oldStateDays     = 30
+	brokenUploadDays = 7
+)
+
+// ForState plans a bucket that keeps the earlier versions of its files.
+func (b Bucket) ForState(ctx context.Context) (driver.Step, error) {
+	details := fmt.Sprintf("for the state; keeps old versions for %d days", oldStateDays)
+	return b.plan(ctx, details, func(ctx context.Context) error {
+		versions := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
+		input := &s3.PutBucketVersioningInput{Bucket: &b.Name, VersioningConfiguration: versions}
+		if _, err := b.Client.S3().PutBucketVersioning(ctx, input, withMD5); err != nil {
+			return err
+		}
+		return b.setRule(ctx, types.LifecycleRule{
+			NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: new(int32(oldStateDays))},
+			Expiration:                  &types.LifecycleExpiration{ExpiredObjectDeleteMarker: new(true)},
+		})
+	})
+}
+
+// ForBackups plans a bucket that deletes its files after some days.
+func (b Bucket) ForBackups(ctx context.Context, days int) (driver.Step, error) {
+	details := fmt.Sprintf("for backups; deletes them after %d days", days)
+	return b.plan(ctx, details, func(ctx context.Context) error {
+		return b.setRule(ctx, types.LifecycleRule{Expiration: &types.LifecycleExpiration{Days: new(int32(days))}})
+	})
+}
+
+// plan never configures a bucket with files or rules, because a new rule could delete what the user wants to keep.
+func (b Bucket) plan(ctx context.Context, details string, configure func(context.Context) error) (driver.Step, error) {
+	step := driver.Step{What: "bucket " + b.Name, Details: details}
+	exists, content, err := b.inspect(ctx)
+	switch {
+	case err != nil:
+		return step, fmt.Errorf("look at bucket %s: %w", b.Name, explained(err))
+	case content != "":
+		step.Action, step.Details = driver.Keep, "it has "+content
+		return step, nil
+	case exists:
+		step.Action = driver.Update
+	default:
+		step.Action = driver.Create
+	}
+	step.Run = func(ctx context.Context) error {
+		if !exists {
+			if err := b.create(ctx); err != nil {
+				return explained(err)
+			}
+		}
+		return aws.Cause(configure(ctx))
+	}
+	return step, nil
+}
+
+// inspect describes the content of a bucket. That of a new one is "".
+func (b Bucket) inspect(ctx context.Context) (exists bool, content string, err error) {
+	files, err := b.Client.S3().ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &b.Name, MaxKeys: new(int32(1))})
+	if aws.Code(err) == "NoSuchBucket" {
+		return false, "", nil
+	}
+	if err != nil {
+		return false, "", err
+	}
+	_, err = b.Client.S3().GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &b.Name})
+	switch {
+	case aws.Code(err) != "NoSuchLifecycleConfiguration":
+		return true, "rules", err
+	case len(files.Contents) > 0:
+		return true, "files, and no rule that deletes old ones", nil
+	}
+	return true, "", nil
+}
+
+func explained(err error) error {
+	switch aws.Code(err) {
+	case "AccessDenied", "BucketAlreadyExists", "PermanentRedirect":
+		return fmt.Errorf("%w; if another account or region has this name, choose another one in the spec", aws.Cause(err))
+	}
+	return aws.Cause(err)
+}
+
+func (b Bucket) create(ctx context.Context) error {
+	input := &s3.CreateBucketInput{Bucket: &b.Name}
+	if b.Located && b.Client.Region != "us-east-1" { // S3 refuses the name of its default region
+		region := types.BucketLocationConstraint(b.Client.Region)
+		input.CreateBucketConfiguration = &types.CreateBucketConfiguration{LocationConstraint: region}
+	}
+	_, err := b.Client.S3().CreateBucket(ctx, input)
+	return err
+}
+
+func (b Bucket) setRule(ctx context.Context, rule types.LifecycleRule) error {
+	rule.ID, rule.Status = new("devctl"), types.ExpirationStatusEnabled
+	rule.Filter = &types.LifecycleRuleFilter{Prefix: new("")}
+	rule.AbortIncompleteMultipartUpload = &types.AbortIncompleteMultipartUpload{DaysAfterInitiation: new(int32(brokenUploadDays))}
+	_, err := b.Client.S3().PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{
+		Bucket:                 &b.Name,
+		LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}},
+	}, withMD5)
+	return err
+}
+
+// withMD5 sends Content-MD5 instead of the SDK's CRC32. These calls need a checksum, and all services know the old one.
+var withMD5 = s3.WithAPIOptions(smithyhttp.AddContentChecksumMiddleware, func(stack *middleware.Stack) error {
+	_, err := stack.Finalize.Remove("AWSChecksum:ComputeInputPayloadChecksum")
+	return err
+})

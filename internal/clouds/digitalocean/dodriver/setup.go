@@ -1,0 +1,63 @@
+package dodriver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"golang.org/x/crypto/ssh"
+
+	"devctl/api"
+	"devctl/internal/clouds/aws/buckets"
+	"devctl/internal/clouds/driver"
+	"devctl/stacks"
+)
+
+// PlanSetup implements driver.SetupAccount.
+func (a Account) PlanSetup(ctx context.Context, s driver.Setup) ([]driver.Step, error) {
+	if s.CI != nil {
+		return nil, errors.New("DigitalOcean has no roles for CI: jobs use tokens, which `devctl ci init` lists")
+	}
+	if s.Spec.Backups.Bucket == "" {
+		return nil, nil
+	}
+	// No key can be imported before the state has its bucket. The key for that bucket works for this one too.
+	id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
+	if id != "" && strings.Contains(s.Spec.State.Backend, ".digitaloceanspaces.com") {
+		a.Spaces.Credentials = credentials.NewStaticCredentialsProvider(id, secret, "")
+	}
+	step, err := buckets.Bucket{Client: a.Spaces, Name: s.Spec.Backups.Bucket}.ForBackups(ctx, s.BackupDays)
+	return []driver.Step{step}, err
+}
+
+// UploadKeys implements driver.KeyAccount.
+func (a Account) UploadKeys(ctx context.Context, spec *stacks.Spec) (names []string, err error) {
+	existing, err := a.API.SSHKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	known := map[string]bool{}
+	for _, key := range existing {
+		known[key.Fingerprint] = true
+	}
+	for _, line := range spec.SSHKeys {
+		key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+		if err != nil {
+			return names, fmt.Errorf("read SSH key %q: %w", line, err)
+		}
+		fingerprint := ssh.FingerprintLegacyMD5(key)
+		if known[fingerprint] {
+			continue
+		}
+		name := cmp.Or(comment, api.ResourceName(spec.Stack))
+		if err := a.API.AddSSHKey(ctx, name, strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))); err != nil {
+			return names, err
+		}
+		known[fingerprint], names = true, append(names, name)
+	}
+	return names, nil
+}

@@ -1,0 +1,47 @@
+package driver
+
+import (
+	"context"
+
+	"devctl/stacks"
+)
+
+// Setup describes what an account needs before a stack is created. All of it outlives the stack.
+type Setup struct {
+	Project    string
+	Spec       *stacks.Spec
+	BackupDays int
+	CI         *Jobs // nil: no role for CI
+}
+
+// Jobs are the jobs of one repository that may sign in with OpenID Connect.
+type Jobs struct {
+	Issuer     string   // host
+	Repository string   // path
+	Subjects   []string // patterns, in which * stands for any text
+}
+
+// SetupAccount is an Account that can be prepared for a stack.
+type SetupAccount interface {
+	// PlanSetup returns the steps for backups and CI. It changes nothing.
+	PlanSetup(ctx context.Context, s Setup) ([]Step, error)
+}
+
+// Step prepares one thing. If it is interrupted, the next plan has a step that completes it.
+type Step struct {
+	Action    Action                      `json:"action"`
+	What      string                      `json:"what"`
+	Details   string                      `json:"details"`
+	Variables []string                    `json:"variables,omitempty"` // for CI, as NAME=value
+	Run       func(context.Context) error `json:"-"`                   // nil for Keep
+}
+
+// Action is what a Step does.
+type Action string
+
+// The actions.
+const (
+	Create Action = "create"
+	Update Action = "update"
+	Keep   Action = "keep"
+)

@@ -1,0 +1,151 @@
+// Package cloudaccount checks that a cloud account has room for an update, and prepares the account for it.
+package cloudaccount
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/clouds/price"
+	"devctl/stacks"
+)
+
+// Update is a planned update of a stack on a cloud.
+type Update struct {
+	driver.Change
+	Project string
+	New     bool           // no update of the stack was ever complete
+	Account driver.Account // nil for an offline preview
+	Say     func(format string, args ...any)
+}
+
+// Check returns all reasons why the update must not start. Each says what to do.
+func (u Update) Check(ctx context.Context) error {
+	account, inspects := u.Account.(driver.Inspector)
+	if !inspects {
+		return nil
+	}
+	return errors.Join(u.checkName(ctx, account), u.checkBackups(ctx, account), u.checkDomain(ctx), u.checkQuota(ctx, account))
+}
+
+// checkName keeps two stacks with one name apart. They would share the names of resources, and the tags that firewalls
+// and policies trust.
+func (u Update) checkName(ctx context.Context, account driver.Inspector) error {
+	if !u.New {
+		return nil
+	}
+	resource, err := account.Namesake(ctx, u.Change)
+	if err != nil {
+		return fmt.Errorf("look for another stack named %q: %w", u.Spec.Stack, err)
+	}
+	if resource == "" {
+		return nil
+	}
+	return fmt.Errorf("another stack in this account has the name or the bucket of stack %q, and owns %s: "+
+		"give this stack another name, such as APP-%[1]s, or set devctl:state.backend if you meant that stack", u.Spec.Stack, resource)
+}
+
+// checkBackups refuses the backups of another project. Its stack may be destroyed, or in another account.
+func (u Update) checkBackups(ctx context.Context, account driver.Inspector) error {
+	folder := u.Spec.BackupFolder()
+	if folder == "" || !u.New {
+		return nil
+	}
+	owner, err := account.BackupFolder(folder).Owner(ctx)
+	if err != nil {
+		u.Say("warning: cannot check whether another project uses %s: %v.", folder, err)
+	}
+	if owner == "" || owner == u.Project {
+		return nil
+	}
+	return fmt.Errorf("%s has the backups of project %.100q: choose another devctl:backups.bucket or another name for "+
+		"this stack, or delete %[1]s/project if these backups are this project's", folder, owner)
+}
+
+// checkDomain refuses a name outside the zone. A provider would append the zone's name to it.
+func (u Update) checkDomain(ctx context.Context) error {
+	reader, reads := u.Account.(driver.ZoneReader)
+	if !reads || u.Spec.EndpointName() == "" {
+		return nil
+	}
+	key := "devctl:" + u.Spec.Provider + ".hostedZone"
+	switch zone, err := reader.Zone(ctx, u.Spec, nil); {
+	case err != nil:
+		return fmt.Errorf("check %s: %w", key, err)
+	case zone.Name == "":
+		return fmt.Errorf("the account does not have the zone in %s: correct or remove this key", key)
+	case !stacks.InZone(u.Spec.Domain, zone.Name):
+		return fmt.Errorf("devctl:domain %s is outside the zone %s: choose a name in that zone, or change %s", u.Spec.Domain, zone.Name, key)
+	}
+	return nil
+}
+
+// checkQuota only warns if it cannot read the quota, because older credentials lack that permission.
+func (u Update) checkQuota(ctx context.Context, account driver.Inspector) error {
+	q, err := account.Quota(ctx, u.Change)
+	if err != nil {
+		u.Say("warning: cannot check the account's quota: %v.", err)
+		return nil
+	}
+	if q.More <= 0 || q.Used+q.More <= q.Limit {
+		return nil
+	}
+	return fmt.Errorf("the account has %d of at most %d %s, and the stack needs %d more: %s", q.Used, q.Limit, q.Name, q.More, q.Remedy)
+}
+
+// priceTimeout is how long a preview waits for today's prices.
+const priceTimeout = 15 * time.Second
+
+// Price estimates the monthly price. It uses devctl's table if it cannot ask the cloud.
+func (u Update) Price(ctx context.Context) *price.Estimate {
+	cloud := clouds.Driver(u.Spec.Provider)
+	region, _ := u.Spec.Bucket()
+	before, after := cloud.Usage(u.Change)
+	if account, inspects := u.Account.(driver.Inspector); inspects {
+		ctx, cancel := context.WithTimeout(ctx, priceTimeout)
+		defer cancel()
+		today, err := account.Prices(ctx, region, price.Items(before, after))
+		if err == nil {
+			return today.Estimate(before, after)
+		}
+		u.Say("warning: cannot read today's prices: %v.", err)
+	}
+	return cloud.Prices(region).Estimate(before, after)
+}
+
+// Prepare gives the account what the approved update needs, but what does not belong to the stack.
+func (u Update) Prepare(ctx context.Context) error {
+	u.MarkBackups(ctx)
+	account, needsKeys := u.Account.(driver.KeyAccount)
+	if !needsKeys {
+		return nil
+	}
+	names, err := account.UploadKeys(ctx, u.Spec)
+	for _, name := range names {
+		u.Say("Added the SSH key %q to the account.", name)
+	}
+	return err
+}
+
+// MarkBackups notes the project in the folder with the stack's backups. A failure only causes a warning.
+func (u Update) MarkBackups(ctx context.Context) {
+	account, inspects := u.Account.(driver.Inspector)
+	if !inspects || u.Spec.BackupFolder() == "" {
+		return
+	}
+	folder := account.BackupFolder(u.Spec.BackupFolder())
+	owner, err := folder.Owner(ctx)
+	if owner != "" && owner != u.Project {
+		u.Say("warning: project %.100q uses %s too: choose another devctl:backups.bucket.", owner, u.Spec.BackupFolder())
+		return
+	}
+	if err == nil {
+		err = folder.SetOwner(ctx, u.Project) // also if it exists, so that the bucket's rule keeps it longer
+	}
+	if err != nil {
+		u.Say("warning: cannot reserve the folder for backups: %v. `devctl cloud setup` creates a missing bucket.", err)
+	}
+}

@@ -1,0 +1,105 @@
+package account
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"golang.org/x/crypto/ssh"
+
+	"devctl/internal/engine/standin"
+)
+
+// Limit is the account's quota of droplets, and of Elastic IPs.
+const Limit = 25
+
+// serveAccount answers the requests about quotas, prices and SSH keys. It reports whether r is one.
+func (a account) serveAccount(w http.ResponseWriter, r *http.Request) bool {
+	type object = map[string]any
+	var answer object
+	switch r.Method + " " + r.URL.Path + r.Header.Get("X-Amz-Target") {
+	case "GET /v2/account":
+		answer = object{"account": object{"droplet_limit": Limit}}
+	case "GET /v2/sizes":
+		answer = object{"sizes": []object{{"slug": "s-1vcpu-2gb", "price_monthly": 10}, {"slug": "s-2vcpu-4gb", "price_monthly": 20}}}
+	case "GET /v2/account/keys":
+		answer = object{"ssh_keys": SSHKeys(a.world)}
+	case "POST /v2/account/keys":
+		if err := a.addKey(r); err != nil {
+			w.WriteHeader(http.StatusUnprocessableEntity)
+			answer = object{"message": err.Error()}
+		}
+	case "POST /ServiceQuotasV20190624.GetServiceQuota":
+		answer = object{"Quota": object{"Value": Limit}}
+	case "POST /AWSPriceListService.GetProducts":
+		answer = object{"PriceList": priceList}
+	default:
+		return false
+	}
+	_ = json.NewEncoder(w).Encode(answer)
+	return true
+}
+
+// priceList has made-up prices, and entries that a careless reader would take for the right ones.
+var priceList = []string{
+	offer("HostBoxUsage:t3.small", "Hrs", 0), offer("UnusedBox:t3.small", "Hrs", 9),
+	offer("BoxUsage:t3.small", "Hrs", 0.01), offer("BoxUsage:t3.medium", "Hrs", 0.02),
+	offer("EBS:VolumeP-IOPS.gp3", "IOPS-Mo", 9), offer("EBS:VolumeUsage.gp3", "GB-Mo", 0.1),
+	offer("PublicIPv4:InUseAddress", "Hrs", 0.001),
+	offer("VpcEndpoint-GWLBE-Hours", "Hrs", 9), offer("VpcEndpoint-Hours", "Hrs", 0.002),
+}
+
+func offer(usage, unit string, dollars float64) string {
+	return fmt.Sprintf(`{"product": {"attributes": {"usagetype": "EUC1-%s"}},
+		"terms": {"OnDemand": {"A.B": {"priceDimensions": {"A.B.C": {"unit": %q, "pricePerUnit": {"USD": "%.10f"}}}}}}}`, usage, unit, dollars)
+}
+
+// SSHKey is a key of a DigitalOcean account.
+type SSHKey struct {
+	Name        string `json:"name"`
+	PublicKey   string `json:"public_key"`
+	Fingerprint string `json:"fingerprint"`
+}
+
+// sshKeys are not among a world's things, because no stack creates or deletes them.
+var sshKeys = struct {
+	sync.Mutex
+	of map[*standin.World][]SSHKey
+}{of: map[*standin.World][]SSHKey{}}
+
+// SSHKeys returns the keys that were uploaded.
+func SSHKeys(world *standin.World) []SSHKey {
+	sshKeys.Lock()
+	defer sshKeys.Unlock()
+	return slices.Clone(sshKeys.of[world])
+}
+
+func (a account) addKey(r *http.Request) error {
+	var key SSHKey
+	if err := json.NewDecoder(r.Body).Decode(&key); err != nil {
+		return err
+	}
+	parsed, _, _, _, err := ssh.ParseAuthorizedKey([]byte(key.PublicKey))
+	if err != nil {
+		return err
+	}
+	key.Fingerprint = ssh.FingerprintLegacyMD5(parsed)
+	sshKeys.Lock()
+	defer sshKeys.Unlock()
+	if slices.ContainsFunc(sshKeys.of[a.world], func(k SSHKey) bool { return k.Fingerprint == key.Fingerprint }) {
+		return errors.New("SSH Key is already in use on your account")
+	}
+	sshKeys.of[a.world] = append(sshKeys.of[a.world], key)
+	return nil
+}
+
+func describeAddress(t standin.Thing) string {
+	var all string
+	for _, one := range tags(t) {
+		all += Element("item", Element("key", one.Key)+Element("value", one.Value))
+	}
+	return Element("item", Element("publicIpv4Pool", "amazon")+Element("tagSet", all))
+}
