@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -53,6 +54,7 @@ func hash(value string) string {
 // server is a real redis-server that runs with rendered files, in a folder of the test instead of the node's.
 type server struct {
 	t       *testing.T
+	program string
 	conf    string
 	data    string
 	address string
@@ -77,11 +79,12 @@ func loopback() string {
 func newServer(t *testing.T, root string, spec api.RedisSpec, shard int, node, address string) *server {
 	t.Helper()
 	base := filepath.Join(root, node)
-	spec.Engine = program.Engine()
+	spec.Engine = cmp.Or(spec.Engine, program.Engine())
 	files, dirs := Files(spec, shard, api.Identity{Name: node, Address: address}, nil)
 	place := strings.NewReplacer(api.ServicesDir, filepath.Join(base, "services"), api.DataDir, filepath.Join(base, "data"),
 		"bind "+address+" 127.0.0.1", "bind "+address)
 	s := &server{t: t, address: fmt.Sprintf("%s:%d", address, api.RedisPort(shard)), data: place.Replace(dirs[0].Path)}
+	s.program = program.Of(t, spec.Engine)
 	s.log = filepath.Join(base, fmt.Sprintf("redis-%d.log", shard))
 	for _, f := range files {
 		path := place.Replace(f.Path)
@@ -104,7 +107,7 @@ func (s *server) start() {
 	if err := os.MkdirAll(s.data, 0o700); err != nil {
 		s.t.Fatal(err)
 	}
-	s.process = exec.Command(program.RedisServer(s.t), append([]string{s.conf, "--logfile", s.log}, s.args...)...)
+	s.process = exec.Command(s.program, append([]string{s.conf, "--logfile", s.log}, s.args...)...)
 	s.process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := s.process.Start(); err != nil {
 		s.t.Fatal(err)

@@ -16,7 +16,13 @@ func Engine() api.Engine { return api.Engine(os.Getenv("DEVCTL_TEST_ENGINE")).St
 // RedisServer returns the program of that engine.
 func RedisServer(t testing.TB) string {
 	t.Helper()
-	if Engine() == api.EngineValkey {
+	return Of(t, Engine())
+}
+
+// Of returns the program of an engine.
+func Of(t testing.TB, engine api.Engine) string {
+	t.Helper()
+	if engine == api.EngineValkey {
 		return Valkey(t)
 	}
 	return "redis-server"
