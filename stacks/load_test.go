@@ -60,7 +60,7 @@ func badSpecs() []badSpec {
 		// Names of keys.
 		{"misspelt key", local + "  devctl:rediss: {}\n", "3:3: devctl:rediss: unknown devctl key: did you mean devctl:redis?", true},
 		{"unlike any key", local + "  devctl:flavour: x\n", "3:3: devctl:flavour: unknown devctl key; valid: devctl:provider, devctl:domain, " +
-			"devctl:network, devctl:nodes, devctl:redis, devctl:endpoint, devctl:backups, devctl:acme, devctl:login, devctl:console, devctl:page, devctl:mrRedis, devctl:postgres, devctl:volumeBackups, devctl:monitoring, devctl:alarms, devctl:chaos, devctl:adminCidrs, devctl:apiCidrs, devctl:sshKeys, devctl:services, devctl:envFile, devctl:egress, devctl:state, devctl:aws, devctl:digitalocean, devctl:format", true},
+			"devctl:network, devctl:nodes, devctl:redis, devctl:endpoint, devctl:backups, devctl:acme, devctl:login, devctl:console, devctl:page, devctl:mrRedis, devctl:valkey, devctl:postgres, devctl:volumeBackups, devctl:monitoring, devctl:alarms, devctl:chaos, devctl:adminCidrs, devctl:apiCidrs, devctl:sshKeys, devctl:services, devctl:envFile, devctl:egress, devctl:state, devctl:aws, devctl:digitalocean, devctl:format", true},
 		{"misspelt namespace", local + "  devclt:domain: a.test\n", "3:3: devclt:domain: unknown devctl key: did you mean devctl:domain?", false},
 		{"no namespace", local + "  domain: a.test\n", "3:3: domain: has no namespace: did you mean devctl:domain?", true},
 		{"misspelt key inside", local + "  devctl:redis:\n    maxMemry: 64MiB\n", "4:5: devctl:redis.maxMemry: unknown key in devctl:redis: did you mean maxmemory?", true},
@@ -72,7 +72,7 @@ func badSpecs() []badSpec {
 
 		// Types.
 		{"scalar for a mapping", local + "  devctl:nodes: 3\n", "3:17: devctl:nodes: is 3, must be a mapping with the keys main, worker and data", true},
-		{"empty mapping value", local + "  devctl:redis:\n", "3:16: devctl:redis: is empty, must be a mapping with the keys shards, replicas, maxmemory, failover and open", true},
+		{"empty mapping value", local + "  devctl:redis:\n", "3:16: devctl:redis: is empty, must be a mapping with the keys shards, replicas, maxmemory, failover, open and engine", true},
 		{"text for a number", local + "  devctl:redis: {shards: three}\n", `3:26: devctl:redis.shards: is "three", must be a number from 3 to 64, or 0 for no Redis: Redis Cluster needs three primaries to agree on a failover`, true},
 		{"quoted number", local + "  devctl:redis: {shards: \"3\"}\n", `3:26: devctl:redis.shards: is "3", must be a number: write it without quotes`, true},
 		{"fraction", local + "  devctl:nodes: {main: {count: 3.5}}\n", "3:32: devctl:nodes.main.count: is 3.5, " + oddCount, true},
