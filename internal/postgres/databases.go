@@ -21,8 +21,12 @@ func CreateSQL(database, owner string) string {
 // PrivateSQL returns the statements that keep other users out of a database. Its user may create more databases, because
 // frameworks try that even if theirs exists.
 func PrivateSQL(database, user string) string {
-	return fmt.Sprintf("REVOKE CONNECT ON DATABASE %s FROM PUBLIC; GRANT CONNECT ON DATABASE %[1]s TO %s; "+
-		"ALTER ROLE %[2]s CREATEDB;", identifier(database), identifier(user))
+	return closeSQL(database, user) + "ALTER ROLE " + identifier(user) + " CREATEDB;"
+}
+
+func closeSQL(database, except string) string {
+	return fmt.Sprintf("REVOKE CONNECT ON DATABASE %s FROM PUBLIC; GRANT CONNECT ON DATABASE %[1]s TO %s;",
+		identifier(database), identifier(except))
 }
 
 // CollationsSQL adds the image's locales to a database whose template was created without them.
@@ -64,15 +68,23 @@ func (a Admin) CreateDatabase(ctx context.Context, primary, name string) error {
 	return s.exec(ctx, PrivateSQL(name, name)+a.LoginSQL(name))
 }
 
-// DropDatabase deletes a database, its owner and the owner's other databases. It disconnects their clients.
+// DropDatabase deletes the user of a database with all its databases. It disconnects their clients.
 func (a Admin) DropDatabase(ctx context.Context, primary, name string) error {
 	s, err := a.Connect(ctx, primary)
 	if err != nil {
 		return err
 	}
 	defer s.Close(ctx)
+	if user, err := s.query(ctx, "SELECT 1 FROM pg_roles WHERE rolname = "+literal(name)); len(user) == 0 {
+		return err
+	}
+	err = s.exec(ctx, "ALTER ROLE "+identifier(name)+" NOLOGIN NOCREATEDB",
+		"SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = "+literal(name))
+	if err != nil {
+		return err
+	}
 	owned, err := s.query(ctx,
-		"SELECT datname, datistemplate FROM pg_database WHERE "+literal(name)+" IN (datname, pg_get_userbyid(datdba))")
+		"SELECT datname, datistemplate FROM pg_database WHERE pg_get_userbyid(datdba) = "+literal(name))
 	if err != nil {
 		return err
 	}
@@ -83,24 +95,30 @@ func (a Admin) DropDatabase(ctx context.Context, primary, name string) error {
 		}
 		steps = append(steps, "DROP DATABASE "+identifier(row[0])+" WITH (FORCE)")
 	}
-	return s.exec(ctx, append(steps, "DROP ROLE IF EXISTS "+identifier(name))...)
+	return s.exec(ctx, append(steps, "DROP OWNED BY "+identifier(name), "DROP ROLE "+identifier(name))...)
 }
 
 // CompleteDatabases does what CreateDatabase would have done to the databases that users or devctl 0.2 have created.
 // collated remembers which have all locales. It returns the wanted databases whose names are taken.
 func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool) (taken []string, err error) {
-	all, err := s.query(ctx, `SELECT datname, pg_get_userbyid(datdba), oid, has_database_privilege('public', oid, 'connect')
+	all, err := s.query(ctx, `SELECT datname, pg_get_userbyid(datdba), oid, has_database_privilege('public', oid, 'connect'),
+		datname IN (SELECT rolname FROM pg_roles)
 		FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1`)
 	errs := []error{err}
 	for _, row := range all {
-		name, user, id, public := row[0], row[1], row[2], row[3] == "t"
-		if s.Server.HasDatabase(name) {
-			user = name
-		} else if s.Server.Database(name) != (api.PostgresDatabase{}) && user != name && user != Superuser {
+		name, owner, id, public, hasUser := row[0], row[1], row[2], row[3] == "t", row[4] == "t"
+		wanted := s.Server.Database(name) != (api.PostgresDatabase{})
+		if wanted && owner != name && (s.Server.HasDatabase(owner) || !hasUser && owner != Superuser) {
 			taken = append(taken, name)
 		}
-		if public && s.Server.HasDatabase(user) {
-			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, user)))
+		switch {
+		case !public || name == "postgres":
+		case hasUser && wanted:
+			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)))
+		case hasUser: // devctl 0.2 let this user in
+			errs = append(errs, s.exec(ctx, commitAlone+closeSQL(name, name)))
+		default:
+			errs = append(errs, s.exec(ctx, commitAlone+closeSQL(name, owner)))
 		}
 		if !collated[id] {
 			collated[id], err = s.addCollations(ctx, name)

@@ -141,6 +141,25 @@ type Contents struct {
 	pgbackrest.Replay
 }
 
+// updatePasswords gives a saved server the passwords in its newest entry, because the replaced ones may have leaked. A
+// damaged entry must not prevent the restore of an earlier time.
+func (c Codec) updatePasswords(ctx context.Context, from backup.LogReader, all []wal.Entry, saved *postgresservers.Server) {
+	var newest wal.Entry
+	for _, e := range all {
+		if e.KeyID == c.keyID && (e.Kind == wal.Changes || e.Kind == wal.Base) && e.Time.After(newest.Time) {
+			newest = e
+		}
+	}
+	var last postgresservers.Server
+	err := c.read(ctx, from, []wal.Entry{newest}, func(server, _ []byte) error { return json.Unmarshal(server, &last) })
+	if err != nil || last.Secret != saved.Secret {
+		return
+	}
+	for i, db := range saved.Databases {
+		saved.Databases[i].PasswordID = last.Database(db.Name).PasswordID
+	}
+}
+
 // Open finds the way to a point. write then writes the tar files that lead there, and fails if one is damaged.
 func (c Codec) Open(ctx context.Context, from backup.LogReader, to wal.Point) (_ Contents, write func(io.Writer) error, err error) {
 	all, err := from.Entries(ctx, to.Server)
@@ -156,6 +175,7 @@ func (c Codec) Open(ctx context.Context, from backup.LogReader, to wal.Point) (_
 		contents.To = to.Time
 	}
 	err = c.read(ctx, from, []wal.Entry{plan.Last}, func(server, _ []byte) error { return json.Unmarshal(server, &contents.Server) })
+	c.updatePasswords(ctx, from, all, &contents.Server)
 	return contents, func(w io.Writer) error {
 		return c.read(ctx, from, plan.Entries(), func(_, data []byte) error {
 			_, err := w.Write(data)

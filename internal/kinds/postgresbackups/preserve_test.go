@@ -2,6 +2,7 @@ package postgresbackups
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -18,10 +19,15 @@ func TestPreserve(t *testing.T) {
 	file := func(n int) handover {
 		segment := wal.Segment{Timeline: 1, Number: uint64(n)}
 		server := postgresservers.Server{PostgresServer: api.PostgresServer{Name: "wiki"}, Secret: "secret"}
+		server.Databases = []api.PostgresDatabase{{Name: "wiki", PasswordID: strconv.Itoa(n)}}
 		return handover{server, &pgbackrest.File{Archive: "1", Name: segment.String(), Time: hour(n)}}
 	}
 	must(codec.addBase(ctx, place, file(1), strings.NewReader("base\n")))
 	must(codec.addFile(ctx, place, file(2), strings.NewReader("log\n")))
+	early, _, err := codec.Open(ctx, place, wal.Point{Archive: codec.archive("wiki", "1"), Time: hour(1)})
+	if got := early.Server.Database("wiki").PasswordID; got != "2" {
+		t.Errorf("an earlier time has password %q, want the newest: %v", got, err)
+	}
 	for _, c := range []struct {
 		hour int
 		want bool

@@ -25,7 +25,7 @@ var extensionsSetting = kind.Setting{
 // usualExtensions need no line in the spec, although PostgreSQL leaves them to the superuser. None reaches files or the
 // network.
 var usualExtensions = []string{
-	"vector", "pg_stat_statements", "bloom", "earthdistance", "moddatetime", "pg_buffercache", "pg_prewarm",
+	"vector", "pg_stat_statements", "bloom", "moddatetime", "pg_buffercache", "pg_prewarm",
 	"pgrowlocks", "pgstattuple",
 }
 

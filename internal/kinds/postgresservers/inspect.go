@@ -181,7 +181,7 @@ func (i *inspector) inspectPrimary(ctx context.Context, session postgres.Session
 	}
 	taken, err := session.CompleteDatabases(ctx, i.collated)
 	for _, database := range taken {
-		found.warn("cannot create %s: %v; drop it, or choose another name", database, postgres.ErrTaken)
+		found.warn("its database %s belongs to another user; drop it, or change its owner", database)
 	}
 	return errors.Join(err, session.Exempt(ctx))
 }
