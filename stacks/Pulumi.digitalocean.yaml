@@ -32,5 +32,5 @@ config:
     tls: required                   # clients need the stack's certificate, see docs/guides/clients.md
     clientCidrs: [203.0.113.0/24]   # who can connect to Redis
   devctl:adminCidrs: [192.0.2.0/24] # who can reach SSH, the controllers and the stats page: you, and CI
-  devctl:sshKeys:                   # add each to your account first: Settings, Security
+  devctl:sshKeys:                   # yours; up adds them to your account
     - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ1eYvX8bXhbmLpkXVb3tnWpaVkE2xZkq2bJm7wqWJ7y admin@example.com

@@ -78,6 +78,10 @@ func (p *Project) Draft(r Request) (*Draft, error) {
 	if err := r.Answers.apply(config, model); err != nil {
 		return nil, err
 	}
+	if state := r.Answers.State; model.Provider == ProviderAWS && state != "" && !strings.Contains(state, "://") {
+		region := cmp.Or(r.Answers.Region, model.AWS.Region)
+		setKey(config, "devctl:state.secrets", "awskms://alias/"+api.ResourceName(r.Stack)+"?region="+region)
+	}
 	if preset := r.preset(model); preset != "" {
 		if err := preset.apply(config, model); err != nil {
 			return nil, err

@@ -69,7 +69,7 @@ func realDeps(s session.Streams) *session.Session {
 	}
 	d.Revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (session.Environment, error) {
 		if data == nil { // on clouds, the names of their machines and files start with the role
-			return openStack(ctx, d, spec.Stack, spec, nil, "**::"+string(api.RoleMain)+"*", nil)
+			return openStack(ctx, d, spec.Stack, spec, nil, "**::main* **::"+api.DiskPrefix+"main*", nil)
 		}
 		return openStack(ctx, d, spec.Stack, spec, nil, "**NodeGroup::"+string(api.RoleMain), data)
 	}

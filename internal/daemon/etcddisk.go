@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"os"
 
@@ -15,18 +13,31 @@ import (
 // never accept a second blank disk.
 const etcdDiskUsed = api.EtcdDataDir + ".mounted"
 
+// etcdRestoring is the folder with a snapshot that is about to replace etcd's data.
+const etcdRestoring = api.EtcdDataDir + ".restored"
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
 // mountEtcdDisk mounts the disk with etcd's data. It waits for as long as the node's previous machine has it.
 func mountEtcdDisk(ctx context.Context, get getter, log *slog.Logger) error {
 	d, err := diskAt(api.EtcdDataDir, get)
 	if err != nil {
 		return err
 	}
-	_, err = os.Stat(etcdDiskUsed)
-	d.unused = errors.Is(err, fs.ErrNotExist)
+	n, err := parseNode(get)
+	if err != nil {
+		return err
+	}
 	return persist(ctx, log, "cannot mount the disk of etcd yet, retrying", func() error {
 		if err := d.wait(ctx); err != nil {
 			return err
 		}
+		// A damaged disk can look blank. It may be the only copy, unless the stack is new or has other main nodes.
+		dispensable := n.FoundEtcd || len(n.Mains) > 1 || exists(etcdRestoring)
+		d.unused = dispensable && !exists(etcdDiskUsed)
 		if err := d.mount(ctx); err != nil {
 			return err
 		}

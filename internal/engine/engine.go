@@ -53,7 +53,8 @@ type Options struct {
 	Download bool
 	// Parallel is the maximum number of resources in progress. 0 means the engine's default.
 	Parallel int
-	// Only limits Up to resources whose URN matches this pattern (** matches anything). "" means all.
+	// Only limits Up to resources whose URN matches one of these patterns, with spaces between them. ** matches
+	// anything. "" means all.
 	Only string
 	// Refresh makes Preview, Up and Destroy first update the state from the real resources.
 	Refresh bool

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
@@ -63,7 +64,7 @@ func (s *Stack) Up(ctx context.Context, each func(Event)) (Summary, error) {
 			}
 			stack.Workspace().SetProgram(program)
 			defer stack.Workspace().SetProgram(s.options.Program)
-			opts = append(opts, optup.Target([]string{s.options.Only}))
+			opts = append(opts, optup.Target(strings.Fields(s.options.Only)))
 		}
 		_, err := stack.Up(ctx, opts...)
 		return err

@@ -49,9 +49,10 @@ type CloudRecovery struct {
 const (
 	etcdState = `systemctl is-active ` + units.EtcdName + ` || true`
 	mountEtcd = `[ ! -e ` + units.Dir + `/` + units.EtcdDiskName + ` ] || timeout 300 systemctl start ` + units.EtcdDiskName
-	stageEtcd = mountEtcd + `; rm -rf "$1.restored"; mkdir -m 700 -p "$1" "$1.restored"; tar -xzf - -C "$1.restored" --strip-components=1; sync -f "$1"`
-	stopEtcd  = `systemctl stop ` + units.ControllerName + ` ` + units.EtcdName
-	swapEtcd  = `[ ! -e "$1/member" ] || mv "$1/member" "$(mktemp -d "$1.replaced-XXXXXX")"
+	stageEtcd = `rm -rf "$1.restored"; mkdir -m 700 -p "$1" "$1.restored"; tar -xzf - -C "$1.restored" --strip-components=1
+sync -f "$1.restored"; ` + mountEtcd
+	stopEtcd = `systemctl stop ` + units.ControllerName + ` ` + units.EtcdName
+	swapEtcd = `[ ! -e "$1/member" ] || mv "$1/member" "$(mktemp -d "$1.replaced-XXXXXX")"
 mv "$1.restored/member" "$1"; rm -r "$1.restored"; sync -f "$1"
 systemctl restart --no-block ` + units.EtcdName + ` ` + units.ControllerName + ` ` + units.AgentName
 )

@@ -28,6 +28,7 @@ type Roll struct {
 	Renew   func(context.Context, api.Identity) (Stack, error)
 	Configs map[api.Role]string // expected from the new machines
 	Timeout time.Duration       // for each node
+	Silent  bool                // see SilentOnlyMain
 	// Hard ends when the roll must stop at once. If only the context of Run ends, it first finishes the current node.
 	Hard context.Context
 

@@ -12,6 +12,9 @@ import (
 // awaitTurn waits until the roll may replace a node, and claims its machine. The controllers then start no fault on
 // purpose, and raise no alarm for the node.
 func (r Roll) awaitTurn(ctx context.Context, node api.Identity) (api.Status, error) {
+	if r.Silent {
+		return api.Status{}, nil
+	}
 	st, err := r.awaitCalm(ctx, node)
 	if err != nil {
 		return st, err
@@ -59,6 +62,16 @@ func disturbance(st api.Status, node api.Identity) string {
 	return ""
 }
 
+// SilentOnlyMain reports whether a node is the stack's only main node, and does not respond. No controller can then
+// approve its replacement, which is safe because its disk stays.
+func (s Stack) SilentOnlyMain(ctx context.Context, last *stacks.Outputs, node string) bool {
+	if len(last.Controllers) != 1 || node != stacks.NodeName(api.RoleMain, 0) {
+		return false
+	}
+	_, err := ask(ctx, s.API.Status)
+	return err != nil && ctx.Err() == nil
+}
+
 // StatusToRoll is Status, but waits for a single main node. An interrupted roll may just have ended its machine.
 func (s Stack) StatusToRoll(ctx context.Context, spec *stacks.Spec, timeout time.Duration) (api.Status, error) {
 	st, err := s.Status(ctx)
@@ -67,7 +80,7 @@ func (s Stack) StatusToRoll(ctx context.Context, spec *stacks.Spec, timeout time
 	}
 	s.Say("The only main node does not respond. Waiting up to %s for it.", timeout)
 	st, err = s.wait(ctx, wait{until: "the main node responds", timeout: timeout, fits: func(api.Status) bool { return true }})
-	return st, WithNext(err, "%s repairs the stack", "up")
+	return st, WithNext(err, "%s replaces its machine", "roll main-1")
 }
 
 // AwaitMissing waits for the main and data nodes that are away, as after an interrupted roll.

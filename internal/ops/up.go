@@ -101,7 +101,13 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 		}
 	}
 	op, strays, err := u.Leftovers.Sweeping(ctx, u.Engine.Up, func(strays []driver.Stray) error {
-		return u.Last.With(ctx, func(s Stack, _ *stacks.Outputs) error { return s.CheckUnused(ctx, strays) })
+		return u.Last.With(ctx, func(s Stack, last *stacks.Outputs) error {
+			node, _, _ := strings.Cut(strays[0].Title, " ")
+			if len(strays) == 1 && s.SilentOnlyMain(ctx, last, node) {
+				return nil
+			}
+			return s.CheckUnused(ctx, strays)
+		})
 	})
 	if err != nil {
 		return Update{}, err
@@ -109,6 +115,9 @@ func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err 
 	update.op, update.losses, update.idle = op, Losses(found.Events), found.Idle && !strays
 	update.events, update.ran, update.cloud = found.Events, found.Deployment.Running, found.cloud
 	return update, update.makeWay(ctx, func(s Stack, last *stacks.Outputs) error {
+		if len(update.losses) == 1 && s.SilentOnlyMain(ctx, last, update.losses[0].Name) {
+			return nil
+		}
 		err := s.Spare(ctx, u.Previewer.Spec, last.Configs, update.losses)
 		if errors.Is(err, errVolumesUnknown) {
 			return u.checkNoData(ctx, err)

@@ -11,6 +11,7 @@ import (
 	"devctl/test/poll"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/network"
+	"devctl/units"
 )
 
 // smallSteps are the life of a stack with one machine of each role.
@@ -22,6 +23,7 @@ var smallSteps = []step{
 	{"verify", (*scenario).verify},
 	{"etcd", (*scenario).restoreOnlyMain},
 	{"grow", (*scenario).grow},
+	{"operator", (*scenario).operator},
 	{"destroy", (*scenario).destroy},
 }
 
@@ -78,6 +80,7 @@ func (s *scenario) restoreOnlyMain() {
 	s.Devctl("etcd", "snapshot", "save")
 	s.Devctl("etcd", "snapshot", "restore", "--latest", "--force", lab.Stack)
 	before := s.node("main-1")
+	s.Devctl("exec", before.Name, "--", "systemctl", "stop", units.ControllerName) // as after a bad release
 	s.Devctl("roll", before.Name)
 	if hasMachine(s.waitHealthy(), before.ID) {
 		s.T.Error("roll has kept a node that was named, but not outdated")

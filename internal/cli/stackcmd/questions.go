@@ -43,10 +43,11 @@ var questions = []question{
 		key: "devctl:sshKeys", set: addKeys},
 	{flag: "admin-cidr", usage: "address or `RANGE` that can use SSH; repeatable", key: "devctl:adminCidrs",
 		prompt: "Your public address or range, for SSH", set: addRanges},
-	{flag: "backups", usage: "your `BUCKET` for backups", prompt: "Your bucket for backups", key: "devctl:backups.bucket",
+	{flag: "backups", usage: "your `BUCKET` for backups", prompt: "Name of a bucket for backups",
+		key: "devctl:backups.bucket",
 		set: text(func(a *stacks.Answers) *string { return &a.Backups })},
 	{flag: "state", usage: "your `BUCKET` for the shared state, or the URL of a backend", key: "devctl:state.backend",
-		prompt: "Your bucket for the shared state", set: text(func(a *stacks.Answers) *string { return &a.State })},
+		prompt: "Name of a bucket for the shared state", set: text(func(a *stacks.Answers) *string { return &a.State })},
 }
 
 func addKeys(a *stacks.Answers, file string) error {

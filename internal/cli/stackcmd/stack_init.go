@@ -143,6 +143,9 @@ func nextSteps(d *session.Session, c *stacks.Created, provider string) (lines []
 	then := output.NewGrid()
 	on := *d
 	on.Global.Stack = c.Stack
+	if d.Driver(provider).Account != nil {
+		then.Row("  "+on.Command("cloud setup"), s.Faint("# create the buckets"))
+	}
 	for _, name := range c.Variables {
 		then.Row("  "+on.Command("secrets set "+name), s.Faint("# your services need it"))
 	}

@@ -5,11 +5,42 @@ import (
 	"fmt"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
+
+// beforeRoll completes what an interrupted roll has left, and returns the status. That is empty if the roll is to
+// repair the only main node.
+func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts rollOptions) (st api.Status, _ *stacks.Outputs, _ error) {
+	c, out, err := d.Reach(ctx, spec.Stack)
+	if err != nil {
+		return st, nil, err
+	}
+	defer c.Close()
+	if ops.NeedsRenewal(spec) {
+		err = prepare(ctx, d, spec, Options{})
+	}
+	if err != nil || len(opts.nodes) == 1 && d.Stack(c).SilentOnlyMain(ctx, out, opts.nodes[0]) {
+		return st, out, err
+	}
+	if ops.NeedsRenewal(spec) {
+		if out, err = renew(ctx, d, spec, "", opts.timeout); err != nil {
+			return st, nil, err
+		}
+		if c, err = d.Dial(out); err != nil {
+			return st, nil, err
+		}
+		defer c.Close()
+	}
+	st, err = d.Stack(c).StatusToRoll(ctx, spec, opts.timeout)
+	if err == nil && len(opts.nodes) == 0 {
+		st, err = d.Stack(c).AwaitMissing(ctx, st, opts.timeout)
+	}
+	return st, out, err
+}
 
 // renew lets the engine replace the machine of a node, see ops.Renewal.
 func renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node string, timeout time.Duration) (*stacks.Outputs, error) {

@@ -99,23 +99,7 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 		return err
 	}
 	defer release()
-	if ops.NeedsRenewal(spec) { // an interrupted roll may have left a node without a machine
-		if err := prepare(ctx, d, spec, Options{}); err != nil {
-			return err
-		}
-		if _, err := renew(ctx, d, spec, "", opts.timeout); err != nil {
-			return err
-		}
-	}
-	c, out, err := d.Reach(ctx, spec.Stack)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	st, err := d.Stack(c).StatusToRoll(ctx, spec, opts.timeout)
-	if err == nil && len(opts.nodes) == 0 {
-		st, err = d.Stack(c).AwaitMissing(ctx, st, opts.timeout)
-	}
+	st, out, err := beforeRoll(ctx, d, spec, opts)
 	if err != nil {
 		return err
 	}
@@ -192,6 +176,7 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, machi
 	roll := ops.Roll{
 		Cloud: cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
 		Stack: stack, Machines: machines, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
+		Silent: len(nodes) == 1 && stack.SilentOnlyMain(ctx, out, nodes[0].Name),
 		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
 			show.Close() // the engine shows its own steps
 			out, err := renew(ctx, d, spec, node.Name, timeout)
@@ -265,7 +250,7 @@ func noticed(spec *stacks.Spec, role api.Role) string {
 		return "etcd keeps its data; the controller, the login and singletons stop until the node is back"
 	case alone:
 		return "users notice an outage: databases and services with volumes stop until the node is back"
-	case role == api.RoleData && spec.Redis.Shards == 0:
+	case role == api.RoleData && planview.InputOf(spec).NoShards:
 		return "users notice a pause: databases fail over, and services with volumes stop until their node is back"
 	}
 	return planview.InputOf(spec).NoticedOfRoll(role)
