@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/test/poll"
 	"devctl/test/program"
 )
 
@@ -101,6 +102,7 @@ func TestDatabaseClients(t *testing.T) {
 		s.must(t, "preview", "--detailed-exitcode")
 	})
 	t.Run("the data of Redis outlives its line", func(t *testing.T) {
+		url := strings.TrimSpace(s.must(t, "exec", "web", "--", "printenv", "REDIS_URL").stdout)
 		s.refusesWith(t, "uses it", "redis", "delete", "cache", "--yes")
 		name(t, ", redis: {name: cache, engine: valkey}")
 		s.refusesWith(t, "devctl up", "deploy")
@@ -110,6 +112,13 @@ func TestDatabaseClients(t *testing.T) {
 		}
 		s.must(t, "deploy")
 		s.must(t, "exec", "web", "--", "sh", "-c", `[ -z "$REDIS_URL" ]`)
+		poll.Until(t, "the server requires TLS from services too", func() error {
+			r := s.run(t, "exec", "web", "--", "env", "REDIS_URL="+url, "ruby", "-rredis", "-e", "Redis.new.ping")
+			if !strings.Contains(r.stderr, "Redis::ConnectionError") {
+				return fmt.Errorf("got %+v", r)
+			}
+			return nil
+		})
 		name(t, ", redis: cache")
 		s.must(t, "deploy")
 		s.hasGreeting(t, "web", "hello")

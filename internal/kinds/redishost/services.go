@@ -44,6 +44,11 @@ func serviceURL(s api.RedisServer, endpoint string) string {
 	return fmt.Sprintf("redis://default:${secret:%s}@%s:%d", SecretPrefix+SecretID(s), endpoint, s.Port)
 }
 
+// HasClient reports whether an instance has the URL of a server.
+func HasClient(s api.RedisServer, current []api.Assignment) bool {
+	return slices.Contains(rights("", current), kind.Right{Key: api.SecretsPrefix + SecretPrefix + SecretID(s)})
+}
+
 var password = regexp.MustCompile(`\$\{secret:(` + SecretPrefix + `[^}]+)\}`)
 
 // rights gives a node the passwords that its instances use.

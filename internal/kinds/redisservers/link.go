@@ -19,16 +19,21 @@ func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
 	if !slices.ContainsFunc(d.Services, namesServer) && !slices.ContainsFunc(s.servers.All, ofServices) {
 		return nil
 	}
-	if err := storePasswords(ctx, l, d, s.servers); err != nil {
-		return fmt.Errorf("store the passwords of the services' Redis servers: %w", err)
-	}
-	ready := map[string]bool{} // by the hash of the password
+	var used []server
+	linked := map[string]bool{} // the values that change, by the hash of the password
 	for _, one := range s.servers.All {
-		if !one.Linked && userOf(d, one.Name) != "" && s.takesClients(one.RedisServer) {
-			ready[one.Hash] = true
+		inUse := !one.Deleted && (userOf(d, one.Name) != "" || one.Linked && redishost.HasClient(one.RedisServer, s.Assignments))
+		if inUse {
+			used = append(used, one)
+		}
+		if inUse != one.Linked && (!inUse || s.takesClients(one.RedisServer)) {
+			linked[one.Hash] = inUse
 		}
 	}
-	if len(ready) == 0 && slices.Equal(d.Servers, Arrange(d)) {
+	if err := storePasswords(ctx, l, used); err != nil {
+		return fmt.Errorf("store the passwords of the services' Redis servers: %w", err)
+	}
+	if len(linked) == 0 && slices.Equal(d.Servers, Arrange(d)) {
 		return nil
 	}
 	hash, err := manager(ctx, l.Controller, *s)
@@ -44,7 +49,9 @@ func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
 			return one
 		})
 		for i, one := range all.All {
-			all.All[i].Linked = one.Linked || ready[one.Hash]
+			if value, changes := linked[one.Hash]; changes {
+				all.All[i].Linked = value
+			}
 		}
 		stored = *all
 		return nil
@@ -68,16 +75,13 @@ func (s state) takesClients(one api.RedisServer) bool {
 	return !slices.ContainsFunc(s.Assignments, late)
 }
 
-// storePasswords gives each password that services may use its own key, and deletes those of deleted servers.
-func storePasswords(ctx context.Context, l kind.Leader, d api.Deployment, all List) error {
+// storePasswords gives each password that services use its own key, and deletes the others.
+func storePasswords(ctx context.Context, l kind.Leader, used []server) error {
 	unused, err := l.List(ctx, passwordKeys)
 	if err != nil {
 		return err
 	}
-	for _, one := range all.All {
-		if one.Deleted || !one.Linked && userOf(d, one.Name) == "" {
-			continue
-		}
+	for _, one := range used {
 		id := redishost.SecretID(one.RedisServer)
 		if unused[id] != nil {
 			delete(unused, id)
