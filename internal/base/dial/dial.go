@@ -17,7 +17,7 @@ import (
 func Context(ctx context.Context, network, address string) (net.Conn, error) {
 	target, _ := netip.ParseAddrPort(address) // a name has no route
 	if route, found := routeTo(target.Addr()); found {
-		return Through(ctx, route.Tunnel, target)
+		return Through(ctx, route.Tunnel, route.Token, target)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
@@ -48,7 +48,7 @@ func TLS(ctx context.Context, address string, config *tls.Config) (net.Conn, err
 }
 
 // Through connects to a target with HTTP's CONNECT at a tunnel. Its errors have the type of a direct attempt's.
-func Through(ctx context.Context, tunnel, target netip.AddrPort) (net.Conn, error) {
+func Through(ctx context.Context, tunnel netip.AddrPort, token string, target netip.AddrPort) (net.Conn, error) {
 	failed := func(err error) error {
 		cause := fmt.Errorf("gateway %s: %w", tunnel, err)
 		return &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(target), Err: cause}
@@ -58,7 +58,7 @@ func Through(ctx context.Context, tunnel, target netip.AddrPort) (net.Conn, erro
 		return nil, failed(err)
 	}
 	unwatch := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	err = connect(conn, target)
+	err = connect(conn, token, target)
 	if !unwatch() {
 		err = ctx.Err()
 	}
@@ -73,8 +73,9 @@ func Through(ctx context.Context, tunnel, target netip.AddrPort) (net.Conn, erro
 const maxAnswer = 1024
 
 // connect reads the answer byte by byte, because what follows it is from the target.
-func connect(conn net.Conn, target netip.AddrPort) error {
-	if _, err := fmt.Fprintf(conn, "CONNECT %[1]s HTTP/1.1\r\nHost: %[1]s\r\n\r\n", target); err != nil {
+func connect(conn net.Conn, token string, target netip.AddrPort) error {
+	const request = "CONNECT %[1]s HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Bearer %[2]s\r\n\r\n"
+	if _, err := fmt.Fprintf(conn, request, target, token); err != nil {
 		return err
 	}
 	var answer strings.Builder

@@ -10,6 +10,7 @@ import (
 type Route struct {
 	Network netip.Prefix
 	Tunnel  netip.AddrPort
+	Token   string // opens the tunnel
 	// TCP and UDP say where other programs reach addresses in the network.
 	TCP, UDP map[netip.AddrPort]netip.AddrPort
 }

@@ -3,6 +3,7 @@ package localcloud
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -149,7 +150,7 @@ func (g *Gateway) publishPorts(ctx context.Context, c *Cloud, w gateway.Wants) e
 
 // plan returns the next config of the gateway.
 func (g *Gateway) plan(old proxy[gateway.Config], w gateway.Wants, taken func(gateway.Port) bool) (gateway.Config, error) {
-	config := gateway.Config{Network: g.network, CA: w.CA}
+	config := gateway.Config{Network: g.network, CA: w.CA, Token: cmp.Or(old.config.Token, rand.Text())}
 	if old.config.Network == g.network {
 		config.Ports = slices.Clone(old.config.Ports)
 	}
@@ -204,7 +205,7 @@ func (g *Gateway) use(ctx context.Context, config gateway.Config) error {
 	try := func(at netip.AddrPort, limit time.Duration) error {
 		limited, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		conn, err := dial.Through(limited, at, config.Inside(tunnel)) // no other gateway connects to this address
+		conn, err := dial.Through(limited, at, config.Token, config.Inside(tunnel))
 		if err == nil {
 			_ = conn.Close()
 		}

@@ -88,6 +88,8 @@ func (n Network) admits(client netip.Addr) bool {
 type Config struct {
 	Network Network `json:"network"`
 	Ports   []Port  `json:"ports"` // the tunnel first
+	// Token opens the tunnel. With Docker Desktop, each container can connect to the loopback of the laptop.
+	Token string `json:"token"`
 	// CA is the stack's (PEM), if clients of the Redis Cluster can use TLS.
 	CA string `json:"ca,omitempty"`
 }
@@ -154,6 +156,7 @@ func (c Config) Inside(p Port) netip.AddrPort {
 func (c Config) Route() dial.Route {
 	route := dial.Route{
 		Network: c.Network.Prefix,
+		Token:   c.Token,
 		TCP:     map[netip.AddrPort]netip.AddrPort{},
 		UDP:     map[netip.AddrPort]netip.AddrPort{},
 	}

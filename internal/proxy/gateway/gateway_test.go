@@ -58,7 +58,7 @@ func TestGateway(t *testing.T) {
 	member := free(host)
 	program.Start(t, "redis-server", "--dir", t.TempDir(), "--bind", host, "--port", fmt.Sprint(member.Port()),
 		"--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(free(host).Port()), "--cluster-announce-ip", host)
-	config := Config{Network: Network{Prefix: netip.MustParsePrefix("127.57.0.0/24")}}
+	config := Config{Network: Network{Prefix: netip.MustParsePrefix("127.57.0.0/24")}, Token: "right"}
 	for _, protocol := range []Protocol{Tunnel, TCP, Cluster} {
 		config.Ports = append(config.Ports, Port{Target{member, protocol}, free("127.57.0.9").Port()})
 	}
@@ -85,10 +85,13 @@ func TestGateway(t *testing.T) {
 	if got := ask(cluster, "ECHO", value); got != value {
 		t.Errorf("a user's value %q became %q", value, got)
 	}
+	if _, err := dial.Through(t.Context(), tunnel, "wrong", member); !strings.Contains(fmt.Sprint(err), "407") {
+		t.Errorf("the tunnel answers a wrong token with %v", err)
+	}
 	for target, want := range map[netip.AddrPort]string{
 		member: "<nil>", free(host): "connection refused", free("127.0.0.1"): "403", free("127.57.0.1"): "403",
 	} {
-		conn, err := dial.Through(t.Context(), tunnel, target)
+		conn, err := dial.Through(t.Context(), tunnel, config.Token, target)
 		if failed, _ := errors.AsType[*net.OpError](err); !strings.Contains(fmt.Sprint(err), want) || err != nil && failed.Op != "dial" {
 			t.Errorf("the tunnel to %s gives %v, want %s", target, err, want)
 		}

@@ -3,6 +3,7 @@ package gateway
 import (
 	"bufio"
 	"context"
+	"crypto/subtle"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -137,6 +138,11 @@ func (c Config) tunnel(ctx context.Context, _ Port, client bufferedConn) {
 	answer := func(status int, text string) { _, _ = fmt.Fprintf(client, "HTTP/1.1 %d %s\r\n\r\n", status, text) }
 	request, err := http.ReadRequest(client.reader)
 	if err != nil {
+		return
+	}
+	given := request.Header.Get("Proxy-Authorization")
+	if subtle.ConstantTimeCompare([]byte(given), []byte("Bearer "+c.Token)) != 1 {
+		answer(http.StatusProxyAuthRequired, "this port is only for devctl")
 		return
 	}
 	target, _ := netip.ParseAddrPort(request.Host) // an invalid one is in no network
