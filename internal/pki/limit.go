@@ -39,7 +39,7 @@ func (ca Pair) Limited(hosts []string, addresses []netip.Addr, now time.Time) (s
 	return limited.Cert, err
 }
 
-// Vouches reports whether a client that trusts a certificate accepts what an authority issues for some hosts.
+// Vouches reports whether a trusted certificate is a limited one of an authority, and includes some hosts.
 func Vouches(trusted, authority string, hosts []string) bool {
 	anchor, err := Pair{Cert: trusted}.certificate()
 	if err != nil {
@@ -51,7 +51,7 @@ func Vouches(trusted, authority string, hosts []string) bool {
 	}
 	for _, host := range hosts {
 		permits := func(domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
-		if len(anchor.PermittedDNSDomains) > 0 && !slices.ContainsFunc(anchor.PermittedDNSDomains, permits) {
+		if !slices.ContainsFunc(anchor.PermittedDNSDomains, permits) {
 			return false
 		}
 	}

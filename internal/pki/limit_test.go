@@ -45,6 +45,9 @@ func TestLimited(t *testing.T) {
 			t.Errorf("%s: Vouches says %v", name, !want)
 		}
 	}
+	if Vouches(ca.Cert, ca.Cert, []string{"shop.test"}) {
+		t.Error("an authority without limits needs no replacement")
+	}
 	next, err := NewAuthority("dev", time.Now())
 	check(err)
 	if Vouches(limited, next.Cert, nil) {

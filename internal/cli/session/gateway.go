@@ -60,7 +60,11 @@ func (p *publisher) publish(w gateway.Wants) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.gateway.Publish(p.d.Hard, w); err != nil && !p.warned {
+	p.warn(p.gateway.Publish(p.d.Hard, w))
+}
+
+func (p *publisher) warn(err error) {
+	if err != nil && !p.warned {
 		p.warned = true
 		p.d.Say("%s%s.", p.d.ErrStyle().Warn("warning: "), err)
 	}
@@ -100,8 +104,9 @@ func (d *Session) PublishAll(ctx context.Context, spec *stacks.Spec, out *stacks
 		w := p.wants()
 		w.AddStatus(st)
 		w.Complete = st.Healthy
-		if p.gateway.Direct() {
-			return p.gateway.Publish(ctx, w)
+		if p.gateway.Direct() { // the stack's own address works in any case
+			p.warn(p.gateway.Publish(ctx, w))
+			return nil
 		}
 		p.addOutputs(&w, spec)
 		servers, err := p.Cluster.RedisServers(ctx, "")

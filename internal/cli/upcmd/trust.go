@@ -30,8 +30,8 @@ func NewTrustCommand(d *session.Session) *cobra.Command {
 /etc/hosts, unless they end in .localhost. Run it as yourself: it uses sudo for the system's files. Run it again after
 you add a host, or create the stack again.
 
-This machine accepts the CA only for these hosts, the names below them, and the stack's address. --undo removes
-everything, also after the stack is gone.`,
+This machine accepts the CA only for these hosts, localhost, the names below them, and the stack's address. --undo
+removes everything, also after the stack is gone.`,
 		Example: "  devctl trust\n  devctl trust --undo",
 		Args:    session.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -72,7 +72,7 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	if len(sites.Hosts) == 0 {
 		return ops.WithNext(fmt.Errorf("no service of stack %q has a host", spec.Stack), "add x-devctl: {host: NAME.localhost} to a service, and run %s", "up")
 	}
-	if sites.CA, err = limitedCA(ctx, d, sites); err != nil {
+	if sites.CA, err = limitedCA(ctx, d, sites, out.Endpoint.Address); err != nil {
 		return err
 	}
 	switch err := d.Trust.Set(ctx, sites); {
@@ -89,8 +89,8 @@ func runTrust(ctx context.Context, d *session.Session) error {
 }
 
 // limitedCA returns the stack's CA in a form that cannot vouch for other sites.
-func limitedCA(ctx context.Context, d *session.Session, sites host.Sites) (string, error) {
-	address, err := netip.ParseAddr(sites.Address)
+func limitedCA(ctx context.Context, d *session.Session, sites host.Sites, endpoint string) (string, error) {
+	address, err := netip.ParseAddr(endpoint)
 	if err != nil {
 		return "", err
 	}
@@ -98,7 +98,8 @@ func limitedCA(ctx context.Context, d *session.Session, sites host.Sites) (strin
 	if err != nil {
 		return "", err
 	}
-	return ca.Limited(sites.Hosts, []netip.Addr{address}, d.Now())
+	// The endpoint's certificate also names the loopback, and clients check all of its names.
+	return ca.Limited(append([]string{"localhost"}, sites.Hosts...), []netip.Addr{address, gateway.Loopback}, d.Now())
 }
 
 func inWSL(d *session.Session) bool { return d.Getenv("WSL_DISTRO_NAME") != "" }

@@ -30,6 +30,9 @@ func TestTrust(t *testing.T) {
 	w.Cluster.Statuses[0].Services = []api.ServiceStatus{{Name: "web", URLs: []string{"https://a.test", "https://a.test/api", "https://b.test\n1.2.3.4 c.test"}}}
 	w.Run("trust").Want(t, 1, "install libnss3-tools")
 	has("198.18.0.10 a.test # devctl trust: local\n")
+	getenv := w.Session.Getenv
+	w.Session.Getenv = func(name string) string { return getenv(name) + map[string]string{"WSL_DISTRO_NAME": "Debian"}[name] }
+	w.Run("trust").Want(t, 0, "certutil.exe -user -addstore Root", "and not these: a.test")
 	w.Run("destroy", "--yes").Want(t, 0, "devctl trust --undo")
 	w.Run("trust", "--undo").Want(t, 0)
 	has("")

@@ -2,6 +2,7 @@ package host
 
 import (
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,7 +32,10 @@ func TestKeychain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sites := Sites{Stack: "dev", Hosts: []string{"a.localhost"}, CA: ca.Cert}
+	sites := Sites{Stack: "dev", Hosts: []string{"a.localhost"}}
+	if sites.CA, err = ca.Limited(sites.Hosts, []netip.Addr{netip.IPv6Loopback()}, time.Now()); err != nil {
+		t.Fatal(err)
+	}
 	t.Setenv("STATUS", "1")
 	if err := trust.Set(t.Context(), sites); err == nil || trust.Has(sites) {
 		t.Errorf("a cancelled dialog counts as trust: %v", err)

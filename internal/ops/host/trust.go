@@ -129,7 +129,9 @@ func (s Sites) unresolved() []string {
 
 // into returns a hosts file with the stack's names. It takes a name from another stack, but not from a line that the user wrote.
 func (s Sites) into(file string) (string, error) {
-	s.Hosts = s.unresolved()
+	s.Hosts = slices.DeleteFunc(slices.Clone(s.Hosts), func(host string) bool {
+		return gateway.IsLocalhost(host) && !strings.Contains(file, s.line(host)) // a program may rely on an older line
+	})
 	var b strings.Builder
 	for line := range strings.Lines(file) {
 		line = strings.TrimSuffix(line, "\n")
