@@ -50,12 +50,15 @@ func TestDockerInVM(t *testing.T) {
 	l := &laptop{stack: newLaptopProject(t), vm: v}
 	l.upWithTakenPorts(t)
 	t.Run("printed addresses", l.printedAddresses)
+	t.Run("trust", l.trust)
 	t.Run("login and console", l.loginAndConsole)
-	t.Run("main job next to it", l.mainJob)
 	t.Run("chaos", l.chaosBehindGateway)
-	t.Run("stop and start", l.stopAndStart)
+	if !t.Run("stop and start", l.stopAndStart) {
+		l.must(t, "stack", "start") // for the other steps
+	}
 	t.Run("sleep", l.sleep)
 	t.Run("restart of Docker", l.restartDocker)
+	t.Run("main job next to it", l.mainJob)
 	t.Run("on Linux itself", l.withoutGateway)
 	l.must(t, "destroy", "--yes", "--no-backup")
 	if left := docker(t, "ps", "--all", "--format", "{{.Names}}"); left != "" {
@@ -131,7 +134,7 @@ func (l *laptop) upWithTakenPorts(t *testing.T) {
 	}
 	l.database = mustFind(t, `postgresql://\S+`, l.must(t, "postgres", "show", "shop", "--show-secrets").stdout)
 	awaitClient(t, "INSERT", "psql", l.database, "-c", "CREATE TABLE notes (note text); INSERT INTO notes VALUES ('kept')")
-	l.must(t, "ssh", "worker-1", "--", "sh", "-c", "echo kept >/var/lib/devctl-volumes/notes/_data/note")
+	l.must(t, "exec", "worker-1", "--", "sh", "-c", "echo kept >/var/lib/devctl-volumes/notes/_data/note")
 	l.hasItsData(t)
 }
 
@@ -164,6 +167,18 @@ func (l *laptop) printedAddresses(t *testing.T) {
 	}
 	mustFind(t, "kept", l.must(t, "postgres", "connect", "shop", "-c", "TABLE notes").stdout)
 	mustFind(t, "available on Docker's machine", l.must(t, "doctor").stdout)
+}
+
+// trust runs with a copy of /etc, so this machine stays as it is.
+func (l *laptop) trust(t *testing.T) {
+	const script = `export HOME=$0; cp -a /etc ~; mount --bind ~/etc /etc; mount -t tmpfs none /usr/local/share/ca-certificates
+"$@"
+env -i curl -sS https://shop.localhost
+openssl x509 -noout -ext nameConstraints -in /usr/local/share/ca-certificates/devctl-*
+! grep shop.localhost /etc/hosts`
+	private := *l.stack
+	private.within = []string{"unshare", "--mount", "sh", "-ec", script, t.TempDir()}
+	mustFind(t, "(?s)web-. red.*Permitted.*DNS:shop.localhost", private.must(t, "trust").stdout)
 }
 
 func (l *laptop) loginAndConsole(t *testing.T) {
@@ -235,6 +250,7 @@ func (l *laptop) stopAndStart(t *testing.T) {
 	l.vm.stopDocker(t)
 	l.vm.awaitDocker(t)
 	mustFind(t, "is stopped; run `devctl stack start", l.run(t, "status").stderr)
+	mustFind(t, "stopped", l.must(t, "stack", "ls").stdout)
 	if running := docker(t, "ps", "--format", "{{.Names}}"); running != "" {
 		t.Errorf("these still run: %s", running)
 	}

@@ -19,12 +19,13 @@ import (
 // stackView is one stack in `devctl stack ls`.
 type stackView struct {
 	Name     string     `json:"name"`
-	Provider string     `json:"provider"` // "" if the spec cannot be read
-	State    string     `json:"state"`    // not created | created | changing | unknown
-	Nodes    int        `json:"nodes"`    // in the spec
-	Updated  *time.Time `json:"updated"`  // when the last update finished; null if there was none
-	Spec     string     `json:"spec"`     // ok | missing | invalid
-	Selected bool       `json:"selected"` // the default stack for commands
+	Provider string     `json:"provider"`          // "" if the spec cannot be read
+	State    string     `json:"state"`             // not created | created | changing | unknown
+	Nodes    int        `json:"nodes"`             // in the spec
+	Updated  *time.Time `json:"updated"`           // when the last update finished; null if there was none
+	Spec     string     `json:"spec"`              // ok | missing | invalid
+	Selected bool       `json:"selected"`          // the default stack for commands
+	Stopped  bool       `json:"stopped,omitempty"` // by `stack stop`
 }
 
 func NewStackCommand(d *session.Session) *cobra.Command {
@@ -90,6 +91,9 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 			v = stackView{Name: info.Name, Spec: "missing"}
 		}
 		v.State = info.State()
+		if v.State == engine.Created && v.Provider != "" && d.Driver(v.Provider).Host != nil {
+			v.Stopped, _ = d.Host.Parked(ctx, v.Name) // the list also works without Docker
+		}
 		if info.Unknown != nil {
 			d.Say("%sstack %s is unknown: %s", d.ErrStyle().Warn("warning: "), info.Name, info.Unknown)
 		}
@@ -110,6 +114,9 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 			updated := ""
 			if v.Updated != nil {
 				updated = v.Updated.Local().Format(time.DateTime)
+			}
+			if v.Stopped {
+				v.State = "stopped"
 			}
 			name := v.Name
 			if v.Selected {

@@ -65,6 +65,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		return err
 	}
 	d.WarnOfOtherProject(stack)
+	if err := checkCanBackUp(ctx, d, spec, opts); err != nil {
+		return err
+	}
 	what := "everything that is left of it"
 	if spec != nil {
 		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider

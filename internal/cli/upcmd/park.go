@@ -21,7 +21,8 @@ func NewStackStopCommand(d *session.Session) *cobra.Command {
 		Long: `Shuts down all machines of a local stack. It then uses no processor and no memory, and keeps all its data. It stays
 stopped when Docker restarts. "devctl stack start" and "devctl up" start it again.
 
-Do not run "docker system prune" while a stack is stopped: that deletes its machines.`,
+Do not run "docker system prune" while a stack is stopped: that deletes its machines, and only backups
+bring the data back.`,
 		Example: "  devctl stack stop\n  devctl stack stop -s alpha",
 		Args:    session.Exactly(),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runStackStop(cmd.Context(), d) },
@@ -79,7 +80,7 @@ func runStackStop(ctx context.Context, d *session.Session) error {
 		}
 		show.Done("Stopped stack " + spec.Stack)
 		show.Close()
-		d.Say("It keeps its data. %s starts it again.", d.Command("stack start"))
+		d.Say("It keeps its data, unless `docker system prune` deletes its containers. %s starts it again.", d.Command("stack start"))
 		return nil
 	})
 }
@@ -115,15 +116,28 @@ func resume(ctx context.Context, d *session.Session, stack string, out *stacks.O
 	return st, err
 }
 
+func isParked(ctx context.Context, d *session.Session, spec *stacks.Spec) (bool, error) {
+	if spec == nil || d.Driver(spec.Provider).Host == nil {
+		return false, nil
+	}
+	return d.Host.Parked(ctx, spec.Stack)
+}
+
+// checkCanBackUp refuses to destroy a stopped stack, which would lose all changes since its last backup.
+func checkCanBackUp(ctx context.Context, d *session.Session, spec *stacks.Spec, opts destroyOptions) error {
+	if parked, err := isParked(ctx, d, spec); err != nil || !parked || opts.noBackup {
+		return err
+	}
+	err := fmt.Errorf("stack %q is stopped and cannot take a last backup, nothing was changed", spec.Stack)
+	return ops.WithNext(err, "run %s first, or %s", "stack start", "destroy --no-backup")
+}
+
 // resumePatience is how long an update waits for a stopped stack to become healthy. The update may be its repair.
 const resumePatience = time.Minute
 
 // resumeIfParked starts a stopped stack, because an update must know what runs on it.
 func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) error {
-	if d.Driver(spec.Provider).Host == nil {
-		return nil
-	}
-	if parked, err := d.Host.Parked(ctx, spec.Stack); err != nil || !parked {
+	if parked, err := isParked(ctx, d, spec); err != nil || !parked {
 		return err
 	}
 	out, err := session.ReadOutputs(ctx, d, spec.Stack)

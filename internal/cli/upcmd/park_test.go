@@ -1,0 +1,29 @@
+package upcmd_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"devctl/internal/cli/clitest"
+	"devctl/stacks"
+)
+
+func TestStackStop(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	var stopped []string
+	w.Session.Host.Park = func(_ context.Context, stack string) error {
+		stopped = append(stopped, stack)
+		return nil
+	}
+	w.Run("stack", "stop").Want(t, 0, "devctl stack start")
+	w.Write("stacks/Pulumi.aws.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
+	w.Run("-s", "aws", "stack", "stop").Want(t, 1, "only local stacks")
+	w.Session.Host.Parked = func(context.Context, string) (bool, error) { return true, nil }
+	w.Run("destroy", "--yes").Want(t, 1, "cannot take a last backup", "--no-backup")
+	w.Run("destroy", "--yes", "--no-backup").Want(t, 0)
+	if got := strings.Join(stopped, " "); got != "local" {
+		t.Errorf("it has stopped %q", got)
+	}
+}
