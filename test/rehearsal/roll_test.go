@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"devctl/api"
@@ -46,19 +47,22 @@ func (s *scenario) rollSystem() {
 	}
 }
 
-// interruptRoll presses Ctrl-C again and again, as soon as a machine has stopped.
+// interruptRoll presses Ctrl-C twice, as soon as a machine has stopped.
 func (s *scenario) interruptRoll(machine string) {
 	cmd := s.Command("roll")
 	cmd.Stderr = s.T.Output()
 	s.Check(cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
+	stop := sync.OnceFunc(func() { // the kernel would merge two signals of one kind
+		s.Check(errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Process.Signal(syscall.SIGTERM)))
+	})
 	poll.Until(s.T, "the end of the roll", func() error {
 		if len(ended) > 0 {
 			return nil
 		}
 		if !s.Runs(machine) {
-			_ = cmd.Process.Signal(os.Interrupt) // it may just have ended
+			stop()
 		}
 		return errors.New("it still runs")
 	})
