@@ -68,7 +68,8 @@ func BeginsMachine(e engine.Event, role api.Role) bool {
 	return owner == role
 }
 
-var ownerPattern = regexp.MustCompile(`^(?:.*?-)?(main|worker|data)(-\d+)?(?:-.*)?$`)
+// ownerPattern finds the first role in a name. That of a firewall rule may end with another role and a port.
+var ownerPattern = regexp.MustCompile(`^(?:.*?-)??(main|worker|data)(-\d+)?(?:-.*)?$`)
 
 // Owner returns the role and the node that a resource belongs to. It reads them from the tags, or else from the name.
 func Owner(e engine.Event) (role api.Role, node string) {
