@@ -16,10 +16,12 @@ var priceTable = map[string]regionPrices{
 		"t3": 0.0832, "m5": 0.096, "m5a": 0.086, "m6a": 0.0864, "m6i": 0.096,
 		"c5": 0.085, "c5a": 0.077, "c6a": 0.0765, "c6i": 0.085, "c7a": 0.10264, "c7i": 0.08925,
 	}},
-	"us-east-2":    {0.08, 0.01, map[string]float64{"t3": 0.0832}},
-	"us-west-2":    {0.08, 0.01, map[string]float64{"t3": 0.0832, "m5": 0.096, "m6i": 0.096, "c5": 0.085, "c6i": 0.085}},
-	"eu-west-1":    {0.088, 0.011, map[string]float64{"t3": 0.0912, "m5": 0.107, "m6i": 0.107}},
-	"eu-central-1": {0.0952, 0.012, map[string]float64{"t3": 0.096, "m5": 0.115, "m6i": 0.115, "c6i": 0.097, "r6i": 0.152}},
+	"us-east-2": {0.08, 0.01, map[string]float64{"t3": 0.0832}},
+	"us-west-2": {0.08, 0.01, map[string]float64{"t3": 0.0832, "m5": 0.096, "m6i": 0.096, "c5": 0.085, "c6i": 0.085}},
+	"eu-west-1": {0.088, 0.011, map[string]float64{"t3": 0.0912, "m5": 0.107, "m6i": 0.107}},
+	"eu-central-1": {0.0952, 0.012, map[string]float64{
+		"t3": 0.096, "m5": 0.115, "m6i": 0.115, "c5": 0.097, "c6i": 0.097, "r6i": 0.152,
+	}},
 }
 
 // sizesOf returns the prices of a family's sizes, as multiples of large.
