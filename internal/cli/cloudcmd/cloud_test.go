@@ -60,6 +60,11 @@ func TestSetup(t *testing.T) {
 	done = w.Run("cloud", "setup", "--yes", "--gitlab", "https://git.example.com/a/b/shop", "--branch", "live").Want(t, 0)
 	a.has(t, "role "+roleName.FindString(done.Out), `"git.example.com:sub": [ "project_path:a/b/shop:ref_type:branch:ref:live" ]`)
 	a.has(t, "role "+role, "repo:example/shop:")
+	w.Run("cloud", "setup", "--yes", "--github", "example@1/shop@2").Want(t, 0)
+	a.has(t, "role "+role, `[ "repo:example@1/shop@2:environment:stacks" ]`)
+
+	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[stacks.ProviderAWS]+"  devctl:state: {backend: s3://shop-backups}\n")
+	w.Run("cloud", "setup", "--yes").Want(t, 1, "a rule of bucket shop-backups would remove the state after 28 days")
 }
 
 func TestSetupOnDigitalOcean(t *testing.T) {
@@ -71,6 +76,10 @@ func TestSetupOnDigitalOcean(t *testing.T) {
 	if regions := a.things["shop-state"] + a.things["shop-backups"]; regions != "" {
 		t.Errorf("requests to an endpoint have %s", regions)
 	}
+	delete(a.things, "versioning shop-state")
+	w.Run("cloud", "setup", "--yes").Want(t, 0, "bucket shop-state does not report versioning")
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	w.Run("cloud", "setup", "--yes").Want(t, 1, "there is no key for bucket shop-state: set AWS_ACCESS_KEY_ID")
 }
 
 func TestSetupKeepsData(t *testing.T) {

@@ -34,7 +34,8 @@ func newSetupCommand(d *session.Session) *cobra.Command {
 It shows the list and asks first. It does not change a bucket that has files or rules. "destroy" removes none of these.
 
 On AWS, --github or --gitlab also creates the role for the jobs of "ci init", and prints its variables. Run this for
-each stack of these jobs, and again after you change a bucket or the hosted zone.`,
+each stack of these jobs, and again after you change a bucket or the hosted zone. The role can gain any permission, so
+first limit GitHub's environment "stacks" to your main branch, or protect that branch on GitLab.`,
 		Example: `  devctl cloud setup -s prod
   devctl cloud setup -s prod --github example/shop`,
 		Args: session.Exactly(),
@@ -108,22 +109,29 @@ func plan(ctx context.Context, d *session.Session, setup driver.Setup) ([]driver
 	if err != nil {
 		return nil, err
 	}
-	state, stateErr := clouds.PlanState(ctx, setup.Spec)
+	state, err := clouds.PlanState(ctx, setup.Spec)
+	if err != nil { // the other steps may need a key that the state encrypts
+		return nil, err
+	}
 	own, err := account.(driver.SetupAccount).PlanSetup(ctx, setup)
-	return append([]driver.Step{}, slices.Concat(state, own)...), errors.Join(stateErr, err)
+	return append([]driver.Step{}, slices.Concat(state, own)...), err
 }
 
 // apply shows the steps, asks, and runs them.
 func apply(ctx context.Context, d *session.Session, steps []driver.Step) error {
 	grid := output.NewGrid()
 	var changes []driver.Step
+	var warnings []string
 	for _, step := range steps {
 		grid.Row(string(step.Action), step.What, step.Details)
+		for _, text := range step.Warnings {
+			warnings = append(warnings, d.ErrStyle().Warn("warning: ")+text+".")
+		}
 		if step.Action != driver.Keep {
 			changes = append(changes, step)
 		}
 	}
-	if err := grid.Write(d.Streams.Err); err != nil || len(changes) == 0 {
+	if err := output.WriteLines(d.Streams.Err, append(grid.Lines(), warnings...)); err != nil || len(changes) == 0 {
 		return err
 	}
 	if err := session.Confirm(ctx, d, "Make these changes to the account?"); err != nil {

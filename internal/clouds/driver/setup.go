@@ -19,6 +19,7 @@ type Jobs struct {
 	Issuer     string   // host
 	Repository string   // path
 	Subjects   []string // patterns, in which * stands for any text
+	Risks      []string // who else may get these subjects
 }
 
 // SetupAccount is an Account that can be prepared for a stack.
@@ -32,6 +33,7 @@ type Step struct {
 	Action    Action                      `json:"action"`
 	What      string                      `json:"what"`
 	Details   string                      `json:"details"`
+	Warnings  []string                    `json:"warnings,omitempty"`
 	Variables []string                    `json:"variables,omitempty"` // for CI, as NAME=value
 	Run       func(context.Context) error `json:"-"`                   // nil for Keep
 }

@@ -11,7 +11,7 @@ import (
 
 // None of these allows a wildcard of a policy.
 var (
-	gitHubRepository = regexp.MustCompile(`^([\w-]{1,39})/([\w.-]{1,100})$`)
+	gitHubRepository = regexp.MustCompile(`^([\w-]{1,39})(@\d+)?/([\w.-]{1,100})(@\d+)?$`)
 	gitLabProject    = regexp.MustCompile(`^(?:https://([a-z0-9.-]+)/)?([\w.-]+(?:/[\w.-]+)+)$`)
 	branchName       = regexp.MustCompile(`^\w[\w./-]*$`)
 )
@@ -19,14 +19,23 @@ var (
 // GitHubJobs returns the jobs of a repository that use the environment "stacks", as those of `devctl ci init` do.
 func GitHubJobs(repository string) (*driver.Jobs, error) {
 	match := gitHubRepository.FindStringSubmatch(strings.TrimSuffix(strings.TrimPrefix(repository, "https://github.com/"), ".git"))
-	if match == nil {
-		return nil, fmt.Errorf("--github does not take %.80q: use OWNER/REPOSITORY", repository)
+	if match == nil || (match[2] == "") != (match[4] == "") {
+		return nil, fmt.Errorf("--github does not take %.80q: use OWNER/REPOSITORY, or OWNER@ID/REPOSITORY@ID", repository)
 	}
-	return &driver.Jobs{Issuer: "token.actions.githubusercontent.com", Repository: match[0], Subjects: []string{
-		"repo:" + match[0] + ":environment:stacks",
-		"repo:" + match[1] + "@*/" + match[2] + "@*:environment:stacks", // newer repositories add IDs to both names
-	}}, nil
+	owner, name := match[1], match[3]
+	jobs := &driver.Jobs{
+		Issuer: "token.actions.githubusercontent.com", Repository: owner + "/" + name,
+		Subjects: []string{"repo:" + match[0] + ":environment:stacks"},
+		Risks:    []string{`first limit the environment "stacks" to your main branch, or every branch can use the role`},
+	}
+	if match[0] == jobs.Repository { // newer repositories add IDs to both names
+		jobs.Subjects = append(jobs.Subjects, "repo:"+owner+"@*/"+name+"@*:environment:stacks")
+		jobs.Risks = append(jobs.Risks, nameRisk)
+	}
+	return jobs, nil
 }
+
+const nameRisk = "the role trusts the repository's name: delete the role before you give up that name"
 
 // GitLabJobs returns the jobs of a branch. project is a path on gitlab.com, or a URL.
 func GitLabJobs(project, branch string) (*driver.Jobs, error) {
@@ -38,5 +47,8 @@ func GitLabJobs(project, branch string) (*driver.Jobs, error) {
 		return nil, fmt.Errorf("--branch does not take %.80q: use letters, digits and . _ / -", branch)
 	}
 	subject := "project_path:" + match[2] + ":ref_type:branch:ref:" + branch
-	return &driver.Jobs{Issuer: cmp.Or(match[1], "gitlab.com"), Repository: match[2], Subjects: []string{subject}}, nil
+	return &driver.Jobs{
+		Issuer: cmp.Or(match[1], "gitlab.com"), Repository: match[2], Subjects: []string{subject},
+		Risks: []string{"protect the branch " + branch + ", because all its jobs can use the role", nameRisk},
+	}, nil
 }

@@ -41,6 +41,7 @@ func (a Account) planRole(ctx context.Context, s driver.Setup) (driver.Step, err
 	step := driver.Step{
 		Action: driver.Update, What: "role " + name, Run: r.apply,
 		Details:   fmt.Sprintf("lets the jobs of %s change stack %s", s.CI.Repository, s.Spec.Stack),
+		Warnings:  append([]string{"the role writes the policies of machines, so its jobs can gain any permission in the account"}, s.CI.Risks...),
 		Variables: []string{"AWS_ROLE_ARN=" + *r.arn("role/" + name), "AWS_REGION=" + s.Spec.AWS.Region},
 	}
 	_, err = r.iam.GetRole(ctx, &iam.GetRoleInput{RoleName: &name})

@@ -40,9 +40,13 @@ func planStateBucket(ctx context.Context, spec *stacks.Spec) (driver.Step, error
 		return driver.Step{}, errors.New("the state needs another bucket than the stack's own, which is removed with the stack")
 	}
 	inS3 := b.client.Endpoint == nil
-	step, err := buckets.Bucket{Client: b.client, Name: b.bucket, Located: inS3}.ForState(ctx)
-	if err != nil && !inS3 {
-		err = fmt.Errorf("%w; AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must have the key for this bucket's service", err)
+	const setKey = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key for the service in devctl:state.backend"
+	if _, err := b.client.Credentials.Retrieve(ctx); err != nil && !inS3 {
+		return driver.Step{}, fmt.Errorf("there is no key for bucket %s: %s", b.bucket, setKey)
+	}
+	step, err := buckets.Bucket{Client: b.client, Name: b.bucket, Located: inS3}.ForState(ctx, b.folder)
+	if aws.RefusedForGood(err) && !inS3 {
+		err = fmt.Errorf("%w; %s", err, setKey)
 	}
 	return step, err
 }

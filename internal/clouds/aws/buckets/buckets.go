@@ -4,6 +4,8 @@ package buckets
 import (
 	"context"
 	"fmt"
+	"path"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -27,10 +29,10 @@ const (
 	brokenUploadDays = 7
 )
 
-// ForState plans a bucket that keeps the earlier versions of its files.
-func (b Bucket) ForState(ctx context.Context) (driver.Step, error) {
+// ForState plans a bucket that keeps the earlier versions of its files. folder may be empty.
+func (b Bucket) ForState(ctx context.Context, folder string) (driver.Step, error) {
 	details := fmt.Sprintf("for the state; keeps old versions for %d days", oldStateDays)
-	return b.plan(ctx, details, func(ctx context.Context) error {
+	step, err := b.plan(ctx, details, func(ctx context.Context) error {
 		versions := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
 		input := &s3.PutBucketVersioningInput{Bucket: &b.Name, VersioningConfiguration: versions}
 		if _, err := b.Client.S3().PutBucketVersioning(ctx, input, withMD5); err != nil {
@@ -41,6 +43,27 @@ func (b Bucket) ForState(ctx context.Context) (driver.Step, error) {
 			Expiration:                  &types.LifecycleExpiration{ExpiredObjectDeleteMarker: new(true)},
 		})
 	})
+	if err != nil || step.Action != driver.Keep {
+		return step, err
+	}
+	versions, err := b.Client.S3().GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &b.Name})
+	if err != nil || versions.Status != types.BucketVersioningStatusEnabled { // not every service has this call
+		step.Warnings = []string{"bucket " + b.Name + " does not report versioning, so a damaged state may be lost"}
+	}
+	return step, b.checkKeeps(ctx, "s3://"+path.Join(b.Name, folder, ".pulumi")+"/")
+}
+
+// checkKeeps refuses a bucket whose rules remove the states in Pulumi's folder.
+func (b Bucket) checkKeeps(ctx context.Context, folder string) error {
+	rules, err := b.Client.Expiries(ctx, folder)
+	states := folder + "stacks/" // rules for Pulumi's history do no harm
+	for _, rule := range rules {
+		if strings.HasPrefix(states, rule.Prefix) || strings.HasPrefix(rule.Prefix, states) {
+			return fmt.Errorf("a rule of bucket %s would remove the state after %d days: "+
+				"choose another bucket in devctl:state.backend", b.Name, rule.Days)
+		}
+	}
+	return err
 }
 
 // ForBackups plans a bucket that deletes its files after some days.
