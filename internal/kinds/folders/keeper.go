@@ -153,7 +153,13 @@ func (r round) home(f api.Folder) string {
 	if first(func(node string) bool { return node == now }) != "" {
 		return now
 	}
-	return first(r.live)
+	return first(r.canStore)
+}
+
+// canStore reports whether a node is ready for a first volume. It refuses to format a disk that should have one.
+func (r round) canStore(node string) bool {
+	disk := r.d.Disks[node].ID
+	return r.live(node) && (disk == "" || r.units[node][units.DiskName(disk)].Ready())
 }
 
 // near returns the node of another volume that a service mounts with this folder, or "". When the replication ends, the service needs
