@@ -29,7 +29,7 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"validate", `did you mean "config check"?`},
 		{"stack new", `did you mean "init"?`},
 		{"help statsu", `did you mean "status"?`},
-		{"stack", "devctl stack needs a subcommand: export, import, init, ls, rm, select, unlock"},
+		{"stack", "devctl stack needs a subcommand: export, import, init, ls, rm, select, start, stop, unlock"},
 		{"stack lss", `unknown command "lss" for "devctl stack"; did you mean "ls"?`},
 		{"render", "devctl render needs a subcommand: butane, ignition, units"},
 		{"render unit", `unknown command "unit" for "devctl render"; did you mean "units"?`},
