@@ -41,9 +41,9 @@ func (s Stack) PlanLastBackup(ctx context.Context, kept Catalog) LastBackup {
 }
 
 // checkSuccessor refuses the first backup of a new stack next to those of an earlier one. Its empty databases and
-// volumes would become what `recover` brings back. A restore makes no exception, because it may have left parts out.
+// volumes would become what `recover` brings back.
 func (s Stack) checkSuccessor(ctx context.Context, own api.BackupStatus, kept Catalog) error {
-	if own.Last != nil {
+	if own.Last != nil || own.Restore != nil && own.Restore.Problem == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
