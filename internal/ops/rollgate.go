@@ -54,10 +54,8 @@ func disturbance(st api.Status, node api.Identity) string {
 	if st.Fault.Open() {
 		return fmt.Sprintf("the stack has healed from the fault of %s", st.Fault.Target)
 	}
-	for _, n := range st.Missing {
-		if n.Role != api.RoleWorker {
-			return n.Name + " is back"
-		}
+	if len(st.Missing) > 0 {
+		return st.Missing[0].Name + " is back"
 	}
 	return ""
 }
