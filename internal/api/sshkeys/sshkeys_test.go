@@ -33,7 +33,7 @@ func key(seed byte) string { return line(must(ssh.NewPublicKey(private(seed).Pub
 func TestParse(t *testing.T) {
 	t.Parallel()
 	signer := must(ssh.NewSignerFromKey(private(1)))
-	certificate := &ssh.Certificate{Key: signer.PublicKey(), CertType: ssh.UserCert}
+	certificate := &ssh.Certificate{Key: signer.PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{"core"}}
 	if err := certificate.SignCert(rand.Reader, signer); err != nil {
 		t.Fatal(err)
 	}
