@@ -30,6 +30,7 @@ type presence struct {
 	Started time.Time `json:"started,omitzero"` // of its agent
 	Excused time.Time `json:"excused,omitzero"` // since when it is away as planned
 	Lost    time.Time `json:"lost,omitzero"`    // since when it is away otherwise
+	Main    time.Time `json:"main,omitzero"`    // the start of the only main node, once it has reported to that
 }
 
 // outages returns the nodes that are gone without a plan, or were a moment ago.
@@ -105,7 +106,7 @@ func (p presence) next(s kind.State, d api.Deployment) presence {
 		if away && s.Time.Sub(p.Excused) >= patience {
 			p.Lost = s.Time
 		}
-	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d), reconnecting(s, d):
+	case n.Leaving, live && n.Config != p.Config, p.mayLeave(s, d), p.reconnecting(s, d):
 		p.Excused = s.Time
 	default:
 		p.Lost = s.Time
@@ -114,21 +115,28 @@ func (p presence) next(s kind.State, d api.Deployment) presence {
 		return p
 	}
 	p.Machine, p.Config, p.Started, p.Excused = n.ID, n.Config, n.Started, time.Time{}
+	if main, up := s.Node(onlyMain(d)); up && n.LastHeartbeat.After(main.Started) {
+		p.Main = main.Started
+	}
 	if s.Time.Sub(p.Lost) >= shortestOutage {
 		p.Lost = time.Time{}
 	}
 	return p
 }
 
-// reconnecting reports whether the only main node of a cloud stack has just come back. The other nodes could not
-// report meanwhile, and their agents restart if it has a new address.
-func reconnecting(s kind.State, d api.Deployment) bool {
-	mains := kind.Group(d.Nodes, api.RoleMain)
-	if len(mains) != 1 || !d.Endpoint.Platform.Cloud() {
-		return false
+// onlyMain returns the name of a cloud stack's only main node, or "".
+func onlyMain(d api.Deployment) string {
+	if mains := kind.Group(d.Nodes, api.RoleMain); len(mains) == 1 && d.Endpoint.Platform.Cloud() {
+		return mains[0].Name
 	}
-	n, live := s.Node(mains[0].Name)
-	return !live || n.Leaving || s.Time.Sub(n.Started) < reconnectTime
+	return ""
+}
+
+// reconnecting reports whether the only main node has just come back, and this node has yet to find it.
+func (p presence) reconnecting(s kind.State, d api.Deployment) bool {
+	main, live := s.Node(onlyMain(d))
+	searching := s.Time.Sub(main.Started) < reconnectTime && !p.Main.Equal(main.Started)
+	return onlyMain(d) != "" && (!live || main.Leaving || searching)
 }
 
 // mayLeave reports whether a node may go without saying so. Some clouds delete machines without a shutdown, and no controller sees

@@ -77,6 +77,7 @@ func TestPlannedWork(t *testing.T) {
 		"wait":     func(h *history) { h.state.Time = h.state.Time.Add(patience) },
 		"elastic":  func(h *history) { h.d.Workers = &api.ElasticWorkers{Min: 1} },
 		"cloud":    func(h *history) { h.d.Endpoint.Platform = "aws" },
+		"beat":     func(h *history) { h.state.Nodes[1].LastHeartbeat = h.state.Time },
 		"successor": func(h *history) {
 			h.d.Nodes = append(h.d.Nodes, api.Identity{Name: "worker-2", Role: api.RoleWorker})
 			boot(h, "")
@@ -94,6 +95,7 @@ func TestPlannedWork(t *testing.T) {
 		"cloud wait main gone boot wait": "planned calm calm planned planned calm",
 		"cloud wait main gone wait":      "planned calm calm planned lost",
 		"cloud wait gone":                "planned calm lost",
+		"cloud wait main beat gone":      "planned calm calm calm lost",
 		"add wait":                       "planned lost",
 		"remove wait":                    "planned calm",
 		"elastic remove wait successor":  "planned lost lost planned",
