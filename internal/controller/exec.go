@@ -26,12 +26,10 @@ func (c *controller) postExec(w http.ResponseWriter, r *http.Request) error {
 	if r.Header.Get("Upgrade") != api.ExecProtocol || certificateOf(r) == nil {
 		return kind.Refuse(http.StatusBadRequest, "", "this needs a certificate, and the header Upgrade: %s", api.ExecProtocol)
 	}
-	user, org := holderOf(r)
-	role := api.Admin
-	if org != orgAdmin {
-		if role, err = c.accessOf(r); err != nil {
-			return err
-		}
+	user, _ := holderOf(r)
+	role, err := c.roleOf(r)
+	if err != nil {
+		return err
 	}
 	command, err := s.commandFor(req, role)
 	if err != nil {

@@ -128,10 +128,10 @@ func (c *controller) postRollback(w http.ResponseWriter, r *http.Request) error 
 	if err == nil {
 		err = s.checkBase(req.Base)
 	}
-	role := api.Admin
-	if _, org := holderOf(r); err == nil && org == orgUser {
-		role, err = c.accessOf(r)
+	if err != nil {
+		return err
 	}
+	role, err := c.roleOf(r)
 	if err != nil {
 		return err
 	}
