@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"devctl/api"
-	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/alarms"
 )
 
 // urlPattern only matches URLs that Alertmanager accepts. Any other would keep it from starting.

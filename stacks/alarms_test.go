@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"devctl/internal/kinds/alarms"
+	"devctl/internal/kinds/watch/alarms"
 )
 
 func TestAlarms(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 )
 
 const portCIDRsKey = "devctl:endpoint.portCidrs"

@@ -2,7 +2,7 @@ package stacks
 
 import (
 	"devctl/api"
-	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/web/login"
 )
 
 // ConsoleHost returns the host at which the stack serves the console, or "".

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/signin"
 )
 

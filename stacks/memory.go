@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 )
 
 // Estimates of the memory that a machine needs before it runs any service.

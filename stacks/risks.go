@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/postgreshost"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/services/volumebackups"
 )
 
 // Placeholders in the examples for clouds.

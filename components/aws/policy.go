@@ -9,7 +9,7 @@ import (
 	"devctl/components"
 	"devctl/images"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 )
 
 // document is an IAM policy. Maps are encoded in the order of their keys, so the text of a policy never changes by

@@ -17,7 +17,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 )
 
 // fakeSystemd does at once what systemd would do to units whose files are in dir.

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/web/login"
 	"devctl/internal/pki"
 )
 

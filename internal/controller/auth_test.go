@@ -13,7 +13,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

@@ -21,7 +21,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/redis"
 	"devctl/test/poll"
 	"devctl/test/size"

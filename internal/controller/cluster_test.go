@@ -26,7 +26,7 @@ import (
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/pki"
 	"devctl/internal/redis"
 	"devctl/test/poll"

@@ -7,7 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/console"
-	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/signin"
 )
 

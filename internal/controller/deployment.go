@@ -19,9 +19,9 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/backups"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
 )
 
 // revisionOf returns the revision of a deployment: the first 12 hex digits of the SHA-256 of its JSON as stored.

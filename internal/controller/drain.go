@@ -11,8 +11,8 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/web/balancer"
 )
 
 // drained returns the workers that instances should leave. The next machine of the same name takes instances again.

@@ -15,10 +15,10 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/version"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/containers"
-	"devctl/internal/kinds/environments"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/services/environments"
 )
 
 // putEnvironment creates or changes an environment. It leaves the deployment and its history as they are.

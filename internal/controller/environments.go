@@ -9,9 +9,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
-	"devctl/internal/kinds/environments"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/environments"
 )
 
 func (s state) environments() environments.List { return environments.Key.In(s.values) }

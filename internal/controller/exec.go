@@ -11,8 +11,8 @@ import (
 	"devctl/api"
 	"devctl/internal/api/execstream"
 	"devctl/internal/base/duplex"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
 	"devctl/units"
 )
 

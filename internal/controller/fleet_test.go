@@ -16,8 +16,8 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/api/takeover"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/web/balancer"
 )
 
 // fakeFleet is a cloud's API.

@@ -5,9 +5,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/autoscale"
-	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/web/balancer"
 	"devctl/units"
 )
 

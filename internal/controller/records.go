@@ -17,8 +17,8 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/web/balancer"
 )
 
 var zoneName = regexp.MustCompile(`^[\w.-]{1,63}$`)

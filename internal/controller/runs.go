@@ -15,9 +15,9 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/alarms"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/watch/alarms"
 	"devctl/units"
 )
 

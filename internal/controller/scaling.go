@@ -11,8 +11,8 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/controller/autoscale"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/alarms"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/alarms"
 )
 
 // scaling is what the leaders have decided because of the load. It only changes with a decision, not with a measurement.

@@ -24,7 +24,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/redis/redisservers"
 	"devctl/test/poll"
 )
 

@@ -11,7 +11,7 @@ import (
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 )
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // errNotDeployed refuses what needs a deployment by an admin.

@@ -12,7 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // putVolume stores that a node has a volume, or that no node has it any longer.

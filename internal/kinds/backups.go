@@ -2,10 +2,10 @@ package kinds
 
 import (
 	"devctl/internal/kinds/backups"
-	"devctl/internal/kinds/postgresbackups"
-	"devctl/internal/kinds/redisbackups"
-	"devctl/internal/kinds/redisservers"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/postgres/postgresbackups"
+	"devctl/internal/kinds/redis/redisbackups"
+	"devctl/internal/kinds/redis/redisservers"
+	"devctl/internal/kinds/services/volumebackups"
 )
 
 // BackupSources fill each backup, in the order of its files. Stored backups depend on that order.

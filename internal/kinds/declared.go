@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/routes"
+	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/services/routes"
 )
 
 // gather returns what all kinds declare for a deployment in one of their fields.

@@ -12,7 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
-	"devctl/internal/kinds/front"
+	"devctl/internal/kinds/web/front"
 )
 
 // Restore is the plan to bring the selected parts of a backup into a stack.

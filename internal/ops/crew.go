@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/kinds/balancer"
+	"devctl/internal/kinds/web/balancer"
 	"devctl/stacks"
 )
 

@@ -12,7 +12,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/image/bundle"
-	"devctl/internal/kinds/environments"
+	"devctl/internal/kinds/services/environments"
 )
 
 // EnvironmentAPI is the part of the controllers' API for environments.

@@ -15,7 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/suggest"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops/remote"
 	"devctl/stacks"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"devctl/api"
-	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/signin"
 	"devctl/stacks"
 )

@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
-	"devctl/internal/kinds/monitoring"
+	"devctl/internal/kinds/watch/monitoring"
 )
 
 // WriteScrapeConfig writes the files with which a Prometheus uses this access into a folder, and returns the path of the configuration.

@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/clouds"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops/compose"
 	"devctl/internal/postgres"
 	"devctl/stacks"

@@ -11,8 +11,8 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/postgreshost"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )

@@ -17,7 +17,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/image/bundle"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/redis"
 	"devctl/stacks"
 )

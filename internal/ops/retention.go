@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"devctl/api"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/stacks"
 )
 

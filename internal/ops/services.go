@@ -18,8 +18,8 @@ import (
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/pins"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )

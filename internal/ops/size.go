@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )

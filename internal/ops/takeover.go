@@ -10,7 +10,7 @@ import (
 	"devctl/internal/api/takeover"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/chaos"
+	"devctl/internal/kinds/watch/chaos"
 	"devctl/internal/ops/resources"
 	"devctl/stacks"
 )

@@ -18,7 +18,7 @@ import (
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/textfile"
 	"devctl/internal/kinds/schedule"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/stacks"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/units"
 )
 

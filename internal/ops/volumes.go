@@ -15,8 +15,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
-	"devctl/internal/kinds/containers"
 	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/services/containers"
 	"devctl/stacks"
 	"devctl/units"
 )

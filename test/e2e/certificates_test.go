@@ -26,7 +26,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/version"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )

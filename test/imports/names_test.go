@@ -19,16 +19,16 @@ var names = []struct {
 	{
 		pattern: product,
 		homes: []string{
-			"stacks", "images", "internal/kinds", "internal/kinds/balancer", "internal/kinds/containers", "internal/kinds/rediscluster",
-			"internal/kinds/redisservers", "internal/kinds/redisbackups", "internal/kinds/redishost", "internal/kinds/routes", "internal/kinds/schedule",
-			"internal/kinds/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
+			"stacks", "images", "internal/kinds", "internal/kinds/web/balancer", "internal/kinds/services/containers", "internal/kinds/redis/rediscluster",
+			"internal/kinds/redis/redisservers", "internal/kinds/redis/redisbackups", "internal/kinds/redis/redishost", "internal/kinds/services/routes", "internal/kinds/schedule",
+			"internal/kinds/web/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
 			"internal/console/console.go", "api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
 			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
 			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go", "internal/ops/verify/redis.go",
 			"internal/backup/part.go", "internal/ops/redisbackups.go", "internal/cli/view/backups.go", "internal/cli/backupcmd/restore.go",
-			"internal/ops/backupcheck/redis.go", "internal/ops/compose/redis.go", "api/redisengine.go", "internal/kinds/valkey", "internal/proxy/gateway", "internal/cli/session/gateway.go",
-			"internal/redis/bench", "internal/kinds/alarms", "internal/kinds/chaos/holdings.go", "internal/ops/drill/redis.go",
+			"internal/ops/backupcheck/redis.go", "internal/ops/compose/redis.go", "api/redisengine.go", "internal/kinds/redis/valkey", "internal/proxy/gateway", "internal/cli/session/gateway.go",
+			"internal/redis/bench", "internal/kinds/watch/alarms", "internal/kinds/watch/chaos/holdings.go", "internal/ops/drill/redis.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/status.go", // older versions read the kinds' fields in these messages

@@ -11,7 +11,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops/backupcheck"
 	"devctl/test/program"
 	"devctl/test/size"

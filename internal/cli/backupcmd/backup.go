@@ -16,7 +16,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 )

@@ -13,7 +13,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backupcheck"
 	"devctl/internal/ops/host"

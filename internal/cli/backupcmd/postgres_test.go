@@ -13,7 +13,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/kinds/postgresbackups"
+	"devctl/internal/kinds/postgres/postgresbackups"
 	"devctl/internal/ops/host"
 )
 

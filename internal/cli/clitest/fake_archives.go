@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/kinds/postgresbackups"
+	"devctl/internal/kinds/postgres/postgresbackups"
 )
 
 // fakeArchives is the part of a fakeCluster with the backups of PostgreSQL servers that do not run.

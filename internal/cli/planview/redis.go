@@ -8,7 +8,7 @@ import (
 	"devctl/api"
 	"devctl/ignition/diff"
 	"devctl/internal/engine"
-	"devctl/internal/kinds/valkey"
+	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/ops/resources"
 	"devctl/internal/redis"
 	"devctl/stacks"

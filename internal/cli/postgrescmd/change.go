@@ -14,7 +14,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/postgres"
 	"devctl/stacks"

@@ -17,7 +17,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
 	"devctl/stacks"

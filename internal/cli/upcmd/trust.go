@@ -13,7 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/kinds/front"
+	"devctl/internal/kinds/web/front"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
 	"devctl/internal/pki"

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
-	"devctl/internal/kinds/rediscluster"
+	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"

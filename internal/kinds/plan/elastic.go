@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/kinds/alarms"
-	"devctl/internal/kinds/balancer"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/web/balancer"
 )
 
 // elasticName matches the names of elastic workers. They contain the end of the machine's ID. The number of a fixed

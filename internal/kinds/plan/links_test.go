@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/redisservers"
+	"devctl/internal/kinds/redis/redisservers"
 )
 
 func withCache(workers int) api.Deployment {

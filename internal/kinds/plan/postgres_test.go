@@ -11,7 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/pki"
 )
 

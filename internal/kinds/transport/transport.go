@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/login"
+	"devctl/internal/kinds/web/login"
 	"devctl/internal/postgres"
 )
 

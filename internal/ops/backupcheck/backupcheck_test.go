@@ -13,8 +13,8 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/clouds/localcloud"
-	"devctl/internal/kinds/front"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/web/front"
 	"devctl/internal/postgres/pgbackrest"
 	"devctl/test/size"
 )

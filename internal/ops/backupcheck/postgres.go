@@ -8,8 +8,8 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
-	"devctl/internal/kinds/postgresbackups"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgresbackups"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/postgres/pgbackrest"
 )

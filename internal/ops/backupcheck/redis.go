@@ -7,7 +7,7 @@ import (
 	"devctl/images"
 	"devctl/internal/backup"
 	"devctl/internal/backup/rdb"
-	"devctl/internal/kinds/valkey"
+	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/ops"
 )
 

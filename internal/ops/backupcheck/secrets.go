@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/front"
+	"devctl/internal/kinds/web/front"
 	"devctl/internal/ops"
 )
 

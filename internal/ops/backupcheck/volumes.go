@@ -7,7 +7,7 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/clouds/driver/process"
-	"devctl/internal/kinds/volumebackups"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 )
 

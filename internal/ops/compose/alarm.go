@@ -2,7 +2,7 @@ package compose
 
 import (
 	"devctl/api"
-	"devctl/internal/kinds/alarms"
+	"devctl/internal/kinds/watch/alarms"
 )
 
 // alarm lets alarms run a task.

@@ -17,7 +17,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 	"devctl/stacks"
 )
 

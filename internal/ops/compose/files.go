@@ -14,7 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // files translates configs and secrets.

@@ -15,7 +15,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/image/copies"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // Limits of one mounted file or folder.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // naming is how the services of a project get their names and networks in the stack.

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 	"devctl/units"
 )
 

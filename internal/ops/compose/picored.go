@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // picored are the settings of PicoRed that have a meaning for services.

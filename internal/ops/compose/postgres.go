@@ -4,7 +4,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/stacks"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // What Linux knows, without the prefixes SIG, RLIMIT_ and CAP_. A node would refuse anything else when the service starts.

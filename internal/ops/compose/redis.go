@@ -6,7 +6,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
-	"devctl/internal/kinds/redishost"
+	"devctl/internal/kinds/redis/redishost"
 )
 
 const serverKey = "redis"

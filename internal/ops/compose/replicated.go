@@ -4,7 +4,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // addFolder gives a service a replicated folder.

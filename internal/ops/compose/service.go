@@ -15,7 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 const (

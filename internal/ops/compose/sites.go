@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/kinds/front"
+	"devctl/internal/kinds/web/front"
 )
 
 // hosts is the value of the key host: a site, a list of sites, or a mapping from sites to ports of the container.

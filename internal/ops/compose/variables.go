@@ -14,7 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/internal/base/textfile"
-	"devctl/internal/kinds/containers"
+	"devctl/internal/kinds/services/containers"
 )
 
 // readVariables returns the text of a file with variables.

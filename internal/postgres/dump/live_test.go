@@ -10,7 +10,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/clouds/localcloud"
-	"devctl/internal/kinds/postgreshost"
+	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/postgres/dump"
 	"devctl/test/poll"
 	"devctl/test/program"

@@ -1,0 +1,295 @@
+package postgresbackups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgresservers"
+	"devctl/internal/postgres"
+)
+
+const (
+	roundEvery = 2 * time.Second  // between two looks at the copies
+	maxFetched = 32               // files from one copy in one round
+	listEvery  = time.Hour        // the place removes old entries
+	markAfter  = 5 * time.Minute  // without changes, so that the age of an archive shows whether it works
+	baseEvery  = 24 * time.Hour   // a restore replays up to that much of the log
+	baseRetry  = 10 * time.Minute // the longest pause after a base backup
+	patience   = 30 * time.Second // before a failure is a problem
+)
+
+// pass wakes work if there are servers.
+func (k keeper) pass(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
+	if len(running(s)) > 0 {
+		select {
+		case k.due <- struct{}{}:
+		default:
+		}
+	}
+	return nil, nil
+}
+
+func (k keeper) work(ctx context.Context, l kind.Leader) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-k.due:
+			archiveAll(ctx, l)
+		}
+	}
+}
+
+// archiveAll runs an archiver for each server and publishes their states, until there are no servers or ctx ends.
+func archiveAll(ctx context.Context, l kind.Leader) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	archivers := map[string]*archiver{}
+	for range backoff.Ticks(ctx, roundEvery/2) {
+		s, err := l.Look(ctx)
+		if err != nil {
+			continue
+		}
+		maps.DeleteFunc(archivers, func(_ string, a *archiver) bool { return a.ended.Load() })
+		var now states
+		for _, one := range running(s) {
+			a := archivers[one.Name]
+			if a == nil {
+				a = &archiver{Leader: l, name: one.Name, basePause: backoff.Backoff{Min: 5 * time.Second, Max: baseRetry}}
+				archivers[one.Name] = a
+				all.Go(func() { a.run(ctx) })
+			}
+			if state := a.state.Load(); state != nil {
+				now = append(now, *state)
+			}
+		}
+		if !reflect.DeepEqual(now, key.In(s.Values)) {
+			if err := l.Publish(ctx, key.String(), now); err != nil {
+				l.Log.Warn("cannot store the state of PostgreSQL's backups, retrying", "error", err)
+				continue
+			}
+		}
+		if len(archivers) == 0 {
+			return
+		}
+	}
+}
+
+// archiver brings the files of one server to the place for backups. Only state and ended are for other goroutines.
+type archiver struct {
+	kind.Leader
+	name  string
+	state atomic.Pointer[api.PostgresBackups]
+	ended atomic.Bool
+
+	codec     Codec
+	entries   []wal.Entry // of all archives of the server
+	listed    time.Time
+	marked    time.Time
+	preserved time.Time
+	// ranges, lastBase and broken follow from the entries, for the archive in summed.
+	summed   wal.Archive
+	ranges   []api.PostgresRange
+	lastBase time.Time
+	broken   bool
+
+	base      chan error // of the base backup that runs, or nil
+	baseErr   error      // of the last one
+	nextBase  time.Time  // none starts earlier
+	basePause backoff.Backoff
+	failing   time.Time // since when
+}
+
+// run archives until the server is gone or ctx ends.
+func (a *archiver) run(ctx context.Context) {
+	defer a.ended.Store(true)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for range backoff.Ticks(ctx, roundEvery) {
+		s, err := a.Look(ctx)
+		if err != nil {
+			continue
+		}
+		one, found := find(s, a.name)
+		if !found {
+			return
+		}
+		a.unlock(ctx, s, one)
+		place := a.Backups(s.Deployment)
+		state := api.PostgresBackups{Server: a.name, Archive: one.Archive, Off: place == nil}
+		state.Problem = a.problem(a.round(ctx, s, one, place))
+		state.Ranges = a.ranges
+		a.state.Store(&state)
+	}
+}
+
+// unlock sets the passwords of the superuser and the replicas again, if a user has changed them. Only jobs get in
+// without a password.
+func (a *archiver) unlock(ctx context.Context, s kind.State, one postgresservers.Server) {
+	primary, leads := one.Primary()
+	if !one.LockedOut || !leads {
+		return
+	}
+	j := job{Step: setLogins, Server: one.PostgresServer, Copy: primary, Logins: one.LoginSQL()}
+	if err := j.run(ctx, a.Controller, s, nil, nil); err != nil {
+		a.Log.Warn("cannot set the passwords of PostgreSQL again, retrying", "server", a.name, "error", err)
+	}
+}
+
+// problem returns the text of an error that has lasted. A failover causes short ones.
+func (a *archiver) problem(err error) string {
+	switch {
+	case err == nil:
+		a.failing = time.Time{}
+	case a.failing.IsZero():
+		a.failing = time.Now()
+		a.Log.Warn("cannot back up PostgreSQL, retrying", "server", a.name, "error", err)
+	case time.Since(a.failing) > patience:
+		return err.Error()
+	}
+	return ""
+}
+
+// round does what is due. Without a place, it only empties the outboxes.
+func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.Server, place backup.Place) error {
+	if place == nil {
+		return a.fetchAll(ctx, s, one, nil)
+	}
+	select {
+	case a.baseErr = <-a.base:
+		a.base, a.listed, a.nextBase = nil, time.Time{}, time.Now().Add(a.basePause.Next())
+	default:
+	}
+	failed := a.list(ctx, place)
+	if a.listed.IsZero() {
+		return failed
+	}
+	failed = cmp.Or(a.fetchAll(ctx, s, one, place), failed)
+	if archive := a.codec.archive(a.name, one.Archive); a.summed != archive {
+		a.summed, a.ranges = archive, wal.Ranges(a.entries)
+		a.lastBase, a.broken = wal.LastBase(a.entries, archive)
+	}
+	if s.Deployment.Backups.Folder != "" && time.Since(a.preserved) > listEvery { // a local store keeps the last range
+		a.preserved = time.Now()
+		added, err := a.codec.preserve(ctx, place, a.entries, a.Now())
+		if failed = cmp.Or(failed, err); added {
+			a.listed = time.Time{}
+		}
+	}
+	if _, found := one.Primary(); !found || failed != nil {
+		return failed
+	}
+	return a.extend(ctx, s, one, place)
+}
+
+// list reads the entries, if that is due.
+func (a *archiver) list(ctx context.Context, place backup.Place) error {
+	if time.Since(a.listed) < listEvery {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, jobTimeout)
+	defer cancel()
+	codec, err := ownCodec(ctx, a.Controller)
+	if err != nil {
+		return err
+	}
+	entries, err := place.Entries(ctx, a.name)
+	if err == nil {
+		a.codec, a.entries, a.listed, a.summed = codec, entries, time.Now(), wal.Archive{}
+	}
+	return err
+}
+
+// fetchAll empties the outboxes of all copies: a former primary may still have files. It returns the error of the primary.
+func (a *archiver) fetchAll(ctx context.Context, s kind.State, one postgresservers.Server, place backup.Place) (failed error) {
+	for _, c := range one.Copies {
+		j := job{Step: nextFile, Server: one.PostgresServer, Copy: c}
+		saved := a.summed.ID == one.Archive && !a.lastBase.IsZero()
+		j.Tidy = saved && slices.ContainsFunc(s.Assignments, func(to api.Assignment) bool {
+			return to.Node == c.Node && postgres.KeysOf(to) == postgres.Keys(one.PostgresServer) && s.Done(to)
+		})
+		if err := a.fetch(ctx, s, j, one, place); c.State == api.CopyPrimary {
+			failed = err
+		}
+	}
+	return failed
+}
+
+func (a *archiver) fetch(ctx context.Context, s kind.State, j job, one postgresservers.Server, place backup.Place) error {
+	for fetched := 0; fetched == 0 || j.Stored != nil; fetched++ {
+		err := j.run(ctx, a.Controller, s, nil, func(r result, data io.Reader) error {
+			if j.Stored = nil; r.File == nil || fetched == maxFetched {
+				return nil
+			}
+			if j.Stored = r.File; place == nil {
+				return nil
+			}
+			e, err := a.codec.addFile(ctx, place, handover{one, r.File}, data)
+			if err == nil {
+				a.entries, a.summed = append(a.entries, e), wal.Archive{}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extend starts a base backup or marks the log, if that is due.
+func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers.Server, place backup.Place) error {
+	now := a.Now()
+	latest, _ := api.PostgresBackups{Archive: one.Archive, Ranges: a.ranges}.Latest()
+	switch due := a.broken || now.Sub(a.lastBase).Abs() >= baseEvery; {
+	case !due && a.base == nil:
+		if a.baseErr = nil; now.Sub(a.lastBase) > baseRetry { // gaps that repeat must not cause one base backup after the other
+			a.basePause.Reset()
+		}
+	case a.base == nil && time.Now().After(a.nextBase):
+		done, codec := make(chan error, 1), a.codec
+		a.base = done
+		go func() { done <- addBase(ctx, a.Controller, s, one, codec, place) }()
+	}
+	if now.Sub(latest.Until) > markAfter && !a.lastBase.IsZero() && time.Since(a.marked) > markAfter {
+		if _, err := mark(ctx, a.Controller, s, one.PostgresServer); err != nil {
+			return err
+		}
+		a.marked = time.Now()
+	}
+	if a.baseErr == nil && a.broken {
+		return errors.New("a part of the log is lost, so later times can only be restored after the next base backup")
+	}
+	return a.baseErr
+}
+
+// baseTimeout keeps a node that hangs from blocking all later base backups.
+const baseTimeout = 12 * time.Hour
+
+func addBase(ctx context.Context, c kind.Controller, s kind.State, one postgresservers.Server, codec Codec, to backup.Place) error {
+	ctx, cancel := context.WithTimeout(ctx, baseTimeout)
+	defer cancel()
+	err := onPrimary(ctx, c, s, one.PostgresServer, takeBase, func(r result, data io.Reader) error {
+		_, err := codec.addBase(ctx, to, handover{one, r.File}, data)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("take a base backup: %w", err)
+	}
+	c.Log.Info("base backup is complete", "server", one.Name)
+	return nil
+}

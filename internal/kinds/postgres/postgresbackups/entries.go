@@ -1,0 +1,185 @@
+package postgresbackups
+
+import (
+	"bytes"
+	"context"
+	"crypto/cipher"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/nodejob"
+	"devctl/internal/kinds/postgres/postgresservers"
+	"devctl/internal/postgres/pgbackrest"
+)
+
+// Codec writes and reads the entries of archives with one key.
+//
+// An entry is encrypted together with its name, so none can pass for another. Except in a piece, it starts with a line of JSON that
+// has the server's settings and passwords. A tar file follows, or continues in the next piece.
+type Codec struct {
+	keyID string
+	box   cipher.AEAD
+}
+
+// NewCodec returns the codec for a stack's key for backups.
+func NewCodec(key string) (Codec, error) {
+	box, err := backup.NewBox(key, "devctl postgres archives")
+	return Codec{backup.KeyID(key), box}, err
+}
+
+// ownCodec returns that of the controller's stack.
+func ownCodec(ctx context.Context, c kind.Controller) (Codec, error) {
+	key, err := c.BackupKey(ctx)
+	if err != nil {
+		return Codec{}, err
+	}
+	return NewCodec(key)
+}
+
+func (c Codec) archive(server, id string) wal.Archive {
+	return wal.Archive{Server: server, ID: id, KeyID: c.keyID}
+}
+
+// handover is a file or a base backup that a copy hands over.
+type handover struct {
+	Server postgresservers.Server `json:"server"`
+	File   *pgbackrest.File       `json:"file"`
+}
+
+func (c Codec) entry(h handover) (wal.Entry, error) {
+	if h.File == nil {
+		return wal.Entry{}, errors.New("the node has named no file")
+	}
+	of, segment, needed := wal.ParseFile(h.File.Name)
+	e, valid := wal.Parse(wal.Entry{Point: wal.Point{Archive: c.archive(h.Server.Name, h.File.Archive), Time: h.File.Time}, Kind: of, Segment: segment}.Name())
+	if !needed || !valid || e.Server != h.Server.Name {
+		return e, fmt.Errorf("the node has named an invalid file: %.100q in %.100q", h.File.Name, h.File.Archive)
+	}
+	return e, nil
+}
+
+// add stores an entry. server is nil for a piece.
+func (c Codec) add(ctx context.Context, to backup.LogWriter, e wal.Entry, server *postgresservers.Server, data io.Reader) error {
+	var plain bytes.Buffer
+	if server != nil {
+		_ = json.NewEncoder(&plain).Encode(server) // it is plain data
+	}
+	if _, err := plain.ReadFrom(io.LimitReader(data, wal.MaxSize)); err != nil {
+		return err
+	}
+	if plain.Len()+c.box.Overhead() > wal.MaxSize {
+		return fmt.Errorf("%s has more than %d bytes", e.Name(), wal.MaxSize)
+	}
+	return to.AddEntry(ctx, e, c.box.Seal(plain.Bytes()[:0], nil, plain.Bytes(), []byte(e.Name())))
+}
+
+// addFile stores a file of the log.
+func (c Codec) addFile(ctx context.Context, to backup.LogWriter, h handover, data io.Reader) (wal.Entry, error) {
+	e, err := c.entry(h)
+	if err != nil {
+		return e, err
+	}
+	return e, c.add(ctx, to, e, &h.Server, data)
+}
+
+// pieceSize is that of a base backup's pieces, in bytes.
+const pieceSize = 8 << 20
+
+// addBase stores a base backup, and returns its point.
+func (c Codec) addBase(ctx context.Context, to backup.LogWriter, h handover, data io.Reader) (wal.Point, error) {
+	e, err := c.entry(h)
+	if err != nil {
+		return wal.Point{}, err
+	}
+	var piece bytes.Buffer
+	for e.Kind = wal.Piece; err == nil; e.Number++ {
+		if _, err = io.CopyN(&piece, data, pieceSize); err != nil && !errors.Is(err, io.EOF) {
+			return wal.Point{}, fmt.Errorf("the transfer broke off: %w", err)
+		}
+		if err := c.add(ctx, to, e, nil, &piece); err != nil {
+			return wal.Point{}, err
+		}
+	}
+	e.Kind = wal.Base
+	return e.Point, c.add(ctx, to, e, &h.Server, &piece)
+}
+
+// SaveBase stores what api.Client.PostgresBase returns.
+func (c Codec) SaveBase(ctx context.Context, to backup.LogWriter, answer io.Reader) (wal.Point, error) {
+	var h handover
+	data, err := nodejob.ReadLine(answer, &h)
+	if err != nil {
+		return wal.Point{}, err
+	}
+	return c.addBase(ctx, to, h, data)
+}
+
+// read decrypts entries. The line with the server is empty for a piece.
+func (c Codec) read(ctx context.Context, from backup.LogReader, entries []wal.Entry, use func(server, data []byte) error) error {
+	return from.ReadEntries(ctx, entries, func(e wal.Entry, content []byte) error {
+		plain, err := c.box.Open(content[:0], nil, content, []byte(e.Name()))
+		if err != nil {
+			return fmt.Errorf("%s is damaged: %w", e.Name(), err)
+		}
+		if e.Kind == wal.Piece {
+			return use(nil, plain)
+		}
+		server, data, _ := bytes.Cut(plain, []byte("\n"))
+		return use(server, data)
+	})
+}
+
+// Contents describes the data of a restore.
+type Contents struct {
+	Server postgresservers.Server `json:"server"` // as it was then
+	pgbackrest.Replay
+}
+
+// updatePasswords gives a saved server the passwords in its newest entry, because the replaced ones may have leaked. A
+// damaged entry must not prevent the restore of an earlier time.
+func (c Codec) updatePasswords(ctx context.Context, from backup.LogReader, all []wal.Entry, saved *postgresservers.Server) {
+	var newest wal.Entry
+	for _, e := range all {
+		if e.KeyID == c.keyID && (e.Kind == wal.Changes || e.Kind == wal.Base) && e.Time.After(newest.Time) {
+			newest = e
+		}
+	}
+	var last postgresservers.Server
+	err := c.read(ctx, from, []wal.Entry{newest}, func(server, _ []byte) error { return json.Unmarshal(server, &last) })
+	if err != nil || last.Secret != saved.Secret {
+		return
+	}
+	for i, db := range saved.Databases {
+		saved.Databases[i].PasswordID = last.Database(db.Name).PasswordID
+	}
+}
+
+// Open finds the way to a point. write then writes the tar files that lead there, and fails if one is damaged.
+func (c Codec) Open(ctx context.Context, from backup.LogReader, to wal.Point) (_ Contents, write func(io.Writer) error, err error) {
+	all, err := from.Entries(ctx, to.Server)
+	if err != nil {
+		return Contents{}, nil, err
+	}
+	plan, found := wal.PlanFor(all, to)
+	if !found {
+		return Contents{}, nil, fmt.Errorf("the backups of PostgreSQL server %s do not contain %s", to.Server, api.ExactTime(to.Time))
+	}
+	contents := Contents{Replay: pgbackrest.Replay{Base: plan.Base.Segment, Last: plan.Last.Segment}}
+	if to.Time.Before(plan.Last.Time) {
+		contents.To = to.Time
+	}
+	err = c.read(ctx, from, []wal.Entry{plan.Last}, func(server, _ []byte) error { return json.Unmarshal(server, &contents.Server) })
+	c.updatePasswords(ctx, from, all, &contents.Server)
+	return contents, func(w io.Writer) error {
+		return c.read(ctx, from, plan.Entries(), func(_, data []byte) error {
+			_, err := w.Write(data)
+			return err
+		})
+	}, err
+}

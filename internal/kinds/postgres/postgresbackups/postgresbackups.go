@@ -1,0 +1,67 @@
+// Package postgresbackups archives PostgreSQL servers, and restores them to a point in time.
+//
+// Each copy's pgBackRest writes into an outbox in its volume. The leading controller fetches the files, encrypts them, and adds them to
+// the place for backups. So nodes with data have neither the key nor access to backups. A restore takes the same way back.
+package postgresbackups
+
+import (
+	"net/http"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/units"
+)
+
+// Kind runs a small server on each node with a copy of a PostgreSQL server.
+var Kind = kind.Kind{
+	Ports: ports, Units: servers, Keeper: newKeeper,
+	Rollout: func(service string) kind.Rollout {
+		return kind.Rollout{Independent: service == api.ServicePostgresBackups}
+	},
+	Commands: []kind.Command{{Use: "serve-postgres-backups ADDRESS", Help: "back up and restore PostgreSQL for the controllers (nodes with volumes)", Run: serve}},
+}
+
+func ports(d api.Deployment) (out []kind.Port) {
+	if !postgreshost.Wanted(d) && !postgreshost.On(d) {
+		return nil
+	}
+	for _, role := range kind.Hosts(d) {
+		out = append(out, kind.Open("postgres-backups", role, api.PostgresBackupsPort, api.PostgresBackupsPort, api.RoleMain).Of("the backups of PostgreSQL"))
+	}
+	return out
+}
+
+func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
+	if !postgreshost.On(d) {
+		return nil
+	}
+	for _, n := range d.VolumeNodes() {
+		if slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { _, here := s.CopyOn(n.Name); return here }) {
+			unit := units.PostgresBackups(n.Address)
+			a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServicePostgresBackups}
+			out = append(out, kind.Unit{Assignment: a, Reason: "backs up the node's copies of PostgreSQL"})
+		}
+	}
+	return out
+}
+
+// keeper answers the requests to one controller.
+type keeper struct {
+	kind.Controller
+	due chan struct{} // holds one value when there are servers to archive
+}
+
+func newKeeper(c kind.Controller) kind.Keeper {
+	k := keeper{c, make(chan struct{}, 1)}
+	return kind.Keeper{
+		Key: key, Pass: k.pass, Work: k.work, Warnings: warnings,
+		Routes: []kind.Route{
+			{Method: http.MethodGet, Path: api.PathPostgresRanges, Role: api.Viewer, Handle: k.getRanges},
+			{Method: http.MethodPost, Path: api.PathPostgresMark, Role: api.Operator, Handle: k.postMark},
+			{Method: http.MethodGet, Path: api.PathPostgresBase, Role: api.Admin, Handle: k.getBase},
+			{Method: http.MethodPost, Path: api.PathPostgresRestore, Role: api.Admin, Stream: true, Handle: k.postRestore},
+		},
+	}
+}

@@ -1,0 +1,52 @@
+package postgresbackups
+
+import (
+	"context"
+
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgreshost"
+)
+
+// Source adds the PostgreSQL servers to backups. The controllers only note a time in each server's archive. A backup on
+// a user's machine has no archive next to it, so it gets base backups.
+var Source = kind.BackupSource{
+	Save: func(ctx context.Context, c kind.Controller, d *backup.Draft) error {
+		return keeper{Controller: c}.addPoints(ctx, &d.Info)
+	},
+	Download: downloadServers,
+}
+
+func downloadServers(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
+	if !postgreshost.On(*c.Assigned.Deployment) {
+		return nil
+	}
+	key, err := c.BackupKey(ctx)
+	if err != nil {
+		return err
+	}
+	codec, err := NewCodec(key)
+	if err != nil {
+		return err
+	}
+	download := func(server string) (wal.Point, error) {
+		answer, err := c.PostgresBase(ctx, server)
+		if err != nil {
+			return wal.Point{}, err
+		}
+		defer answer.Close()
+		return codec.SaveBase(ctx, d.To, answer)
+	}
+	for _, server := range c.Assigned.Postgres {
+		if server.Deleted {
+			continue
+		}
+		if point, err := download(server.Name); err != nil {
+			d.MissPart(backup.PostgresPart.Named(server.Name), err)
+		} else {
+			d.Postgres = append(d.Postgres, point)
+		}
+	}
+	return nil
+}

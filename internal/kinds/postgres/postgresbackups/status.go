@@ -1,0 +1,64 @@
+package postgresbackups
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/postgres/postgresservers"
+)
+
+// key ends with the leader's election. The next leader reads the state from the place for backups.
+const key kind.Key[states] = api.KeyRoot + "postgres-backups"
+
+type states []api.PostgresBackups
+
+// AddTo implements kind.Part.
+func (all states) AddTo(st *api.Status) { st.PostgresBackups = all }
+
+// Waiting is the archive of a server that a restore has created, until it has its data.
+const Waiting = "0"
+
+// running returns the servers that should run.
+func running(s kind.State) []postgresservers.Server {
+	if s.Deployment == nil || !postgreshost.On(*s.Deployment) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(postgresservers.Key.In(s.Values).All), func(one postgresservers.Server) bool { return one.Deleted })
+}
+
+// find returns one of them.
+func find(s kind.State, name string) (_ postgresservers.Server, found bool) {
+	for _, one := range running(s) {
+		if one.Name == name {
+			return one, true
+		}
+	}
+	return postgresservers.Server{}, false
+}
+
+func stateOf(s kind.State, server string) api.PostgresBackups {
+	return api.Status{PostgresBackups: key.In(s.Values)}.BackupsOfPostgres(server)
+}
+
+// lateAfter is the age from which the end of an archive is late. An idle server adds to it after markAfter.
+const lateAfter = 2 * markAfter
+
+func warnings(s kind.State) (out []string) {
+	for _, one := range running(s) {
+		b := stateOf(s, one.Name)
+		r, started := b.Latest()
+		switch age := s.Time.Sub(r.Until); {
+		case one.Archive == Waiting:
+			out = append(out, fmt.Sprintf("PostgreSQL server %s waits for its data; if the restore was interrupted, run it again, or `devctl postgres delete %[1]s`", one.Name))
+		case b.Problem != "":
+			out = append(out, fmt.Sprintf("the backups of PostgreSQL server %s fail: %s", one.Name, b.Problem))
+		case started && age > lateAfter:
+			out = append(out, fmt.Sprintf("the backups of PostgreSQL server %s end %s ago; `devctl logs %s` may show why", one.Name, age.Round(time.Minute), one.Service()))
+		}
+	}
+	return out
+}

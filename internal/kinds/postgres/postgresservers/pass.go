@@ -1,0 +1,138 @@
+package postgresservers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/postgres"
+	"devctl/units"
+)
+
+// pass brings the list up to date, and stores what the copies need before they start.
+func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.Event, error) {
+	if len(Key.In(now.Values).All) == 0 && !postgreshost.On(*now.Deployment) {
+		return nil, nil
+	}
+	d, _ := now.Sorted()
+	errs := []error{forgetVolumes(ctx, l, now, d), keepCertificates(ctx, l, postgreshost.Hosts(d))}
+	var stored List
+	clusters := map[string]postgres.Cluster{} // by ID
+	err := Key.Update(ctx, l.Store, func(all *List) error {
+		var kept []Server
+		for _, s := range all.All {
+			if gone(now, s) {
+				if err := errors.Join(l.Forget(ctx, postgres.Prefix(s.PostgresServer)), l.Forget(ctx, secretKeys(s))); err != nil {
+					return err
+				}
+				continue
+			}
+			cluster, err := observe(ctx, l.Controller, now, &s)
+			if err != nil {
+				return err
+			}
+			if _, leads := s.Primary(); leads && cluster.Initialized {
+				s.Founder = 0
+			}
+			s.Restored = s.Restored && len(s.Copies) > 1 && !replicated(s)
+			kept, clusters[s.ID] = append(kept, s), cluster
+		}
+		all.All = kept
+		all.arrange(d, now.Time)
+		stored = *all
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("update the PostgreSQL servers: %w", err)
+	}
+	Key.Set(now.Values, stored)
+	if len(stored.All) > 0 && now.Secrets[usedSecret] == "" {
+		errs = append(errs, l.CreateSecret(ctx, usedSecret))
+	}
+	for _, s := range stored.All {
+		if s.Deleted {
+			continue
+		}
+		errs = append(errs, storePasswords(ctx, l, s), steer(ctx, l, now, s, clusters[s.ID]))
+		wake(k.present)
+		if s.Problem() != "" {
+			wake(k.lacking)
+		}
+	}
+	return nil, errors.Join(errs...)
+}
+
+func wake(worker chan<- struct{}) {
+	select {
+	case worker <- struct{}{}:
+	default:
+	}
+}
+
+// gone reports whether nothing is left of a deleted server on the nodes.
+func gone(now kind.State, s Server) bool {
+	runs := func(a api.Assignment) bool { return a.Service == s.Service() }
+	return s.Deleted && len(postgreshost.Surplus(s.PostgresServer, now.Volumes)) == 0 && !slices.ContainsFunc(now.Assignments, runs)
+}
+
+// forgetVolumes forgets the volumes that were deleted, that have left with their nodes, or that were on a lost disk. A copy whose disk
+// is lost starts empty on the new one.
+func forgetVolumes(ctx context.Context, l kind.Leader, now kind.State, d api.Deployment) error {
+	for volume, location := range now.Volumes {
+		if !slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) }) {
+			continue
+		}
+		node, disk := api.SplitLocation(location)
+		exists := disk == d.Disks[node].ID && slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node })
+		discarded := slices.ContainsFunc(now.Assignments, func(a api.Assignment) bool { return a.Unit == units.DiscardName(volume) && now.Done(a) })
+		if exists && !discarded {
+			continue
+		}
+		if err := l.ForgetVolume(ctx, volume); err != nil {
+			return fmt.Errorf("forget volume %s: %w", volume, err)
+		}
+		delete(now.Volumes, volume)
+	}
+	return nil
+}
+
+func secretKeys(s Server) string { return api.SecretsPrefix + postgres.Secrets(s.PostgresServer) }
+
+// storePasswords gives each password of a server its own key, so that a node can get only those that it needs.
+func storePasswords(ctx context.Context, l kind.Leader, s Server) error {
+	stored, err := l.List(ctx, secretKeys(s))
+	for _, user := range postgres.Users(s.PostgresServer) {
+		name, password := postgres.PasswordName(s.PostgresServer, user), s.admin().Password(user)
+		if err == nil && string(stored[name]) != password {
+			err = l.Store.Put(ctx, secretKeys(s)+name, []byte(password))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("store the passwords of PostgreSQL server %s: %w", s.Name, err)
+	}
+	return nil
+}
+
+// steer gives the Patronis of a server their settings. If the primary is a copy that should go, it lets another one take over.
+func steer(ctx context.Context, l kind.Leader, now kind.State, s Server, cluster postgres.Cluster) (err error) {
+	keys := postgres.Keys(s.PostgresServer)
+	wanted := postgres.SettingsOf(s.PostgresServer, cluster, replicaCanCome(now, s))
+	if _, stays := s.Copy(cluster.Leader()); cluster.Leader() > 0 && !stays {
+		if at := slices.IndexFunc(s.Copies, api.PostgresCopy.InSync); at >= 0 {
+			err = l.Store.Put(ctx, keys+postgres.SwitchoverKey, postgres.Switchover(cluster.Leader(), s.Copies[at].Number))
+		}
+	} else if !reflect.DeepEqual(wanted, cluster.Settings) {
+		text, _ := json.Marshal(wanted) // it is plain data
+		err = l.Store.Put(ctx, keys+postgres.SettingsKey, text)
+	}
+	if err != nil {
+		return fmt.Errorf("configure PostgreSQL server %s: %w", s.Name, err)
+	}
+	return nil
+}

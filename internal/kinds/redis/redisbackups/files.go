@@ -1,0 +1,124 @@
+package redisbackups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redis/rediscluster"
+	"devctl/internal/redis"
+)
+
+// Backups that devctl stores itself are transferred through the API, one shard at a time. Every controller can serve
+// them.
+
+// getShard streams the data of a shard. The file ends with its checksum, so the client knows whether it is complete.
+func (k keeper) getShard(w http.ResponseWriter, r *http.Request) error {
+	shard, err := strconv.Atoi(r.URL.Query().Get("shard"))
+	if err != nil {
+		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("shard=%q is not a number", r.URL.Query().Get("shard"))}
+	}
+	data, err := openShard(r.Context(), k.Controller, shard)
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
+		return refusal
+	} else if err != nil { // not as unavailable: the client would ask again and again, and save no other part
+		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot copy shard %d: %v", shard+1, err)}
+	}
+	httpbody.SendFile(w, r, data, k.Log)
+	return nil
+}
+
+// postKeys writes the keys of one file of a backup. It rejects the first file if the stack has keys.
+func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
+	query := r.URL.Query()
+	name := query.Get("backup")
+	before, err1 := strconv.ParseInt(query.Get("before"), 10, 64)
+	total, err2 := strconv.ParseInt(query.Get("keys"), 10, 64)
+	if _, err := backup.Begun(name); errors.Join(err, err1, err2) != nil {
+		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%q does not name a file of a backup", r.URL.RawQuery)}
+	}
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	shards, err := s.wholeShards()
+	if err != nil {
+		return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+	}
+	if len(shards) == 0 {
+		return errNoCluster
+	}
+	admin, err := rediscluster.Admin(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	if err := k.beginKeys(r.Context(), name, total, primaries(shards), admin); err != nil {
+		return err
+	}
+	done := before
+	restorer := s.restorer(admin, func(keys int) { done += int64(keys) })
+	failed := restorer.Restore(r.Context(), httpbody.Reader(w, r.Body))
+	// Record this even if the client is gone, because the written keys stay.
+	err = kind.Backups.Update(context.WithoutCancel(r.Context()), k.Store, func(b *api.BackupStatus) error {
+		if b.Restore == nil { // a backup has found no keys yet, and has taken the restore as given up
+			b.Restore = sentRestore(name, total)
+		}
+		if b.Restore.Backup != name {
+			return errors.New("another restore has started")
+		}
+		b.Restore.Keys = done
+		if failed == nil && query.Get("last") == "true" {
+			b.Restore.Problem = ""
+		} else if failed != nil {
+			b.Restore.Problem = failed.Error()
+		}
+		return nil
+	})
+	if err := errors.Join(failed, err); err != nil {
+		return err
+	}
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
+	return nil
+}
+
+// beginKeys records that a client restores a backup. A client may continue a restore that it has started. Otherwise the
+// stack must be empty.
+func (k keeper) beginKeys(ctx context.Context, name string, total int64, primaries []string, admin redis.Credentials) error {
+	held, err := redis.CountKeys(ctx, primaries, admin)
+	if err != nil {
+		return &api.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+	}
+	err = kind.Backups.Update(ctx, k.Store, func(b *api.BackupStatus) error {
+		before := b.Restore
+		if before.Running() {
+			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("backup %s is being restored", before.Backup), Hint: "`devctl status` shows how far it is."}
+		}
+		if halfRestored(before) && before.Backup == name {
+			return nil
+		}
+		if held > 0 {
+			return &api.Error{Status: http.StatusConflict, Message: notEmpty(held)}
+		}
+		b.Restore = sentRestore(name, total)
+		return nil
+	})
+	if refusal := (*api.Error)(nil); err != nil && !errors.As(err, &refusal) {
+		return k.Unavailable(ctx, err)
+	}
+	return err
+}
+
+// sentRestore returns the task of a restore whose files come from a client. The leader has no work with it.
+func sentRestore(name string, total int64) *api.BackupTask {
+	now := time.Now()
+	return &api.BackupTask{
+		Backup: name, Begun: now, Ended: now, Of: total, Writing: true, Problem: "devctl has not sent all of its files",
+	}
+}

@@ -1,0 +1,180 @@
+package redishost
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redis/valkey"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/redis"
+	"devctl/units"
+)
+
+// Copies returns the units of the copies of Redis servers.
+func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instance) (out []kind.Unit) {
+	for _, i := range copies {
+		u := copyUnit(i)
+		if d.Images.Source != "" && u.Image != "" {
+			image := serverImage(d, u.Node, i.Server.Engine)
+			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
+				out = append(out, image)
+			}
+			u.Image, u.Needs = "", image.Unit
+		}
+		if awaitsReplica(i, current) || awaitsValkey(i, current) {
+			if before := slices.DeleteFunc(slices.Clone(current), func(a api.Assignment) bool { return a.Unit != u.Unit }); len(before) == 1 {
+				u = kind.Unit{Assignment: before[0]}
+			}
+		}
+		out = append(out, u)
+	}
+	return out
+}
+
+// copyUnit returns the unit of a copy of a Redis server.
+func copyUnit(i schedule.Instance) kind.Unit {
+	unit, address := redis.ServerUnit(i.Service, i.Number), i.Address().String()
+	files := []api.File{redis.At(i.Service.Files[0], address)}
+	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
+	files = append(files, redis.JoinFile(unit.Name, i.Server.Group, address))
+	return kind.Unit{Assignment: i.Assignment(unit, files), Image: i.Service.Image, Reason: fmt.Sprintf("copy %d of %d", i.Number, i.Service.Instances)}
+}
+
+// awaitsReplica reports whether this is the only assigned copy of a durable server that should have more. With its new
+// settings, it would refuse writes until another node can start a copy.
+func awaitsReplica(i schedule.Instance, current []api.Assignment) bool {
+	return i.Server.Durable && i.Server.Copies() > 1 && !slices.ContainsFunc(current, func(a api.Assignment) bool {
+		return a.Service == i.Service.Name && a.Instance != nil && !a.Once() && a.Instance.Number != i.Number
+	})
+}
+
+// awaitsValkey reports whether a copy cannot change to Valkey yet. The primary is the last, because a replica with Redis
+// would delete its data, and then fail to read the new copy. The image can be missing after a restore of etcd.
+func awaitsValkey(i schedule.Instance, current []api.Assignment) bool {
+	if i.Server.Engine != api.EngineValkey {
+		return false
+	}
+	older := func(a api.Assignment) bool {
+		return a.Service == i.Service.Name && !a.Once() && a.Instance.Number != i.Number &&
+			a.Instance.Number <= i.Server.Copies() && !valkey.Runs(a)
+	}
+	return i.Service.Image == "" || i.Number == max(1, i.Server.Primary) && slices.ContainsFunc(current, older)
+}
+
+// sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. They stay where they are.
+// New ones go to other zones, and to main nodes last.
+func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
+	if !slices.ContainsFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 && !s.Deleted }) {
+		return nil
+	}
+	var out []api.Identity
+	d.Nodes = d.Regular(d.Nodes)
+	nodes := slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.Nodes, api.RoleData), kind.Group(d.Nodes, api.RoleMain))
+	if d.Endpoint.Platform.Cloud() { // workers come and go, and the firewall only lets Sentinels run on data nodes
+		nodes = d.VolumeNodes()
+	}
+	runs := map[string]bool{}
+	for _, a := range current {
+		runs[a.Node] = runs[a.Node] || a.Service == api.ServiceSentinel
+	}
+	rank := func(n api.Identity) []int {
+		near := slices.ContainsFunc(out, func(o api.Identity) bool { return o.Zone == n.Zone })
+		away := slices.Contains(d.Silent, n.Name) || slices.Contains(d.Lost, n.Name)
+		return []int{kind.Bit(!runs[n.Name]), kind.Bit(away), kind.Bit(near)}
+	}
+	for len(nodes) > 0 && len(out) < api.Sentinels {
+		best := slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
+		out = append(out, best)
+		nodes = slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name == best.Name })
+	}
+	return out
+}
+
+// Sentinels returns the units of the Redis Sentinels, and their addresses (host:port).
+func Sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, addresses []string) {
+	image := d.Images.Of(d.Redis.Engine)
+	for _, n := range sentinelNodes(d, current) {
+		unit := redis.SentinelUnit(image)
+		at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Copies() > 1 })
+		files, dirs := redis.SentinelFiles(d.Servers[at].Manager)
+		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Service: api.ServiceSentinel}
+		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: "replaces failed primaries of Redis servers"})
+		addresses = append(addresses, net.JoinHostPort(n.Address, strconv.Itoa(api.SentinelPort)))
+	}
+	return out, addresses
+}
+
+// Borrowed returns a volume of the services that has the name of one of the server's copies, or "" if there is none. It would be
+// deleted with that copy.
+func Borrowed(services []api.Service, server api.RedisServer) string {
+	for _, s := range services {
+		for _, v := range s.Volumes {
+			if server.CopyOf(v.Name) > 0 {
+				return v.Name
+			}
+		}
+	}
+	return ""
+}
+
+// Discards returns the units that delete the data of deleted servers and copies, after their instances have ended.
+func Discards(d api.Deployment, current []api.Assignment) []kind.Unit {
+	var out []kind.Unit
+	volumes := slices.Sorted(maps.Keys(d.Volumes))
+	for _, s := range d.Servers {
+		first, _ := slices.BinarySearch(volumes, s.Service())
+		for _, volume := range volumes[first:] {
+			if !strings.HasPrefix(volume, s.Service()) {
+				break
+			}
+			number := s.CopyOf(volume)
+			runs := func(a api.Assignment) bool {
+				return a.Service == s.Service() && !a.Once() && a.Instance.Number == number
+			}
+			if number == 0 || !s.Deleted && number <= s.Copies() || slices.ContainsFunc(current, runs) {
+				continue
+			}
+			node, _ := api.SplitLocation(d.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
+			unit := units.Discard(volume, units.InstanceName(api.Service{Name: s.Service()}, number), d.Disks[node].ID)
+			a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Service: s.Service(), Instance: &api.Instance{Run: -1}}
+			reason := "somebody has deleted " + s.Name
+			if !s.Deleted {
+				reason = s.Name + " has fewer replicas"
+			}
+			out = append(out, kind.Unit{Assignment: a, Reason: reason})
+		}
+	}
+	return out
+}
+
+// serverImage returns the unit that downloads an engine for all Redis servers of a data node. Unlike that of the Redis Cluster, it
+// waits for the disk.
+func serverImage(d api.Deployment, node string, engine api.Engine) kind.Unit {
+	unit := units.Image(string(cmp.Or(engine, api.EngineRedis))+"_servers", d.Images.Of(engine), d.Images.Source)
+	a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Needs: units.DiskName(d.Disks[node].ID)}
+	return kind.Unit{Assignment: a, Reason: "a Redis server there needs it"}
+}
+
+// Refillable reports whether a volume was on a disk that is replaced, and belongs to a Redis server that still has another copy.
+func Refillable(d api.Deployment, volume string) bool {
+	node, disk := api.SplitLocation(d.Volumes[volume])
+	if now := d.Disks[node].ID; now == "" || now == disk {
+		return false
+	}
+	for _, s := range d.Servers {
+		for number := 1; s.CopyOf(volume) > 0 && number <= s.Copies(); number++ {
+			if node, disk := api.SplitLocation(d.Volumes[api.CopyVolume(s.Service(), number)]); disk != "" && disk == d.Disks[node].ID {
+				return true
+			}
+		}
+	}
+	return false
+}

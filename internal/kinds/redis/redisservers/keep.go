@@ -1,0 +1,75 @@
+package redisservers
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redis/redishost"
+	"devctl/units"
+)
+
+// keepServers marks Redis servers whose time is over as deleted. It forgets the deleted data of servers and copies, and then the deleted
+// servers. It also forgets a copy's data on a lost disk, so that the copy starts on the new one.
+func keepServers(ctx context.Context, l kind.Leader, s *state) error {
+	clock := l.Now()
+	discarded := map[string]bool{} // units that have deleted their volume
+	for _, a := range s.Assignments {
+		discarded[a.Unit] = discarded[a.Unit] || a.Once() && s.Done(a)
+	}
+	target := s.Target()
+	for _, volume := range slices.Sorted(maps.Keys(s.Volumes)) {
+		ours := func(one server) bool { return one.CopyOf(volume) > 0 }
+		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, ours)
+		node, _ := api.SplitLocation(s.Volumes[volume])
+		unwanted := func(one server) bool { return ours(one) && (one.Deleted || one.CopyOf(volume) > one.Copies()) }
+		if !slices.ContainsFunc(target.AllNodes(), func(n api.Identity) bool { return n.Name == node }) { // it took its data with it
+			deleted = slices.ContainsFunc(s.servers.All, unwanted)
+		}
+		if !deleted && !redishost.Refillable(target, volume) {
+			continue
+		}
+		if err := l.ForgetVolume(ctx, volume); err != nil {
+			return fmt.Errorf("forget volume %s: %w", volume, err)
+		}
+		delete(s.Volumes, volume)
+	}
+	gone := func(one server) bool {
+		if !one.Deleted {
+			return false
+		}
+		runs := slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
+		return !runs && !s.hasData(one)
+	}
+	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
+	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
+		return nil
+	}
+	hash, err := manager(ctx, l.Controller, *s) // for the servers of an older devctl
+	if err != nil {
+		return fmt.Errorf("update the Redis servers: %w", err)
+	}
+	err = Key.Update(ctx, l.Store, func(all *List) error {
+		all.All = slices.DeleteFunc(all.All, func(one server) bool {
+			// One that was requested in the meantime has not run yet.
+			return slices.Contains(s.servers.All, one) && gone(one)
+		})
+		for i := range all.All {
+			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), hash
+		}
+		s.servers = *all
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("update the Redis servers: %w", err)
+	}
+	return nil
+}
+
+// hasData reports whether a copy of the server has a volume.
+func (s state) hasData(one server) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.Volumes)), func(volume string) bool { return one.CopyOf(volume) > 0 })
+}

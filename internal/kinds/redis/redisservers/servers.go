@@ -1,0 +1,362 @@
+package redisservers
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redis/redishost"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/redis"
+	"devctl/internal/redis/mrredis"
+)
+
+// server is a Redis server on request, with its password. Only controllers can read it.
+type server struct {
+	api.RedisServer
+	Password string `json:"password"`
+	Caller   string `json:"caller,omitempty"`  // address of the page's visitor who got it
+	Request  string `json:"request,omitempty"` // ID of the request that has created it
+}
+
+// List contains all Redis servers on request, as stored in etcd.
+type List struct {
+	Started  int64    `json:"started"` // from the page, so far
+	All      []server `json:"all"`
+	LastPort int      `json:"lastPort,omitempty"` // that a new server got
+	// Gone are the deleted instances of mr-redis. Its clients expect to see them.
+	Gone []mrredis.Instance `json:"gone,omitempty"`
+
+	published []int // ports of the stack's own services, which no new server gets
+}
+
+const (
+	minServerMemory = 3 << 20 // an empty Redis takes 1 MiB of it
+	maxReplicas     = 100     // as in the clients of mr-redis
+)
+
+// Requested returns the Redis servers without their passwords.
+func (all List) Requested() []api.RedisServer {
+	var out []api.RedisServer
+	for _, one := range all.All {
+		out = append(out, one.RedisServer)
+	}
+	return out
+}
+
+// AddTo implements kind.Part.
+func (all List) AddTo(d *api.Deployment) { d.Servers = all.Requested() }
+
+// readServer reads a request for a Redis server, and the state.
+func (k *keeper) readServer(r *http.Request) (req api.RedisServerRequest, s state, err error) {
+	if err := httpbody.ReadJSON(r, &req); err != nil {
+		return req, s, err
+	}
+	req.ID = fmt.Sprintf("%.64s", r.URL.Query().Get("request"))
+	if s, err = look(r.Context(), k.Controller); err != nil {
+		err = k.Unavailable(r.Context(), err)
+	}
+	return req, s, err
+}
+
+// storeServer changes a server as requested, and lets put add it to the list or replace it there.
+func (k *keeper) storeServer(ctx context.Context, s state, one *server, req api.RedisServerRequest, put func(*List, *server) error) error {
+	if err := k.fit(ctx, s, one, req); err != nil {
+		return err
+	}
+	return k.changeServers(ctx, func(all *List) error {
+		before, _ := all.find(one.Name) // a new server had nothing
+		all.published, _ = api.PublishedPorts(s.Deployment.Services)
+		if err := put(all, one); err != nil || one.Memory <= before.Memory && one.Copies() <= before.Copies() {
+			return err
+		}
+		return s.checkRoom(all, one.RedisServer)
+	})
+}
+
+// updateServer changes an existing server. What the request leaves out stays as it is stored, because another request may have
+// changed it meanwhile.
+func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api.RedisServerRequest) error {
+	if silent := s.silentHost(one.RedisServer); silent != "" && req.Memory != 0 && req.Memory != one.Memory {
+		return &api.Error{Status: http.StatusConflict, Hint: "Try again when `devctl status` lists it as ready.",
+			Message: fmt.Sprintf("Redis server %s has data on %s, which does not respond, so its memory cannot change", one.Name, silent)}
+	}
+	return k.storeServer(ctx, s, one, req, func(all *List, one *server) error {
+		at := slices.IndexFunc(all.All, func(o server) bool { return o.Hash == one.Hash && !o.Deleted })
+		if at < 0 {
+			return noServer(one.Name)
+		}
+		stored := &all.All[at]
+		stored.apply(req)
+		stored.Manager = one.Manager
+		*one = *stored
+		return nil
+	})
+}
+
+// silentHost returns a node that has a copy of the server and does not respond, or "" if there is none.
+func (s state) silentHost(one api.RedisServer) string {
+	for _, a := range s.Assignments {
+		if _, live := s.Node(a.Node); a.Service == one.Service() && !a.Once() && !live {
+			return a.Node
+		}
+	}
+	return ""
+}
+
+// apply sets the memory, the engine and the replicas that a request names.
+func (one *server) apply(req api.RedisServerRequest) {
+	one.Memory = cmp.Or(req.Memory, one.Memory)
+	one.Engine = cmp.Or(req.Engine.Stored(), one.Engine)
+	if req.Replicas != nil {
+		if one.Copies() == 1 && *req.Replicas > 0 { // the Sentinels may remember replicas that it had before
+			one.Group = one.Name + "-" + strings.ToLower(rand.Text()[:8])
+		}
+		one.Replicas = *req.Replicas
+	}
+}
+
+// fit changes a server as requested. It refuses what cannot run in the stack.
+func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisServerRequest) (err error) {
+	if s.servers.index(one.Name) < 0 && s.Deployment != nil { // a new one
+		req.Engine = cmp.Or(req.Engine, s.Deployment.Redis.Engine)
+	}
+	if err := s.checkEngine(one.RedisServer, req.Engine); err != nil {
+		return err
+	}
+	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, patience) })
+	if req.Memory != 0 && req.Memory < one.Memory {
+		info, err := ask()
+		if (err != nil || !serves(info)) && s.hasData(*one) {
+			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
+				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
+		}
+		if used := info.Number("used_memory"); used > req.Memory {
+			return &api.Error{Status: http.StatusConflict, Hint: "Delete keys first, or ask for more memory.",
+				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
+		}
+		if held := info.Number("used_memory_rss"); held > redis.ServerLimit(req.Memory) { // the kernel would kill it
+			return &api.Error{Status: http.StatusConflict, Hint: "Try again in a minute, or ask for more memory.",
+				Message: fmt.Sprintf("Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB", one.Name, held>>20+1, req.Memory>>20)}
+		}
+	}
+	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
+		// A primary that was replaced while it hung keeps its role for some seconds. Silent Sentinels must not keep a server from
+		// dropping lost replicas.
+		replaced, _ := redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary])
+		if info, _ := ask(); info["role"] != "master" || replaced {
+			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
+				Message: fmt.Sprintf("Redis server %s has no primary now, so only a replica may have its data", one.Name)}
+		}
+	}
+	alone := one.Replicas == 0 && one.Restoring == "" // what exists or existed may stay as it is
+	one.apply(req)
+	if err := s.checkServer(one.RedisServer); err != nil {
+		return err
+	}
+	if d := s.Deployment; alone && one.Replicas > 0 && d.Endpoint.Platform.Cloud() && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
+		return &api.Error{Status: http.StatusConflict, Hint: "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
+			Message: fmt.Sprintf("Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)}
+	}
+	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
+		return k.Unavailable(ctx, err)
+	}
+	return nil
+}
+
+// serves reports whether a copy has all data of its server.
+func serves(info redis.Fields) bool { return info["loading"] == "0" && info["role"] == "master" }
+
+// manager returns the hash of the password with which devctl manages the servers. It creates the password for the first of them.
+func manager(ctx context.Context, c kind.Controller, s state) (hash string, err error) {
+	if s.manager != "" {
+		return api.HashOf(s.manager), nil
+	}
+	if err := c.CreateSecret(ctx, api.SecretServers); err != nil {
+		return "", err
+	}
+	password, err := c.Secret(ctx, api.SecretServers)
+	return api.HashOf(password), err
+}
+
+// postServer creates a Redis server. The answer says how to reach it, and comes before it runs.
+func (k *keeper) postServer(w http.ResponseWriter, r *http.Request) error {
+	req, s, err := k.readServer(r)
+	if err != nil {
+		return err
+	}
+	one := newServer(req, s.Time)
+	if err := k.storeServer(r.Context(), s, &one, req, (*List).add); err != nil {
+		return err
+	}
+	k.Record(r, "Redis server %s created", one.Name)
+	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: one.RedisServer, State: api.ServerStarting, Password: one.Password})
+	return nil
+}
+
+// putServer changes the memory, the engine or the number of replicas of a Redis server.
+func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
+	req, s, err := k.readServer(r)
+	if err != nil {
+		return err
+	}
+	wanted, err := s.servers.find(s.servers.resolve(req.Name))
+	if err != nil {
+		return err
+	}
+	if err := k.updateServer(r.Context(), s, &wanted, req); err != nil {
+		return err
+	}
+	k.Record(r, "Redis server %s changed", wanted.Name)
+	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: wanted.RedisServer, State: api.ServerStarting, Password: wanted.Password})
+	return nil
+}
+
+// find returns the server with the given name, unless it is deleted.
+func (all List) find(name string) (server, error) {
+	i := slices.IndexFunc(all.All, func(one server) bool { return one.Name == name && !one.Deleted })
+	if i < 0 {
+		return server{}, noServer(name)
+	}
+	return all.All[i], nil
+}
+
+// newServer returns a server with a random password. It has no port yet.
+func newServer(req api.RedisServerRequest, now time.Time) server {
+	password := strings.ToLower(rand.Text())
+	return server{
+		RedisServer: api.RedisServer{Name: req.Name, Memory: req.Memory, Durable: req.Durable, Hash: api.HashOf(password), Created: now.UTC().Truncate(time.Second)},
+		Password:    password,
+		Request:     req.ID,
+	}
+}
+
+// add gives the server a port, unless it has a free one, and adds it.
+func (all *List) add(one *server) error {
+	no := func(hint, format string, args ...any) error {
+		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...), Hint: hint}
+	}
+	for _, other := range all.All {
+		switch {
+		case other.Name == one.Name && other.Deleted:
+			return no("Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
+		case other.Name == one.Name && other.Request != "" && other.Request == one.Request:
+			*one = other
+			return nil
+		case other.Name == one.Name:
+			return no(fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
+		}
+	}
+	if one.Port = all.freePort(one.Port); one.Port == 0 {
+		return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
+	}
+	all.All, all.LastPort = append(all.All, *one), one.Port
+	return nil
+}
+
+// freePort returns the preferred port if it is free, or else another one, or 0 if there is none. The open ports take turns, because
+// clients of a deleted server may still try its port.
+func (all List) freePort(preferred int) int {
+	taken, open := map[int]bool{}, api.EndOfBlock(api.FirstServerPort)
+	for _, one := range all.All {
+		taken[one.Port], open = true, max(open, api.EndOfBlock(one.Port))
+	}
+	for _, ports := range [][2]int{{preferred, preferred}, {all.LastPort + 1, open}, {api.FirstServerPort, api.LastServerPort}} {
+		for port := max(ports[0], api.FirstServerPort); port <= min(ports[1], api.LastServerPort); port++ {
+			if !taken[port] && !slices.Contains(all.published, port) {
+				return port
+			}
+		}
+	}
+	return 0
+}
+
+// checkServer refuses a server that cannot run in the stack.
+func (s state) checkServer(req api.RedisServer) error {
+	no := func(status int, hint, format string, args ...any) error {
+		return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
+	}
+	switch err := api.CheckRedisServer(req.Name); {
+	case err != nil:
+		return no(http.StatusBadRequest, "", "%v", err)
+	case req.Memory < minServerMemory:
+		return no(http.StatusBadRequest, "", "%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
+	case req.Replicas < 0 || req.Replicas > maxReplicas:
+		return no(http.StatusBadRequest, "", "a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
+	case s.Deployment == nil:
+		return no(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
+	case s.Deployment.Endpoint.Platform.Cloud() && len(s.Deployment.Disks) == 0:
+		return no(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
+	case strings.HasPrefix(s.Deployment.Endpoint.Address, "198.19."):
+		return no(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
+	}
+	// A volume that no service uses may exist: somebody has restored a backup.
+	if volume := redishost.Borrowed(s.Deployment.Services, req); volume != "" {
+		return no(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
+	}
+	return nil
+}
+
+// checkRoom refuses a new or changed server if the nodes have no room for it. all is the list that is about to be stored, so
+// requests at the same time cannot get the same room.
+func (s state) checkRoom(all *List, req api.RedisServer) error {
+	target := s.Target()
+	if all.AddTo(&target); schedule.Roomy(target) {
+		return nil
+	}
+	target, current := s.Sorted()
+	all.AddTo(&target)
+	if why := schedule.NoRoom(target, current, req); why != "" {
+		return &api.Error{Status: http.StatusConflict, Message: why, Hint: target.RoomHint()}
+	}
+	return nil
+}
+
+// deleteServer marks a Redis server as deleted. The leader then deletes its data.
+func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request) error {
+	name := r.URL.Query().Get("name")
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	if s.Deployment != nil {
+		if user := userOf(s.Target(), name); user != "" {
+			return kind.Refuse(http.StatusConflict, "Remove its line x-devctl.redis, and run `devctl deploy`.",
+				"service %s uses it", user)
+		}
+	}
+	if err := k.changeServers(r.Context(), func(all *List) error { return all.discard(name) }); err != nil {
+		return err
+	}
+	k.Record(r, "Redis server %s deleted", name)
+	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
+	return nil
+}
+
+// discard marks a server as deleted.
+func (all *List) discard(name string) error {
+	i := all.index(name)
+	if i < 0 {
+		return noServer(name)
+	}
+	if one := all.All[i]; one.Instance != "" && !one.Deleted {
+		old := newInstance(one.RedisServer, one.Instance)
+		old.Status = mrredis.Deleted
+		all.Gone = append(all.Gone[max(0, len(all.Gone)+1-maxDeleted):], old)
+	}
+	all.All[i].Deleted = true
+	return nil
+}
+
+func noServer(name string) error {
+	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no Redis server %q", name), Hint: "`devctl redis list` shows all."}
+}

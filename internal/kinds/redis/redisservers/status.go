@@ -1,0 +1,177 @@
+package redisservers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/redis/valkey"
+	"devctl/internal/redis"
+)
+
+// getServers describes one Redis server with its password, or all without, or those that need a node.
+func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	if node := r.URL.Query().Get("needing"); node != "" {
+		httpbody.WriteJSON(w, http.StatusOK, s.needing(r.Context(), node))
+		return nil
+	}
+	name := s.servers.resolve(r.URL.Query().Get("name"))
+	out := []api.RedisServerStatus{}
+	for _, one := range s.servers.All {
+		switch {
+		case name == "":
+			out = append(out, s.serverStatus(one.RedisServer))
+		case name == one.Name:
+			st := s.serverStatus(one.RedisServer)
+			st.Password = one.Password
+			out = append(out, st)
+		}
+	}
+	if name != "" && len(out) == 0 {
+		return noServer(name)
+	}
+	httpbody.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
+// getList describes all Redis servers for viewers, who do not even get the hashes of passwords.
+func (k *keeper) getList(w http.ResponseWriter, r *http.Request) error {
+	s, err := look(r.Context(), k.Controller)
+	if err != nil {
+		return k.Unavailable(r.Context(), err)
+	}
+	out := make([]api.RedisServerStatus, len(s.servers.All))
+	for i, one := range s.servers.All {
+		out[i] = s.serverStatus(one.RedisServer)
+		out[i].Hash, out[i].Manager = "", ""
+	}
+	httpbody.WriteJSON(w, http.StatusOK, out)
+	return nil
+}
+
+func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
+	st := api.RedisServerStatus{RedisServer: one, State: api.ServerStarting}
+	if s.Deployment != nil {
+		st.TLS = one.TLSWith(s.Deployment.Balancer)
+	}
+	config := redis.Server(one, "").Files[0].Content
+	service, copies, ready := one.Service(), 0, 0
+	for _, a := range s.Assignments {
+		if a.Service != service || a.Once() {
+			continue
+		}
+		copies++
+		primary := a.Instance.Number == max(1, one.Primary)
+		if primary {
+			st.Node = a.Node
+		} else {
+			st.ReplicaNodes = append(st.ReplicaNodes, a.Node)
+		}
+		u := s.Units[a.Node][a.Unit]
+		_, live := s.Node(a.Node)
+		// After a change, the old configuration is still assigned for a moment.
+		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
+		latest = latest && valkey.Runs(a) == (one.Engine == api.EngineValkey)
+		switch {
+		case !live:
+			st.Problem = a.Node + " does not respond"
+		case s.Done(a) && latest:
+			ready++
+			if primary {
+				st.State = api.ServerRunning
+			}
+		default:
+			st.Problem = cmp.Or(u.Message, "it starts on "+a.Node)
+		}
+	}
+	switch {
+	case one.Deleted:
+		st.State = api.ServerDeleting
+	case st.Node == "":
+		st.Problem = "no " + s.Deployment.VolumeHost() + " runs it yet" + s.awaited()
+	case one.PerNode > 0 && copies <= one.Replicas && copies >= one.PerNode*len(new(s.Target()).VolumeNodes()):
+		st.Problem = fmt.Sprintf("it has %d of %d replicas: its Distribution of %d needs more %ss", copies-1, one.Replicas, one.PerNode, s.Deployment.VolumeHost())
+	case copies != 1+one.Replicas:
+		st.Problem = fmt.Sprintf("it has %d replicas, and gets %d", copies-1, one.Replicas) + s.awaited()
+	}
+	st.Awaits = s.awaits(st, ready)
+	return st
+}
+
+// copies returns the addresses (host:port) of a server's copies on nodes that respond, by their numbers.
+func (s state) copies(one api.RedisServer) map[int]string {
+	out, service := map[int]string{}, one.Service()
+	for _, a := range s.Assignments {
+		if a.Service != service || a.Once() {
+			continue
+		}
+		if n, live := s.Node(a.Node); live {
+			out[a.Instance.Number] = net.JoinHostPort(n.Address, strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
+		}
+	}
+	return out
+}
+
+// primary returns the address of a server's primary. On clouds, main nodes cannot reach it through the endpoint.
+func (s state) primary(one api.RedisServer) (string, error) {
+	if address := s.copies(one)[max(1, one.Primary)]; address != "" {
+		return address, nil
+	}
+	return "", fmt.Errorf("it does not run: %s", s.serverStatus(one).Problem)
+}
+
+// patience is how often a busy server is asked before a decision. Each attempt takes a second.
+const patience = 8
+
+// info returns what a server's primary says about itself.
+func (s state) info(ctx context.Context, one api.RedisServer, attempts int) (redis.Fields, error) {
+	address, err := s.primary(one)
+	if err != nil {
+		return nil, err
+	}
+	return insist(attempts, func() (redis.Fields, error) { return redis.Info(ctx, address, redis.Manager(s.manager)) })
+}
+
+// insist asks a server again while it is too busy to answer.
+func insist[T any](attempts int, ask func() (T, error)) (T, error) {
+	for ; ; attempts-- {
+		if answer, err := ask(); attempts <= 1 || !isTimeout(err) {
+			return answer, err
+		}
+	}
+}
+
+func isTimeout(err error) bool {
+	var slow net.Error
+	return errors.As(err, &slow) && slow.Timeout()
+}
+
+// awaited returns the end of a sentence about a server that lacks copies, or "" if all nodes for servers respond.
+func (s state) awaited() string {
+	names := slices.Clone(s.Spares)
+	if s.Deployment != nil {
+		for _, n := range s.Deployment.VolumeNodes() {
+			names = append(names, n.Name)
+		}
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		_, live := s.Node(name)
+		return live
+	})
+	if len(names) == 0 {
+		return ""
+	}
+	return "; waiting for " + strings.Join(names, ", ") + " to start"
+}

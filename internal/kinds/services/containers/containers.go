@@ -1,0 +1,107 @@
+// Package containers checks the services from Compose files and makes their units. Package schedule chooses their nodes, and package
+// routes leads to them.
+package containers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/redis/redishost"
+	"devctl/internal/kinds/schedule"
+)
+
+// Kind is all of these services. Their secrets have names of their own, which each worker may read.
+var Kind = kind.Kind{Role: api.RoleWorker, Ports: ports, Rights: rights, Units: place, Obstacles: obstacles, Supports: supports, Status: status, Commands: commands}
+
+func ports(d api.Deployment) (out []kind.Port) {
+	for _, role := range kind.Hosts(d) {
+		out = append(out, kind.Open("instances", role, api.FirstInstancePort, api.LastInstancePort, kind.Hosts(d)...))
+	}
+	return out
+}
+
+// rights lets workers read the secrets of all services, because these run on any of them. A data node gets those of its own units.
+func rights(role api.Role, assigned []api.Assignment) (out []kind.Right) {
+	switch role {
+	case api.RoleWorker:
+		return []kind.Right{{Key: api.SecretsPrefix + api.InstancePrefix, Prefix: true}}
+	case api.RoleMain:
+		return nil
+	}
+	for _, a := range assigned {
+		for _, f := range a.Files {
+			for _, found := range secretIn.FindAllStringSubmatch(f.Content, -1) {
+				if SecretName.MatchString(found[1]) || found[1] == api.SecretServers {
+					out = append(out, kind.Right{Key: api.SecretsPrefix + found[1]})
+				}
+			}
+		}
+	}
+	return out
+}
+
+// tooLarge returns the new services whose memory no node has.
+func tooLarge(d api.Deployment, current []api.Assignment) (out []string) {
+	for _, s := range d.Services {
+		nodes := schedule.NodesFor(d, s)
+		var refusals []string
+		for _, n := range nodes {
+			if size, known := d.Sizes[n.Name]; known && size < s.Memory {
+				refusals = append(refusals, fmt.Sprintf("%s has %d MiB", n.Name, size>>20))
+			}
+		}
+		if len(refusals) == max(1, len(nodes)) && !slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Service == s.Name }) {
+			out = append(out, fmt.Sprintf("no node has the %d MiB in the memory limit of %s: %s", s.Memory>>20, s.Name, strings.Join(refusals, ", ")))
+		}
+	}
+	return out
+}
+
+// obstacles returns the services whose memory or volumes no node of d has, and the limits that the services exceed.
+func obstacles(d api.Deployment, current []api.Assignment) []string {
+	if err := CheckLimits(d.Services); err != nil {
+		return []string{err.Error()} // the other checks look at each instance
+	}
+	out := tooLarge(d, current)
+	for _, s := range d.Servers {
+		if volume := redishost.Borrowed(d.Services, s); volume != "" {
+			out = append(out, fmt.Sprintf("a service uses the volume %s, and this name belongs to Redis server %s", volume, s.Name))
+		}
+	}
+	users := api.VolumeUsers(d.Services)
+	all := slices.Clone(users)
+	for _, s := range schedule.Servers(d) {
+		for number := range s.Instances {
+			all = append(all, schedule.CopyOf(s, number+1))
+		}
+	}
+	for _, s := range all {
+		owner, first := "", ""
+		for _, v := range s.Volumes {
+			node, disk := api.SplitLocation(schedule.VolumeHome(users, d.Volumes, v)) // a new one goes where the others of its services are
+			switch {
+			case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
+				out = append(out, fmt.Sprintf("%s needs volume %s, but the stack has no disks (devctl:nodes.data.disk)", s.Name, v.Name))
+			case node == "", redishost.Refillable(d, v.Name):
+			case owner != "" && owner != node:
+				out = append(out, fmt.Sprintf("%s needs volume %s on %s and volume %s on %s", s.Name, first, owner, v.Name, node))
+			case d.Volumes[v.Name] == "":
+				owner, first = node, v.Name
+			case d.IsSpare(node) && !api.IsRedisServer(s.Name):
+				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and a spare node only runs Redis servers", s.Name, v.Name, node))
+			case !slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node }):
+				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
+			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
+				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", api.ServerOf(s.Name), disk, node))
+			case disk != d.Disks[node].ID:
+				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume rm %[2]s`)", s.Name, v.Name, disk, node))
+			default:
+				owner, first = node, v.Name
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,68 @@
+package containers
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/redis/redishost"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/services/routes"
+	"devctl/units"
+)
+
+// place returns the instances of all services, behind the proxies that lead to them.
+func place(d api.Deployment, current []api.Assignment) []kind.Unit {
+	out := redishost.Discards(d, current)
+	if len(d.Services)+len(schedule.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
+		return append(out, disks(d, "")...)
+	}
+	d.Services = postgreshost.Connect(d)
+	d.Services = redishost.Connect(d)
+	p := schedule.New(d, current)
+	all := p.Instances
+	own, copies := all, []schedule.Instance(nil) // the servers are the last services
+	if first := slices.IndexFunc(all, func(i schedule.Instance) bool { return i.Server != nil }); first >= 0 {
+		own, copies = all[:first], all[first:]
+	}
+	watchers, watching := redishost.Sentinels(d, current)
+	out = slices.Concat(out, watchers, routes.Units(d, current, own, copies, watching), disks(d, units.ServicesProxyName))
+	for _, i := range own {
+		unit := units.Instance(i.Service, i.Node.Address, i.Reach)
+		reason := fmt.Sprintf("instance %d of %d", i.Number, i.Service.Instances)
+		out = append(out, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
+	}
+	return slices.Concat(out, redishost.Copies(d, current, copies), runs(d, p, current))
+}
+
+// AsAssigned returns a service with the disk and the files that it has in one of its units.
+func AsAssigned(s api.Service, a api.Assignment) api.Service {
+	s.Disk, s.Files = a.Instance.Disk, postgreshost.FilesOf(s, a)
+	return s
+}
+
+// files returns the firewall, the environment and the files of an instance.
+func files(d api.Deployment, i schedule.Instance, unit string) []api.File {
+	var b strings.Builder
+	if restarted := i.Service.Control.Restarted; restarted != "" { // another file replaces the container
+		fmt.Fprintf(&b, "# restart %.12s\n", api.HashOf(restarted))
+	}
+	for _, key := range slices.Sorted(maps.Keys(i.Service.Environment)) {
+		fmt.Fprintf(&b, "%s=%s\n", key, i.Service.Environment[key])
+	}
+	bus := fmt.Sprintf("%d-%d", api.RedisBusPort(1), api.RedisBusPort(api.MaxShards))
+	out := []api.File{
+		{Path: path.Join(api.ServicesDir, unit, units.FirewallFile), Mode: 0o400, Content: units.Firewall(i.Service, unit, routes.StackNetwork(d).String(), bus) + units.Unready(i.Reach)},
+		{Path: path.Join(api.ServicesDir, unit, units.EnvironmentFile), Mode: 0o400, Content: b.String()},
+	}
+	for n, f := range i.Service.Files {
+		f.Path = path.Join(api.ServicesDir, unit, units.InstanceFile(n))
+		out = append(out, f)
+	}
+	return append(out, units.TextFiles(i.Service.Process, unit)...)
+}

@@ -1,0 +1,47 @@
+package routes
+
+import (
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds/web/front"
+	"devctl/internal/kinds/web/login"
+	"devctl/internal/proxy/haproxy"
+)
+
+// frontOf returns the sites of the deployment, each with the instances of its service's listener.
+func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
+	if !front.Used(d) {
+		return haproxy.Front{}
+	}
+	out := haproxy.Front{Certificates: front.Certificates(d), Thumbprint: front.Thumbprint(d), Trusted: d.Endpoint.TrustedProxies, Gate: login.Gate(d)}
+	console := d.ConsoleHost()
+	if console != "" { // the gate leads its requests to the controllers
+		out.Sites = []haproxy.Site{{Site: api.Site{Host: console, Port: api.ConsolePort}, Service: login.ConsoleService}}
+	}
+	for _, s := range d.Services {
+		for _, wanted := range s.Sites {
+			if wanted.Host == console { // a failed deployment has returned to services from before the console
+				continue
+			}
+			wanted.Port = s.PortOf(wanted)
+			site := haproxy.Site{Site: wanted, Service: s.Name}
+			if at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port }); at >= 0 {
+				site.HTTP2, site.Instances = all[at].HTTP2, all[at].Instances
+			}
+			out.Sites = append(out.Sites, site)
+		}
+	}
+	return out
+}
+
+// withoutFrontPorts takes the ports of the front from the instances that still publish them. The kernel would divide the clients between both.
+func withoutFrontPorts(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+	if !front.Used(d) {
+		return all
+	}
+	for i := range all {
+		all[i].Published = slices.DeleteFunc(all[i].Published, func(port int) bool { return port == api.HTTPPort || port == api.HTTPSPort })
+	}
+	return all
+}

@@ -1,0 +1,299 @@
+// Package routes configures the proxy that leads to the stack's services and Redis servers, and keeps its routes up to date on the nodes.
+package routes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/web/balancer"
+	"devctl/internal/kinds/web/login"
+	"devctl/internal/proxy/haproxy"
+	"devctl/internal/redis"
+	"devctl/units"
+)
+
+// SSHPort belongs to the machines of clouds, on all of their addresses.
+const SSHPort = 22
+
+// Units returns the proxies. They lead to the instances of the stack's own services, and to those copies of Redis servers that the
+// sentinels (host:port) name.
+func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.Instance, sentinels []string) (out []kind.Unit) {
+	ports := serverPorts(d, copies)
+	old := leaving(d, own, current)
+	reachable := slices.Concat(withoutHeldPorts(own, old), old)
+	slices.SortStableFunc(reachable, func(a, b schedule.Instance) int {
+		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), cmp.Compare(a.Number, b.Number))
+	})
+	services := withoutFrontPorts(d, withoutNodePorts(listeners(reachable, d.Endpoint.TrustedProxies), current))
+	front := frontOf(d, services)
+	routes := slices.Concat(withoutSSH(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
+	out = relays(d, reachable)
+	shared := append(hosts(reachable), networkMap(d, current, own, routes)...)
+	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
+		shared = append(shared, redis.SentinelsFile(sentinels))
+	}
+	proxy := map[api.Role][]api.File{api.RoleWorker: slices.Concat(front.ServicesFiles(routes, ports), shared)}
+	if len(d.Disks) > 0 {
+		proxy[api.RoleData] = slices.Concat(haproxy.ServicesFiles(slices.Concat(unpublished(routes), toServers(d, current, ports), atEndpoint(d, toPrimaries(d))), haproxy.Servers{}), shared)
+	}
+	hashes := map[api.Role]map[string]string{api.RoleWorker: api.Share(proxy[api.RoleWorker]), api.RoleData: api.Share(proxy[api.RoleData])}
+	public := ""
+	if d.Endpoint.Platform.Cloud() {
+		public = d.Endpoint.Address
+	}
+	unit := haproxy.ServicesUnit(d.Images.HAProxy, public)
+	for _, w := range slices.Concat(kind.Group(d.Nodes, api.RoleWorker), kind.Group(d.VolumeNodes(), api.RoleData)) {
+		a := api.Assignment{Node: w.Name, Unit: unit.Name, Text: unit.Text, Files: proxy[w.Role], Shared: hashes[w.Role], Service: api.ServiceProxy, Reloads: true}
+		out = append(out, kind.Unit{Assignment: a, Image: d.Images.HAProxy, Reason: "leads to the stack's own services"})
+	}
+	return out
+}
+
+// leaving returns the instances that are no longer wanted, or that still have ports that are not. They serve until they end. A copy
+// of a Redis server does not: it is a replica, or the whole server is deleted.
+func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignment) []schedule.Instance {
+	stays := map[[2]string]map[int]int{} // ports by node and unit
+	for _, i := range wanted {
+		stays[[2]string{i.Node.Name, i.Unit()}] = i.Reach.Ports
+	}
+	nodes, files := map[string]api.Identity{}, proxyFiles(current)
+	for _, n := range d.Nodes {
+		nodes[n.Name] = n
+	}
+	var out []schedule.Instance
+	for _, a := range current {
+		node, expected := nodes[a.Node]
+		if a.Instance == nil || a.Once() || !expected || api.IsRedisServer(a.Service) || api.IsPostgres(a.Service) {
+			continue
+		}
+		ports, found := stays[[2]string{a.Node, a.Unit}]
+		lost := slices.DeleteFunc(slices.Clone(a.Instance.Listens), func(p api.ServicePort) bool { return ports[p.Target] > 0 })
+		if s := d.Service(a.Service); s != nil && s.Auth != nil { // such a port would also lead to its new instances
+			lost = login.Unpublish(*s, lost)
+		}
+		if !found || len(lost) > 0 {
+			service := api.Service{Name: a.Service, Ports: lost, Certificate: files[haproxy.CertificateFile(a.Service)]}
+			out = append(out, schedule.Instance{Service: service, Number: a.Instance.Number, Node: node, Reach: *a.Instance})
+		}
+	}
+	return out
+}
+
+// withoutHeldPorts takes a published port from a service that already runs, until the instance with a volume that had the port is
+// gone. The port would otherwise lead to both. A new service keeps it, because it only starts when that instance has stopped.
+func withoutHeldPorts(wanted, old []schedule.Instance) []schedule.Instance {
+	holders := map[int]string{} // services by published port
+	for _, i := range old {
+		for _, port := range i.Service.Ports {
+			if len(i.Reach.Volumes) > 0 {
+				holders[port.Published] = i.Service.Name
+			}
+		}
+	}
+	wanted = slices.Clone(wanted)
+	for n, i := range wanted {
+		ports := slices.Clone(i.Service.Ports)
+		for at, port := range ports {
+			if holder := holders[port.Published]; holder != "" && holder != i.Service.Name && i.Assigned {
+				ports[at].Published = 0
+			}
+		}
+		wanted[n].Service.Ports = ports
+	}
+	return wanted
+}
+
+// proxyFiles returns the contents of the proxies' files by path, each from the first proxy that has it.
+func proxyFiles(current []api.Assignment) map[string]string {
+	out := map[string]string{}
+	for _, a := range current {
+		if a.Service != api.ServiceProxy {
+			continue
+		}
+		for _, f := range a.Files {
+			out[f.Path] = cmp.Or(out[f.Path], f.Content)
+		}
+	}
+	return out
+}
+
+// listeners returns the ports of the services, each with its instances. If a service takes over a published port, the port
+// leads to the instances of both.
+func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
+	type target struct {
+		service string
+		port    int
+	}
+	type route struct {
+		listener int
+		server   haproxy.Instance
+	}
+	var out []haproxy.Listener
+	targets, published, routes := map[target]int{}, map[int]int{}, map[route]bool{} // with indexes of out
+	lead := func(at int, server haproxy.Instance, certificate string) {
+		l := &out[at]
+		if !routes[route{at, server}] {
+			l.Instances, routes[route{at, server}] = append(l.Instances, server), true
+		}
+		l.Certificate = cmp.Or(l.Certificate, certificate)
+	}
+	for _, i := range all {
+		for _, port := range i.Service.Ports {
+			reached := i.Reach.Ports[port.Target]
+			server := haproxy.Instance{Name: fmt.Sprintf("%s-%s-%d", i.Name(), i.Node.Name, reached), Addr: i.Node.Address, Port: reached}
+			if !i.Unchecked {
+				server.ReadyPort = i.Reach.ReadyPorts[port.Target]
+			}
+			at, found := targets[target{i.Service.Name, port.Target}]
+			if !found {
+				at, targets[target{i.Service.Name, port.Target}] = len(out), len(out)
+				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target, Trusted: trusted})
+			}
+			l := &out[at]
+			l.HTTP, l.HTTP2 = l.HTTP || port.HTTP, l.HTTP2 || port.HTTP2
+			lead(at, server, i.Service.Certificate)
+			if heir, taken := published[port.Published]; taken {
+				lead(heir, server, i.Service.Certificate)
+			} else if port.Published > 0 {
+				l.Published, published[port.Published] = append(l.Published, port.Published), at
+			}
+		}
+	}
+	return out
+}
+
+// withoutNodePorts publishes no port that still leads to an instance. The proxy could not open it, and the instance only gets another
+// one after the proxy has reloaded.
+func withoutNodePorts(all []haproxy.Listener, current []api.Assignment) []haproxy.Listener {
+	held := map[int]bool{}
+	for _, a := range current {
+		for _, port := range schedule.NodePorts(a) {
+			held[port] = true
+		}
+	}
+	for i := range all {
+		all[i].Published = slices.DeleteFunc(all[i].Published, func(port int) bool { return held[port] })
+	}
+	return all
+}
+
+// withoutSSH takes port 22 off the addresses of services on clouds. The machine's SSH server has it on all addresses, so the proxy
+// would not start. Its published ports still work.
+func withoutSSH(d api.Deployment, all []haproxy.Listener) []haproxy.Listener {
+	for i := range all {
+		if d.Endpoint.Platform.Cloud() && all[i].Port == SSHPort {
+			all[i].Address = ""
+		}
+	}
+	return slices.DeleteFunc(all, func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) == 0 })
+}
+
+// toEndpoint returns the ports of the Redis Cluster for services on clouds. From there, the endpoint's public address leads nowhere,
+// so each worker has it too, and sends connections to the load balancers.
+func toEndpoint(d api.Deployment, current []api.Assignment) []haproxy.Listener {
+	if !d.Endpoint.Platform.Cloud() || d.Balancer.Port == 0 {
+		return nil
+	}
+	ports := []int{d.Balancer.Port}
+	for shard := range balancer.Spec(d, current).Shards {
+		ports = append(ports, api.RedisPort(shard+1))
+	}
+	return toBalancers(d, current, ports)
+}
+
+// toBalancers returns listeners that lead these ports of the endpoint's address to the load balancers.
+func toBalancers(d api.Deployment, current []api.Assignment, ports []int) []haproxy.Listener {
+	var out []haproxy.Listener
+	balancers := balancer.Nodes(d, current)
+	for _, n := range d.Nodes { // that of a drained worker serves until its successor works
+		if slices.Contains(d.Drained, n.Name) && !slices.Contains(balancers, n) &&
+			slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == n.Name && balancer.Runs(a) }) {
+			balancers = append(balancers, n)
+		}
+	}
+	for _, port := range ports {
+		l := haproxy.Listener{Service: "_endpoint", Address: d.Endpoint.Address, Port: port}
+		for _, b := range balancers {
+			l.Instances = append(l.Instances, haproxy.Instance{Name: b.Name, Addr: b.Address, Port: port})
+		}
+		out = append(out, l)
+	}
+	return out
+}
+
+// unpublished returns the listeners of a data node. It has no clients, so it gets no certificates and no pages.
+func unpublished(all []haproxy.Listener) []haproxy.Listener {
+	all = slices.DeleteFunc(slices.Clone(all), func(l haproxy.Listener) bool { return l.Address == "" && len(l.Published) > 0 })
+	for i := range all {
+		all[i].Published, all[i].Certificate = nil, ""
+	}
+	return all
+}
+
+// toServers returns the listener with which the URLs of Redis servers work on a data node. The load balancers have the certificate.
+func toServers(d api.Deployment, current []api.Assignment, ports haproxy.Servers) []haproxy.Listener {
+	if ports.First == 0 {
+		return nil
+	}
+	out := toBalancers(d, current, []int{ports.First})
+	out[0].Last = ports.Last
+	return out
+}
+
+// ofKinds returns the listeners that the kinds of services declare.
+func ofKinds(d api.Deployment) (out []haproxy.Listener) {
+	for _, wanted := range d.Listeners {
+		l := haproxy.Listener{Service: wanted.Name, Port: wanted.Port, Published: []int{wanted.Port}, HTTP: wanted.HTTP}
+		for _, n := range kind.Group(d.Nodes, wanted.Role) {
+			l.Instances = append(l.Instances, haproxy.Instance{Name: n.Name, Addr: n.Address, Port: wanted.Target})
+		}
+		out = append(out, l)
+	}
+	return out
+}
+
+// serverPorts returns where the ports of the Redis servers lead.
+func serverPorts(d api.Deployment, copies []schedule.Instance) haproxy.Servers {
+	if len(copies) == 0 && d.Page == nil && d.MrRedis == 0 {
+		return haproxy.Servers{}
+	}
+	out := haproxy.Servers{First: api.FirstServerPort, Last: api.EndOfBlock(api.FirstServerPort), TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
+	for _, i := range copies {
+		s := i.Server
+		r := out.Routes[s.Port]
+		at := len(r.Copies)
+		if i.Number == s.Primary {
+			at = 0
+		}
+		if r.Copies = slices.Insert(r.Copies, at, i.Address()); s.Copies() > 1 {
+			r.Group = s.Group
+		}
+		out.Routes[s.Port], out.Last = r, max(out.Last, api.EndOfBlock(s.Port))
+		if i.Number == 1 && s.TLSWith(d.Balancer) != out.TLS {
+			out.Plain = append(out.Plain, s.Port)
+		}
+		names := func(service api.Service) bool { return service.Server == s.Name }
+		if i.Number == 1 && (s.Linked || slices.ContainsFunc(d.Services, names)) {
+			out.Internal = append(out.Internal, s.Port)
+		}
+	}
+	out.Insiders = serviceSources(d)
+	return out
+}
+
+// serviceSources returns from where the stack's services reach the endpoint: directly, or through another node. The
+// workers of a cloud all have the endpoint's address.
+func serviceSources(d api.Deployment) []string {
+	out := []string{units.ContainerNetwork}
+	for _, n := range d.VolumeNodes() {
+		if address(n.Address).IsValid() {
+			out = append(out, n.Address)
+		}
+	}
+	return out
+}

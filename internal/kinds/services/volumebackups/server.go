@@ -1,0 +1,117 @@
+package volumebackups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"sync"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/nodejob"
+	"devctl/internal/kinds/services/containers"
+)
+
+// node does the jobs of one node.
+type node struct {
+	dir      string // has the volumes
+	restic   restic
+	services services
+	log      *slog.Logger
+	busy     sync.Mutex // restic runs once at a time
+}
+
+func serve(ctx context.Context, c kind.Call) error {
+	n := &node{dir: api.VolumesDir, restic: restic{c.Args[0]}, services: services{c.Output}, log: c.Log}
+	return nodejob.Serve(ctx, c.Args[1], api.VolumeBackupsPort, n, c.Log)
+}
+
+func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var job Job
+	var out result
+	var received string
+	data, err := nodejob.ReadLine(r.Body, &job)
+	if err == nil {
+		err = errors.Join(job.check(), n.checkDisk(job.Disk))
+	}
+	if err == nil && job.Step == Stage {
+		received, err = n.receive(job.Volumes[0].Name, data)
+		defer os.RemoveAll(received)
+	}
+	nodejob.Accept(w, r)
+	n.busy.Lock()
+	defer n.busy.Unlock()
+	if err == nil {
+		out, err = n.do(r.Context(), job, received)
+	}
+	if err != nil {
+		out = result{Error: err.Error()}
+	}
+	n.log.Info("job has ended", "step", job.Step, "error", err)
+	if json.NewEncoder(w).Encode(out) != nil || err != nil || job.Step != Fetch {
+		return
+	}
+	if err := n.repository(job, job.Volumes[0].Name).handOver(w, job.Volumes[0].Snapshot); err != nil {
+		n.log.Warn("cannot send a backup", "error", err)
+		panic(http.ErrAbortHandler) // the answer must not look complete
+	}
+}
+
+func (n *node) do(ctx context.Context, job Job, received string) (out result, err error) {
+	ctx, stop := nodejob.Disk(n.dir).WhileRoom(ctx)
+	defer stop()
+	switch v := job.Volumes[0]; job.Step {
+	case Snapshot:
+		out.Gaps = job.Gaps
+		out.Taken, err = n.snapshot(ctx, job)
+	case Fetch:
+		if !n.repository(job, v.Name).is(takenFile, v.Snapshot) {
+			err = errors.New("another backup has started")
+		}
+	case Stage:
+		err = n.stage(ctx, job.Key, v, received)
+	case Swap:
+		err = n.swap(ctx, job)
+	case Fill:
+		err = n.fill(ctx, v)
+	default:
+		err = fmt.Errorf("unknown step %q: `devctl up` updates the node", job.Step)
+	}
+	return out, err
+}
+
+var snapshotID = regexp.MustCompile(`^[0-9a-f]{8,64}$`)
+
+// check refuses what cannot be part of a path or a command.
+func (j Job) check() error {
+	if len(j.Volumes) == 0 || j.Step == Swap && j.Suffix == "" {
+		return errors.New("the job is incomplete")
+	}
+	for _, v := range j.Volumes {
+		if !containers.VolumeName.MatchString(v.Name) || !containers.VolumeName.MatchString(v.Name+j.Suffix) || j.Step != Snapshot && !snapshotID.MatchString(v.Snapshot) {
+			return fmt.Errorf("invalid volume %q or snapshot %q", v.Name+j.Suffix, v.Snapshot)
+		}
+	}
+	return nil
+}
+
+func (n *node) checkDisk(id string) error {
+	if _, err := os.Stat(filepath.Join(n.dir, api.DiskMarker(id))); id != "" && err != nil {
+		return fmt.Errorf("disk %s with the volumes is not mounted", id)
+	}
+	return nil
+}
+
+// top is the folder of a volume that containers see.
+const top = "_data"
+
+// work returns a folder for the jobs of a volume. It is on the same disk, and no volume can have its name.
+func (n *node) work(volume, name string) string {
+	return filepath.Join(n.dir, ".backups", volume, name)
+}

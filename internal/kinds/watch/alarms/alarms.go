@@ -1,0 +1,102 @@
+// Package alarms tells users of trouble, and acts on it. It writes the rules of Prometheus and the receivers of Alertmanager, which
+// package monitoring runs. The leading controller turns their alarms into events and actions.
+package alarms
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/suggest"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/containers"
+)
+
+// Kind is the alarms of a stack.
+var Kind = kind.Kind{Settings: settings, Rights: rights, Obstacles: obstacles, Status: status, Metrics: metrics, Keeper: newKeeper}
+
+func enabled(d *api.Deployment) bool { return d != nil && kind.Value[bool](*d, api.SettingMonitoring) }
+
+// CheckName refuses a name that no alarm of the deployment has.
+func CheckName(d api.Deployment, name string) error {
+	known := Names(d)
+	if slices.Contains(known, name) {
+		return nil
+	}
+	if near := suggest.Nearest(name, known); near != "" {
+		return fmt.Errorf("unknown alarm %.64q: did you mean %s?", name, near)
+	}
+	return fmt.Errorf("unknown alarm %.64q; valid: %s", name, strings.Join(known, ", "))
+}
+
+// obstacles refuses actions that could never work.
+func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
+	if !enabled(&d) {
+		return nil
+	}
+	for _, task := range tasksOf(d) {
+		for _, name := range task.Trigger.Alarm.Names {
+			if err := CheckName(d, name); err != nil {
+				out = append(out, fmt.Sprintf("x-devctl.alarm of %s: %s", task.Name, err))
+			}
+		}
+	}
+	largest := d
+	largest.Services = slices.Clone(d.Services)
+	for _, g := range serviceGrowths(d) {
+		switch s := largest.Service(g.Service); {
+		case s == nil: // operators can remove a service, but cannot change the spec
+		case !canGrow(*s):
+			out = append(out, fmt.Sprintf("%s names %s, which cannot grow: it has volumes or autoscale, or is global, a singleton or a task",
+				SettingGrowServices, s.Name))
+		default:
+			s.Instances = max(s.Instances, g.Max)
+		}
+	}
+	for _, err := range []error{containers.CheckLimits(largest.Services), containers.CheckCounts(&d, largest)} {
+		if err != nil && len(serviceGrowths(d)) > 0 {
+			out = append(out, fmt.Sprintf("at the limits of %s, %s", SettingGrowServices, err))
+		}
+	}
+	return out
+}
+
+func status(v kind.View) (st kind.Status) {
+	d := v.Deployment
+	if !enabled(&d) {
+		for _, task := range tasksOf(d) {
+			st.Warnings = append(st.Warnings, fmt.Sprintf("no alarm runs %s, because the spec lacks %s", task.Name, api.SettingMonitoring))
+		}
+		return st
+	}
+	for _, g := range serviceGrowths(d) {
+		if d.Service(g.Service) == nil {
+			st.Warnings = append(st.Warnings, fmt.Sprintf("%s names the unknown service %s", SettingGrowServices, g.Service))
+		}
+	}
+	st.Rows = []api.KindStatus{{Name: "alarms", Text: Key.In(v.Values).summary(d)}}
+	return st
+}
+
+func (r Record) summary(d api.Deployment) string {
+	var names []string
+	for _, a := range r.Firing {
+		names = append(names, a.Name)
+	}
+	text := "none firing"
+	if slices.Sort(names); len(names) > 0 {
+		text = fmt.Sprintf("%d firing: %s", len(names), strings.Join(slices.Compact(names), ", "))
+	}
+	if r.Unknown {
+		text = "unknown, no Alertmanager responds"
+	}
+	if len(receivers(d)) == 0 {
+		text += "; " + Setting + " has no receiver"
+	}
+	for _, service := range slices.Sorted(maps.Keys(r.Grown)) {
+		text += fmt.Sprintf("; %s has grown to %d instances", service, r.Grown[service])
+	}
+	return text
+}
