@@ -96,7 +96,7 @@ func Run(outer context.Context, c Config) error {
 		}
 		return string(value), err
 	}
-	own := slices.DeleteFunc(slices.Clone(kinds.All), func(k kind.Kind) bool { return k.Role != c.Identity.Role })
+	hooks := kinds.Agents()
 	node := kind.Node{
 		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh,
 		Records: func(ctx context.Context, changed func([]api.NodeRecord)) error {
@@ -120,7 +120,7 @@ func Run(outer context.Context, c Config) error {
 	})
 	g.Go(func() error {
 		probes := func() map[string]liveness.Probe {
-			return probesOf(c.Identity, tls, kinds.All, board.desiredOrApplied())
+			return probesOf(c.Identity, tls, hooks, board.desiredOrApplied())
 		}
 		return liveness.Watcher{Probes: probes, ExpectsAnswer: sd.expectsAnswer, Restart: sd.restart, Log: c.Log}.Run(ctx)
 	})
@@ -128,7 +128,7 @@ func Run(outer context.Context, c Config) error {
 		r := &reconciler{
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
-			kinds: kinds.All, node: node,
+			kinds: hooks, node: node,
 			checks: &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
 		}
 		return r.run(ctx, desired)
@@ -136,8 +136,8 @@ func Run(outer context.Context, c Config) error {
 	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, c.Log) })
 	g.Go(func() error { return beat(ctx, cli, c, board) })
 	g.Go(func() error { return serve(ctx, c, ca, routesOf(c, node, sd, board.desiredOrApplied)) })
-	for _, k := range own {
-		if k.Attend != nil {
+	for _, k := range hooks {
+		if slices.Contains(k.Roles, c.Identity.Role) {
 			n := node
 			n.Report = board.reporter()
 			g.Go(func() error { return k.Attend(ctx, n) })

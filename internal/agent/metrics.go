@@ -37,7 +37,7 @@ type counters interface {
 // metrics answers requests for the metrics of the node, or of one of its instances.
 type metrics struct {
 	node     kind.Node
-	kinds    []kind.Kind
+	kinds    []kind.Agent
 	base     []string // units that came with the machine
 	assigned func() []api.Assignment
 	systemd  counters

@@ -40,7 +40,7 @@ func TestMetrics(t *testing.T) {
 			task := api.Assignment{Unit: "task", Instance: &api.Instance{Run: 1}}
 			return []api.Assignment{instance("good", "/metrics"), instance("moved", "/moved"), instance("plain", ""), task}
 		},
-		kinds: []kind.Kind{{Measure: func(_ context.Context, _ kind.Node, a api.Assignment, to metric.Subject) error {
+		kinds: []kind.Agent{{Measure: func(_ context.Context, _ kind.Node, a api.Assignment, to metric.Subject) error {
 			if a.Unit != "good" {
 				return errors.New("no answer")
 			}

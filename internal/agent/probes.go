@@ -12,7 +12,7 @@ import (
 )
 
 // probesOf returns how to find out whether the servers of a node hang, by unit. config has the node's certificate.
-func probesOf(self api.Identity, config *tls.Config, all []kind.Kind, assigned []api.Assignment) map[string]liveness.Probe {
+func probesOf(self api.Identity, config *tls.Config, all []kind.Agent, assigned []api.Assignment) map[string]liveness.Probe {
 	out := map[string]liveness.Probe{}
 	if self.Role == api.RoleMain {
 		handshake := func(host string, port int) liveness.Probe {

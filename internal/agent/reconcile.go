@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
 	"devctl/units"
@@ -53,7 +54,7 @@ type reconciler struct {
 	random    func() float64       // jitter of retries; nil means math/rand
 	idle      func()               // called after a full pass without changes and problems; may be nil
 	busy      func()               // called before a change; may be nil
-	kinds     []kind.Kind          // all of them
+	kinds     []kind.Agent         // all of them
 	node      kind.Node            // for them
 	checks    *checks
 
@@ -195,7 +196,7 @@ func (r *reconciler) render(ctx context.Context) {
 			r.want[unit], r.files[unit] = w, had[unit]
 			continue
 		}
-		a, reason := r.adapt(a)
+		a, reason := kinds.Adapt(a)
 		files, content, err := render(a, lookup, r.device)
 		if err != nil {
 			r.problems[unit] = err.Error()
@@ -210,16 +211,6 @@ func (r *reconciler) render(ctx context.Context) {
 		}
 		r.want[unit], r.files[unit] = w, files
 	}
-}
-
-// adapt lets the kind of an assignment fit it to this node.
-func (r *reconciler) adapt(a api.Assignment) (_ api.Assignment, reason string) {
-	for _, k := range r.kinds {
-		if k.Adapt != nil && reason == "" {
-			a, reason = k.Adapt(a)
-		}
-	}
-	return a, reason
 }
 
 func (r *reconciler) look(ctx context.Context) (map[string]unitState, error) {
@@ -307,7 +298,7 @@ func (r *reconciler) way(a api.Assignment, o applied, text string, now unitState
 		if text == a.Text && len(o.Files) == 0 && len(r.files[a.Unit]) == 0 { // nothing that it reads has changed, and no file shows its kind
 			return r.systemd.start, false
 		}
-		i := slices.IndexFunc(r.kinds, func(k kind.Kind) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
+		i := slices.IndexFunc(r.kinds, func(k kind.Agent) bool { return k.Renews != nil && r.renewable(k, a, o, text) })
 		if i >= 0 {
 			return func(ctx context.Context, unit string) error { return r.renew(ctx, r.kinds[i], unit) }, true
 		}
@@ -328,7 +319,7 @@ func (r *reconciler) way(a api.Assignment, o applied, text string, now unitState
 }
 
 // renewable reports whether a kind of service can give a running unit all of its new files. text is its unit file on disk.
-func (r *reconciler) renewable(k kind.Kind, a api.Assignment, o applied, text string) bool {
+func (r *reconciler) renewable(k kind.Agent, a api.Assignment, o applied, text string) bool {
 	if text != a.Text && !k.Renews(a, text, r.unitFile(a)) {
 		return false
 	}
@@ -347,7 +338,7 @@ func (r *reconciler) allFiles(a api.Assignment, o applied, property func(f api.F
 }
 
 // renew gives a running unit its new files.
-func (r *reconciler) renew(ctx context.Context, k kind.Kind, unit string) error {
+func (r *reconciler) renew(ctx context.Context, k kind.Agent, unit string) error {
 	err := k.Renew(ctx, r.node, r.desired[unit], r.files[unit])
 	if errors.Is(err, kind.ErrRefused) {
 		r.log.Warn("a unit does not accept its new files while it runs, restarting it", "unit", unit, "error", err)

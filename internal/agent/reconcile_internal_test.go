@@ -117,8 +117,8 @@ func (b *bench) restartAgent() {
 			}
 			return passwords(b.secrets)(name)
 		},
-		kinds: []kind.Kind{{
-			Renews: rediscluster.Kind.Renews,
+		kinds: []kind.Agent{{
+			Renews: rediscluster.Kind.Agent.Renews,
 			Renew:  func(context.Context, kind.Node, api.Assignment, []api.File) error { return nil },
 		}},
 		journal: func(_ context.Context, unit string) (string, error) { return "last words of " + unit, nil },

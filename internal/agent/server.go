@@ -27,7 +27,7 @@ func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assig
 	routes := http.NewServeMux()
 	routes.HandleFunc(api.PathUsage, serveUsage)
 	routes.Handle(api.PathMetrics, &metrics{
-		node: node, kinds: kinds.All, base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
+		node: node, kinds: kinds.Agents(), base: baseUnits(c.Identity.Role, c.Platform), assigned: assigned,
 		systemd: sd, usage: readUsage, scrapes: make(chan struct{}, maxScrapes),
 	})
 	routes.Handle(api.PathChaos, crashes{sd, assigned})

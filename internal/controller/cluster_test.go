@@ -25,6 +25,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/etcd/snapshot"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/pki"
@@ -185,7 +186,7 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 			Mains:    c.mains, EtcdEndpoints: c.endpoints, CADir: c.dir, CertDir: c.dir, Snapshots: kept, Backups: backups, Workers: c.workers,
 			Log: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("main", main), scaleInterval: 300 * time.Millisecond,
 		}, l, listen, func(con kind.Controller) []kind.Keeper {
-			all := keepersOf(con)
+			all := kinds.Keepers(con)
 			all[slices.IndexFunc(all, func(k kind.Keeper) bool { return k.Key == rediscluster.Key })] = rediscluster.Keeper(reconcile)
 			return all
 		})

@@ -29,6 +29,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/controller/imagerelay"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
@@ -112,7 +113,7 @@ func Run(ctx context.Context, c Config) error {
 	}
 	return run(ctx, c, l, func(port int) (net.Listener, error) {
 		return net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(port)))
-	}, keepersOf)
+	}, kinds.Keepers)
 }
 
 // run serves the API on l. listen opens the ports of the keepers' pages.

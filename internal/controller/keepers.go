@@ -18,16 +18,6 @@ import (
 	"devctl/internal/kinds/plan"
 )
 
-// keepersOf returns the keepers of the kinds that have one.
-func keepersOf(c kind.Controller) (out []kind.Keeper) {
-	for _, k := range kinds.All {
-		if k.Keeper != nil {
-			out = append(out, k.Keeper(c))
-		}
-	}
-	return out
-}
-
 // forKeepers returns what keepers can use of the controller.
 func (c *controller) forKeepers() kind.Controller {
 	return kind.Controller{

@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 )
 
 // errDeposed means that a leader's write was rejected because its election is over.
@@ -86,7 +87,7 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 	if err := l.bootstrapAuth(ctx); err != nil {
 		return err
 	}
-	for _, p := range passwordRules() {
+	for _, p := range kinds.Passwords() {
 		if p.Former == "" {
 			continue
 		}

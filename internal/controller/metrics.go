@@ -35,12 +35,7 @@ func (c *controller) getMetrics(w http.ResponseWriter, r *http.Request) error {
 		st.Healthy = st.Healthy && !slices.ContainsFunc(members, func(m member) bool { return !m.healthy })
 		addStatus(to, st)
 		s.addDeadlines(to, authority)
-		kept := s.forKeepers(now)
-		for _, k := range kinds.All {
-			if k.Metrics != nil {
-				k.Metrics(kept, st, to)
-			}
-		}
+		kinds.AddMetrics(s.forKeepers(now), st, to)
 	}
 	set.Send(w)
 	return nil

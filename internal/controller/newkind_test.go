@@ -34,36 +34,42 @@ func ifNotes[T any](d api.Deployment, values ...T) []T {
 
 // notes is a kind that the product does not know. It runs on the first worker, and keeps one note in etcd.
 var notes = kind.Kind{
-	Settings: []kind.Setting{
-		{Key: "devctl:notes", Doc: "A board for one note.", Want: "a mapping with the keys port and size"},
-		kind.PortSetting("devctl:notes.port", "the board", 8100),
-		{Key: "devctl:notes.size", Default: kind.Bytes(1 << 10), Doc: "Size of the note.", Want: "a size"},
-	},
-	Images: func(d api.Deployment) []kind.Image {
-		return ifNotes(d, kind.Image{Name: "notes", Role: api.RoleWorker, Sources: fstest.MapFS{"notes/Containerfile": {Data: []byte("ARG BASE\nFROM ${BASE}\n")}}})
-	},
-	Ports: func(d api.Deployment) []kind.Port {
-		return ifNotes(d, kind.Open("notes-stats", api.RoleWorker, 8102, 8102, kind.Admins))
-	},
-	Listeners: func(d api.Deployment) []api.Listener {
-		const key = "devctl:notes.port"
-		return ifNotes(d, api.Listener{Name: "notes", User: "the board", Setting: key, Port: kind.Value[int](d, key), Role: api.RoleWorker, Target: 8101})
-	},
 	Units: func(d api.Deployment, _ []api.Assignment) []kind.Unit {
 		image := d.Images.Ref("notes")
 		text := fmt.Sprintf("[Service]\nExecStart=podman run %s --size=%d\n", image, kind.Value[kind.Bytes](d, "devctl:notes.size"))
 		a := api.Assignment{Node: kind.Group(d.Nodes, api.RoleWorker)[0].Name, Unit: "notes.service", Text: text, Service: "devctl/notes"}
 		return ifNotes(d, kind.Unit{Assignment: a, Image: image, Reason: "it is the first worker"})
 	},
-	Rights: func(_ api.Role, assigned []api.Assignment) []kind.Right {
-		if !slices.ContainsFunc(assigned, func(a api.Assignment) bool { return a.Service == "devctl/notes" }) {
-			return nil
-		}
-		return []kind.Right{{Key: noteKey.String(), Write: true}}
-	},
 	Keeper: func(kind.Controller) kind.Keeper { return kind.Keeper{Key: noteKey, Wakes: true} },
-	Status: func(v kind.View) kind.Status {
-		return kind.Status{Rows: ifNotes(v.Deployment, api.KindStatus{Name: "notes", Text: noteKey.In(v.Values)})}
+	Spec: kind.Spec{
+		Settings: []kind.Setting{
+			{Key: "devctl:notes", Doc: "A board for one note.", Want: "a mapping with the keys port and size"},
+			kind.PortSetting("devctl:notes.port", "the board", 8100),
+			{Key: "devctl:notes.size", Default: kind.Bytes(1 << 10), Doc: "Size of the note.", Want: "a size"},
+		},
+		Images: func(d api.Deployment) []kind.Image {
+			return ifNotes(d, kind.Image{Name: "notes", Role: api.RoleWorker, Sources: fstest.MapFS{"notes/Containerfile": {Data: []byte("ARG BASE\nFROM ${BASE}\n")}}})
+		},
+		Ports: func(d api.Deployment) []kind.Port {
+			return ifNotes(d, kind.Open("notes-stats", api.RoleWorker, 8102, 8102, kind.Admins))
+		},
+		Listeners: func(d api.Deployment) []api.Listener {
+			const key = "devctl:notes.port"
+			return ifNotes(d, api.Listener{Name: "notes", User: "the board", Setting: key, Port: kind.Value[int](d, key), Role: api.RoleWorker, Target: 8101})
+		},
+	},
+	Access: kind.Access{
+		Rights: func(_ api.Role, assigned []api.Assignment) []kind.Right {
+			if !slices.ContainsFunc(assigned, func(a api.Assignment) bool { return a.Service == "devctl/notes" }) {
+				return nil
+			}
+			return []kind.Right{{Key: noteKey.String(), Write: true}}
+		},
+	},
+	Health: kind.Health{
+		Status: func(v kind.View) kind.Status {
+			return kind.Status{Rows: ifNotes(v.Deployment, api.KindStatus{Name: "notes", Text: noteKey.In(v.Values)})}
+		},
 	},
 	Archives: func(d api.Deployment) []kind.Archive {
 		return ifNotes(d, kind.Archive{Name: "notes", Save: saveNote, Restore: restoreNote})

@@ -16,7 +16,6 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
-	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 )
 
@@ -64,17 +63,6 @@ type passwords map[string]replacement
 // ownGrace is how long the other passwords of the stack's own users stay valid at least. Nodes read new ones twice a minute.
 const ownGrace = 2 * time.Minute
 
-// passwordRules returns the passwords of all kinds, by secret.
-func passwordRules() map[string]kind.Password {
-	out := map[string]kind.Password{}
-	for _, k := range kinds.All {
-		for _, p := range k.Passwords {
-			out[p.Secret] = p
-		}
-	}
-	return out
-}
-
 // replacePasswords returns what to write to etcd instead of want, so that no password ends before its successor is in use. Both maps are by
 // key. now has the current values.
 func replacePasswords(now, want map[string]string, keep time.Duration, at time.Time) (map[string]string, error) {
@@ -86,7 +74,7 @@ func replacePasswords(now, want map[string]string, keep time.Duration, at time.T
 	}
 	want = maps.Clone(want)
 	changed := false
-	for name, rule := range passwordRules() {
+	for name, rule := range kinds.Passwords() {
 		key := discovery.SecretKey(name)
 		old, wanted, one := now[key], want[key], all[name]
 		switch {
@@ -149,7 +137,7 @@ func (all passwords) waiting() bool {
 func (all passwords) step(now time.Time, accepted, deaf bool) (left passwords, secrets map[string]string, news []string) {
 	left, secrets = maps.Clone(all), map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		one, rule := all[name], passwordRules()[name]
+		one, rule := all[name], kinds.Passwords()[name]
 		one = one.expire(now, rule.Balancers && deaf)
 		left[name] = one
 		switch {

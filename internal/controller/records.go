@@ -35,11 +35,7 @@ func (s *state) correct() {
 		}
 		n.Identity, n.ID = s.identity(*n)
 		n.HoldsEndpoint = n.HoldsEndpoint && slices.ContainsFunc(s.assignments, func(a api.Assignment) bool { return a.Node == n.Name && balancer.Runs(a) })
-		for _, k := range kinds.All {
-			if k.Correct != nil {
-				k.Correct(n, s.assignments)
-			}
-		}
+		kinds.Correct(n, s.assignments)
 	}
 }
 

@@ -87,7 +87,7 @@ func (s state) awaited(ops []plan.Operation) func(api.Assignment) bool {
 		broken[op.Assignment.Service] = false
 	}
 	return func(a api.Assignment) bool {
-		return !a.Once() && !kinds.RolloutOf(a.Service).Independent && !broken[a.Service] && !s.environments().Has(a.Service)
+		return !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.environments().Has(a.Service)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/snapshot"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/test/poll"
 	"devctl/test/size"
@@ -144,7 +145,7 @@ func (l *lastKeys) SetLatest(keys snapshot.Latest) error {
 func TestLatestKeys(t *testing.T) {
 	t.Parallel()
 	s, place := wholeState(), &lastKeys{}
-	l := &leader{controller: &controller{snapshots: place, keepers: keepersOf(kind.Controller{})}}
+	l := &leader{controller: &controller{snapshots: place, keepers: kinds.Keepers(kind.Controller{})}}
 	if err := l.saveLatest(s); err != nil || len(place.Values) != 1 || place.Values[kind.Backups.String()] == "" {
 		t.Errorf("before the first server it stores %+v: %v", place.Latest, err)
 	}

@@ -285,11 +285,9 @@ func (s state) memoryForServices(n api.NodeRecord) int64 {
 		return int64(n.Memory)
 	}
 	size := int64(n.Memory) / 2
-	for _, k := range kinds.All {
-		for i := 0; k.Reserves != nil && i < len(s.assignments); i++ {
-			if s.assignments[i].Node == n.Name {
-				size -= k.Reserves(s.deployment, s.assignments[i])
-			}
+	for _, a := range s.assignments {
+		if a.Node == n.Name {
+			size -= kinds.Reserves(s.deployment, a)
 		}
 	}
 	return max(1, size) // 0 would mean that it is unknown

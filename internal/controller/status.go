@@ -54,7 +54,8 @@ func (s state) status(stack string, now time.Time) api.Status {
 	if holders := s.holders(); len(holders) == 1 {
 		st.Endpoint.Holder = holders[0]
 	}
-	st.Services, st.Kinds, st.Folders = s.services(), judged.Rows, judged.Folders
+	st.Services = s.services()
+	judged.AddTo(&st)
 	st.Postgres = kind.Complete(d, s.values).Postgres
 	if s.worked != nil {
 		st.Rollback = s.worked.Undone
@@ -176,7 +177,7 @@ func nodeStatus(n api.NodeRecord, observed map[string]api.UnitStatus) api.NodeSt
 	}
 	for _, u := range observed {
 		out.Units = append(out.Units, u)
-		if !u.Ready() && !dispensable(u.Name) {
+		if !u.Ready() && !kinds.Dispensable(u.Name) {
 			out.State = api.NodeDegraded
 		}
 	}
@@ -223,11 +224,6 @@ func floodProblem(node string) string {
 	return fmt.Sprintf("%s writes too much to etcd and is slowed down; find the cause: devctl logs %s", node, node)
 }
 
-// dispensable reports whether a stack is healthy without a unit.
-func dispensable(unit string) bool {
-	return api.IsInstance(unit) || slices.ContainsFunc(kinds.All, func(k kind.Kind) bool { return k.Dispensable != nil && k.Dispensable(unit) })
-}
-
 // unitProblems returns the units on live nodes that do not work: the dispensable ones, or all others.
 func (s state) unitProblems(own bool) []string {
 	var out []string
@@ -236,7 +232,7 @@ func (s state) unitProblems(own bool) []string {
 			out = append(out, fmt.Sprintf("%s has not reported its units yet", n.Name))
 		}
 		for _, u := range nodeStatus(n, s.units[n.Name]).Units {
-			if !u.Ready() && !units.IsRun(u.Name) && own == dispensable(u.Name) {
+			if !u.Ready() && !units.IsRun(u.Name) && own == kinds.Dispensable(u.Name) {
 				out = append(out, u.On(n.Name)) // its own message is in its status
 			}
 		}
@@ -261,7 +257,7 @@ func (s state) assignmentProblems(own bool) []string {
 		u, known := s.units[a.Node][a.Unit]
 		switch {
 		case records[a.Node] == nil: // the node itself is a problem
-		case own != (a.Instance != nil || dispensable(a.Unit)), a.Once():
+		case own != (a.Instance != nil || kinds.Dispensable(a.Unit)), a.Once():
 		case !known:
 			out = append(out, fmt.Sprintf("%s on %s has not been started yet", a.Unit, a.Node))
 		case u.Ready() && u.Hash != a.Hash:
@@ -280,16 +276,7 @@ func (s state) judge() kind.Status {
 	out = s.judgeScaling()
 	v := kind.View{Nodes: s.nodes, Holders: s.holders(), Values: s.values}
 	v.Deployment, v.Assignments = plan.Sorted(*s.withEnvironments().deployment, s.assignments)
-	for _, k := range kinds.All {
-		if k.Status == nil {
-			continue
-		}
-		one := k.Status(v)
-		out.Problems, out.Warnings = append(out.Problems, one.Problems...), append(out.Warnings, one.Warnings...)
-		out.Lagging, out.Rows = append(out.Lagging, one.Lagging...), append(out.Rows, one.Rows...)
-		out.Unsaved, out.Lines = append(out.Unsaved, one.Unsaved...), append(out.Lines, one.Lines...)
-		out.Emptied, out.Folders = append(out.Emptied, one.Emptied...), append(out.Folders, one.Folders...)
-	}
+	out.Merge(kinds.Status(v))
 	return out
 }
 

@@ -26,12 +26,12 @@ func gather[T any](d api.Deployment, field func(*kind.Kind) func(api.Deployment)
 
 // Images returns the images that a stack needs.
 func Images(d api.Deployment) []kind.Image {
-	return gather(d, func(k *kind.Kind) func(api.Deployment) []kind.Image { return k.Images })
+	return gather(d, func(k *kind.Kind) func(api.Deployment) []kind.Image { return k.Spec.Images })
 }
 
 // Listeners returns the kinds' ports at the endpoint.
 func Listeners(d api.Deployment) []api.Listener {
-	return gather(d, func(k *kind.Kind) func(api.Deployment) []api.Listener { return k.Listeners })
+	return gather(d, func(k *kind.Kind) func(api.Deployment) []api.Listener { return k.Spec.Listeners })
 }
 
 // Archives returns the kinds' files in a backup.
@@ -41,7 +41,7 @@ func Archives(d api.Deployment) []kind.Archive {
 
 // Ports returns the kinds' ports, and those to which their listeners lead.
 func Ports(d api.Deployment) []kind.Port {
-	out := gather(d, func(k *kind.Kind) func(api.Deployment) []kind.Port { return k.Ports })
+	out := gather(d, func(k *kind.Kind) func(api.Deployment) []kind.Port { return k.Spec.Ports })
 	for _, l := range Listeners(d) {
 		out = append(out, kind.Open(l.Name, l.Role, l.Target, l.Target, api.RoleWorker).Of(l.User))
 	}
@@ -96,7 +96,7 @@ func Refusals(d api.Deployment, services []api.Service) []string {
 // Settings returns the kinds' keys in the spec.
 func Settings() (out []kind.Setting) {
 	for _, k := range All {
-		out = append(out, k.Settings...)
+		out = append(out, k.Spec.Settings...)
 	}
 	return out
 }
@@ -115,38 +115,4 @@ func CheckSettings(d api.Deployment) error {
 		}
 	}
 	return nil
-}
-
-// CheckSupported refuses a change of the deployment for which a node is too old. before is nil for a new stack.
-func CheckSupported(before *api.Deployment, after api.Deployment, nodes kind.Nodes) error {
-	for _, k := range All {
-		if before == nil || k.Supports == nil {
-			continue
-		}
-		if err := k.Supports(*before, after, nodes); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Rights returns what the kinds let a node do in etcd. It may contain a right twice.
-func Rights(node string, role api.Role, assignments []api.Assignment) (out []kind.Right) {
-	var assigned []api.Assignment
-	for _, a := range assignments {
-		if a.Node == node {
-			assigned = append(assigned, a)
-		}
-	}
-	for _, k := range All {
-		if k.Rights != nil {
-			out = append(out, k.Rights(role, assigned)...)
-		}
-		for _, secret := range k.Secrets {
-			if k.Role == role {
-				out = append(out, kind.Right{Key: api.SecretsPrefix + secret})
-			}
-		}
-	}
-	return out
 }

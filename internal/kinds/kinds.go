@@ -2,9 +2,6 @@
 package kinds
 
 import (
-	"cmp"
-	"slices"
-
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresbackups"
@@ -49,32 +46,28 @@ var All = []kind.Kind{
 	redisbackups.Kind,
 	volumebackups.Kind,
 	folders.Kind,
-	folders.OnDataNodes,
 	environments.Kind,
 	monitoring.Kind,
 	alarms.Kind,
 	chaos.Kind,
 }
 
-// RolloutOf returns how a service changes.
-func RolloutOf(service string) (out kind.Rollout) {
-	for i := range All {
-		if rollout := All[i].Rollout; rollout != nil {
-			out = cmp.Or(out, rollout(service))
-		}
-	}
-	return out
-}
+// Only one kind answers each of the questions below, so kind.Kind has no hook for them.
 
 // RollBack returns the services of an earlier deployment, with what must stay as it is now.
-func RollBack(earlier, now []api.Service) []api.Service {
-	for _, k := range All {
-		if k.RollBack != nil {
-			earlier = k.RollBack(earlier, now)
-		}
-	}
-	return earlier
-}
+func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(earlier, now) }
+
+// Lacks returns what a service waits for before it serves all its data, or "".
+func Lacks(st api.Status) string { return rediscluster.Lacks(st) }
+
+// Reserves returns the bytes of memory that an assignment takes before services get any.
+func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.Reserves(d, a) }
+
+// Dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
+func Dispensable(unit string) bool { return api.IsInstance(unit) || monitoring.IsUnit(unit) }
+
+// Adapt returns an assignment without what this node cannot run, and the reason, which becomes the unit's message.
+func Adapt(a api.Assignment) (_ api.Assignment, reason string) { return routes.Adapt(a) }
 
 // ServiceOf returns the service that an assignment is part of. An older devctl did not name it.
 func ServiceOf(a api.Assignment) string {
@@ -86,51 +79,4 @@ func ServiceOf(a api.Assignment) string {
 	default:
 		return api.ServiceBalancer
 	}
-}
-
-// PartOf returns of which part of its service's data a unit is a copy, or 0.
-func PartOf(a api.Assignment) (out int) {
-	for i := range All {
-		if part := All[i].Part; part != nil {
-			out = cmp.Or(out, part(a))
-		}
-	}
-	return out
-}
-
-// Saved reports whether a node has such a copy complete on its disk.
-func Saved(n api.NodeRecord, a api.Assignment) bool {
-	return slices.ContainsFunc(All, func(k kind.Kind) bool { return k.Saved != nil && k.Part(a) > 0 && k.Saved(n, a) })
-}
-
-// Stranded reports whether such a copy can only get in sync after it has changed.
-func Stranded(a api.Assignment, current []api.Assignment, nodes kind.Nodes) bool {
-	return slices.ContainsFunc(All, func(k kind.Kind) bool { return k.Stranded != nil && k.Stranded(a, current, nodes) })
-}
-
-// ChecksPasswords reports whether a unit is a copy of data that the Passwords of its kind protect. Its files have their hashes.
-func ChecksPasswords(a api.Assignment) bool {
-	return slices.ContainsFunc(All, func(k kind.Kind) bool { return len(k.Passwords) > 0 && k.Part != nil && k.Part(a) > 0 })
-}
-
-// Lacks returns the first thing that a service waits for before it serves all its data, or "".
-func Lacks(st api.Status) (out string) {
-	for _, k := range All {
-		if k.Lacks != nil {
-			out = cmp.Or(out, k.Lacks(st))
-		}
-	}
-	return out
-}
-
-// Needs reports whether a service cannot do without the node now. The error says why waiting will not help.
-func Needs(st api.Status, node api.Identity) (bool, error) {
-	for _, k := range All {
-		if k.Needs != nil && cmp.Or(k.Role, node.Role) == node.Role {
-			if needed, err := k.Needs(st, node.Name); needed {
-				return true, err
-			}
-		}
-	}
-	return false, nil
 }

@@ -100,7 +100,7 @@ func TestBackupExport(t *testing.T) {
 		prints("kept", "tar", "-xOf", out+"/volumes/data.tar")
 		prints("shared", "tar", "-xOf", out+"/volumes/pages.tar")
 
-		wanted := postgreshost.Kind.Images(api.Deployment{Services: []api.Service{{Postgres: "shop"}}})[0]
+		wanted := postgreshost.Kind.Spec.Images(api.Deployment{Services: []api.Service{{Postgres: "shop"}}})[0]
 		image, err := images.Standalone(images.Extra{Name: wanted.Name, Sources: wanted.Sources, Suite: wanted.Suite}, nil)
 		check(t, err)
 		const dump = `cp -a /export /tmp/shop && chown -R postgres: /tmp/shop &&

@@ -17,7 +17,9 @@ import (
 type Sources []kind.BackupSource
 
 // Kind returns the coordinator for these sources. It has no units: the controllers copy the data.
-func (all Sources) Kind() kind.Kind { return kind.Kind{Keeper: all.newKeeper, Metrics: metrics} }
+func (all Sources) Kind() kind.Kind {
+	return kind.Kind{Keeper: all.newKeeper, Health: kind.Health{Metrics: metrics}}
+}
 
 // keeper answers the requests to one controller.
 type keeper struct {

@@ -97,6 +97,14 @@ type Right struct {
 	Prefix, Write bool
 }
 
+// ReadSecrets returns the rights to read these secrets.
+func ReadSecrets(names ...string) (out []Right) {
+	for _, name := range names {
+		out = append(out, Right{Key: api.SecretsPrefix + name})
+	}
+	return out
+}
+
 // Archive is a file in each backup. The controllers compress it, and check it before a restore.
 type Archive struct {
 	Name string

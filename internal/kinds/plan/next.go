@@ -77,7 +77,7 @@ func Next(ops []Operation, current []api.Assignment, now Observed) []Operation {
 		case r.waits(op), interrupts(op, now) && !r.routed:
 		case units.IsImage(op.Assignment.Unit), r.yields(op):
 			out = append(out, op)
-		case unwanted && !kinds.RolloutOf(op.Assignment.Service).Independent && (!r.proven || r.heirStarts(op)):
+		case unwanted && !kinds.Independent(op.Assignment.Service) && (!r.proven || r.heirStarts(op)):
 		case unwanted && !interrupts(op, now) && !r.replacing[op.Assignment.Service]:
 			out = append(out, op)
 		case op.Creates() && !r.versionsOf(op.Assignment).anyOperation(func(o Operation) bool { return op.succeeds(o) && now.Done(o.Assignment) }),
@@ -269,7 +269,7 @@ func (r *round) nextInstances(ops []Operation, starting bool) []Operation {
 		return !now.Done(a) && !r.deletes(a) && !(now.OnLost(a) && stateless(a))
 	})
 	slices.SortStableFunc(ops, func(a, b Operation) int { return cmp.Compare(a.Kind, b.Kind) }) // deletions first
-	if kinds.RolloutOf(service).DeletesLast {
+	if kinds.DeletesLast(service) {
 		slices.Reverse(ops)
 	}
 	var out []Operation

@@ -185,8 +185,8 @@ func Obstacles(d api.Deployment, current []api.Assignment) []string {
 	d, current = Sorted(d, current)
 	var out []string
 	for _, k := range kinds.All {
-		if k.Obstacles != nil {
-			out = append(out, k.Obstacles(d, current)...)
+		if k.Admission.Obstacles != nil {
+			out = append(out, k.Admission.Obstacles(d, current)...)
 		}
 	}
 	return out

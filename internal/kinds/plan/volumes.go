@@ -162,5 +162,5 @@ func sharePort(a, b api.Assignment) bool {
 // fromCompose reports whether a unit is an instance of a deployment's service that runs all the time. Other kinds agree among
 // themselves which copy takes writes.
 func fromCompose(a api.Assignment) bool {
-	return a.Instance != nil && !a.Once() && !kinds.RolloutOf(a.Service).Independent
+	return a.Instance != nil && !a.Once() && !kinds.Independent(a.Service)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Kind has no units. Those of other kinds follow api.Deployment.Transport.
-var Kind = kind.Kind{Keeper: newKeeper, Status: status}
+var Kind = kind.Kind{Keeper: newKeeper, Health: kind.Health{Status: status}}
 
 // Key contains the stack's step. It never goes back, so a node that claims to be old cannot turn TLS off.
 const Key kind.Key[Progress] = api.KeyRoot + "transport"

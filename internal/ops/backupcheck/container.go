@@ -16,7 +16,7 @@ import (
 
 // imageOf returns the image that a kind runs when its setting is on.
 func imageOf(k kind.Kind, setting string) images.Extra {
-	image := k.Images(api.Deployment{Settings: map[string]json.RawMessage{setting: []byte("true")}})[0]
+	image := k.Spec.Images(api.Deployment{Settings: map[string]json.RawMessage{setting: []byte("true")}})[0]
 	return images.Extra{Name: image.Name, Sources: image.Sources, Suite: image.Suite}
 }
 

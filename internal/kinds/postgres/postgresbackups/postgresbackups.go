@@ -16,10 +16,10 @@ import (
 
 // Kind runs a small server on each node with a copy of a PostgreSQL server.
 var Kind = kind.Kind{
-	Ports: ports, Units: servers, Keeper: newKeeper,
-	Rollout: func(service string) kind.Rollout {
-		return kind.Rollout{Independent: service == api.ServicePostgresBackups}
-	},
+	Units:    servers,
+	Keeper:   newKeeper,
+	Spec:     kind.Spec{Ports: ports},
+	Rollout:  kind.Rollout{Independent: func(service string) bool { return service == api.ServicePostgresBackups }},
 	Commands: []kind.Command{{Use: "serve-postgres-backups ADDRESS", Help: "back up and restore PostgreSQL for the controllers (nodes with volumes)", Run: serve}},
 }
 

@@ -21,11 +21,21 @@ const Image = "postgres"
 
 // Kind is what nodes do for PostgreSQL servers.
 var Kind = kind.Kind{
-	Settings: []kind.Setting{{Key: Setting, Want: "a mapping, for example {} or {extensions: [postgis]}",
-		Doc: "Gives the nodes PostgreSQL, for `devctl postgres create`. `{}` turns it on. A service with `x-devctl.postgres` does so too."},
-		extensionsSetting},
-	Images: wantedImages, Ports: ports, Rights: rights, Units: Units, Obstacles: obstacles, Supports: supports, Rollout: rollout, Part: part,
-	Probe: probe, Metrics: metrics, Measure: measure, Commands: commands,
+	Units: Units,
+	Spec: kind.Spec{
+		Settings: []kind.Setting{{Key: Setting, Want: "a mapping, for example {} or {extensions: [postgis]}",
+			Doc: "Gives the nodes PostgreSQL, for `devctl postgres create`. `{}` turns it on. A service with `x-devctl.postgres` does so too."},
+			extensionsSetting},
+		Images: wantedImages,
+		Ports:  ports,
+	},
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Rollout:   kind.Rollout{Independent: api.IsPostgres},
+	Replicas:  kind.Replicas{Part: part},
+	Access:    kind.Access{Rights: rights},
+	Health:    kind.Health{Metrics: metrics},
+	Agent:     kind.Agent{Probe: probe, Measure: measure},
+	Commands:  commands,
 }
 
 // Wanted reports whether the spec or a service asks for PostgreSQL.
@@ -88,8 +98,6 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	}
 	return nil
 }
-
-func rollout(service string) kind.Rollout { return kind.Rollout{Independent: api.IsPostgres(service)} }
 
 // part lets the copies of a server change one at a time. Each has all its data.
 func part(a api.Assignment) int { return kind.Bit(api.IsPostgres(a.Service) && !a.Once()) }

@@ -43,7 +43,7 @@ func TestOneCopyAtATime(t *testing.T) {
 		}
 		needed := ""
 		for _, node := range []string{"0", "1", "2", "3"} {
-			if is, _ := needs(api.Status{Postgres: []api.PostgresServer{s}}, node); is {
+			if is, _ := needs(api.Status{Postgres: []api.PostgresServer{s}}, api.Identity{Name: node}); is {
 				needed += node
 			}
 		}

@@ -23,7 +23,7 @@ func TestShardsStayDuringAnUpgrade(t *testing.T) {
 		{version.Version, 3, 4, false},
 	} {
 		nodes := kind.Nodes{{Version: version.Version}, {Version: tt.release}}
-		if err := Kind.Supports(with(tt.from), with(tt.to), nodes); (err != nil) != tt.refused {
+		if err := Kind.Admission.Supports(with(tt.from), with(tt.to), nodes); (err != nil) != tt.refused {
 			t.Errorf("%+v: got %v", tt, err)
 		}
 	}

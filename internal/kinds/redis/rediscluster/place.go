@@ -26,7 +26,8 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	return out
 }
 
-func reserves(d *api.Deployment, a api.Assignment) int64 {
+// Reserves returns the bytes of memory that a member takes, or 0 for another unit.
+func Reserves(d *api.Deployment, a api.Assignment) int64 {
 	if a.Shard == 0 {
 		return 0
 	}

@@ -17,37 +17,42 @@ import (
 
 // Kind is the Redis Cluster.
 var Kind = kind.Kind{
-	Role:    api.RoleData,
-	Secrets: []string{api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp},
-	Passwords: []kind.Password{
-		{Secret: api.SecretRedisApp},
-		{Secret: api.SecretRedisAdmin, Nodes: true},
-		{Secret: api.SecretRedisReplication, Nodes: true},
-		{Secret: api.SecretRedisCheck, Nodes: true, Balancers: true}, // HAProxy would take all primaries for dead
+	Units:  place,
+	Keeper: func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
+	Spec: kind.Spec{
+		Images: func(api.Deployment) []kind.Image { return []kind.Image{{Name: "redis", Role: api.RoleData}} },
+		Ports:  ports,
 	},
-	Images:    func(api.Deployment) []kind.Image { return []kind.Image{{Name: "redis", Role: api.RoleData}} },
-	Ports:     ports,
-	Part:      func(a api.Assignment) int { return a.Shard },
-	Saved:     func(n api.NodeRecord, a api.Assignment) bool { return slices.Contains(n.Copies(), a.Shard) },
-	Stranded:  stranded,
-	Units:     place,
-	Obstacles: obstacles,
-	Supports:  supports,
-	Status:    status,
-	Lacks:     lacks,
-	Needs:     needs,
-	Reserves:  reserves,
-	Correct:   correct,
-	Attend:    attend,
-	Probe:     probe,
-	Metrics:   metrics,
-	Measure:   measure,
-	Renews: func(a api.Assignment, before string, after api.File) bool {
-		return a.Shard > 0 && redis.Renews(before, after.Content)
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Replicas: kind.Replicas{
+		Part:     func(a api.Assignment) int { return a.Shard },
+		Saved:    func(n api.NodeRecord, a api.Assignment) bool { return slices.Contains(n.Copies(), a.Shard) },
+		Stranded: stranded,
 	},
-	Renew:    renew,
+	Access: kind.Access{Rights: rights, Passwords: passwords, Correct: correct},
+	Health: kind.Health{Status: status, Metrics: metrics, Needs: needs},
+	Agent: kind.Agent{
+		Roles: []api.Role{api.RoleData}, Attend: attend, Probe: probe, Measure: measure, Renews: renews, Renew: renew,
+	},
 	Commands: commands,
-	Keeper:   func(kind.Controller) kind.Keeper { return Keeper(new(redis.Keeper).Reconcile) },
+}
+
+var passwords = []kind.Password{
+	{Secret: api.SecretRedisApp},
+	{Secret: api.SecretRedisAdmin, Nodes: true},
+	{Secret: api.SecretRedisReplication, Nodes: true},
+	{Secret: api.SecretRedisCheck, Nodes: true, Balancers: true}, // HAProxy would take all primaries for dead
+}
+
+func rights(role api.Role, _ []api.Assignment) []kind.Right {
+	if role != api.RoleData {
+		return nil
+	}
+	return kind.ReadSecrets(api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp)
+}
+
+func renews(a api.Assignment, before string, after api.File) bool {
+	return a.Shard > 0 && redis.Renews(before, after.Content)
 }
 
 func ports(d api.Deployment) []kind.Port {

@@ -169,7 +169,8 @@ func correct(n *api.NodeRecord, current []api.Assignment) {
 	})
 }
 
-func lacks(st api.Status) string {
+// Lacks says what the cluster waits for before it serves all slots, or returns "".
+func Lacks(st api.Status) string {
 	if r := st.Redis.Resharding; r != nil {
 		return strings.Join(append([]string{"Redis: " + r.String()}, st.Redis.Problems...), "; ")
 	}
@@ -181,7 +182,11 @@ func lacks(st api.Status) string {
 
 // needs reports whether a shard has no copy in sync on another node, or its only saved copy on this one. If the stack is healthy and
 // settled, no other copy will come.
-func needs(st api.Status, node string) (needed bool, err error) {
+func needs(st api.Status, id api.Identity) (needed bool, err error) {
+	if id.Role != api.RoleData {
+		return false, nil
+	}
+	node := id.Name
 	if len(st.Redis.Shards) == 0 {
 		return st.Endpoint.Port > 0, nil // there is a cluster, but its shards are not known
 	}

@@ -17,8 +17,11 @@ import (
 
 // Kind is what nodes do for the servers. Package containers orders their units among those of the services.
 var Kind = kind.Kind{
-	Ports: ports, Obstacles: schedule.PortObstacles, Probe: probe, Renews: renews, Renew: renew, Metrics: metrics, Measure: measure,
-	Rights: rights,
+	Spec:      kind.Spec{Ports: ports},
+	Admission: kind.Admission{Obstacles: schedule.PortObstacles},
+	Access:    kind.Access{Rights: rights},
+	Health:    kind.Health{Metrics: metrics},
+	Agent:     kind.Agent{Probe: probe, Measure: measure, Renews: renews, Renew: renew},
 	Commands: []kind.Command{
 		{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
 		{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},

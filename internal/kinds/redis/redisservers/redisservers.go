@@ -13,14 +13,11 @@ import (
 
 // Kind is the Redis servers on request.
 var Kind = kind.Kind{
-	Settings: settings, Ports: ports, Listeners: listeners, Keeper: newKeeper, Rollout: rollout,
-	Obstacles: obstacles, Supports: supports,
-}
-
-// rollout deletes replicas last. A durable primary refuses writes if its last replica goes before it knows.
-func rollout(service string) kind.Rollout {
-	ours := api.IsRedisServer(service)
-	return kind.Rollout{Independent: ours, DeletesLast: ours}
+	Keeper:    newKeeper,
+	Spec:      kind.Spec{Settings: settings, Ports: ports, Listeners: listeners},
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	// A durable primary refuses writes if its last replica goes before it knows.
+	Rollout: kind.Rollout{Independent: api.IsRedisServer, DeletesLast: api.IsRedisServer},
 }
 
 // Key contains the servers, with their passwords.

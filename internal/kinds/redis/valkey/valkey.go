@@ -26,10 +26,13 @@ var sources embed.FS
 
 // Kind has no units.
 var Kind = kind.Kind{
-	Settings: []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
-		Doc: "Gives the nodes Valkey, for `devctl redis create --engine valkey`. `{}` turns it on. " +
-			"`engine: valkey` does so too, under `devctl:redis` or `x-devctl.redis`."}},
-	Images: wantedImages, Obstacles: obstacles, Supports: supports,
+	Spec: kind.Spec{
+		Settings: []kind.Setting{{Key: Setting, Want: "a mapping without keys: {}",
+			Doc: "Gives the nodes Valkey, for `devctl redis create --engine valkey`. `{}` turns it on. " +
+				"`engine: valkey` does so too, under `devctl:redis` or `x-devctl.redis`."}},
+		Images: wantedImages,
+	},
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 }
 
 // On reports whether the nodes can run Valkey.

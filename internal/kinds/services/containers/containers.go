@@ -14,7 +14,14 @@ import (
 )
 
 // Kind is all of these services. Their secrets have names of their own, which each worker may read.
-var Kind = kind.Kind{Role: api.RoleWorker, Ports: ports, Rights: rights, Units: place, Obstacles: obstacles, Supports: supports, Status: status, Commands: commands}
+var Kind = kind.Kind{
+	Units:     place,
+	Spec:      kind.Spec{Ports: ports},
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Access:    kind.Access{Rights: rights},
+	Health:    kind.Health{Status: status},
+	Commands:  commands,
+}
 
 func ports(d api.Deployment) (out []kind.Port) {
 	for _, role := range kind.Hosts(d) {

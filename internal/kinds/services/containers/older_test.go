@@ -24,7 +24,7 @@ func TestEgressWithOlderNodes(t *testing.T) {
 		"removed":       {limited, open, api.RoleWorker, api.FirstVersion, false, false},
 	} {
 		nodes := kind.Nodes{{Identity: api.Identity{Name: "node", Role: tc.role}, Version: tc.version}}
-		err, st := Kind.Supports(tc.before, tc.after, nodes), Kind.Status(kind.View{Deployment: tc.after, Nodes: nodes})
+		err, st := Kind.Admission.Supports(tc.before, tc.after, nodes), Kind.Health.Status(kind.View{Deployment: tc.after, Nodes: nodes})
 		if (err != nil) != tc.refused || (len(st.Warnings) > 0) != tc.warned {
 			t.Errorf("%s: got %v and %q", name, err, st.Warnings)
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 // Kind is the environments of a stack.
-var Kind = kind.Kind{Keeper: newKeeper, Units: discards, Obstacles: obstacles}
+var Kind = kind.Kind{Units: discards, Keeper: newKeeper, Admission: kind.Admission{Obstacles: obstacles}}
 
 // Key contains the environments.
 const Key kind.Key[List] = api.KeyRoot + "environments"

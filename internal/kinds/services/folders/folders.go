@@ -19,14 +19,15 @@ var sources embed.FS
 
 // Kind is the replicated folders. Their ports are among those of the instances, which firewalls already allow.
 var Kind = kind.Kind{
-	Role: api.RoleWorker, Attend: attend, Needs: needs, Metrics: metrics,
-	Images: wantedImages, Units: place, Obstacles: obstacles, Supports: supports, Status: status, Correct: correct,
-	Keeper:   func(kind.Controller) kind.Keeper { return kind.Keeper{Key: Key, Pass: pass} },
-	Commands: []kind.Command{{Use: "keep-copy NAME", Help: "keep the copy of a replicated folder in sync (nodes with volumes)", Run: keepCopy}},
+	Units:     place,
+	Keeper:    func(kind.Controller) kind.Keeper { return kind.Keeper{Key: Key, Pass: pass} },
+	Spec:      kind.Spec{Images: wantedImages},
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Access:    kind.Access{Correct: correct},
+	Health:    kind.Health{Status: status, Metrics: metrics, Needs: needs},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker, api.RoleData}, Attend: attend},
+	Commands:  []kind.Command{{Use: "keep-copy NAME", Help: "keep the copy of a replicated folder in sync (nodes with volumes)", Run: keepCopy}},
 }
-
-// OnDataNodes is the part of Kind that depends on a role. On clouds, the data nodes have the copies.
-var OnDataNodes = kind.Kind{Role: api.RoleData, Attend: attend, Needs: needs}
 
 // Key contains what the controllers know about the folders.
 const Key kind.Key[api.Folders] = api.KeyRoot + "folders"

@@ -188,8 +188,10 @@ func TestStatus(t *testing.T) {
 		if got := fmt.Sprint(st.Rows, st.Problems, st.Warnings); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %s, want %s", name, got, tc.want)
 		}
+		var whole api.Status
+		st.AddTo(&whole)
 		for _, n := range v.Deployment.Nodes {
-			if needed, _ := needs(api.Status{Folders: st.Folders}, n.Name); needed != slices.Contains(tc.needed, n.Name) {
+			if needed, _ := needs(whole, n); needed != slices.Contains(tc.needed, n.Name) {
 				t.Errorf("%s: %s is needed: %v", name, n.Name, needed)
 			}
 		}

@@ -14,11 +14,16 @@ import (
 // longLag is after how many seconds a copy's lag is worth a warning.
 const longLag = 60
 
+// detail is one folder in the status of the stack.
+type detail api.FolderStatus
+
+func (f detail) AddTo(st *api.Status) { st.Folders = append(st.Folders, api.FolderStatus(f)) }
+
 func status(v kind.View) (st kind.Status) {
 	r := round{d: v.Deployment, current: v.Assignments, nodes: v.Nodes}
 	for _, f := range Key.In(v.Values) {
 		one := r.statusOf(f)
-		st.Folders = append(st.Folders, one)
+		st.Details = append(st.Details, detail(one))
 		st.Rows = append(st.Rows, api.KindStatus{Name: "folder", Text: row(one)})
 		st.Lines = append(st.Lines, line(one))
 		st.Problems = append(st.Problems, r.problems(f, one)...)
@@ -151,9 +156,9 @@ func (r round) warnings(f api.Folder, st api.FolderStatus) (out []string) {
 }
 
 // needs keeps the machine of a copy that has files which the others lack. A stack with one copy has to do without it for a while.
-func needs(st api.Status, node string) (bool, error) {
+func needs(st api.Status, node api.Identity) (bool, error) {
 	return slices.ContainsFunc(st.Folders, func(f api.FolderStatus) bool {
-		return len(f.Copies) > 1 && f.Needs(node)
+		return len(f.Copies) > 1 && f.Needs(node.Name)
 	}), nil
 }
 

@@ -19,8 +19,17 @@ import (
 
 // Kind is what nodes do for the proxy. Package containers orders its units among those of the services.
 var Kind = kind.Kind{
-	Role: api.RoleWorker, Ports: endpointPorts, Attend: nodeRouter.attend, Commands: []kind.Command{relayCommand},
-	Probe: probe, Measure: measure, Renews: renews, Renew: nodeRouter.renew, Adapt: adapt, Status: status,
+	Spec:   kind.Spec{Ports: endpointPorts},
+	Health: kind.Health{Status: status},
+	Agent: kind.Agent{
+		Roles:   []api.Role{api.RoleWorker},
+		Attend:  nodeRouter.attend,
+		Probe:   probe,
+		Measure: measure,
+		Renews:  renews,
+		Renew:   nodeRouter.renew,
+	},
+	Commands: []kind.Command{relayCommand},
 }
 
 var nodeRouter router

@@ -18,10 +18,13 @@ import (
 )
 
 // Network is what nodes do for the network between services.
-var Network = kind.Kind{Ports: networkPorts, Commands: []kind.Command{
-	{Use: "network", Help: "connect the containers of services, and answer their DNS queries (workers)", Run: runNetwork},
-	{Use: "attach", Help: "announce a new container to that command, as podman's hook (workers)", Run: attach},
-}}
+var Network = kind.Kind{
+	Spec: kind.Spec{Ports: networkPorts},
+	Commands: []kind.Command{
+		{Use: "network", Help: "connect the containers of services, and answer their DNS queries (workers)", Run: runNetwork},
+		{Use: "attach", Help: "announce a new container to that command, as podman's hook (workers)", Run: attach},
+	},
+}
 
 func networkPorts(d api.Deployment) []kind.Port {
 	names := kind.Open("names", api.RoleWorker, api.NamesPort, api.NamesPort).Of("the name server of services")

@@ -14,8 +14,8 @@ import (
 // takenPort starts the message of a proxy that runs without some of its ports.
 const takenPort = "another program listens on port "
 
-// adapt leaves the ports that are taken on this node out of the proxy's configuration.
-func adapt(a api.Assignment) (api.Assignment, string) {
+// Adapt leaves the ports that are taken on this node out of the proxy's configuration.
+func Adapt(a api.Assignment) (api.Assignment, string) {
 	i := slices.IndexFunc(a.Files, func(f api.File) bool { return f.Path == haproxy.ServicesConfig })
 	if i < 0 {
 		return a, ""

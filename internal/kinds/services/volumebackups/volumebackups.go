@@ -25,18 +25,21 @@ var sources embed.FS
 
 // Kind runs a small server on each node that can have volumes. The keeper of all backups has its Routes.
 var Kind = kind.Kind{
-	Settings: []kind.Setting{
-		{Key: Setting, Want: "a mapping, for example {}", Doc: "Adds the volumes of your services to each backup, encrypted. `{}` turns it on."},
-		{Key: fullSetting, Default: 7, Min: 1, Max: 90, Want: "a number of days from 1 to 90",
-			Doc: "Days between two full copies. The backups in between only have the changes. Default: 7."},
+	Units: servers,
+	Spec: kind.Spec{
+		Settings: []kind.Setting{
+			{Key: Setting, Want: "a mapping, for example {}", Doc: "Adds the volumes of your services to each backup, encrypted. `{}` turns it on."},
+			{Key: fullSetting, Default: 7, Min: 1, Max: 90, Want: "a number of days from 1 to 90",
+				Doc: "Days between two full copies. The backups in between only have the changes. Default: 7."},
+		},
+		Images: func(d api.Deployment) []kind.Image {
+			if !On(d) {
+				return nil
+			}
+			return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources}, {Name: image, Role: api.RoleData, Sources: sources}}
+		},
+		Ports: ports,
 	},
-	Images: func(d api.Deployment) []kind.Image {
-		if !On(d) {
-			return nil
-		}
-		return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources}, {Name: image, Role: api.RoleData, Sources: sources}}
-	},
-	Ports: ports, Units: servers,
 	Commands: []kind.Command{{Use: "serve-volumes IMAGE ADDRESS", Help: "back up and restore volumes for the controllers (nodes with volumes)", Run: serve}},
 }
 

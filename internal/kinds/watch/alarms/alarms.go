@@ -15,7 +15,13 @@ import (
 )
 
 // Kind is the alarms of a stack.
-var Kind = kind.Kind{Settings: settings, Rights: rights, Obstacles: obstacles, Status: status, Metrics: metrics, Keeper: newKeeper}
+var Kind = kind.Kind{
+	Keeper:    newKeeper,
+	Spec:      kind.Spec{Settings: settings},
+	Admission: kind.Admission{Obstacles: obstacles},
+	Access:    kind.Access{Rights: rights},
+	Health:    kind.Health{Status: status, Metrics: metrics},
+}
 
 func enabled(d *api.Deployment) bool { return d != nil && kind.Value[bool](*d, api.SettingMonitoring) }
 

@@ -13,7 +13,11 @@ import (
 )
 
 // Kind is the faults. It has no units: the agents carry them out.
-var Kind = kind.Kind{Settings: settings, Keeper: newKeeper, Status: status, Needs: needs}
+var Kind = kind.Kind{
+	Keeper: newKeeper,
+	Spec:   kind.Spec{Settings: settings},
+	Health: kind.Health{Status: status, Needs: needs},
+}
 
 const key kind.Key[record] = api.KeyRoot + "chaos"
 
@@ -45,7 +49,7 @@ func set[T any](all *map[api.Role]T, group api.Role, value T) {
 }
 
 // needs lets updates wait while the status still lists a crashed machine. They would count on its copies and its vote.
-func needs(st api.Status, _ string) (bool, error) {
+func needs(st api.Status, _ api.Identity) (bool, error) {
 	f := st.Fault
 	return f.Open() && slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool {
 		return f.Target.On(n.Name) && n.LastHeartbeat.Before(f.Started.Add(api.MinDowntime))

@@ -229,7 +229,7 @@ func TestUpdatesWaitUntilACrashShows(t *testing.T) {
 		{api.NodeStatus{Name: "data-2", LastHeartbeat: monday}, false},
 		{api.NodeStatus{Name: "data-1", LastHeartbeat: monday.Add(time.Minute)}, false},
 	} {
-		if got, _ := needs(api.Status{Fault: f, Nodes: []api.NodeStatus{c.listed}}, "data-2"); got != c.want {
+		if got, _ := needs(api.Status{Fault: f, Nodes: []api.NodeStatus{c.listed}}, api.Identity{Name: "data-2"}); got != c.want {
 			t.Errorf("with %+v, an update waits: %t", c.listed, got)
 		}
 	}

@@ -30,19 +30,27 @@ var sources embed.FS
 
 // Kind is both programs.
 var Kind = kind.Kind{
-	Settings: []kind.Setting{
-		{Key: api.SettingMonitoring, Want: "a mapping, for example {}",
-			Doc: "Runs Prometheus and Alertmanager on two workers, for charts and alarms. `{}` turns it on."},
-		{Key: daysSetting, Default: 15, Min: 1, Max: 400, Want: "a number of days from 1 to 400",
-			Doc: "Days after which Prometheus deletes samples. Default: 15."},
-		{Key: diskSetting, Default: kind.Bytes(1 << 30), Min: 256 << 20, Want: "a size of at least 256MiB",
-			Doc: "Disk space from which on each Prometheus deletes its oldest samples. Default: 1GiB."},
-		{Key: memorySetting, Default: kind.Bytes(512 << 20), Min: 256 << 20, Want: "a size of at least 256MiB",
-			Doc: "Memory limit of each Prometheus. Default: 512MiB."},
+	Units:  place,
+	Keeper: newKeeper,
+	Spec: kind.Spec{
+		Settings: []kind.Setting{
+			{Key: api.SettingMonitoring, Want: "a mapping, for example {}",
+				Doc: "Runs Prometheus and Alertmanager on two workers, for charts and alarms. `{}` turns it on."},
+			{Key: daysSetting, Default: 15, Min: 1, Max: 400, Want: "a number of days from 1 to 400",
+				Doc: "Days after which Prometheus deletes samples. Default: 15."},
+			{Key: diskSetting, Default: kind.Bytes(1 << 30), Min: 256 << 20, Want: "a size of at least 256MiB",
+				Doc: "Disk space from which on each Prometheus deletes its oldest samples. Default: 1GiB."},
+			{Key: memorySetting, Default: kind.Bytes(512 << 20), Min: 256 << 20, Want: "a size of at least 256MiB",
+				Doc: "Memory limit of each Prometheus. Default: 512MiB."},
+		},
+		Images: wantedImages,
+		Ports:  ports,
 	},
-	Images: wantedImages, Ports: ports, Rights: rights, Units: place, Supports: supports, Rollout: rollout,
-	Status: status, Probe: probe, Keeper: newKeeper,
-	Dispensable: isUnit, // a service can break the monitoring with its metrics
+	Admission: kind.Admission{Supports: supports},
+	Rollout:   kind.Rollout{Independent: isService},
+	Access:    kind.Access{Rights: rights},
+	Health:    kind.Health{Status: status},
+	Agent:     kind.Agent{Probe: probe},
 	Commands: []kind.Command{
 		{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await},
 	},
@@ -74,18 +82,15 @@ func rights(_ api.Role, assigned []api.Assignment) []kind.Right {
 	if !slices.ContainsFunc(assigned, ours) {
 		return nil
 	}
-	return []kind.Right{{Key: api.SecretsPrefix + certificateSecret}}
+	return kind.ReadSecrets(certificateSecret)
 }
 
-// isUnit reports whether a unit runs one of the programs.
-func isUnit(name string) bool { return name == api.PrometheusUnit || name == api.AlertmanagerUnit }
+// IsUnit reports whether a unit runs one of the programs.
+func IsUnit(name string) bool { return name == api.PrometheusUnit || name == api.AlertmanagerUnit }
 
-func ours(a api.Assignment) bool { return isUnit(a.Unit) }
+func ours(a api.Assignment) bool { return IsUnit(a.Unit) }
 
-// rollout lets no deployment wait for the programs.
-func rollout(service string) kind.Rollout {
-	return kind.Rollout{Independent: service == servicePrometheus || service == serviceAlertmanager}
-}
+func isService(name string) bool { return name == servicePrometheus || name == serviceAlertmanager }
 
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	old := slices.IndexFunc(nodes, func(n api.NodeRecord) bool { return n.Version == api.FirstVersion })

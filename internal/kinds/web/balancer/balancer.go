@@ -18,18 +18,13 @@ import (
 
 // Kind is the load balancer.
 var Kind = kind.Kind{
-	Role:    api.RoleWorker,
-	Secrets: append([]string{api.SecretRedisCheck, api.SecretStats}, facts.EndpointTokens()...),
-	Images:  images,
-	Ports:   ports,
-	Rights:  rights,
-	Units:   place,
-	Status:  status,
-	Attend:  attend,
-	Probe:   probe,
-	Measure: measure,
-
-	Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
+	Units: place,
+	Spec:  kind.Spec{Images: images, Ports: ports},
+	Access: kind.Access{
+		Rights: rights, Passwords: []kind.Password{{Secret: api.SecretStats, Former: api.SecretFormerStats}},
+	},
+	Health: kind.Health{Status: status},
+	Agent:  kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend, Probe: probe, Measure: measure},
 }
 
 func images(api.Deployment) []kind.Image {
@@ -60,10 +55,12 @@ func rights(role api.Role, _ []api.Assignment) []kind.Right {
 	if role != api.RoleWorker {
 		return nil
 	}
-	return []kind.Right{
+	keys := []kind.Right{
 		{Key: api.NodesPrefix, Prefix: true}, {Key: api.PlacementKey, Prefix: true},
 		{Key: api.EndpointPrefix, Prefix: true}, {Key: api.EndpointKey, Write: true},
 	}
+	secrets := append([]string{api.SecretRedisCheck, api.SecretStats}, facts.EndpointTokens()...)
+	return append(keys, kind.ReadSecrets(secrets...)...)
 }
 
 // unitName is the unit that makes a node a load balancer.

@@ -12,8 +12,11 @@ import (
 
 // Kind has no units: the proxies of the workers serve the sites.
 var Kind = kind.Kind{
-	Settings: settings, Ports: ports, Obstacles: obstacles, Supports: supports, Status: status, Keeper: newKeeper, Archives: archives,
-	Metrics: metrics,
+	Keeper:    newKeeper,
+	Spec:      kind.Spec{Settings: settings, Ports: ports},
+	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
+	Health:    kind.Health{Status: status, Metrics: metrics},
+	Archives:  archives,
 }
 
 // Used reports whether a service or the console has a host.

@@ -14,8 +14,11 @@ import (
 
 // Kind is the login. Workers may read its secrets as they read those of services.
 var Kind = kind.Kind{
-	Settings: slices.Concat(settings, consoleSettings), Ports: ports, Obstacles: obstacles, Status: status, Keeper: newKeeper,
-	Role: api.RoleWorker, Attend: attend, Renews: renews, Renew: renew, RollBack: KeepAuth,
+	Keeper:    newKeeper,
+	Spec:      kind.Spec{Settings: slices.Concat(settings, consoleSettings), Ports: ports},
+	Admission: kind.Admission{Obstacles: obstacles},
+	Health:    kind.Health{Status: status},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend, Renews: renews, Renew: renew},
 }
 
 // Keys in the spec.
