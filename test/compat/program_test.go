@@ -26,7 +26,7 @@ func run(t *testing.T, devctl string, args ...string) string {
 }
 
 type command struct {
-	path  string // for example "devctl stack ls"
+	path  string // for example "devctl stack list"
 	short string // its line in the help of its parent
 	// sections are the lines of its help after the description, by heading.
 	sections map[string][]string
@@ -53,11 +53,31 @@ func readCommands(t *testing.T, devctl string) []command {
 			}
 		}
 	}
+	return withAliases(all)
+}
+
+// names returns the name and the aliases of a command that has aliases.
+func (c command) names() []string {
+	return strings.Fields(strings.ReplaceAll(strings.Join(c.sections["Aliases:"], " "), ",", ""))
+}
+
+// withAliases adds each command under its aliases, because one of them can be its name in a release.
+func withAliases(commands []command) []command {
+	all := slices.Clone(commands)
+	for _, c := range commands {
+		parent := c.path[:strings.LastIndex(c.path, " ")+1]
+		for _, name := range c.names() {
+			if parent+name != c.path {
+				all = append(all, command{path: parent + name, short: c.short, sections: c.sections})
+			}
+		}
+	}
 	return all
 }
 
 var (
 	flagLine    = regexp.MustCompile(`^(?:(-\w), )?(--[\w-]+)( \S+)?.*?(?:\(default (.*)\))?$`)
+	flagAlias   = regexp.MustCompile(`--[\w-]+(.*) \(alias ([^)]+)\)(.*)`)
 	choices     = regexp.MustCompile(`\w+(\|\w+)+`)
 	variable    = regexp.MustCompile(`\(env (\w+)\)`)
 	notArgument = regexp.MustCompile(`\[flags\]|\[--[^\]]*\]|--\w+ \S+`)
@@ -67,12 +87,13 @@ func listCommands(commands []command) list {
 	l := list{}
 	for _, c := range commands {
 		l[c.path] = ""
-		for _, line := range c.sections["Aliases:"] {
-			for _, alias := range strings.Split(line, ", ")[1:] {
+		for _, alias := range c.names() {
+			if !strings.HasSuffix(c.path, " "+alias) {
 				l[c.path+" has the alias "+alias] = ""
 			}
 		}
-		usage := notArgument.ReplaceAllString(strings.TrimPrefix(c.sections["Usage:"][0], c.path), "")
+		words := strings.Fields(c.sections["Usage:"][0])[len(strings.Fields(c.path)):]
+		usage := notArgument.ReplaceAllString(strings.Join(words, " "), "")
 		usage, _, _ = strings.Cut(usage, " | ")
 		needed, _, _ := strings.Cut(usage, "[")
 		l[c.path+" arguments"+atLeast] = fmt.Sprint(len(strings.Fields(needed)))
@@ -82,6 +103,9 @@ func listCommands(commands []command) list {
 		}
 		for _, line := range c.sections["Flags:"] {
 			l.addFlag(c.path, line)
+			if m := flagAlias.FindStringSubmatch(line); m != nil {
+				l.addFlag(c.path, m[2]+m[1]+m[3])
+			}
 		}
 	}
 	return l

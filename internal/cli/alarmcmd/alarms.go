@@ -21,14 +21,14 @@ import (
 
 // NewAlarmsCommand returns the command that lists alarms, with its subcommands.
 func NewAlarmsCommand(d *session.Session) *cobra.Command {
-	var format output.Format
+	list := newListCommand(d)
 	cmd := &cobra.Command{
 		Use:   "alarms",
 		Short: "List, silence and test alarms",
-		Long: `Lists the alarms that fire now, the silences, and the services that alarms have grown.
+		Long: `Lists, silences and tests alarms. You can leave out the word "list".
 
 Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says where they go.`,
-		Example: `  devctl alarms
+		Example: `  devctl alarms list
   devctl alarms test
   devctl alarms silence DiskNearlyFull node=data-1 --for 4h`,
 		Args: cobra.ArbitraryArgs, // RunE has a better error
@@ -36,6 +36,23 @@ Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says wher
 			if len(args) > 0 {
 				return session.UnknownCommand(cmd, args[0])
 			}
+			return list.RunE(cmd, args)
+		},
+	}
+	cmd.Flags().AddFlagSet(list.Flags())
+	cmd.AddCommand(list, newSilenceCommand(d), newUnsilenceCommand(d), newTestCommand(d), newShrinkCommand(d))
+	return cmd
+}
+
+func newListCommand(d *session.Session) *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the alarms that fire",
+		Long:    "Lists the alarms that fire now, the silences, and the services that alarms have grown.",
+		Example: "  devctl alarms list",
+		Args:    session.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAlarms(cmd.Context(), d, func(_ session.AlarmAPI, now api.Alarms) error {
 				if err := checkKnown(d, now); err != nil {
 					return err
@@ -45,7 +62,6 @@ Alarms need "devctl:monitoring: {}" in the spec. The key devctl:alarms says wher
 		},
 	}
 	session.AddFormat(cmd, &format)
-	cmd.AddCommand(newSilenceCommand(d), newUnsilenceCommand(d), newTestCommand(d), newShrinkCommand(d))
 	return cmd
 }
 

@@ -85,10 +85,9 @@ files. They are encrypted, except those of Redis in stacks that were created bef
 func newBackupListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the backups of a stack, the latest first",
-		Long:    `Lists all backups, wherever they are stored, and the parts that they lack. It also works for a destroyed stack.`,
+		Use:   "list",
+		Short: "List the backups of a stack, the latest first",
+		Long:  `Lists all backups, wherever they are stored, and the parts that they lack. It also works for a destroyed stack.`,
 		Example: `  devctl backup list
   devctl backup list -o json | jq -r '.[0].name'`,
 		Args: session.Exactly(),

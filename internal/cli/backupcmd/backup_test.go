@@ -192,7 +192,7 @@ func TestBackupOfServers(t *testing.T) {
 	w.Run("backup", "save").Want(t, 1, "has 4 keys", "lacks the Redis server broken (it does not run)")
 	w.Run("backup", "restore", name).Want(t, 0, "4 keys", "lacks the Redis server broken")
 	w.Run("backup", "restore", "--latest", "--server", "queue").Want(t, 0, "2 keys")
-	w.Run("backup", "restore", "--latest", "--server", "broken").Want(t, 1, "there is no backup with data of the Redis server broken")
+	w.Run("backup", "restore", "--latest", "--redis", "broken").Want(t, 1, "there is no backup with data of the Redis server broken")
 	if diff := cmp.Diff([]string{name + " cache", name + " queue", name + " queue"}, w.Cluster.Restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}

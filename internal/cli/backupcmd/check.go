@@ -39,7 +39,7 @@ Without a name, PostgreSQL is restored to its last archived commit.`,
 		},
 	}
 	opts.addFlags(cmd)
-	return cmd
+	return session.WithTimeout(cmd)
 }
 
 func newBackupExportCommand(d *session.Session) *cobra.Command {
@@ -68,7 +68,7 @@ it writes the others and exits with 1. Without a name, PostgreSQL has its last a
 	}
 	cmd.Flags().StringVar(&folder, "to", "", "write the files into this new or empty `FOLDER`")
 	opts.addFlags(cmd)
-	return cmd
+	return session.WithTimeout(cmd)
 }
 
 // openOptions are those of the commands that open a backup without its stack.

@@ -62,9 +62,8 @@ passwords, so only you can read it.`,
 func newSnapshotListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the snapshots of etcd, the latest first",
+		Use:   "list",
+		Short: "List the snapshots of etcd, the latest first",
 		Long: `Lists the snapshots of the controllers, and those that "devctl etcd snapshot save" wrote to devctl's data folder.
 It works without a running main node.`,
 		Example: `  devctl etcd snapshot list

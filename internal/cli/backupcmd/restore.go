@@ -25,7 +25,7 @@ func newBackupRestoreCommand(d *session.Session) *cobra.Command {
 		Use:   "restore NAME",
 		Short: "Restore a backup",
 		Long: `Restores all parts of a backup, or only those that the flags name. --latest takes the latest backup with their data.
-A part that the backup lacks stays as it is, and devctl prints the command that restores its last copy.
+A part that the backup lacks stays as it is, and devctl prints the command that restores it from an earlier one.
 
 Volumes are replaced in place after you have confirmed it, and their services restart. The replaced data stays in
 another volume until you remove that.
@@ -42,7 +42,7 @@ port if that is free.
 If a restore fails or is interrupted, run it again with the same backup. It then keeps the keys that exist.`,
 		Example: `  devctl backup restore --latest
   devctl backup restore 20261121T075600.123Z
-  devctl backup restore --latest --server cache
+  devctl backup restore --latest --redis cache
   devctl backup restore --latest --volume data`,
 		Args: session.AtMostOne("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -54,9 +54,10 @@ If a restore fails or is interrupted, run it again with the same backup. It then
 	}
 	cmd.Flags().BoolVar(&latest, "latest", false, "restore the latest backup")
 	cmd.Flags().BoolVar(&only.cluster, "cluster", false, "only restore the Redis Cluster")
-	cmd.Flags().StringArrayVar(&only.servers, "server", nil, "only restore the Redis server with this `name`; can be repeated")
+	cmd.Flags().StringArrayVar(&only.servers, "redis", nil, "only restore the Redis server with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.volumes, "volume", nil, "only restore the volume with this `name`; can be repeated")
 	cmd.Flags().StringArrayVar(&only.postgres, "postgres", nil, "only restore the PostgreSQL server with this `name`; can be repeated")
+	session.AddFlagAlias(cmd, "redis", "server", "")
 	session.AddTimeout(cmd, &timeout, restoreTimeout, "time limit for the restore")
 	return cmd
 }
@@ -153,7 +154,7 @@ func sayRestored(d *session.Session, name string, done ops.Restored) {
 	contents := view.Contents(done.Keys, done.Volumes, done.Postgres)
 	d.Say("Restored backup %s into stack %s: %s.", name, d.Global.Stack, contents)
 	for _, volume := range done.Replaced {
-		d.Say("The replaced data stays until you run %s.", d.Command("volume rm "+volume))
+		d.Say("The replaced data stays until you run %s.", d.Command("volume delete "+volume))
 	}
 	if done.Servers > 0 {
 		d.Say("Servers that were missing have new passwords. %s prints the URL of one.",

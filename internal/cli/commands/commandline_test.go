@@ -29,8 +29,8 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"validate", `did you mean "config check"?`},
 		{"stack new", `did you mean "init"?`},
 		{"help statsu", `did you mean "status"?`},
-		{"stack", "devctl stack needs a subcommand: export, import, init, ls, rm, select, start, stop, unlock"},
-		{"stack lss", `unknown command "lss" for "devctl stack"; did you mean "ls"?`},
+		{"stack", "devctl stack needs a subcommand: delete, export, import, init, list, select, start, stop, unlock"},
+		{"stack lst", `unknown command "lst" for "devctl stack"; did you mean "list"?`},
 		{"render", "devctl render needs a subcommand: butane, ignition, units"},
 		{"render unit", `unknown command "unit" for "devctl render"; did you mean "units"?`},
 		{"config chekc", `did you mean "check"?`},
@@ -127,8 +127,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 	}
 }
 
-// TestShorthandsMeanOneThing checks that a shorthand has the same meaning everywhere. The exception is -o, which is a
-// format for data or a folder for files.
+// TestShorthandsMeanOneThing checks that a shorthand has the same meaning everywhere.
 func TestShorthandsMeanOneThing(t *testing.T) {
 	t.Parallel()
 	meaning := map[string]string{}
@@ -208,7 +207,7 @@ func TestCompletion(t *testing.T) {
 		{"__complete render units --node wor", "worker-1 worker-2"},
 		{"__complete status -o _", "table json yaml"},
 		{"__complete completion _", "bash zsh fish powershell"},
-		{"__complete stack l", "ls"},
+		{"__complete stack l", "list"},
 	} {
 		t.Run(tc.args, func(t *testing.T) {
 			t.Parallel()

@@ -11,30 +11,22 @@ import (
 	"github.com/spf13/pflag"
 
 	"devctl/internal/base/version"
-	"devctl/internal/cli/alarmcmd"
-	"devctl/internal/cli/backupcmd"
-	"devctl/internal/cli/cicmd"
-	"devctl/internal/cli/cloudcmd"
-	"devctl/internal/cli/configcmd"
-	"devctl/internal/cli/consolecmd"
-	"devctl/internal/cli/nodecmd"
-	"devctl/internal/cli/postgrescmd"
-	"devctl/internal/cli/rediscmd"
-	"devctl/internal/cli/secretcmd"
-	"devctl/internal/cli/servicecmd"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/stackcmd"
-	"devctl/internal/cli/statuscmd"
-	"devctl/internal/cli/upcmd"
 	"devctl/internal/ops"
 )
+
+// repeatable are the commands that can be run again at any time after an interruption.
+var repeatable = []string{
+	"init", "up", "preview", "deploy", "history", "rollback", "roll", "scale", "drain", "outdated", "refresh",
+	"destroy", "recover",
+}
 
 func Run(ctx context.Context, d *session.Session, args []string) int {
 	root := newRootCommand(d)
 	root.SetArgs(append([]string{}, args...)) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
-	if cmd.GroupID == groupLife && errors.Is(err, context.Canceled) {
-		err = ops.WithNext(err, d.Command(asTyped(cmd))+" starts again") // all of these commands can be run again at any time
+	if cmd.Parent() == root && slices.Contains(repeatable, cmd.Name()) && errors.Is(err, context.Canceled) {
+		err = ops.WithNext(err, d.Command(asTyped(cmd))+" starts again")
 	}
 	d.Explain(err)
 	detailed, _ := cmd.Flags().GetBool("detailed-exitcode")
@@ -67,22 +59,12 @@ func asTyped(cmd *cobra.Command) string {
 	return strings.Join(words, " ")
 }
 
-// Groups of the commands in the help.
-const (
-	groupLife   = "life"
-	groupLook   = "look"
-	groupNodes  = "nodes"
-	groupConfig = "config"
-	groupOther  = "other"
-)
-
 func newRootCommand(d *session.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "devctl",
-		Short: "Create a self-healing cluster for Redis and your own services from a short spec",
-		Long: `devctl creates a self-healing cluster from a short YAML file. Main nodes run etcd and the controller. Workers run load
-balancers with a virtual IP, and your own services. Data nodes run Redis Cluster. The default stack, local, runs on
-this machine.
+		Short: "Run the services of a Compose file on a cluster that repairs itself",
+		Long: `devctl runs the services of a Compose file, with HTTPS, PostgreSQL and Redis, on a cluster that repairs itself. Such a
+cluster is a stack. It runs on this machine, on AWS or on DigitalOcean.
 
 Data goes to stdout and everything else to stderr. The exit codes are:
 
@@ -90,10 +72,10 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 - 1: failed
 - 2: wrong usage or spec; nothing was changed. With --detailed-exitcode, this is 1, and 2 means that there are changes.
 - 130: cancelled`,
-		Example: `  devctl up                  # create or update the stack
-  devctl status --watch      # show its state
-  devctl preview             # show what up would change
-  devctl destroy             # remove it`,
+		Example: `  devctl init        # write a stack's spec for the Compose file in this folder
+  devctl up          # create the stack
+  devctl deploy      # deploy a new version of your services
+  devctl logs web    # read the logs of one`,
 		Version:           version.Version,
 		SilenceErrors:     true, // explain prints them
 		SilenceUsage:      true,
@@ -118,14 +100,8 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 	root.Flags().BoolP("help", "h", false, "show help")
 	root.Flags().Bool("version", false, "show the version of devctl")
 
-	root.AddGroup(
-		&cobra.Group{ID: groupLife, Title: "Create, change and remove:"},
-		&cobra.Group{ID: groupLook, Title: "Inspect:"},
-		&cobra.Group{ID: groupNodes, Title: "Use nodes and services:"},
-		&cobra.Group{ID: groupConfig, Title: "Configuration:"},
-		&cobra.Group{ID: groupOther, Title: "Other:"},
-	)
-	session.NewGroup(root, commands(d)...)
+	addCommands(session.NewGroup(root), d)
+	addAliases(root)
 	root.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			return session.UnknownCommand(cmd, args[0])
@@ -133,40 +109,6 @@ Data goes to stdout and everything else to stderr. The exit codes are:
 		return cmd.Help()
 	}
 	return root
-}
-
-// commands returns devctl's commands, grouped as in the help.
-func commands(d *session.Session) []*cobra.Command {
-	service := servicecmd.NewServiceCommand(d)
-	service.AddCommand(upcmd.NewControlCommands(d)...)
-	grouped := []struct {
-		group    string
-		commands []*cobra.Command
-	}{
-		{groupLife, []*cobra.Command{
-			stackcmd.NewInitCommand(d), upcmd.NewEnvCommand(d),
-			upcmd.NewUpCommand(d), upcmd.NewPreviewCommand(d), upcmd.NewDeployCommand(d), upcmd.NewHistoryCommand(d), upcmd.NewRollbackCommand(d),
-			upcmd.NewRollCommand(d), upcmd.NewScaleCommand(d), upcmd.NewDrainCommand(d), upcmd.NewOutdatedCommand(d), upcmd.NewRefreshCommand(d), upcmd.NewDestroyCommand(d),
-			backupcmd.NewBackupCommand(d), backupcmd.NewRecoverCommand(d), backupcmd.NewEtcdCommand(d),
-		}},
-		{groupLook, []*cobra.Command{statuscmd.NewStatusCommand(d), consolecmd.NewConsoleCommand(d), statuscmd.NewTopCommand(d),
-			statuscmd.NewMetricsCommand(d), alarmcmd.NewAlarmsCommand(d),
-			statuscmd.NewOutputsCommand(d), stackcmd.NewStackCommand(d), statuscmd.NewDoctorCommand(d),
-			statuscmd.NewVerifyCommand(d), statuscmd.NewChaosCommand(d), secretcmd.NewAccessCommand(d)}},
-		{groupNodes, []*cobra.Command{nodecmd.NewLogsCommand(d), nodecmd.NewSSHCommand(d), nodecmd.NewExecCommand(d), nodecmd.NewRunCommand(d),
-			nodecmd.NewCopyCommand(d), nodecmd.NewForwardCommand(d), service, servicecmd.NewVolumeCommand(d), rediscmd.NewRedisCommand(d), postgrescmd.NewPostgresCommand(d, backupcmd.NewPostgresRestoreCommand(d))}},
-		{groupConfig, []*cobra.Command{configcmd.NewConfigCommand(d), cloudcmd.NewCloudCommand(d), cicmd.NewCICommand(d),
-			secretcmd.NewSecretsCommand(d), secretcmd.NewCACommand(d), upcmd.NewTrustCommand(d), configcmd.NewRenderCommand(d)}},
-		{groupOther, []*cobra.Command{newVersionCommand(d), newCompletionCommand(d), newDocsCommand(d), upcmd.NewImagesCommand(d)}},
-	}
-	var all []*cobra.Command
-	for _, g := range grouped {
-		for _, cmd := range g.commands {
-			cmd.GroupID = g.group
-			all = append(all, cmd)
-		}
-	}
-	return all
 }
 
 func newHelpCommand() *cobra.Command {

@@ -58,6 +58,9 @@ func docsCommand(b *strings.Builder, cmd *cobra.Command, level string) {
 		fmt.Fprintf(b, "```\n%s\n```\n\n", cmd.UseLine())
 	}
 	fmt.Fprintf(b, "%s\n\n", cmd.Long)
+	if len(cmd.Aliases) > 0 {
+		fmt.Fprintf(b, "Aliases: `%s`\n\n", strings.Join(cmd.Aliases, "`, `"))
+	}
 	if cmd.Example != "" {
 		fmt.Fprintf(b, "```sh\n%s\n```\n\n", dedent(cmd.Example))
 	}

@@ -17,7 +17,7 @@ func checkServices(d *session.Session, spec *stacks.Spec) error {
 	services, err := d.Services().Load(spec, vault)
 	if len(vault.Missing) > 0 {
 		d.Warn([]stacks.Problem{{File: spec.ComposeFiles()[0], Message: "this machine cannot deploy it without " +
-			strings.Join(vault.Missing, ", ") + ": " + d.Command("secrets ls") + " lists the stack's secrets"}})
+			strings.Join(vault.Missing, ", ") + ": " + d.Command("secrets list") + " lists the stack's secrets"}})
 	}
 	if err != nil {
 		return err

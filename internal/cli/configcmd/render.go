@@ -46,7 +46,7 @@ func NewRenderCommand(d *session.Session) *cobra.Command {
 		Long: `Prints the files that nodes are created from. It only reads the spec, and needs no cluster, Docker or network.
 Secrets are shown by name only.`,
 		Example: `  devctl render butane --role main
-  devctl render units --node data-1 -o rendered`,
+  devctl render units --node data-1 --to rendered`,
 	},
 		newRenderKind(d, "ignition", "Print Ignition configs",
 			`Prints the Ignition config of a role. All its machines share this config, and it contains no secrets. With --node,
@@ -57,12 +57,12 @@ prints the config of one machine: the role's config, its secret files (by name o
 			`Prints the Butane config of a role, the readable form of its Ignition config. With --node, also prints the Butane
 config of the role's secret files (by name only).`,
 			`  devctl render butane --role data
-  devctl render butane -o rendered`, renderer.butane),
+  devctl render butane --to rendered`, renderer.butane),
 		newRenderKind(d, "units", "Print the systemd units of nodes and the files of services",
 			`Prints the systemd units that come with a machine, and the units and files that are deployed on it when all nodes
 have joined. Secrets in files are placeholders, which the node's agent replaces.`,
 			`  devctl render units --node data-1
-  devctl render units --role worker -o rendered`, renderer.units),
+  devctl render units --role worker --to rendered`, renderer.units),
 	)
 }
 
@@ -101,7 +101,8 @@ func newRenderKind(d *session.Session, kind, short, long, example string, render
 	}
 	cmd.Flags().Var(&opts.role, "role", "only this role: main, worker or data")
 	cmd.Flags().StringVar(&opts.node, "node", "", "only this node, for example data-1")
-	cmd.Flags().StringVarP(&opts.dir, "output", "o", "", "write files to this folder instead of stdout")
+	cmd.Flags().StringVar(&opts.dir, "to", "", "write the files into this `FOLDER` instead of stdout")
+	session.AddFlagAlias(cmd, "to", "output", "o")
 	session.MustRegister(cmd, "role", cobra.FixedCompletions(roleNames(), cobra.ShellCompDirectiveNoFileComp))
 	session.MustRegister(cmd, "node", session.CompleteNodes(d))
 	return cmd

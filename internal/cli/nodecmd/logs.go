@@ -47,7 +47,7 @@ func NewLogsCommand(d *session.Session) *cobra.Command {
 	var since string
 	cmd := &cobra.Command{
 		Use:   "logs NODE [UNIT...] | UNIT...",
-		Short: "Show the journal of a node, or of a unit or service on all nodes that run it",
+		Short: "Show the logs of a service, a unit or a node",
 		Long: `Shows the journal of a node or of some of its units. Without a node, it shows the units on all nodes, and each
 line starts with the node's name. The name of one of your own services stands for all of its instances. You can omit
 ".service". On a local stack, the logs come directly from the nodes, so you can read them when no controller answers.

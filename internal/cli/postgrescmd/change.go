@@ -31,11 +31,11 @@ type settings struct {
 }
 
 func (o *settings) addFlags(cmd *cobra.Command, replicas string) {
-	cmd.Flags().TextVar(&o.memory, "memory", o.memory, "`size` of each copy's memory")
-	cmd.Flags().IntVar(&o.replicas, "replicas", 0, "number of copies that can take over"+replicas)
+	cmd.Flags().TextVar(&o.memory, "memory", o.memory, "`size` of each member's memory")
+	cmd.Flags().IntVar(&o.replicas, "replicas", 0, "number of replicas that can take over"+replicas)
 	cmd.Flags().BoolVar(&o.async, "async", false, "do not wait for a replica before a commit is confirmed; a failover may lose commits")
 	cmd.Flags().IntVar(&o.version, "version", o.version, "major version of PostgreSQL")
-	session.AddTimeout(cmd, &o.timeout, 10*time.Minute, "how long to wait until all copies are ready")
+	session.AddTimeout(cmd, &o.timeout, 10*time.Minute, "how long to wait until all members are ready")
 	session.AddFormat(cmd, &o.format)
 }
 
@@ -81,7 +81,7 @@ func newCreateCommand(d *session.Session) *cobra.Command {
 		Long: `Creates a server with a database and a user of the same name, and waits until it is ready. Then it prints the URL for
 clients, with the password. The address stays the same as long as the server exists, and only accepts TLS.
 
-Each copy runs on its own node, in another zone if there is one. A commit is confirmed when a replica has it too.
+Each member runs on its own node, in another zone if there is one. A commit is confirmed when a replica has it too.
 
 If the nodes have no PostgreSQL yet, this command asks to add devctl:postgres to the spec and to run "up".
 On clouds, the spec must have devctl:nodes.data.disk.`,
@@ -149,10 +149,10 @@ func newUpdateCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update NAME [--memory SIZE] [--replicas N] [--async] [--set SETTING=VALUE]",
 		Short: "Change the memory, the replicas or the settings of a PostgreSQL server",
-		Long: `Changes a server, and waits until it is as wanted. With other memory, the copies restart one at a time, and the primary
+		Long: `Changes a server, and waits until it is as wanted. With other memory, the members restart one at a time, and the primary
 last. Its clients then reconnect. With fewer replicas, those that are not in sync go first, and their data is deleted.
 
---set gives all copies a setting of PostgreSQL, and restarts them if it needs that. Settings that could endanger
+--set gives all members a setting of PostgreSQL, and restarts them if it needs that. Settings that could endanger
 failover or backups are refused.
 
 It refuses another major version, and prints the steps for that. Minor versions come with "devctl up".`,

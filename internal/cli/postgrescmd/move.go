@@ -21,9 +21,9 @@ import (
 )
 
 func newImportCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
+	return session.WithTimeout(&cobra.Command{
 		Use:   "import NAME[/DATABASE] FILE|URL",
-		Short: "Replace a database with a dump, or with a copy from another server",
+		Short: "Replace a database with a dump, or with one from another server",
 		Long: `Loads a file of pg_dump, or copies the database at a postgresql:// URL. A file can be SQL or an archive, also with
 gzip. "-" reads the standard input. All objects then belong to the database's user.
 
@@ -50,7 +50,7 @@ changes nothing. If the database has tables, the command asks first.`,
 			}
 			return runImport(cmd, d, name, source, 0)
 		},
-	}
+	})
 }
 
 func importFile(cmd *cobra.Command, d *session.Session, name, path string) error {
@@ -111,16 +111,17 @@ func explain(err error, name string) error {
 	return err
 }
 
-func newDumpCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "dump NAME[/DATABASE] [FILE]",
-		Short: "Write a database to a file",
+func newExportCommand(d *session.Session) *cobra.Command {
+	return session.WithTimeout(&cobra.Command{
+		Use:     "export NAME[/DATABASE] [FILE]",
+		Aliases: []string{"dump"},
+		Short:   "Write a database to a file",
 		Long: `Runs the server's own pg_dump, and writes SQL to a file or to the standard output. A name that ends in .gz gets
 compressed SQL, and one that ends in .dump an archive for pg_restore. The file only appears when it is complete.
 
 The dump has no owners and no rights, so any user can load it into any server.`,
-		Example: `  devctl postgres dump shop shop.dump
-  devctl postgres dump shop/reports | less`,
+		Example: `  devctl postgres export shop shop.dump
+  devctl postgres export shop/reports | less`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
 				return namedFirst(cmd, args)
@@ -133,7 +134,7 @@ The dump has no owners and no rights, so any user can load it into any server.`,
 			}
 			return nil
 		},
-	}
+	})
 }
 
 func runDump(ctx context.Context, d *session.Session, name, path string) error {

@@ -24,12 +24,12 @@ import (
 func NewPostgresCommand(d *session.Session, more ...*cobra.Command) *cobra.Command {
 	own := []*cobra.Command{
 		newCreateCommand(d), newListCommand(d), newShowCommand(d), newUpdateCommand(d), newConnectCommand(d),
-		newImportCommand(d), newDumpCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newDeleteCommand(d),
+		newImportCommand(d), newExportCommand(d), newRotateCommand(d), newSwitchoverCommand(d), newDeleteCommand(d),
 	}
 	return session.NewGroup(&cobra.Command{
 		Use:   "postgres",
 		Short: "Create and manage PostgreSQL servers that fail over",
-		Long: `Creates PostgreSQL servers with copies in different zones. One address leads to the primary. If it fails, a replica
+		Long: `Creates PostgreSQL servers with replicas in different zones. One address leads to the primary. If it fails, a replica
 takes over, and no confirmed commit is lost.
 
 A service in a Compose file only needs "x-devctl: {postgres: NAME}". It then gets a server, a database and DATABASE_URL.`,
@@ -75,10 +75,9 @@ func withStack(ctx context.Context, d *session.Session, use func(s ops.Stack, en
 func newListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the PostgreSQL servers",
-		Long:    "Lists the PostgreSQL servers with their state, their nodes and their address. It includes those of Compose files.",
+		Use:   "list",
+		Short: "List the PostgreSQL servers",
+		Long:  "Lists the PostgreSQL servers with their state, their nodes and their address. It includes those of Compose files.",
 		Example: `  devctl postgres list
   devctl postgres list -o json`,
 		Args: session.Exactly(),
@@ -102,7 +101,7 @@ func newShowCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME[/DATABASE]",
 		Short: "Show the state and the URL of a PostgreSQL server",
-		Long: `Shows the URL, the copies, the databases and the settings of a server, and all times that can be restored. The password
+		Long: `Shows the URL, the members, the databases and the settings of a server, and the times that can be restored. The password
 is hidden unless you use --show-secrets. Without a database, the URL leads to the one that is named like the server.`,
 		Example: `  devctl postgres show shop
   psql "$(devctl postgres show shop -o json --show-secrets | jq -r .url)"`,
@@ -218,9 +217,8 @@ func newDeleteCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use:     "delete NAME",
-		Aliases: []string{"rm"},
-		Short:   "Delete a PostgreSQL server and its data",
+		Use:   "delete NAME",
+		Short: "Delete a PostgreSQL server and its data",
 		Long: `Deletes a server with all its databases, after you have confirmed it. It waits until the name is free again. It refuses
 while a service of a Compose file names the server. Its backups stay, and "postgres restore" brings it back.`,
 		Example: `  devctl postgres delete shop

@@ -70,7 +70,7 @@ stays the same as long as the server exists. A service in a Compose file only ne
 The server refuses writes when its data reaches --memory. One node keeps its data on disk. If that machine is lost,
 the server waits until the machine is back.
 
-With --replicas, other nodes have copies of the data. If the machine is lost, one of them takes over within seconds.
+With --replicas, other nodes have replicas of the data. If the machine is lost, one of them takes over within seconds.
 With --durable, each confirmed write is on the disk. With replicas, it refuses writes while none is connected.
 
 On clouds, the spec must have devctl:nodes.data.disk, and your address in devctl:endpoint.clientCidrs
@@ -87,7 +87,7 @@ or portCidrs.redisServers.`,
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
-	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of copies that can take over")
+	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of replicas that can take over")
 	cmd.Flags().BoolVar(&durable, "durable", false, "write to the disk before a write is confirmed (slower)")
 	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: redis or valkey (default: devctl:redis.engine)")
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
@@ -98,10 +98,9 @@ or portCidrs.redisServers.`,
 func newRedisListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the Redis servers",
-		Long:    `Lists the Redis servers from "redis create", with their state, node and address.`,
+		Use:   "list",
+		Short: "List the Redis servers",
+		Long:  `Lists the Redis servers from "redis create", with their state, node and address.`,
 		Example: `  devctl redis list
   devctl redis list -o json`,
 		Args: session.Exactly(),
@@ -147,9 +146,9 @@ func newRedisUpdateCommand(d *session.Session) *cobra.Command {
 		Use:   "update NAME [--memory SIZE] [--replicas N] [--engine valkey]",
 		Short: "Change the memory, the replicas or the engine of a Redis server",
 		Long: `Changes the maximum size of the data or the number of replicas, and waits until the server is as wanted. Clients
-keep their connections, unless their primary is one of the copies that go.
+keep their connections, unless their primary is one of the members that go.
 
-With --engine valkey, the copies restart one at a time with all keys, and clients reconnect once. The only way back to
+With --engine valkey, the members restart one at a time with all keys, and clients reconnect once. The only way back to
 Redis is through a backup.`,
 		Example: `  devctl redis update cache --memory 256MiB
   devctl redis update cache --replicas 1`,
@@ -167,7 +166,7 @@ Redis is through a backup.`,
 		},
 	}
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
-	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of copies that can take over")
+	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of replicas that can take over")
 	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: valkey")
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
 	session.AddFormat(cmd, &format)
@@ -205,10 +204,9 @@ func newRedisDeleteCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use:     "delete NAME",
-		Aliases: []string{"rm"},
-		Short:   "Delete a Redis server and its data",
-		Long:    "Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.",
+		Use:   "delete NAME",
+		Short: "Delete a Redis server and its data",
+		Long:  "Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.",
 		Example: `  devctl redis delete cache
   devctl redis delete cache --yes`,
 		Args:              session.Exactly("NAME"),

@@ -31,20 +31,19 @@ stacks/Pulumi.STACK.secrets. Commit that file: everybody who can deploy the stac
 		Example: `  devctl secrets set STRIPE_KEY -s prod
   devctl secrets example > ~/local.secrets
   devctl secrets import ~/local.secrets
-  devctl secrets ls`,
+  devctl secrets list`,
 	}, newSecretsListCommand(d), newSecretsImportCommand(d), newSecretsSetCommand(d), newSecretsRotateCommand(d), newSecretsRemoveCommand(d), newSecretsExampleCommand(d))
 }
 
 func newSecretsListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "ls",
-		Aliases: []string{"list"},
-		Short:   "List the secrets of a stack, without their values",
+		Use:   "list",
+		Short: "List the secrets of a stack, without their values",
 		Long: `Lists every secret of the stack, where its value comes from (generated, imported, environment), and when it was
 set. Set the missing ones before you run "devctl up".`,
-		Example: `  devctl secrets ls
-  devctl secrets ls -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
+		Example: `  devctl secrets list
+  devctl secrets list -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
 		Args: session.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSecretsList(cmd.Context(), d, format) },
 	}
@@ -187,7 +186,7 @@ func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format ou
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil && !spec.IsVariable(key) {
-		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets ls")+" lists the keys")
+		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets list")+" lists the keys")
 	}
 	value, err := readSecret(cmd.Context(), d, key)
 	if err != nil {
@@ -218,12 +217,11 @@ func readSecret(ctx context.Context, d *session.Session, key string) (string, er
 func newSecretsRemoveCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "rm KEY",
-		Aliases: []string{"remove"},
-		Short:   "Remove an imported secret",
+		Use:   "delete KEY",
+		Short: "Delete an imported secret",
 		Long: `Removes a secret variable, or a secret that was imported on this machine. A password that is in use stays in use
 until you set another one, because the stack's state keeps it.`,
-		Example:           "  devctl secrets rm DIGITALOCEAN_TOKEN -s prod",
+		Example:           "  devctl secrets delete DIGITALOCEAN_TOKEN -s prod",
 		Args:              session.Exactly("KEY"),
 		ValidArgsFunction: completeSecrets(d),
 		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, d, args[0], format) },
@@ -246,7 +244,7 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil {
-		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets ls")+" lists the keys")
+		return ops.WithNext(&session.UsageError{Command: cmd.CommandPath(), Err: err}, d.Command("secrets list")+" lists the keys")
 	}
 	state, err := d.State(ctx, spec.Stack, false)
 	if err != nil {

@@ -38,10 +38,9 @@ the name of a service.`,
 func newServiceListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List your own services",
-		Long:    "Lists the services with the number of ready instances, or the last run, and the address for clients.",
+		Use:   "list",
+		Short: "List your own services",
+		Long:  "Lists the services with the number of ready instances, or the last run, and the address for clients.",
 		Example: `  devctl service list
   devctl service list -o json`,
 		Args: session.Exactly(),

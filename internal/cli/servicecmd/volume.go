@@ -20,23 +20,22 @@ import (
 func NewVolumeCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "volume",
-		Short: "List, back up, restore, move and remove the volumes of your own services",
+		Short: "List, export, import, move and delete the volumes of your services",
 		Long: `A volume keeps the data of a service on one node. It outlives the service, its containers and the node's machine.
-A replicated one has a copy on each node with a disk.
+A replicated one has a replica on each node with a disk.
 "destroy" deletes it. With --access, "list" needs the role operator, and the other commands the role admin.`,
 		Example: `  devctl volume list
-  devctl volume backup data data.tar
-  devctl volume restore data data.tar`,
-	}, newVolumeListCommand(d), newVolumeBackupCommand(d), newVolumeRestoreCommand(d), newVolumeMoveCommand(d), newVolumeRemoveCommand(d))
+  devctl volume export data data.tar
+  devctl volume import data data.tar`,
+	}, newVolumeListCommand(d), newVolumeExportCommand(d), newVolumeImportCommand(d), newVolumeMoveCommand(d), newVolumeDeleteCommand(d))
 }
 
 func newVolumeListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the volumes, with their nodes and services",
-		Long:    "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
+		Use:   "list",
+		Short: "List the volumes, with their nodes and services",
+		Long:  "Lists the volumes that the controllers know, the node that has each of them, and the services that use it.",
 		Example: `  devctl volume list
   devctl volume list -o json`,
 		Args: session.Exactly(),
@@ -46,49 +45,53 @@ func newVolumeListCommand(d *session.Session) *cobra.Command {
 	return cmd
 }
 
-func newVolumeBackupCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "backup VOLUME FILE",
-		Short: "Copy a volume to a file on this machine",
-		Long: `Copies a volume to a tar archive. Services that use the volume are paused meanwhile, so the copy is of one moment.
+func newVolumeExportCommand(d *session.Session) *cobra.Command {
+	return session.WithTimeout(&cobra.Command{
+		Use:     "export VOLUME FILE",
+		Aliases: []string{"backup"},
+		Short:   "Write a volume to a tar archive",
+		Long: `Copies a volume to a tar archive. Services that use the volume are paused meanwhile, so the archive is of one moment.
 Requests to them wait. The file only appears when it is complete, and only you can read it.
 
 For large databases, use their own tool instead: devctl exec db -- pg_dumpall > dump.sql`,
-		Example:           `  devctl volume backup data data.tar`,
+		Example:           `  devctl volume export data data.tar`,
 		Args:              session.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: session.CompleteVolumes(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runVolumeBackup(cmd.Context(), d, args[0], args[1])
+			return runVolumeExport(cmd.Context(), d, args[0], args[1])
 		},
-	}
+	})
 }
 
-func newVolumeRestoreCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "restore VOLUME FILE",
-		Short: "Create a volume from a backup",
-		Long: `Creates a volume with the data of a backup. The stack must not have a volume of that name: restore it before you deploy
-the service, or remove the volume first.`,
-		Example:           `  devctl volume restore data data.tar`,
+func newVolumeImportCommand(d *session.Session) *cobra.Command {
+	return session.WithTimeout(&cobra.Command{
+		Use:     "import VOLUME FILE",
+		Aliases: []string{"restore"},
+		Short:   "Create a volume from a tar archive",
+		Long: `Creates a volume with the files of a tar archive. The stack must not have a volume of that name: import it before you
+deploy the service, or delete the volume first.
+
+"devctl backup restore --volume" restores a volume from one of the stack's backups.`,
+		Example:           `  devctl volume import data data.tar`,
 		Args:              session.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runVolumeRestore(cmd.Context(), d, args[0], args[1])
+			return runVolumeImport(cmd.Context(), d, args[0], args[1])
 		},
-	}
+	})
 }
 
-func newVolumeRemoveCommand(d *session.Session) *cobra.Command {
+func newVolumeDeleteCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "rm VOLUME",
+		Use:   "delete VOLUME",
 		Short: "Delete a volume that no service uses",
 		Long: `Deletes a volume and its data, after you have confirmed it. If a service uses the volume, remove it from the Compose
 file first and deploy.`,
-		Example:           `  devctl volume rm data`,
+		Example:           `  devctl volume delete data`,
 		Args:              session.Exactly("VOLUME"),
 		ValidArgsFunction: session.CompleteVolumes(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runVolumeRemove(cmd.Context(), d, args[0])
+			return runVolumeDelete(cmd.Context(), d, args[0])
 		}),
 	}
 }
@@ -137,7 +140,7 @@ func runVolumeList(ctx context.Context, d *session.Session, format output.Format
 	})
 }
 
-func runVolumeBackup(ctx context.Context, d *session.Session, name, file string) error {
+func runVolumeExport(ctx context.Context, d *session.Session, name, file string) error {
 	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
 		if err := volumes.Copy(ctx, v, file); err != nil {
 			return err
@@ -147,7 +150,7 @@ func runVolumeBackup(ctx context.Context, d *session.Session, name, file string)
 	})
 }
 
-func runVolumeRestore(ctx context.Context, d *session.Session, name, file string) error {
+func runVolumeImport(ctx context.Context, d *session.Session, name, file string) error {
 	return withVolumes(ctx, d, func(volumes ops.Volumes) error {
 		_, spec, err := d.Files()
 		if err != nil {
@@ -166,7 +169,7 @@ func runVolumeRestore(ctx context.Context, d *session.Session, name, file string
 	})
 }
 
-func runVolumeRemove(ctx context.Context, d *session.Session, name string) error {
+func runVolumeDelete(ctx context.Context, d *session.Session, name string) error {
 	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
 		if err := v.CheckUnused(); err != nil {
 			return err

@@ -45,6 +45,22 @@ func TestVolumes(t *testing.T) {
 	w.Run("volume", "rm", "odl", "--yes").Want(t, 1, `has no volume "odl"`)
 }
 
+func TestExportEndsAtTheTimeout(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	w.Cluster.Volumes = map[string]string{"data": "worker-2"}
+	w.Local.Exec = func(ctx context.Context, _, _ string, _ process.Options) (int, error) {
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}
+	dir := t.TempDir()
+	r := w.Run("volume", "export", "data", filepath.Join(dir, "data.tar"), "--timeout", "50ms")
+	r.Want(t, 1, "not done within --timeout 50ms")
+	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) > 0 {
+		t.Errorf("the export left %q", left)
+	}
+}
+
 // TestVolumesOnClouds checks that the commands use SSH, and only work on the volume's disk.
 func TestVolumesOnClouds(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 )
 
 func newVolumeMoveCommand(d *session.Session) *cobra.Command {
-	return &cobra.Command{
+	return session.WithTimeout(&cobra.Command{
 		Use:   "move VOLUME NODE",
 		Short: "Move a volume and its services to another node",
 		Long: `Stops the services of a volume, copies it through this machine, and starts them on the other node. Their other
@@ -28,7 +28,7 @@ you run the command again.`,
 			}
 			return runVolumeMove(cmd.Context(), d, args[0], args[1])
 		},
-	}
+	})
 }
 
 func runVolumeMove(ctx context.Context, d *session.Session, name, node string) error {

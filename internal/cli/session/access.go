@@ -11,14 +11,14 @@ import (
 	"devctl/internal/ops"
 )
 
-// accessible are the commands that need nothing but the controllers. "deploy" and "volume restore" also need the project.
+// accessible are the commands that need nothing but the controllers. "deploy" and "volume import" also need the project.
 var accessible = []string{
 	"deploy", "status", "console", "top", "logs", "run", "ssh", "forward", "service list", "service show", "service mark",
 	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout", "metrics show", "metrics config",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send", "redis bench",
 	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres restore", "postgres delete",
-	"exec", "cp", "volume list", "volume backup", "volume restore", "volume move", "volume rm",
-	"alarms", "alarms silence", "alarms unsilence", "alarms test", "alarms shrink", "env list", "env rm",
+	"exec", "cp", "volume list", "volume export", "volume import", "volume move", "volume delete",
+	"alarms", "alarms list", "alarms silence", "alarms unsilence", "alarms test", "alarms shrink", "env list", "env delete",
 }
 
 // bindAccess selects the stack that the file of --access is for.

@@ -49,7 +49,7 @@ func (d *Session) AccessKey(ctx context.Context, key driver.Key) (id, secret str
 	}
 	id, secret = cmp.Or(id, d.Getenv(key.ID.Env)), cmp.Or(secret, d.Getenv(key.Secret.Env))
 	if id == "" || secret == "" {
-		return "", "", ops.WithNext(errors.New("there is no access key to "+key.Service), d.Command("secrets ls")+" shows what is missing")
+		return "", "", ops.WithNext(errors.New("there is no access key to "+key.Service), d.Command("secrets list")+" shows what is missing")
 	}
 	return id, secret, nil
 }

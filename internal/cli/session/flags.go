@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -73,6 +74,39 @@ func AddTimeout(cmd *cobra.Command, timeout *time.Duration, value time.Duration,
 		}
 		return nil
 	}
+}
+
+// WithTimeout gives --timeout to a command that copies data. It has no default, because the data can have any size.
+// At the limit, the command cleans up as it does after Ctrl-C.
+func WithTimeout(cmd *cobra.Command) *cobra.Command {
+	var timeout time.Duration
+	AddTimeout(cmd, &timeout, 0, "time limit for the command; without it, there is none")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if timeout == 0 {
+			return run(cmd, args)
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+		defer cancel()
+		cmd.SetContext(ctx)
+		err := run(cmd, args)
+		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return fmt.Errorf("not done within --timeout %s: %w", timeout, err)
+		}
+		return err
+	}
+	return cmd
+}
+
+// AddFlagAlias keeps the name that a flag had in an earlier release. shorthand can be empty.
+func AddFlagAlias(cmd *cobra.Command, name, alias, shorthand string) {
+	flag := cmd.Flags().Lookup(name)
+	cmd.Flags().VarPF(flag.Value, alias, shorthand, "").Hidden = true
+	names := "--" + alias
+	if shorthand != "" {
+		names = "-" + shorthand + ", " + names
+	}
+	flag.Usage += " (alias " + names + ")"
 }
 
 // Bind completes the global flags from the environment and sets the selected stack.

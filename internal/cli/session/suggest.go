@@ -29,8 +29,8 @@ func NewGroup(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command 
 // synonyms are the names of commands in other tools, with those that may do the same here.
 var synonyms = map[string][]string{
 	"apply": {"up"}, "create": {"up", "init"}, "new": {"init", "create"}, "init": {"stack init"}, "plan": {"preview"}, "diff": {"preview"},
-	"down": {"destroy"}, "delete": {"destroy", "rm"}, "remove": {"rm", "delete"}, "rm": {"delete"},
-	"ps": {"status"}, "get": {"status", "show"}, "ls": {"list", "stack ls"}, "list": {"ls", "stack ls"}, "validate": {"config check", "check"},
+	"down": {"destroy"}, "delete": {"destroy", "revoke"}, "remove": {"revoke"}, "rm": {"revoke"},
+	"ps": {"status"}, "get": {"status", "show"}, "ls": {"stack list"}, "list": {"stack list"}, "validate": {"config check", "check"},
 }
 
 func UnknownCommand(cmd *cobra.Command, name string) error {
@@ -51,6 +51,7 @@ func SubcommandNames(cmd *cobra.Command) []string {
 			names = append(names, sub.Name())
 		}
 	}
+	slices.Sort(names)
 	return names
 }
 

@@ -16,7 +16,7 @@ import (
 	"devctl/stacks"
 )
 
-// stackView is one stack in `devctl stack ls`.
+// stackView is one stack in `devctl stack list`.
 type stackView struct {
 	Name     string     `json:"name"`
 	Provider string     `json:"provider"`          // "" if the spec cannot be read
@@ -31,12 +31,12 @@ type stackView struct {
 func NewStackCommand(d *session.Session) *cobra.Command {
 	return session.NewGroup(&cobra.Command{
 		Use:   "stack",
-		Short: "Create, select, stop, move and remove stacks",
+		Short: "Create, select, stop, move and delete stacks",
 		Long: `A stack is one environment. Its spec is stacks/Pulumi.<stack>.yaml in the project. Its state is in devctl's data
 folder, or where the spec's devctl:state.backend says.`,
 		Example: `  devctl stack init alpha --from local
   devctl stack select alpha
-  devctl stack ls`,
+  devctl stack list`,
 	}, newStackInitCommand(d), newStackListCommand(d), newStackSelectCommand(d), newStackRemoveCommand(d),
 		newStackExportCommand(d), newStackImportCommand(d), newStackUnlockCommand(d),
 		upcmd.NewStackStopCommand(d), upcmd.NewStackStartCommand(d))
@@ -45,13 +45,12 @@ folder, or where the spec's devctl:state.backend says.`,
 func newStackListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "ls",
-		Aliases: []string{"list"},
-		Short:   "List the stacks of the project and all existing stacks",
+		Use:   "list",
+		Short: "List the stacks of the project and all existing stacks",
 		Long: `Lists every stack that has a spec in the project, and every existing stack, even if its spec is missing. An
 asterisk marks the selected stack, which commands use by default.`,
-		Example: `  devctl stack ls
-  devctl stack ls -o json | jq -r '.[] | select(.state == "created") | .name'`,
+		Example: `  devctl stack list
+  devctl stack list -o json | jq -r '.[] | select(.state == "created") | .name'`,
 		Args: session.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runStackList(cmd.Context(), d, format) },
 	}

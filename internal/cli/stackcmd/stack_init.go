@@ -151,7 +151,7 @@ func nextSteps(d *session.Session, c *stacks.Created, provider string) (lines []
 	}
 	then.Row("  "+on.Command("config check"), s.Faint("# check the spec"))
 	if d.Driver(provider).Account != nil {
-		then.Row("  "+on.Command("secrets ls"), s.Faint("# show missing credentials"))
+		then.Row("  "+on.Command("secrets list"), s.Faint("# show missing credentials"))
 	}
 	then.Row("  "+on.Command("preview"), s.Faint("# show what up creates"))
 	then.Row("  "+on.Command("up"), s.Faint("# create the stack"))

@@ -35,7 +35,7 @@ func runStackSelect(d *session.Session, stack string) error {
 		return err
 	}
 	if !slices.Contains(names, stack) {
-		return ops.WithNext(&stacks.NotFoundError{Stack: stack, Project: project, Existing: names}, d.Command("stack ls")+" lists the stacks")
+		return ops.WithNext(&stacks.NotFoundError{Stack: stack, Project: project, Existing: names}, d.Command("stack list")+" lists the stacks")
 	}
 	if err := d.Remember(project, stack); err != nil {
 		return err

@@ -48,7 +48,7 @@ func TestStackSelect(t *testing.T) {
 		w.Run(append(args, "config", "check")...).Want(t, 0, "the spec of stack "+stack+" is valid")
 	}
 	checked("local")
-	w.Run("stack", "select", "alhpa").Want(t, 2, `stack "alhpa" does not exist`, "next: devctl stack ls lists the stacks")
+	w.Run("stack", "select", "alhpa").Want(t, 2, `stack "alhpa" does not exist`, "next: devctl stack list lists the stacks")
 	w.Run("stack", "select", "alpha").Want(t, 0, "now use stack alpha")
 	checked("alpha")
 	checked("local", "-s", "local")
@@ -63,7 +63,7 @@ func TestStackSelect(t *testing.T) {
 	w.Run("outputs").Want(t, 1, `stack "alpha" is not up`+"\nnext: devctl up\n")
 	w.Run("outputs", "-s", "local").Want(t, 1, "next: devctl -s local up\n")
 	if out := w.Run("stack", "ls").Want(t, 0).Out; !strings.Contains(out, "alpha *") || strings.Contains(out, "local *") {
-		t.Errorf("stack ls:\n%s", out)
+		t.Errorf("stack list:\n%s", out)
 	}
 	if out := w.Run("__complete", "logs", "redis-1").Want(t, 0).Out; !strings.Contains(out, "redis-1.service") {
 		t.Errorf("completion: %s", out)
@@ -185,7 +185,7 @@ func TestStackOfABackendThatDoesNotAnswer(t *testing.T) {
 	}
 	out := w.Run("stack", "ls").Want(t, 0, "warning: stack local is unknown: ask s3://states: no credentials").Out
 	if !strings.Contains(out, "unknown") {
-		t.Errorf("stack ls:\n%s", out)
+		t.Errorf("stack list:\n%s", out)
 	}
 }
 

@@ -28,7 +28,7 @@ func NewStatusCommand(d *session.Session) *cobra.Command {
 	var opts statusOptions
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the state of the stack: nodes, units, etcd, Redis, endpoint",
+		Short: "Show the health of the stack, its nodes and its services",
 		Long: `Shows the nodes with their units, etcd, the shards of the Redis cluster, and the worker that holds the endpoint's
 address. The information comes from the stack's controllers. They warn 30 days before a certificate expires.
 

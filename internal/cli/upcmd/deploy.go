@@ -34,7 +34,7 @@ func NewDeployCommand(d *session.Session) *cobra.Command {
 	opts := deployOptions{format: previewText}
 	cmd := &cobra.Command{
 		Use:   "deploy [SERVICE...]",
-		Short: "Deploy Redis, the load balancers and your own services on an existing stack",
+		Short: "Build and deploy your services on an existing stack",
 		Long: `Tells the controllers what to run on the nodes, and waits until everything is ready. It does not change machines.
 "devctl up" does the same after it has updated the machines.
 

@@ -76,7 +76,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		d.KeepBackupKey(ctx, spec)
 	}
 	if spec != nil && len(spec.Services) > 0 && !ops.BacksUpVolumes(spec) {
-		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume backup") + " saves one"
+		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
 	}
 	lastBackup := planLastBackup(ctx, d, spec, opts)
 	question := fmt.Sprintf("This removes stack %s and all its data: %s.\nType the stack's name to continue: ", stack, what)

@@ -73,7 +73,7 @@ func runDeployAs(cmd *cobra.Command, args []string, d *session.Session, opts dep
 		fmt.Fprintln(d.Streams.Out, url)
 	}
 	sayHowToReach(d, spec, st)
-	d.Say("It expires on %s UTC. %s removes it earlier.", st.Expires.UTC().Format("2006-01-02 at 15:04"), d.Command("env rm "+st.Name))
+	d.Say("It expires on %s UTC. %s removes it earlier.", st.Expires.UTC().Format("2006-01-02 at 15:04"), d.Command("env delete "+st.Name))
 	return nil
 }
 
@@ -107,12 +107,12 @@ func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStat
 func NewEnvCommand(d *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "env",
-		Short: "List and remove the environments of pull requests",
+		Short: "List and delete the environments of pull requests",
 		Long: `Lists and removes the environments that "devctl deploy --as NAME" creates. Each runs your services once more on the
 stack, with its own hosts, volumes and databases.`,
 		Example: `  devctl deploy --as pr12 --for 72h
   devctl env list
-  devctl env rm pr12`,
+  devctl env delete pr12`,
 	}
 	session.NewGroup(cmd, newEnvListCommand(d), newEnvRemoveCommand(d))
 	return cmd
@@ -121,10 +121,9 @@ stack, with its own hosts, volumes and databases.`,
 func newEnvListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List the environments of a stack",
-		Long:    "Lists each environment with its state, the time until it expires, and its URLs.",
+		Use:   "list",
+		Short: "List the environments of a stack",
+		Long:  "Lists each environment with its state, the time until it expires, and its URLs.",
 		Example: `  devctl env list
   devctl env list -o json`,
 		Args: session.Exactly(),
@@ -173,12 +172,11 @@ func writeEnvironments(w io.Writer, d *session.Session, all []api.EnvironmentSta
 func newEnvRemoveCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use:     "rm NAME",
-		Aliases: []string{"delete"},
-		Short:   "Remove an environment and its data",
+		Use:   "delete NAME",
+		Short: "Delete an environment and its data",
 		Long: `Stops the services of an environment, and deletes its volumes and databases. It cannot remove anything else. It also
 succeeds if there is no such environment, because that may have expired.`,
-		Example:           "  devctl env rm pr12 --yes",
+		Example:           "  devctl env delete pr12 --yes",
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {

@@ -18,8 +18,8 @@ func TestEnvironmentMistakes(t *testing.T) {
 		"deploy --as pr1 --for 721h": "use 1s to 720h",
 		"deploy --as pr1 web":        "takes no names",
 		"deploy --as pr1 --preview":  "cannot be combined",
-		"env rm pr1":                 "needs confirmation",
-		"env rm * --yes":             "is not a name for an environment",
+		"env delete pr1":             "needs confirmation",
+		"env delete * --yes":         "is not a name for an environment",
 	} {
 		w.Run(strings.Fields(line)...).Want(t, 2, want)
 	}

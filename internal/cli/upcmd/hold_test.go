@@ -14,7 +14,7 @@ import (
 // TestHeldStack checks that commands neither change a locked stack nor ask questions about it.
 func TestHeldStack(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"up", "deploy", "refresh", "destroy", "etcd snapshot restore --latest", "stack rm local"} {
+	for _, args := range []string{"up", "deploy", "refresh", "destroy", "etcd snapshot restore --latest", "stack delete local"} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
 			w := clitest.NewWorld(t)

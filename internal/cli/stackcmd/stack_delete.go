@@ -19,13 +19,12 @@ type stackRemoveOptions struct {
 func newStackRemoveCommand(d *session.Session) *cobra.Command {
 	var opts stackRemoveOptions
 	cmd := &cobra.Command{
-		Use:     "rm NAME",
-		Aliases: []string{"remove"},
-		Short:   "Remove a stack that has no resources",
+		Use:   "delete NAME",
+		Short: "Delete a stack that has no resources",
 		Long: `Removes a stack's spec file, its entry in the state and its imported secrets. If the stack has resources, run
 "devctl destroy" first. You must type the stack's name to confirm, unless you use --yes.`,
-		Example: `  devctl destroy -s alpha && devctl stack rm alpha
-  devctl stack rm alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
+		Example: `  devctl destroy -s alpha && devctl stack delete alpha
+  devctl stack delete alpha --keep-spec     # keeps stacks/Pulumi.alpha.yaml`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
@@ -53,7 +52,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, opts 
 	if !hasSpec && !state.Exists() {
 		return &stacks.NotFoundError{Stack: stack, Project: project, Existing: names}
 	}
-	release, err := d.Hold(stack, "stack rm")
+	release, err := d.Hold(stack, "stack delete")
 	if err != nil {
 		return err
 	}
