@@ -33,6 +33,9 @@ func run(ctx *pulumi.Context, dir, bin string) error {
 	if spec.Provider == stacks.ProviderLocal {
 		return fmt.Errorf("only devctl can manage the local stack %q: use `devctl -s %[1]s preview` and `devctl -s %[1]s up`", spec.Stack)
 	}
+	if err := spec.FindEtcdDisk(ctx); err != nil {
+		return err
+	}
 	// Pulumi has no key for the secret variables. It deploys no services, so those of the shell are enough.
 	spec.SecretVariables = func() (map[string]string, error) { return nil, nil }
 	if err := compose.Publish(spec, os.Environ()); err != nil {

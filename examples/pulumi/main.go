@@ -31,6 +31,9 @@ func run(ctx *pulumi.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := spec.FindEtcdDisk(ctx); err != nil {
+		return err
+	}
 	set, err := images.Load(os.DirFS(bin), spec.Packages)
 	if err != nil {
 		return err
