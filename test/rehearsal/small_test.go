@@ -80,7 +80,9 @@ func (s *scenario) restoreOnlyMain() {
 	s.Devctl("etcd", "snapshot", "save")
 	s.Devctl("etcd", "snapshot", "restore", "--latest", "--force", lab.Stack)
 	before := s.node("main-1")
-	s.Devctl("exec", before.Name, "--", "systemctl", "stop", units.ControllerName) // as after a bad release
+	stop := s.Command("ssh", before.Name)                                    // exec would go through this controller
+	stop.Stdin = strings.NewReader("systemctl stop " + units.ControllerName) // as after a bad release
+	s.Check(stop.Run())
 	s.Devctl("roll", before.Name)
 	if hasMachine(s.waitHealthy(), before.ID) {
 		s.T.Error("roll has kept a node that was named, but not outdated")
