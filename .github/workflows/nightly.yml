@@ -1,0 +1,25 @@
+# Runs all tests each night, each area on its own machine.
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        area: [rest, services, redis, postgres, faults, monitoring, security, laptop, upgrade, clouds, release]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    env:
+      GOTOOLCHAIN: go1.26.8
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          fetch-depth: 0 # the upgrade tests build the releases
+          persist-credentials: false
+      # Some tests create networks and mount disks, which needs root.
+      - run: sudo --preserve-env=GOTOOLCHAIN env "PATH=$PATH" make test-all RUN=${{ matrix.area }}
