@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/listeners"
-	"devctl/internal/kinds/transport"
+	"devctl/internal/kinds/web/transport"
 )
 
 // page is what a controller serves to the workers' proxies at one port.

@@ -17,13 +17,13 @@ import (
 	"devctl/internal/kinds/services/folders"
 	"devctl/internal/kinds/services/routes"
 	"devctl/internal/kinds/services/volumebackups"
-	"devctl/internal/kinds/transport"
 	"devctl/internal/kinds/watch/alarms"
 	"devctl/internal/kinds/watch/chaos"
 	"devctl/internal/kinds/watch/monitoring"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/kinds/web/front"
 	"devctl/internal/kinds/web/login"
+	"devctl/internal/kinds/web/transport"
 )
 
 // All contains each kind, in the order in which new services start.

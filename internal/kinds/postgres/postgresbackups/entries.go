@@ -12,8 +12,8 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/nodejob"
 	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/postgres/pgbackrest"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/nodejob"
 	"devctl/internal/postgres/pgbackrest"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/nodejob"
 	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/postgres"
 	"devctl/internal/postgres/pgbackrest"

@@ -12,8 +12,8 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/nodejob"
 	"devctl/units"
 )
 

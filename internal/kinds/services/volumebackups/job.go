@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"devctl/internal/backup"
-	"devctl/internal/kinds/nodejob"
+	"devctl/internal/kinds/backups/nodejob"
 )
 
 // Step is what a job does. Only Swap and Fill change a volume.

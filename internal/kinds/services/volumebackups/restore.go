@@ -12,7 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/kinds/nodejob"
+	"devctl/internal/kinds/backups/nodejob"
 )
 
 // restoring is the work folder of a restore. A restored snapshot only has its ID as a name there when it is complete.

@@ -13,8 +13,8 @@ import (
 	"sync"
 
 	"devctl/api"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/nodejob"
 	"devctl/internal/kinds/services/containers"
 )
 
