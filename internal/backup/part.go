@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"devctl/api"
 )
 
 // PartKind is a sort of data in a backup. Metrics have it as their label "kind".
@@ -19,6 +21,9 @@ const (
 	PostgresPart PartKind = "postgres"
 	VolumePart   PartKind = "volume"
 )
+
+// Continuous reports whether such data is archived all the time, next to the backups. A backup only names a moment.
+func (k PartKind) Continuous() bool { return k == PostgresPart }
 
 // Part is data that a backup has either completely or not at all.
 type Part struct {
@@ -146,6 +151,19 @@ func (i Info) KeyOf(p Part) string {
 		return i.Files()[files[0]].EncryptedWith
 	}
 	return ""
+}
+
+// Summary describes the backup for the status of the stack.
+func (i Info) Summary() *api.Backup {
+	return &api.Backup{
+		Name: i.Name, Time: i.Time, Keys: i.Keys(), Size: i.Size(),
+		Volumes: len(i.Volumes), Postgres: len(i.Postgres), Missing: len(i.Missing),
+	}
+}
+
+// ReportTo notes in a task what it has saved.
+func (i Info) ReportTo(task *api.BackupTask) {
+	task.Keys, task.Volumes, task.Postgres, task.Missing = i.Keys(), len(i.Volumes), len(i.Postgres), i.Lacks()
 }
 
 // Empty reports whether no part has data.

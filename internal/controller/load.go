@@ -5,8 +5,8 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/autoscale"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/units"
 )
@@ -59,7 +59,7 @@ func (m measured) stack(machines []string, wanted int) autoscale.Stack {
 
 // workers returns the workers by name, with the instances that they have once all moves are done.
 func (m measured) workers(d api.Deployment, current []api.Assignment) map[string]*autoscale.Worker {
-	out, needed := map[string]*autoscale.Worker{}, schedule.NeededSpares(d, current, m.spares)
+	out, needed := map[string]*autoscale.Worker{}, capacity.NeededSpares(d, current, m.spares)
 	for _, n := range d.ServiceWorkers() {
 		w := &autoscale.Worker{
 			Name: n.Name, Processors: float64(m.readings[n.Name].Processors), Memory: d.Sizes[n.Name], CPU: m.loads[n.Name].Node,
@@ -84,7 +84,7 @@ func (m measured) workers(d api.Deployment, current []api.Assignment) map[string
 			w.CPU, used[a.Unit] = w.CPU-cpu, used[a.Unit]+cpu
 		}
 	}
-	for _, i := range schedule.New(d, current).Instances {
+	for _, i := range capacity.Schedule(d, current).Instances {
 		w := out[i.Node.Name]
 		if w == nil {
 			continue

@@ -11,8 +11,8 @@ import (
 	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/schedule"
 )
 
 // Spares starts and stops the machines of spare nodes. Their volumes always stay.
@@ -37,7 +37,7 @@ func (s state) expectedSpares() []string {
 	if s.deployment == nil {
 		return nil
 	}
-	out := schedule.UsedSpares(s.deployment.Spares, s.volumes, s.assignments)
+	out := capacity.UsedSpares(s.deployment.Spares, s.volumes, s.assignments)
 	for _, name := range s.spares {
 		if _, live := s.node(name); live && !slices.Contains(out, name) {
 			out = append(out, name)
@@ -71,11 +71,11 @@ func (s state) nextSpares(needed map[string]time.Time, now time.Time) []string {
 	if d.Endpoint.Platform.Cloud() {
 		idle = cloudSpareIdle
 	}
-	needs := schedule.NeededSpares(d, current, s.spares)
+	needs := capacity.NeededSpares(d, current, s.spares)
 	var out []string
 	for _, n := range d.Spares {
 		_, live := s.node(n.Name)
-		if schedule.SparesFollowLoad(&d) {
+		if capacity.SparesFollowLoad(&d) {
 			// Only the scaler stops it, after a drain. A worker with instances becomes a spare when the minimum is lowered.
 			if delete(needed, n.Name); slices.Contains(s.spares, n.Name) || live && s.hasInstances(n.Name) {
 				out = append(out, n.Name)
@@ -116,7 +116,7 @@ func (l *leader) keepSpares(ctx context.Context, s *state) (news []api.Event, er
 		for _, n := range s.deployment.Spares {
 			switch was, is := slices.Contains(s.spares, n.Name), slices.Contains(next, n.Name); {
 			case is && !was && !s.hasInstances(n.Name):
-				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: " + schedule.SpareReason})
+				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " starts: " + capacity.SpareReason})
 			case was && !is:
 				news = append(news, api.Event{Level: levelInfo, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
 			}

@@ -56,7 +56,6 @@ func (s state) status(stack string, now time.Time) api.Status {
 	}
 	st.Services = s.services()
 	judged.AddTo(&st)
-	st.Postgres = kind.Complete(d, s.values).Postgres
 	if s.worked != nil {
 		st.Rollback = s.worked.Undone
 	}

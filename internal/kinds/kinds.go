@@ -66,6 +66,14 @@ func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.R
 // Dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
 func Dispensable(unit string) bool { return api.IsInstance(unit) || monitoring.IsUnit(unit) }
 
+// Grown returns how many instances a service has after alarms have added some.
+func Grown(d api.Deployment, s api.Service) int {
+	return alarms.Instances(d, s, d.Scaled.Grown[s.Name])
+}
+
+// Balances reports whether an assignment makes its node a load balancer.
+func Balances(a api.Assignment) bool { return balancer.Runs(a) }
+
 // Adapt returns an assignment without what this node cannot run, and the reason, which becomes the unit's message.
 func Adapt(a api.Assignment) (_ api.Assignment, reason string) { return routes.Adapt(a) }
 

@@ -106,6 +106,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/watch/chaos/holdings.go", "seeded tests repeat its decisions"},
 	{"internal/kinds/watch/chaos/schedule.go", "seeded tests repeat its decisions"},
 	{"internal/controller/autoscale", "seeded tests repeat its decisions"},
+	{"internal/kinds/capacity", "the same state is the same plan"},
 	{"internal/kinds/schedule", "the same state is the same plan"},
 	{"internal/kinds/services/containers/runs.go", "the same state is the same plan"},
 	{"internal/kinds/redis/redishost/units.go", "the same state is the same plan"},

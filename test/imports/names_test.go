@@ -20,7 +20,7 @@ var names = []struct {
 		pattern: product,
 		homes: []string{
 			"stacks", "images", "internal/kinds", "internal/kinds/web/balancer", "internal/kinds/services/containers", "internal/kinds/redis/rediscluster",
-			"internal/kinds/redis/redisservers", "internal/kinds/redis/redisbackups", "internal/kinds/redis/redishost", "internal/kinds/services/routes", "internal/kinds/schedule",
+			"internal/kinds/redis/redisservers", "internal/kinds/redis/redisbackups", "internal/kinds/redis/redishost", "internal/kinds/services/routes", "internal/kinds/capacity",
 			"internal/kinds/web/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
 			"internal/console/console.go", "api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",

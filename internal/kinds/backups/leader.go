@@ -137,7 +137,6 @@ func (l *leader) keepLastCopies(ctx context.Context, before state, info backup.I
 // conclude records an outcome. A task that has replaced the attempt's own still has to run.
 func (l *leader) conclude(b *api.BackupStatus, o outcome) {
 	info := o.info
-	volumes, postgres := len(info.Volumes), len(info.Postgres)
 	if len(o.missing) > 0 {
 		b.Gap = &api.BackupGap{Parts: o.missing}
 	} else if o.err == nil {
@@ -147,10 +146,7 @@ func (l *leader) conclude(b *api.BackupStatus, o outcome) {
 		b.Checked, b.BackupProblem, b.LacksCluster = o.begun, info.Lacks(), info.LacksCluster()
 	}
 	if o.err == nil && !info.Empty() {
-		b.Last = &api.Backup{
-			Name: info.Name, Time: info.Time, Keys: info.Keys(), Size: info.Size(), Volumes: volumes, Postgres: postgres,
-			Missing: len(info.Missing),
-		}
+		b.Last = info.Summary()
 	}
 	task := b.Backup
 	if task == nil || task.Backup != o.name {
@@ -159,7 +155,7 @@ func (l *leader) conclude(b *api.BackupStatus, o outcome) {
 	l.attempts.Conclude(task, o.err, l.Now())
 	switch {
 	case o.err == nil:
-		task.Keys, task.Volumes, task.Postgres, task.Missing = info.Keys(), volumes, postgres, info.Lacks()
+		info.ReportTo(task)
 	case !task.Running():
 		b.BackupProblem = fmt.Sprintf("backup %s failed: %s", o.name, o.err)
 	}

@@ -44,7 +44,7 @@ func track(info, last backup.Info, known []api.MissingPart, away map[backup.Part
 func renew(ctx context.Context, place backup.Place, missing []api.MissingPart, now time.Time) error {
 	due := map[string][]backup.Part{} // by backup
 	for _, m := range missing {
-		if m.LastCopy != "" && partOf(m).Kind != backup.PostgresPart && past(now, m.Stored, renewAfter) {
+		if m.LastCopy != "" && !partOf(m).Kind.Continuous() && past(now, m.Stored, renewAfter) {
 			due[m.LastCopy] = append(due[m.LastCopy], partOf(m))
 		}
 	}

@@ -35,7 +35,7 @@ func metrics(s kind.State, st api.Status, to metric.Subject) {
 		return
 	}
 	for _, m := range st.Backups.Missing() {
-		if partOf(m).Kind == backup.PostgresPart { // its archive has these metrics
+		if partOf(m).Kind.Continuous() { // its archive has these metrics
 			continue
 		}
 		saved, _ := backup.Begun(m.LastCopy) // zero without a copy

@@ -51,7 +51,7 @@ type Route struct {
 	Role         api.AccessRole // the lowest role that may use it; empty for machines that join
 	Stream       bool           // the request is a file of any size, not JSON
 	Foreign      bool           // other programs than devctl use it, so requests need no version
-	Scraped      bool           // the stack's own Prometheus may use it
+	Scraped      bool           // the stack's own monitoring may use it
 	Handle       func(http.ResponseWriter, *http.Request) error
 }
 

@@ -7,9 +7,8 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/watch/alarms"
-	"devctl/internal/kinds/web/balancer"
 )
 
 // elasticName matches the names of elastic workers. They contain the end of the machine's ID. The number of a fixed
@@ -66,7 +65,7 @@ func withScaled(d api.Deployment, current []api.Assignment) []api.Service {
 	services := slices.Clone(d.Services)
 	for i, s := range services {
 		if s.Autoscale == nil {
-			services[i].Instances = alarms.Instances(d, s, d.Scaled.Grown[s.Name])
+			services[i].Instances = kinds.Grown(d, s)
 			continue
 		}
 		count, decided := d.Scaled.Instances[s.Name]
@@ -143,7 +142,7 @@ func Surplus(machines []string, live []api.NodeRecord, drained []string, current
 
 // holdsBalancer reports whether a load balancer is assigned to the node.
 func holdsBalancer(node string, current []api.Assignment) bool {
-	return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && balancer.Runs(a) })
+	return slices.ContainsFunc(current, func(a api.Assignment) bool { return a.Node == node && kinds.Balances(a) })
 }
 
 // elastic returns d's elastic workers, sorted by name.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/capacity"
 )
 
 // TestRoom requests Redis servers one after the other, in a stack of three workers with 1000 MiB each.
@@ -34,7 +34,7 @@ func TestRoom(t *testing.T) {
 		{"last", 500, 0, "worker-1"},
 	} {
 		s := api.RedisServer{Name: tc.name, Memory: tc.memory * mib, Replicas: tc.replicas}
-		got := schedule.NoRoom(d, current, s)
+		got := capacity.NoRoom(d, current, s)
 		if got == "" {
 			d.Servers = append(d.Servers, s)
 			var nodes []string
@@ -54,7 +54,7 @@ func TestRoom(t *testing.T) {
 	}
 	d.Volumes = map[string]string{"large_redis": "worker-2"}
 	const want = "the data of large is on worker-2, which has only 800 MiB for it"
-	if got := schedule.NoRoom(d, current, api.RedisServer{Name: "large", Memory: 801 * mib}); got != want {
+	if got := capacity.NoRoom(d, current, api.RedisServer{Name: "large", Memory: 801 * mib}); got != want {
 		t.Errorf("more memory: %s, want %s", got, want)
 	}
 }
@@ -75,7 +75,7 @@ func TestReplicaIsApart(t *testing.T) {
 		d := running(2)
 		d.Sizes = map[string]int64{"worker-1": 1000 * mib}
 		tc.change(&d)
-		got := schedule.NoRoom(d, nil, server)
+		got := capacity.NoRoom(d, nil, server)
 		if got == "" {
 			d.Servers = []api.RedisServer{server}
 			var nodes []string

@@ -1,4 +1,4 @@
-// Package schedule chooses a node, an address and ports for each instance. The services from Compose files and the Redis servers on
+// Package schedule chooses a node, an address and ports for each instance. The services from Compose files and the servers on
 // request are scheduled together, because they share the nodes' memory. It is pure.
 package schedule
 
@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"net/netip"
 	"path"
-	"slices"
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/redis"
 	"devctl/units"
 )
 
@@ -21,7 +19,7 @@ type Instance struct {
 	Number  int // from 1
 	Node    api.Identity
 	Reach   api.Instance
-	Server  *api.RedisServer // set if it is a copy of one
+	Server  *Server // set if it is a copy of one
 	// Unchecked is set if the container that runs now has no ready ports. It may be about to get them.
 	Unchecked bool
 	Assigned  bool // some version of it has an assignment
@@ -52,10 +50,10 @@ func (i Instance) Assignment(unit units.Unit, files []api.File) api.Assignment {
 	}
 }
 
-// Address returns where a copy of a Redis server listens.
+// Address returns where a copy of a server listens.
 func (i Instance) Address() netip.AddrPort {
 	node, _ := netip.ParseAddr(i.Node.Address) // the deployment was checked
-	return netip.AddrPortFrom(node, uint16(i.Reach.Ports[redis.ServerPort]))
+	return netip.AddrPortFrom(node, uint16(i.Reach.Ports[i.Service.Ports[0].Target]))
 }
 
 // Reserved returns how much memory an instance may need for its data, in bytes.
@@ -66,32 +64,9 @@ func (i Instance) Reserved() int64 {
 	return i.Service.Memory
 }
 
-// Servers returns the services of the Redis servers on request.
-func Servers(d api.Deployment) []api.Service {
-	var out []api.Service
-	for _, s := range d.Servers {
-		if !s.Deleted {
-			out = append(out, redis.Server(s, d.Images.Of(s.Engine)))
-		}
-	}
-	return out
-}
-
-// CopyOf returns the service of one instance. Each copy of a Redis server has its own volume.
-func CopyOf(s api.Service, number int) api.Service {
-	if api.IsRedisServer(s.Name) && number > 1 {
-		s.Volumes = slices.Clone(s.Volumes)
-		s.Volumes[0].Name = api.CopyVolume(s.Name, number)
-	}
-	return s.OfInstance(number)
-}
-
-// NodesFor returns the nodes that can run a service.
+// NodesFor returns the nodes that can run a service from a Compose file.
 func NodesFor(d api.Deployment, s api.Service) []api.Identity {
-	switch {
-	case api.IsRedisServer(s.Name):
-		return d.VolumeNodes()
-	case len(s.Volumes)+len(s.Folders) > 0:
+	if len(s.Volumes)+len(s.Folders) > 0 {
 		return d.Regular(d.VolumeNodes())
 	}
 	return d.ServiceWorkers()

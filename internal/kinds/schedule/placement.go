@@ -2,8 +2,6 @@ package schedule
 
 import (
 	"cmp"
-	"fmt"
-	"hash/crc32"
 	"maps"
 	"net/netip"
 	"slices"
@@ -14,20 +12,25 @@ import (
 )
 
 // New chooses a node, an address and ports for every instance. Instances keep what they have, if they can.
-func New(d api.Deployment, current []api.Assignment) *Schedule {
-	d.Services = slices.Concat(d.Services, Servers(d))
-	p := remember(d, current)
-	requested := map[string]*api.RedisServer{} // by service
-	for n, s := range d.Servers {
-		requested[s.Service()] = &d.Servers[n]
+func New(d api.Deployment, current []api.Assignment, others Tenants) *Schedule {
+	servers := map[string]*Server{} // by service
+	d.Services = slices.Clone(d.Services)
+	for _, s := range others.Servers {
+		d.Services = append(d.Services, s.Service)
+		servers[s.Service.Name] = &s
 	}
+	p := remember(d, current, others)
 	var all []Instance
 	var crowded []int // those that share a node with an instance of their service
 	for _, service := range d.Services {
-		nodes := NodesFor(d, service)
+		server := servers[service.Name]
+		nodes, instance := NodesFor(d, service), service.OfInstance
+		if server != nil {
+			nodes, instance = d.VolumeNodes(), server.Copy
+		}
 		p.nodes[service.Name] = nodes
 		for _, number := range numbers(service, nodes, current) {
-			i := Instance{Service: CopyOf(service, number), Number: number, Server: requested[service.Name]}
+			i := Instance{Service: instance(number), Number: number, Server: server}
 			p.keep(&i)
 			if moves := p.move(&i); i.Node.Name != "" {
 				if !moves && p.shared(&i, i.Node) {
@@ -68,7 +71,8 @@ func (p *Schedule) Run(s api.Service, run api.Run) (Instance, bool) {
 
 // Schedule knows what instances had before, and what they have got so far.
 type Schedule struct {
-	Instances []Instance // in the order of their services; the copies of Redis servers are last
+	Instances []Instance // in the order of their services; the copies of servers are last
+	Waiting   bool       // an instance waits for a spare
 
 	d         api.Deployment
 	before    map[string][]api.Assignment // by unit; an instance that moves has two
@@ -86,14 +90,13 @@ type Schedule struct {
 	readyPort int                         // those after it are taken
 	instances map[spot]int
 	reserved  map[string]int64 // by node
-	waiting   bool             // an instance waits for a spare
 }
 
 // spot is a zone or a node, for one service or for all.
 type spot struct{ service, zone, node string }
 
 // remember returns a schedule without instances that knows the current ones.
-func remember(d api.Deployment, current []api.Assignment) *Schedule {
+func remember(d api.Deployment, current []api.Assignment, others Tenants) *Schedule {
 	p := &Schedule{
 		d: d, before: map[string][]api.Assignment{}, last: map[string]string{}, had: map[spot]bool{}, nodes: map[string][]api.Identity{}, volumes: map[string]string{},
 		addresses: map[string]string{}, taken: map[any]bool{}, users: map[nodePort]string{}, instances: map[spot]int{}, reserved: map[string]int64{},
@@ -116,7 +119,10 @@ func remember(d api.Deployment, current []api.Assignment) *Schedule {
 		p.volumes[name], _ = api.SplitLocation(location)
 	}
 	for _, n := range d.Nodes {
-		p.reserved[n.Name] = Held(d, n.Name)
+		p.reserved[n.Name] = others.Held(n.Name)
+	}
+	for port, user := range others.Ports {
+		p.users[nodePort{port: port}] = user
 	}
 	p.reservePublished(current)
 	p.reserveFolders()
@@ -235,7 +241,7 @@ func (p *Schedule) choose(i *Instance) bool {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool {
 			return p.instances[spot{service: i.Service.Name, node: n.Name}] >= i.Server.PerNode
 		})
-		p.waiting = p.waiting || len(nodes) == 0
+		p.Waiting = p.Waiting || len(nodes) == 0
 	}
 	switch {
 	case len(nodes) == 0:
@@ -243,7 +249,7 @@ func (p *Schedule) choose(i *Instance) bool {
 		return false
 	case !slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == kept }):
 		if i.Node = p.best(i, nodes); p.needsSpare(i) {
-			i.Node, p.waiting = api.Identity{}, true
+			i.Node, p.Waiting = api.Identity{}, true
 			return false
 		}
 		p.count(i, 1)
@@ -337,7 +343,7 @@ func (p *Schedule) connect(i *Instance) {
 	p.claimVolumes(i)
 	next := func() int {
 		if i.Server != nil {
-			return p.takePort(i, new(scattered(*i.Server, i.Number)), 1)
+			return p.takePort(i, new(i.Server.scattered(i.Number)), 1)
 		}
 		return p.takePort(i, &p.port, 1)
 	}
@@ -356,13 +362,6 @@ func (p *Schedule) connect(i *Instance) {
 // ChecksFirst reports whether new containers of a service leave their clients to the others until they have passed their check.
 func ChecksFirst(s api.Service) bool {
 	return (s.Health != nil || s.Check != nil) && len(s.Ports) > 0 && !s.Singleton
-}
-
-// scattered returns a port for a copy of a Redis server that no other copy is likely to have had. A Sentinel may still know a deleted
-// copy, and would make the next Redis at its address a replica of the wrong server.
-func scattered(s api.RedisServer, number int) int {
-	const half = (api.LastInstancePort - api.FirstInstancePort) / 2 // the middle one, which leaves room on both sides
-	return api.FirstInstancePort + half/2 + int(crc32.ChecksumIEEE(fmt.Append(nil, s.Hash, s.Group, number))%half)
 }
 
 // numbers returns the numbers of a service's instances. A global service keeps those on the workers that stay, so that nothing

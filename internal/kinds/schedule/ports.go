@@ -1,7 +1,6 @@
 package schedule
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 // reservePublished keeps the ports that services publish from the instances. The proxies listen there on all addresses.
 func (p *Schedule) reservePublished(current []api.Assignment) {
 	tcp, udp := api.PublishedPorts(p.d.Services)
-	p.published, p.users[nodePort{port: api.SentinelPort}] = map[int]bool{}, api.ServiceSentinel
+	p.published = map[int]bool{}
 	for _, port := range slices.Concat(tcp, udp) {
 		p.users[nodePort{port: port}], p.published[port] = api.ServiceProxy, true
 	}
@@ -48,7 +47,7 @@ func (p *Schedule) takePort(i *Instance, next *int, step int) int {
 }
 
 // portsOf returns a port of the node for each port of a service: the one that it had, or a new one. An instance gives up a port
-// that a service now publishes. A copy of a Redis server does not, because Sentinels know it by its port.
+// that a service now publishes. A copy of a server does not, because failovers know it by its port.
 func (p *Schedule) portsOf(i *Instance, ports []api.ServicePort, had map[int]int, take func() int) map[int]int {
 	out, name := map[int]int{}, i.Name()
 	for _, port := range ports {
@@ -71,27 +70,4 @@ func NodePorts(a api.Assignment) []int {
 		return nil
 	}
 	return slices.AppendSeq(slices.Collect(maps.Values(a.Instance.Ports)), maps.Values(a.Instance.ReadyPorts))
-}
-
-// PortObstacles returns the published ports that Redis servers on request already use, one sentence each.
-func PortObstacles(d api.Deployment, current []api.Assignment) (out []string) {
-	users := map[int]string{}
-	for _, s := range d.Servers {
-		users[s.Port] = s.Name
-	}
-	for _, a := range current {
-		for _, port := range NodePorts(a) {
-			if api.IsRedisServer(a.Service) {
-				users[port] = api.ServerOf(a.Service)
-			}
-		}
-	}
-	for _, s := range d.Services {
-		for _, port := range s.Ports {
-			if user := users[port.Published]; user != "" && port.Published > 0 {
-				out = append(out, fmt.Sprintf("%s publishes port %d, which Redis server %s uses (choose another port, or run `devctl redis delete %[3]s`)", s.Name, port.Published, user))
-			}
-		}
-	}
-	return out
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
 	"devctl/internal/postgres"
 )
 
@@ -135,7 +135,7 @@ func leastUseful(copies []api.PostgresCopy) api.PostgresCopy {
 func bestHost(d api.Deployment, s api.PostgresServer, hosts []api.Identity) api.Identity {
 	rank := func(n api.Identity) []int64 {
 		away := slices.Contains(d.Drained, n.Name) || slices.Contains(d.Silent, n.Name)
-		return []int64{int64(inZone(s.Copies, n.Zone)), int64(kind.Bit(away)), schedule.Held(d, n.Name)}
+		return []int64{int64(inZone(s.Copies, n.Zone)), int64(kind.Bit(away)), capacity.Held(d, n.Name)}
 	}
 	return slices.MinFunc(hosts, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
 }

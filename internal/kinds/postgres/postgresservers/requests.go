@@ -10,9 +10,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
-	"devctl/internal/kinds/schedule"
 	"devctl/internal/postgres"
 )
 
@@ -117,7 +117,7 @@ func (all *List) place(now kind.State, name string) error {
 		return err
 	}
 	for _, c := range s.Copies {
-		if lack := schedule.Lack(d, current, c.Node); lack > 0 && schedule.Held(d, c.Node) > schedule.Held(before, c.Node) {
+		if lack := capacity.Lack(d, current, c.Node); lack > 0 && capacity.Held(d, c.Node) > capacity.Held(before, c.Node) {
 			return kind.Refuse(http.StatusConflict, "Ask for less with --memory, or use larger machines.",
 				"%s has only %d MiB for a copy of %d MiB", c.Node, max(0, s.Memory-lack)>>20, s.Memory>>20)
 		}

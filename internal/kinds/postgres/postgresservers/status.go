@@ -9,9 +9,15 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
+// detail is one server in the status of the stack.
+type detail api.PostgresServer
+
+func (s detail) AddTo(st *api.Status) { st.Postgres = append(st.Postgres, api.PostgresServer(s)) }
+
 // status has a row for each server. A server's problems do not make the stack unhealthy, as with the stack's own services.
 func status(v kind.View) (st kind.Status) {
 	for _, s := range Key.In(v.Values).All {
+		st.Details = append(st.Details, detail(s.PostgresServer))
 		if s.Deleted {
 			continue
 		}

@@ -11,14 +11,13 @@ import (
 	"devctl/api"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/schedule"
 	"devctl/internal/redis"
 )
 
 // Kind is what nodes do for the servers. Package containers orders their units among those of the services.
 var Kind = kind.Kind{
 	Spec:      kind.Spec{Ports: ports},
-	Admission: kind.Admission{Obstacles: schedule.PortObstacles},
+	Admission: kind.Admission{Obstacles: portObstacles},
 	Access:    kind.Access{Rights: rights},
 	Health:    kind.Health{Metrics: metrics},
 	Agent:     kind.Agent{Probe: probe, Measure: measure, Renews: renews, Renew: renew},

@@ -21,15 +21,16 @@ import (
 // Copies returns the units of the copies of Redis servers.
 func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instance) (out []kind.Unit) {
 	for _, i := range copies {
-		u := copyUnit(i)
+		server := d.Servers[i.Server.Index]
+		u := copyUnit(server, i)
 		if d.Images.Source != "" && u.Image != "" {
-			image := serverImage(d, u.Node, i.Server.Engine)
+			image := serverImage(d, u.Node, server.Engine)
 			if !slices.ContainsFunc(out, func(o kind.Unit) bool { return o.Node == u.Node && o.Unit == image.Unit }) {
 				out = append(out, image)
 			}
 			u.Image, u.Needs = "", image.Unit
 		}
-		if awaitsReplica(i, current) || awaitsValkey(i, current) {
+		if awaitsReplica(server, i, current) || awaitsValkey(server, i, current) {
 			if before := slices.DeleteFunc(slices.Clone(current), func(a api.Assignment) bool { return a.Unit != u.Unit }); len(before) == 1 {
 				u = kind.Unit{Assignment: before[0]}
 			}
@@ -40,33 +41,33 @@ func Copies(d api.Deployment, current []api.Assignment, copies []schedule.Instan
 }
 
 // copyUnit returns the unit of a copy of a Redis server.
-func copyUnit(i schedule.Instance) kind.Unit {
+func copyUnit(server api.RedisServer, i schedule.Instance) kind.Unit {
 	unit, address := redis.ServerUnit(i.Service, i.Number), i.Address().String()
 	files := []api.File{redis.At(i.Service.Files[0], address)}
 	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
-	files = append(files, redis.JoinFile(unit.Name, i.Server.Group, address))
+	files = append(files, redis.JoinFile(unit.Name, server.Group, address))
 	return kind.Unit{Assignment: i.Assignment(unit, files), Image: i.Service.Image, Reason: fmt.Sprintf("copy %d of %d", i.Number, i.Service.Instances)}
 }
 
 // awaitsReplica reports whether this is the only assigned copy of a durable server that should have more. With its new
 // settings, it would refuse writes until another node can start a copy.
-func awaitsReplica(i schedule.Instance, current []api.Assignment) bool {
-	return i.Server.Durable && i.Server.Copies() > 1 && !slices.ContainsFunc(current, func(a api.Assignment) bool {
+func awaitsReplica(server api.RedisServer, i schedule.Instance, current []api.Assignment) bool {
+	return server.Durable && server.Copies() > 1 && !slices.ContainsFunc(current, func(a api.Assignment) bool {
 		return a.Service == i.Service.Name && a.Instance != nil && !a.Once() && a.Instance.Number != i.Number
 	})
 }
 
 // awaitsValkey reports whether a copy cannot change to Valkey yet. The primary is the last, because a replica with Redis
 // would delete its data, and then fail to read the new copy. The image can be missing after a restore of etcd.
-func awaitsValkey(i schedule.Instance, current []api.Assignment) bool {
-	if i.Server.Engine != api.EngineValkey {
+func awaitsValkey(server api.RedisServer, i schedule.Instance, current []api.Assignment) bool {
+	if server.Engine != api.EngineValkey {
 		return false
 	}
 	older := func(a api.Assignment) bool {
 		return a.Service == i.Service.Name && !a.Once() && a.Instance.Number != i.Number &&
-			a.Instance.Number <= i.Server.Copies() && !valkey.Runs(a)
+			a.Instance.Number <= server.Copies() && !valkey.Runs(a)
 	}
-	return i.Service.Image == "" || i.Number == max(1, i.Server.Primary) && slices.ContainsFunc(current, older)
+	return i.Service.Image == "" || i.Number == max(1, server.Primary) && slices.ContainsFunc(current, older)
 }
 
 // sentinelNodes returns the nodes that run a Redis Sentinel, if a Redis server has replicas. They stay where they are.
@@ -177,4 +178,27 @@ func Refillable(d api.Deployment, volume string) bool {
 		}
 	}
 	return false
+}
+
+// portObstacles returns the published ports that Redis servers on request already use, one sentence each.
+func portObstacles(d api.Deployment, current []api.Assignment) (out []string) {
+	users := map[int]string{}
+	for _, s := range d.Servers {
+		users[s.Port] = s.Name
+	}
+	for _, a := range current {
+		for _, port := range schedule.NodePorts(a) {
+			if api.IsRedisServer(a.Service) {
+				users[port] = api.ServerOf(a.Service)
+			}
+		}
+	}
+	for _, s := range d.Services {
+		for _, port := range s.Ports {
+			if user := users[port.Published]; user != "" && port.Published > 0 {
+				out = append(out, fmt.Sprintf("%s publishes port %d, which Redis server %s uses (choose another port, or run `devctl redis delete %[3]s`)", s.Name, port.Published, user))
+			}
+		}
+	}
+	return out
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/capacity"
 )
 
 // awaits returns the lost nodes that a server waits for, if it waits for nothing else. ready is the number of its copies
@@ -24,7 +24,7 @@ func (s state) awaits(st api.RedisServerStatus, ready int) []string {
 		}
 		ready = 0
 	} else {
-		for _, i := range schedule.New(d, current).Instances {
+		for _, i := range capacity.Schedule(d, current).Instances {
 			if i.Service.Name == st.Service() {
 				nodes = append(nodes, i.Node.Name)
 			}

@@ -8,9 +8,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/version"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
-	"devctl/internal/kinds/schedule"
 )
 
 // This file decides which servers the services of a deployment need. It is pure, so previews use it too.
@@ -125,10 +125,10 @@ func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) 
 		return errors.New("the stack has no disks (devctl:nodes.data.disk)")
 	case volume != "":
 		return fmt.Errorf("a service uses the volume %s", volume)
-	case !one.Created.IsZero() || schedule.Roomy(d):
+	case !one.Created.IsZero() || capacity.Roomy(d):
 		return nil
 	}
-	if why := schedule.NoRoom(d, current, one); why != "" {
+	if why := capacity.NoRoom(d, current, one); why != "" {
 		return errors.New(why)
 	}
 	return nil

@@ -13,9 +13,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
-	"devctl/internal/kinds/schedule"
 	"devctl/internal/redis"
 	"devctl/internal/redis/mrredis"
 )
@@ -310,12 +310,12 @@ func (s state) checkServer(req api.RedisServer) error {
 // requests at the same time cannot get the same room.
 func (s state) checkRoom(all *List, req api.RedisServer) error {
 	target := s.Target()
-	if all.AddTo(&target); schedule.Roomy(target) {
+	if all.AddTo(&target); capacity.Roomy(target) {
 		return nil
 	}
 	target, current := s.Sorted()
 	all.AddTo(&target)
-	if why := schedule.NoRoom(target, current, req); why != "" {
+	if why := capacity.NoRoom(target, current, req); why != "" {
 		return &api.Error{Status: http.StatusConflict, Message: why, Hint: target.RoomHint()}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
 	"devctl/internal/kinds/schedule"
@@ -80,9 +81,9 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	}
 	users := api.VolumeUsers(d.Services)
 	all := slices.Clone(users)
-	for _, s := range schedule.Servers(d) {
-		for number := range s.Instances {
-			all = append(all, schedule.CopyOf(s, number+1))
+	for _, s := range capacity.Servers(d) {
+		for number := range s.Service.Instances {
+			all = append(all, s.Copy(number+1))
 		}
 	}
 	for _, s := range all {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/redis/redishost"
@@ -19,12 +20,12 @@ import (
 // place returns the instances of all services, behind the proxies that lead to them.
 func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	out := redishost.Discards(d, current)
-	if len(d.Services)+len(schedule.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
+	if len(d.Services)+len(capacity.Servers(d))+len(d.Listeners)+len(d.Postgres) == 0 && d.ConsoleHost() == "" {
 		return append(out, disks(d, "")...)
 	}
 	d.Services = postgreshost.Connect(d)
 	d.Services = redishost.Connect(d)
-	p := schedule.New(d, current)
+	p := capacity.Schedule(d, current)
 	all := p.Instances
 	own, copies := all, []schedule.Instance(nil) // the servers are the last services
 	if first := slices.IndexFunc(all, func(i schedule.Instance) bool { return i.Server != nil }); first >= 0 {

@@ -3,6 +3,9 @@ package environments
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -13,6 +16,25 @@ import (
 type database struct {
 	server postgresservers.Server
 	name   string
+}
+
+// awaited says what the removal of its environment waits for.
+func (db database) awaited() string {
+	return "PostgreSQL server " + db.server.Name + " to delete database " + db.name
+}
+
+// isolateDatabase gives a service its own database on the same server.
+func isolateDatabase(e api.Environment, s *api.Service) {
+	if s.Postgres != "" {
+		server, name := api.SplitPostgres(s.Postgres)
+		s.Postgres = server + "/" + shorten(e.Scope()+name)
+	}
+}
+
+// ownsDatabase reports whether the database of a service is deleted with an environment.
+func ownsDatabase(e api.Environment, s api.Service) bool {
+	_, name := api.SplitPostgres(s.Postgres)
+	return e.Owns(name)
 }
 
 func databasesOf(e api.Environment, now kind.State) (out []database) {
@@ -54,4 +76,17 @@ func dropDatabases(ctx context.Context, l kind.Leader) error {
 		}
 	}
 	return err
+}
+
+// CheckServers refuses services whose PostgreSQL server does not exist. A new server would outlive the environment.
+func CheckServers(d api.Deployment, services []api.Service) error {
+	for _, s := range services {
+		name, _ := api.SplitPostgres(s.Postgres)
+		exists := slices.ContainsFunc(d.Postgres, func(p api.PostgresServer) bool { return p.Name == name && !p.Deleted })
+		if name != "" && !exists {
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl postgres create %s` creates it.", name),
+				"service %s needs PostgreSQL server %s, which the stack does not have", s.Name, name)
+		}
+	}
+	return nil
 }

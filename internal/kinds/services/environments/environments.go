@@ -77,25 +77,11 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 			if e.Has(s.Name) {
 				out = append(out, fmt.Sprintf("the name %s would belong to environment %s and to another service", s.Name, e.Name))
 			}
-			_, database := api.SplitPostgres(s.Postgres)
 			mounts := slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return e.Owns(v.Name) })
-			if mounts || e.Owns(database) || e.Owns(s.Server) {
+			if mounts || ownsDatabase(e, s) || e.Owns(s.Server) {
 				out = append(out, fmt.Sprintf("%s would use data that is deleted with environment %s", s.Name, e.Name))
 			}
 		}
 	}
 	return out
-}
-
-// CheckServers refuses services whose PostgreSQL server does not exist. A new server would outlive the environment.
-func CheckServers(d api.Deployment, services []api.Service) error {
-	for _, s := range services {
-		name, _ := api.SplitPostgres(s.Postgres)
-		exists := slices.ContainsFunc(d.Postgres, func(p api.PostgresServer) bool { return p.Name == name && !p.Deleted })
-		if name != "" && !exists {
-			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl postgres create %s` creates it.", name),
-				"service %s needs PostgreSQL server %s, which the stack does not have", s.Name, name)
-		}
-	}
-	return nil
 }

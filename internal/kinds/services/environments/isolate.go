@@ -58,10 +58,7 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 		if s.Server != "" {
 			s.Server = shorten(e.Scope() + s.Server)
 		}
-		if s.Postgres != "" {
-			server, database := api.SplitPostgres(s.Postgres)
-			s.Postgres = server + "/" + shorten(e.Scope()+database)
-		}
+		isolateDatabase(e, s)
 	})
 }
 

@@ -104,7 +104,7 @@ func Remains(e api.Environment, now kind.State) string {
 		return node + " to delete volume " + volumes[0]
 	}
 	if databases := databasesOf(e, now); len(databases) > 0 {
-		return "PostgreSQL server " + databases[0].server.Name + " to delete database " + databases[0].name
+		return databases[0].awaited()
 	}
 	return ""
 }

@@ -264,7 +264,7 @@ func serverPorts(d api.Deployment, copies []schedule.Instance) haproxy.Servers {
 	}
 	out := haproxy.Servers{First: api.FirstServerPort, Last: api.EndOfBlock(api.FirstServerPort), TLS: cmp.Or(d.Balancer.TLS, api.TLSOptional), Routes: map[int]haproxy.Route{}}
 	for _, i := range copies {
-		s := i.Server
+		s := &d.Servers[i.Server.Index]
 		r := out.Routes[s.Port]
 		at := len(r.Copies)
 		if i.Number == s.Primary {

@@ -1,4 +1,6 @@
-package schedule
+// Package capacity shares the nodes' memory between services, Redis servers and PostgreSQL servers. It describes these
+// servers to package schedule, and says whether more of them fit. It is pure.
+package capacity
 
 import (
 	"fmt"
@@ -7,11 +9,35 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/redis"
 )
+
+// Schedule places the services and the Redis servers of a deployment.
+func Schedule(d api.Deployment, current []api.Assignment) *schedule.Schedule {
+	return schedule.New(d, current, schedule.Tenants{
+		Servers: Servers(d),
+		Held:    func(node string) int64 { return Held(d, node) },
+		Ports:   map[int]string{api.SentinelPort: api.ServiceSentinel},
+	})
+}
+
+// Servers returns the Redis servers that should run.
+func Servers(d api.Deployment) (out []schedule.Server) {
+	for i, s := range d.Servers {
+		if !s.Deleted {
+			out = append(out, schedule.Server{
+				Service: redis.Server(s, d.Images.Of(s.Engine)),
+				Index:   i, Memory: s.Memory, PerNode: s.PerNode, Seed: s.Hash + s.Group,
+			})
+		}
+	}
+	return out
+}
 
 // room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
 // need it later.
-func room(d api.Deployment, all []Instance, worker string) int64 {
+func room(d api.Deployment, all []schedule.Instance, worker string) int64 {
 	free := d.Sizes[worker] - Held(d, worker)
 	for n := range all {
 		if all[n].Node.Name == worker {
@@ -36,7 +62,7 @@ func Lack(d api.Deployment, current []api.Assignment, node string) int64 {
 	if d.Sizes[node] == 0 {
 		return 0
 	}
-	return max(0, -room(d, New(d, current).Instances, node))
+	return max(0, -room(d, Schedule(d, current).Instances, node))
 }
 
 // Roomy reports whether even the smallest node has room for everything. This is much cheaper than NoRoom.
@@ -61,8 +87,8 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	d.Servers = slices.DeleteFunc(slices.Clone(d.Servers), func(o api.RedisServer) bool { return o.Name == s.Name })
 	without := d.Servers
 	d.Servers = append(d.Servers, s)
-	all := New(d, current).Instances
-	at := slices.IndexFunc(all, func(i Instance) bool {
+	all := Schedule(d, current).Instances
+	at := slices.IndexFunc(all, func(i schedule.Instance) bool {
 		return i.Service.Name == s.Service() && d.Sizes[i.Node.Name] > 0 && room(d, all, i.Node.Name) < 0
 	})
 	if at < 0 {
@@ -70,7 +96,7 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	}
 	const mib = 1 << 20
 	d.Servers = without
-	others := New(d, current).Instances
+	others := Schedule(d, current).Instances
 	if i := all[at]; d.Volumes[i.Service.Volumes[0].Name] != "" {
 		return fmt.Sprintf("the data of %s is on %s, which has only %d MiB for it", s.Name, i.Node.Name, max(0, room(d, others, i.Node.Name))/mib)
 	}

@@ -1,4 +1,4 @@
-package schedule
+package capacity
 
 import (
 	"slices"
@@ -11,20 +11,7 @@ const (
 	SpareReason = "Redis servers need more room"
 	// minRoom is the least memory that the stack keeps free for the next Redis server.
 	minRoom = 64 << 20
-	// copiesApart is how many copies of a server are worth a node each. More copies may share nodes.
-	copiesApart = 3
 )
-
-// needsSpare reports whether a new copy of a Redis server should wait for another spare. It does if its node is too full or has
-// another copy, unless its data is already there.
-func (p *Schedule) needsSpare(i *Instance) bool {
-	helps := func(n api.Identity) bool { return !slices.Contains(p.d.Nodes, n) && p.d.Sizes[n.Name] >= i.Reserved() }
-	if i.Server == nil || p.volumes[i.Service.Volumes[0].Name] != "" || !slices.ContainsFunc(p.d.Spares, helps) {
-		return false
-	}
-	node := i.Node.Name
-	return p.d.Sizes[node]-p.reserved[node] < i.Reserved() || i.Number <= copiesApart && p.instances[spot{service: i.Service.Name, node: node}] > 0
-}
 
 // UsedSpares returns the names of the spares that have a volume or a copy of a Redis server.
 func UsedSpares(spares []api.Identity, volumes map[string]string, current []api.Assignment) []string {
@@ -69,7 +56,7 @@ func NeededSpares(d api.Deployment, current []api.Assignment, on []string) []str
 		if slices.Contains(needed, name) {
 			continue
 		}
-		if !New(d.WithSpares(needed), current).waiting {
+		if !Schedule(d.WithSpares(needed), current).Waiting {
 			break
 		}
 		needed = append(needed, name)
