@@ -88,6 +88,8 @@ global
     maxconn 8000
     nbthread 2
     hard-stop-after 30s
+    # Empty slots keep the timers of their checks. If these expire together, HAProxy sleeps in between.
+    max-spread-checks 1ms
 
 defaults
     mode tcp
