@@ -57,8 +57,7 @@ func serverLine(name, addr string, port int, options ...string) string {
 // servers returns the lines that lead a listener's port to its instances.
 func (l Listener) servers() string {
 	if len(l.Instances) == 1 { // checks would not change where clients go
-		// It tries once per second. The instance may take 10 seconds only to stop.
-		return "    retries 30\n" + serverLine(l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
+		return l.patience() + serverLine(l.Instances[0].Name, l.Instances[0].Addr, l.Instances[0].Port)
 	}
 	if l.PrimaryPort > 0 {
 		return l.primary()
@@ -70,6 +69,15 @@ func (l Listener) servers() string {
 		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
 	}
 	return text
+}
+
+// patience returns the lines that let a client wait 30 seconds for the only instance, which may take 10 only to stop.
+// The time limit of an attempt is also the pause before the next one.
+func (l Listener) patience() string {
+	if l.HTTP { // a request without an answer is also repeated this often
+		return "    retries 30\n"
+	}
+	return "    timeout connect 100ms\n    retries 300\n"
 }
 
 // CertificateFile returns the file with the certificate of a service's published ports, and its key.
