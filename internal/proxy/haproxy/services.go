@@ -33,6 +33,8 @@ type Listener struct {
 	PrimaryPort int
 	// Transport says whether that port has TLS.
 	Transport api.Transport
+
+	rareChecks bool // see manyChecks
 }
 
 // Instance is where an instance of a service answers.
@@ -64,8 +66,12 @@ func (l Listener) servers() string {
 	}
 	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
 	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
+	check := "check observe layer4 error-limit 1 on-error mark-down"
+	if l.rareChecks {
+		check += " inter 30s"
+	}
 	for _, i := range l.Instances {
-		text += serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), "check observe layer4 error-limit 1 on-error mark-down")
+		text += serverLine(i.Name, i.Addr, cmp.Or(i.ReadyPort, i.Port), check)
 		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
 	}
 	return text
@@ -78,6 +84,20 @@ func (l Listener) patience() string {
 		return "    retries 30\n"
 	}
 	return "    timeout connect 100ms\n    retries 300\n"
+}
+
+// manyChecks is the number of checked instances above which a node checks those that work only rarely. Each node would
+// otherwise connect to each instance every second. A failed connection still takes an instance out at once, and one
+// that is out is checked as often as in a small stack.
+const manyChecks = 200
+
+func countChecks(listeners []Listener) (count int) {
+	for _, l := range listeners {
+		if len(l.Instances) > 1 {
+			count += len(l.Instances)
+		}
+	}
+	return count
 }
 
 // CertificateFile returns the file with the certificate of a service's published ports, and its key.
@@ -139,7 +159,9 @@ defaults
 	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
 	}
+	rareChecks := countChecks(listeners) > manyChecks
 	for _, l := range listeners {
+		l.rareChecks = rareChecks
 		fmt.Fprintf(&b, "\nlisten %s-%d\n", l.Service, l.Port)
 		switch {
 		case l.Last > 0:
