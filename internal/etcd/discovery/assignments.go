@@ -33,11 +33,22 @@ func EncodeContent(content string) string {
 }
 
 // getContent reads a shared file as of a revision. The leader may have deleted it since.
-func getContent(ctx context.Context, cli *clientv3.Client, hash string, revision int64) (_ string, err error) {
+func getContent(ctx context.Context, cli *clientv3.Client, hash string, known api.Contents, revision int64) (string, error) {
+	if len(known) > 0 {
+		text, _ := getEncoded(ctx, cli, PatchKey(hash), revision) // the whole file will do
+		if content, fits := applyPatch(text, known, hash); fits {
+			return content, nil
+		}
+	}
+	return getEncoded(ctx, cli, SharedKey(hash), revision)
+}
+
+// getEncoded reads a value from EncodeContent.
+func getEncoded(ctx context.Context, cli *clientv3.Client, key string, revision int64) (_ string, err error) {
 	var resp *clientv3.GetResponse
 	for attempt := 0; resp == nil && attempt < contentAttempts; attempt++ {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
-		resp, err = cli.Get(ctx, SharedKey(hash), clientv3.WithRev(revision))
+		resp, err = cli.Get(ctx, key, clientv3.WithRev(revision))
 		cancel()
 	}
 	if err != nil {
@@ -60,7 +71,7 @@ func getContent(ctx context.Context, cli *clientv3.Client, hash string, revision
 func Complete(ctx context.Context, cli *clientv3.Client, a api.Assignment, known api.Contents, revision int64) (api.Assignment, error) {
 	_, missing := known.Fill(a)
 	for _, hash := range missing {
-		content, err := getContent(ctx, cli, hash, revision)
+		content, err := getContent(ctx, cli, hash, known, revision)
 		if err != nil {
 			return a, fmt.Errorf("read %s for %s: %w", SharedKey(hash), a.Unit, err)
 		}

@@ -50,6 +50,9 @@ func AssignmentKey(node, unit string) string { return AssignmentsOf(node) + unit
 // SharedKey returns the key of a shared file.
 func SharedKey(hash string) string { return SharedPrefix + hash }
 
+// PatchKey returns the key of the patch that leads to a shared file. Not every file has one.
+func PatchKey(hash string) string { return SharedKey(hash) + "/patch" }
+
 // VolumeKey returns the key with the location of a volume.
 func VolumeKey(name string) string { return VolumesPrefix + name }
 
