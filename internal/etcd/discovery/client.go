@@ -100,6 +100,8 @@ type Snapshot struct {
 	Revision int64
 	Written  int64             // no value was written after this revision; unlike Revision, it does not grow with other keys
 	Values   map[string][]byte // by key, without the prefix
+
+	revisions map[string]int64 // of the values
 }
 
 // List reads everything under prefix, with a quorum.
@@ -111,10 +113,30 @@ func List(ctx context.Context, cli *clientv3.Client, prefix string) (Snapshot, e
 		return Snapshot{}, fmt.Errorf("list %s: %w", prefix, err)
 	}
 	s := Snapshot{Revision: resp.Header.Revision, Values: make(map[string][]byte, len(resp.Kvs))}
+	s.revisions = revisionsOf(resp, prefix)
 	for _, kv := range resp.Kvs {
 		s.Values[string(kv.Key[len(prefix):])], s.Written = kv.Value, max(s.Written, kv.ModRevision)
 	}
 	return s, nil
+}
+
+// listRevisions returns the revision of the last write of each key under prefix, and etcd's current one.
+func listRevisions(ctx context.Context, cli *clientv3.Client, prefix string, opts ...clientv3.OpOption) (map[string]int64, int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	resp, err := cli.Get(ctx, prefix, append(opts, clientv3.WithPrefix(), clientv3.WithKeysOnly())...)
+	if err != nil {
+		return nil, 0, fmt.Errorf("list %s: %w", prefix, err)
+	}
+	return revisionsOf(resp, prefix), resp.Header.Revision, nil
+}
+
+func revisionsOf(resp *clientv3.GetResponse, prefix string) map[string]int64 {
+	out := make(map[string]int64, len(resp.Kvs))
+	for _, kv := range resp.Kvs {
+		out[string(kv.Key[len(prefix):])] = kv.ModRevision
+	}
+	return out
 }
 
 // Get reads the JSON value at key, with a quorum. found is false if the key does not exist. revision is that of the

@@ -21,7 +21,7 @@ import (
 // pause is the minimum time between two calls of changed. A node that writes fast must not keep its followers busy.
 const pause = 50 * time.Millisecond
 
-// resync is how often Follow lists everything again in addition to the watch. A watch on a member that hangs is silent.
+// resync is how often Follow lists the keys again in addition to the watch. A watch on a member that hangs is silent.
 const resync = 15 * time.Second
 
 // Follow calls changed with everything under prefix: at the start, after changes, and every 15 s. It only returns when
@@ -31,8 +31,9 @@ const resync = 15 * time.Second
 func Follow(ctx context.Context, cli *clientv3.Client, prefix string, log *slog.Logger, changed func(Snapshot)) error {
 	var retry backoff.Backoff
 	var failing bool
+	var known Snapshot
 	for {
-		err := follow(ctx, cli, prefix, func(s Snapshot) {
+		err := follow(ctx, cli, prefix, &known, func(s Snapshot) {
 			if failing {
 				log.Info("etcd watch works again", "prefix", prefix)
 			}
@@ -46,6 +47,7 @@ func Follow(ctx context.Context, cli *clientv3.Client, prefix string, log *slog.
 		if err == nil {
 			continue
 		}
+		known = Snapshot{}
 		if !failing && !refusedByLearner(err) {
 			failing = true
 			log.Warn("etcd watch failed, keeping the last state", "prefix", prefix, "error", err)
@@ -87,9 +89,25 @@ func FollowNodes(ctx context.Context, cli *clientv3.Client, log *slog.Logger, ch
 	})
 }
 
-// follow lists everything once and watches from there on, until it is time to list again.
-func follow(ctx context.Context, cli *clientv3.Client, prefix string, changed func(Snapshot)) error {
-	snap, err := List(ctx, cli, prefix)
+// relist is like List. It reads no values if the known ones are current.
+func relist(ctx context.Context, cli *clientv3.Client, prefix string, known Snapshot) (Snapshot, error) {
+	if len(known.Values) == 0 {
+		return List(ctx, cli, prefix)
+	}
+	revisions, now, err := listRevisions(ctx, cli, prefix)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	if !maps.Equal(revisions, known.revisions) {
+		return List(ctx, cli, prefix)
+	}
+	known.Revision = now
+	return known, nil
+}
+
+// follow brings snap up to date and watches from there on, until it is time to list again.
+func follow(ctx context.Context, cli *clientv3.Client, prefix string, snap *Snapshot, changed func(Snapshot)) (err error) {
+	*snap, err = relist(ctx, cli, prefix, *snap)
 	if err != nil {
 		return err
 	}
@@ -128,8 +146,10 @@ func follow(ctx context.Context, cli *clientv3.Client, prefix string, changed fu
 				name := string(e.Kv.Key[len(prefix):])
 				if e.Type == mvccpb.DELETE {
 					delete(snap.Values, name)
+					delete(snap.revisions, name)
 				} else {
 					snap.Values[name], snap.Written = e.Kv.Value, e.Kv.ModRevision
+					snap.revisions[name] = e.Kv.ModRevision
 				}
 			}
 			snap.Revision = resp.Events[len(resp.Events)-1].Kv.ModRevision // more events may be on their way

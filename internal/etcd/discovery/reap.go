@@ -18,6 +18,8 @@ const (
 	silence = 8 * time.Second
 	// missed is how long a record stays unchanged at least when its node has missed a heartbeat.
 	missed = 4 * time.Second
+	// punctual is how long a record stays unchanged at most while its heartbeats are on time.
+	punctual = 3*time.Second - reapInterval/2
 	// reapInterval is how often Reap checks the records.
 	reapInterval = 500 * time.Millisecond
 )
@@ -40,11 +42,12 @@ type reaper struct {
 	log  *slog.Logger
 	silences
 	last time.Time // time of the last check at which etcd accepted writes; zero if it has not since
+	seen int64     // etcd's revision at the last check
 }
 
 // look removes the records that have been silent for too long.
 func (r *reaper) look(ctx context.Context, now time.Time) {
-	revisions, err := nodeRevisions(ctx, r.etcd)
+	revisions, err := r.read(ctx)
 	if err != nil {
 		r.last = time.Time{}
 		return
@@ -70,19 +73,18 @@ func (r *reaper) look(ctx context.Context, now time.Time) {
 	}
 }
 
-// nodeRevisions returns the revision of the last write of each node record.
-func nodeRevisions(ctx context.Context, cli *clientv3.Client) (map[string]int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	resp, err := cli.Get(ctx, NodesPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
-	if err != nil {
-		return nil, err
+// read returns the revisions of the records. While no heartbeat is late, one member's answer will do, which spares the
+// members a round of messages. Only a quorum's answer lets a node become late.
+func (r *reaper) read(ctx context.Context) (revisions map[string]int64, err error) {
+	before := r.seen
+	if !r.last.IsZero() && !r.anyLate() {
+		revisions, r.seen, err = listRevisions(clientv3.WithRequireLeader(ctx), r.etcd, NodesPrefix, clientv3.WithSerializable())
+		if err != nil || r.seen >= before { // an older record would look like a heartbeat
+			return revisions, err
+		}
 	}
-	out := make(map[string]int64, len(resp.Kvs))
-	for _, kv := range resp.Kvs {
-		out[string(kv.Key[len(NodesPrefix):])] = kv.ModRevision
-	}
-	return out, nil
+	revisions, r.seen, err = listRevisions(ctx, r.etcd, NodesPrefix)
+	return revisions, err
 }
 
 // writable reports whether etcd accepts writes. To list alarms, the members have to agree as for a write. So this also
@@ -113,6 +115,16 @@ func remove(ctx context.Context, cli *clientv3.Client, name string, revision int
 type silences struct {
 	revisions map[string]int64
 	still     map[string]time.Duration
+}
+
+// anyLate reports whether a heartbeat is overdue.
+func (s *silences) anyLate() bool {
+	for _, still := range s.still {
+		if still > punctual {
+			return true
+		}
+	}
+	return false
 }
 
 // suspects reports whether a node has missed a heartbeat once answered is added. Only then does it matter whether the

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 	"time"
@@ -68,6 +69,38 @@ func TestSilences(t *testing.T) {
 
 // TestReapWhileWritesAreRefused has a full etcd database, so no node can send heartbeats. All records must stay until
 // the nodes had time to write again.
+// askedKV notes whether the last read has asked a quorum.
+type askedKV struct {
+	clientv3.KV
+	quorum bool
+}
+
+func (k *askedKV) Get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	k.quorum = !clientv3.OpGet(key, opts...).IsSerializable()
+	return k.KV.Get(ctx, key, opts...)
+}
+
+func TestReapAsksAQuorumAboutLateNodes(t *testing.T) {
+	t.Parallel()
+	cli := etcdtest.Dial(t, etcdtest.Start(t))
+	if _, err := cli.Put(t.Context(), NodeKey("data-1"), ""); err != nil {
+		t.Fatal(err)
+	}
+	asked := &askedKV{KV: cli.KV}
+	cli.KV = asked
+	r, begun := reaper{etcd: cli}, time.Now()
+	for still := time.Duration(0); still <= missed; still += reapInterval {
+		behind := still == time.Second // the member that answers
+		if behind {
+			r.seen++
+		}
+		r.look(t.Context(), begun.Add(still))
+		if want := still == 0 || behind || still > 3*time.Second; asked.quorum != want {
+			t.Errorf("after %s, it has asked a quorum: %t", still, asked.quorum)
+		}
+	}
+}
+
 func TestReapWhileWritesAreRefused(t *testing.T) {
 	t.Parallel()
 	m := etcdtest.New(t, "main-1")
@@ -84,7 +117,7 @@ func TestReapWhileWritesAreRefused(t *testing.T) {
 		for end := now.Add(span); now.Before(end); now = now.Add(reapInterval) {
 			r.look(ctx, now)
 		}
-		left, err := nodeRevisions(ctx, cli)
+		left, _, err := listRevisions(ctx, cli, NodesPrefix)
 		if err != nil {
 			t.Fatal(err)
 		}
