@@ -57,6 +57,13 @@ func realDeps(s session.Streams) *session.Session {
 		}
 		return set, nil
 	})
+	d.DeployImages = func() (*images.Set, error) {
+		_, spec, err := d.Files()
+		if err != nil {
+			return nil, err
+		}
+		return d.Services().ForImages(spec).LoadImages(emptyPrograms{})
+	}
 	d.Open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (session.Environment, error) {
 		return openStack(ctx, d, stack, spec, allowed, "", nil)
 	}

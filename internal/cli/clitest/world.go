@@ -124,6 +124,7 @@ func NewWorld(t *testing.T) *World {
 		Credentials: func(context.Context, *stacks.Spec) error { return nil },
 		Checks:      func() []host.Check { return nil },
 	}
+	w.Session.DeployImages = func() (*images.Set, error) { return w.Session.Images() } // tests replace that
 	w.wire()
 	spec, err := stacks.Parse("Pulumi.local.yaml", []byte(LocalSpec), "local")
 	if err != nil {

@@ -48,6 +48,8 @@ type Session struct {
 	// Cloud is program.Cloud. Only package cli names it, because it links the providers' SDKs.
 	Cloud  func(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud
 	Images func() (*images.Set, error)
+	// DeployImages is Images for a deployment, which sends no programs to nodes. Its etcd, daemon and store are not valid.
+	DeployImages func() (*images.Set, error)
 	// Driver returns the driver for the provider of a spec.
 	Driver func(provider string) driver.Driver
 	// Host is this machine, for commands that work without a spec.

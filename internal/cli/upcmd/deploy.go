@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
@@ -175,8 +176,9 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 }
 
 // deployment returns the deployment of a spec, for ops.Deploy and ops.Up.
-func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration) (ops.Deploy, error) {
-	set, err := d.Images()
+func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration,
+	load func() (*images.Set, error)) (ops.Deploy, error) {
+	set, err := load()
 	return ops.Deploy{
 		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Timeout: timeout,
 		Event:   func(e api.Event) { show.Detail(eventLine(e)) },
@@ -187,7 +189,7 @@ func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, t
 
 // Redeployment is deployment for a stack that is up. Its caller closes the connection to the controllers.
 func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (ops.Deploy, error) {
-	work, err := deployment(d, show, spec, timeout)
+	work, err := deployment(d, show, spec, timeout, d.DeployImages)
 	if err != nil {
 		return work, err
 	}

@@ -206,7 +206,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if opts.brief {
 		show.HideDetails()
 	}
-	work, err := deployment(d, show, spec, opts.Limit(spec.Provider))
+	work, err := deployment(d, show, spec, opts.Limit(spec.Provider), d.Images)
 	if err != nil {
 		return now, err
 	}

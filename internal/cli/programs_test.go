@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"testing"
+	"testing/fstest"
+
+	"devctl/images"
+)
+
+func TestADeploymentDoesNotDependOnThePrograms(t *testing.T) {
+	program := &fstest.MapFile{Data: []byte("a program")}
+	with, err := images.Load(fstest.MapFS{"etcd": program, "etcdctl": program, images.DaemonBinary: program})
+	if err != nil {
+		t.Fatal(err)
+	}
+	without, err := images.Load(emptyPrograms{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if without.Deployed() != with.Deployed() || without.Node.Ref != with.Node.Ref {
+		t.Errorf("got %v and %s, want %v and %s", without.Deployed(), without.Node.Ref, with.Deployed(), with.Node.Ref)
+	}
+}
