@@ -2,10 +2,7 @@ package localcloud
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
-	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
@@ -46,30 +43,14 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	if err := c.ensureNodeImage(ctx, set, log); err != nil {
 		return err
 	}
-	var index []struct{ Names []string }
-	isNew := func(image images.Service) bool {
-		return !slices.ContainsFunc(index, func(i struct{ Names []string }) bool { return slices.Contains(i.Names, image.Ref) })
-	}
-	var known []struct {
-		Digest string `json:"diff-digest"`
-		Flags  struct{ Incomplete bool }
-	}
-	err := c.withStore(ctx, stack, set, nil, func(helper string) error {
-		read := func(file string, into any) error {
-			return c.readMounted(ctx, helper, servicesMount(stack, false), file, func(_ string, r io.Reader) error { return json.NewDecoder(r).Decode(into) })
-		}
-		if err := read("overlay-images/images.json", &index); err != nil || !slices.ContainsFunc(wanted, isNew) {
-			return err
-		}
-		return read("overlay-layers/layers.json", &known)
-	})
-	if err != nil && !errors.Is(err, errNotInVolume) {
+	index, err := c.readIndex(ctx, stack, set)
+	if err != nil {
 		return err
 	}
 	var missing, keep []string
 	for _, image := range wanted {
 		keep = append(keep, image.Ref)
-		if !isNew(image) {
+		if index.has(image.Ref) {
 			continue
 		}
 		if err := c.MakeImage(ctx, image, log); err != nil {
@@ -85,7 +66,7 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 		return err
 	}
 	stored := map[string]bool{}
-	for _, layer := range known {
+	for _, layer := range index.layers {
 		stored[layer.Digest] = !layer.Flags.Incomplete
 	}
 	loading, cancel := context.WithTimeout(ctx, storeTimeout)
