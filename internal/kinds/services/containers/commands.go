@@ -98,7 +98,7 @@ func drain(ctx context.Context, c kind.Call) error {
 	if crashed() {
 		return nil
 	}
-	pid, err := c.Output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", c.Args[0])
+	pid, err := containerProcess(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -108,6 +108,23 @@ func drain(ctx context.Context, c kind.Call) error {
 	}
 	limit, _ := time.ParseDuration(c.Getenv(units.DrainVariable)) // 0 if it is not set
 	return waitIdle(ctx, pid, max(limit, drainTime), func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
+}
+
+// containerProcess returns the ID of the first process in the unit's container. It is the child of the unit's main
+// process. podman knows it too, but is slow to start.
+func containerProcess(ctx context.Context, c kind.Call) (string, error) {
+	child, _ := c.Output(ctx, "pgrep", "--parent", os.Getenv("MAINPID"))
+	if hasOwnNetwork(child) { // after the container has ended, the child is podman
+		return child, nil
+	}
+	return c.Output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", c.Args[0])
+}
+
+// hasOwnNetwork reports whether pid is one process, and in another network namespace than this one.
+func hasOwnNetwork(pid string) bool {
+	ours, errOurs := os.Readlink("/proc/self/ns/net")
+	theirs, errTheirs := os.Readlink("/proc/" + pid + "/ns/net")
+	return errOurs == nil && errTheirs == nil && ours != theirs
 }
 
 // crashed reports whether the unit of this command has lost its process.

@@ -11,6 +11,15 @@ import (
 	"devctl/test/poll"
 )
 
+// TestOwnNetwork keeps drain from closing the ports of the whole node.
+func TestOwnNetwork(t *testing.T) {
+	for _, pid := range []string{"", "0", "1\n2", fmt.Sprint(os.Getpid())} {
+		if hasOwnNetwork(pid) {
+			t.Errorf("%q counts as a container", pid)
+		}
+	}
+}
+
 // TestAccepted reads the kernel's real table. Only the server's end of a connection counts.
 func TestAccepted(t *testing.T) {
 	t.Parallel()
