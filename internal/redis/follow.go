@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 // otherwise rarely: with many servers, the questions would keep the Sentinels busy.
 type Follower struct {
 	sentinels []string
-	news      chan struct{}
+	news      wake.Signal
 	stop      context.CancelFunc // ends the subscriptions
 	asked     time.Time
 	primaries map[string]string
@@ -57,13 +58,10 @@ func (f *Follower) subscribe(ctx context.Context, sentinels []string) {
 		f.stop()
 	}
 	ctx, stop := context.WithCancel(ctx)
-	news := make(chan struct{}, 1)
+	news := wake.New()
 	f.sentinels, f.news, f.stop = sentinels, news, stop
 	report := func() {
-		select {
-		case news <- struct{}{}:
-		default:
-		}
+		news.Send()
 	}
 	for _, address := range sentinels {
 		go func() {

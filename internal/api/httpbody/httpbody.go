@@ -38,6 +38,18 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v)
 }
 
+// OK ends a handler with a successful response.
+func OK(w http.ResponseWriter, v any) error {
+	WriteJSON(w, http.StatusOK, v)
+	return nil
+}
+
+// Unlimited lets a request take as long as its data needs.
+func Unlimited(w http.ResponseWriter) error {
+	control := http.NewResponseController(w)
+	return errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{}))
+}
+
 // SendFile responds with a file, and closes it.
 func SendFile(w http.ResponseWriter, r *http.Request, data io.ReadCloser, log *slog.Logger) {
 	defer func() { _ = data.Close() }()

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -183,10 +184,8 @@ func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string)
 	return c.withHelper(ctx, set, refs, func(helper string) error {
 		filling, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
-		if err := c.load(filling, helper, func(w io.Writer) error { return c.export(filling, refs, w) }); err != nil {
-			return c.explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
-		}
-		return nil
+		err := c.load(filling, helper, func(w io.Writer) error { return c.export(filling, refs, w) })
+		return c.explain(ctx, fmt.Sprintf("fill volume %q", set.Store), err)
 	})
 }
 
@@ -262,17 +261,11 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, 
 		if err != nil && !errdefs.IsNotFound(err) {
 			return err
 		}
-		host := c.nodeHostConfig()
-		host.NetworkMode = "none"
-		host.Mounts = []mount.Mount{artifactsMount(set)}
-		id, err = c.createMachine(ctx, &container.Config{
-			Image:       set.Node.Ref,
-			Entrypoint:  append([]string{"/bin/sh", "-c", fillScript, "fill"}, refs...),
-			Labels:      map[string]string{labelCache: "true"},
-			AttachStdin: true,
-			OpenStdin:   true,
-			StdinOnce:   true,
-		}, host, nil, name)
+		id, err = c.createLoader(ctx, name, artifactsMount(set), container.Config{
+			Image:      set.Node.Ref,
+			Entrypoint: append([]string{"/bin/sh", "-c", fillScript, "fill"}, refs...),
+			Labels:     map[string]string{labelCache: "true"},
+		})
 		return err
 	})
 	if err != nil {
@@ -280,6 +273,14 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, refs []string, 
 	}
 	// Remove it even if ctx has ended, because nothing else removes this container.
 	return errors.Join(use(id), c.removeContainer(context.WithoutCancel(ctx), id))
+}
+
+// createLoader creates a container without a network, whose script reads images from stdin into a volume.
+func (c *Cloud) createLoader(ctx context.Context, name string, into mount.Mount, config container.Config) (string, error) {
+	host := c.nodeHostConfig()
+	host.NetworkMode, host.Mounts = "none", []mount.Mount{into}
+	config.AttachStdin, config.OpenStdin, config.StdinOnce = true, true, true
+	return c.createMachine(ctx, &config, host, nil, name)
 }
 
 // pruneCache removes the volumes and images of versions that no stack uses.
@@ -356,28 +357,12 @@ func (c *Cloud) lockCache(ctx context.Context, log func(string)) (unlock func(),
 	if err != nil {
 		return nil, fmt.Errorf("lock the image cache: %w", err)
 	}
-	poll := time.NewTicker(200 * time.Millisecond)
-	defer poll.Stop()
-	for told := false; ; told = true {
-		err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil {
-			return func() { file.Close() }, nil
+	tell := sync.OnceFunc(func() { log("waiting until other images are built") })
+	return lockFile(ctx, file, "the image cache", func() error {
+		tell()
+		if c.stopped() {
+			return errors.New("interrupted while other images were being built")
 		}
-		if !errors.Is(err, unix.EWOULDBLOCK) {
-			file.Close()
-			return nil, fmt.Errorf("lock the image cache %s: %w", path, err)
-		}
-		if !told {
-			log("waiting until other images are built")
-		}
-		select {
-		case <-ctx.Done():
-			file.Close()
-			return nil, fmt.Errorf("lock the image cache: %w", ctx.Err())
-		case <-c.Stop:
-			file.Close()
-			return nil, errors.New("interrupted while other images were being built")
-		case <-poll.C:
-		}
-	}
+		return nil
+	})
 }

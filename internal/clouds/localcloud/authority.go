@@ -13,12 +13,8 @@ import (
 )
 
 // Authority returns the stack's CA with its key, from the disk of a main node.
-func Authority(ctx context.Context, stack string) (ca pki.Pair, err error) {
-	err = withCloud(func(c *Cloud) error {
-		ca, err = c.authority(ctx, stack)
-		return err
-	})
-	return ca, err
+func Authority(ctx context.Context, stack string) (pki.Pair, error) {
+	return fromCloud(func(c *Cloud) (pki.Pair, error) { return c.authority(ctx, stack) })
 }
 
 func (c *Cloud) authority(ctx context.Context, stack string) (pki.Pair, error) {

@@ -3,11 +3,8 @@ package localcloud
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"path"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -77,22 +74,7 @@ func backupMount(stack string, readOnly bool) mount.Mount {
 
 // Backups lists the stack's backups, the latest first. The stack may be deleted.
 func Backups(ctx context.Context, stack string) ([]backup.Info, error) {
-	var all []backup.Info
-	err := readVolume(ctx, stack, backupMount(stack, true), backup.InfoDir, func(name string, r io.Reader) error {
-		if strings.HasPrefix(name, ".") {
-			return nil // left by a killed process
-		}
-		text, err := io.ReadAll(r)
-		if err != nil {
-			return err
-		}
-		info, err := backup.ParseInfo(text)
-		all = append(all, info)
-		return err
-	})
-	if errors.Is(err, errNotInVolume) { // there is no backup yet
-		return nil, nil
-	}
+	all, err := readInfos(ctx, stack, backupMount(stack, true), backup.InfoDir, backup.ParseInfo)
 	backup.Sort(all)
 	return all, err
 }

@@ -20,12 +20,7 @@ type ExecOptions = process.Options
 
 // Exec runs a command on a node of the stack and returns its exit code.
 func Exec(ctx context.Context, stack, node string, o ExecOptions) (exit int, err error) {
-	c, err := Connect()
-	if err != nil {
-		return 0, err
-	}
-	defer c.Close()
-	return c.exec(ctx, stack, node, o)
+	return fromCloud(func(c *Cloud) (int, error) { return c.exec(ctx, stack, node, o) })
 }
 
 func (c *Cloud) exec(ctx context.Context, stack, node string, o ExecOptions) (exit int, err error) {

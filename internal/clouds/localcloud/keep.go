@@ -1,6 +1,7 @@
 package localcloud
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 )
 
 const (
@@ -41,7 +43,7 @@ func (c *Cloud) Keep(ctx context.Context, stack, dir string, log *slog.Logger) e
 	for _, role := range api.Roles() {
 		k := &keeper{
 			cloud: c, stack: stack, role: role, dir: dir, log: log.With("role", role),
-			look: make(chan struct{}, 1), busy: map[string]bool{}, retries: map[string]*backoff.Backoff{},
+			look: wake.New(), busy: map[string]bool{}, retries: map[string]*backoff.Backoff{},
 		}
 		keepers[string(role)] = k
 		keeping.Go(func() error { return k.run(keepCtx) })
@@ -74,7 +76,7 @@ func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*kee
 		select {
 		case m := <-messages:
 			if k := keepers[m.Actor.Attributes[labelRole]]; k != nil {
-				k.wake()
+				k.look.Send()
 			}
 		case err := <-failed:
 			return c.explain(ctx, "watch the nodes of stack "+stack, err)
@@ -89,19 +91,12 @@ type keeper struct {
 	role  api.Role
 	dir   string
 	log   *slog.Logger
-	look  chan struct{} // receives a value when something has happened
+	look  wake.Signal // receives a value when something has happened
 
 	boots   sync.WaitGroup
 	mu      sync.Mutex
 	busy    map[string]bool // nodes that boot, or wait for a retry
 	retries map[string]*backoff.Backoff
-}
-
-func (k *keeper) wake() {
-	select {
-	case k.look <- struct{}{}:
-	default: // a check is already due
-	}
 }
 
 // run repairs the group until ctx ends or Docker stops responding.
@@ -200,7 +195,7 @@ func (k *keeper) await(ctx context.Context, g Group, node, id string) {
 		k.mu.Lock()
 		delete(k.busy, node)
 		k.mu.Unlock()
-		k.wake()
+		k.look.Send()
 	})
 }
 
@@ -267,24 +262,24 @@ func lockExclusively(ctx context.Context, dir string) (unlock func(), err error)
 	if err != nil {
 		return nil, err
 	}
-	poll := time.NewTicker(100 * time.Millisecond)
-	defer poll.Stop()
-	for {
-		err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	return lockFile(ctx, file, "the machines", func() error { return nil })
+}
+
+// lockFile waits for the only lock on a file, which it takes over. An error of busy ends the wait.
+func lockFile(ctx context.Context, file *os.File, what string, busy func() error) (unlock func(), err error) {
+	unlock = func() { _ = file.Close() }
+	for err == nil {
+		err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 		if err == nil {
-			return func() { _ = file.Close() }, nil
+			return unlock, nil
 		}
-		if !errors.Is(err, unix.EWOULDBLOCK) {
-			_ = file.Close()
-			return nil, fmt.Errorf("lock the machines: %w", err)
-		}
-		select {
-		case <-ctx.Done():
-			_ = file.Close()
-			return nil, fmt.Errorf("lock the machines: %w", ctx.Err())
-		case <-poll.C:
+		if errors.Is(err, unix.EWOULDBLOCK) {
+			_ = backoff.Sleep(ctx, 100*time.Millisecond)
+			err = cmp.Or(ctx.Err(), busy())
 		}
 	}
+	unlock()
+	return nil, fmt.Errorf("lock %s: %w", what, err)
 }
 
 // Hold stops the supervisor from changing machines until in is closed. It writes to out when it has the lock.

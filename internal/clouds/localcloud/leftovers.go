@@ -10,23 +10,13 @@ import (
 
 // Leftovers lists all Docker objects of the stack as text: "container NAME", "network NAME", "volume NAME".
 func Leftovers(ctx context.Context, stack string) ([]string, error) {
-	c, err := Connect()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	return c.leftovers(ctx, stack)
+	return fromCloud(func(c *Cloud) ([]string, error) { return c.leftovers(ctx, stack) })
 }
 
 // RemoveStack removes all Docker objects of the stack, even if they are not in its state. It does nothing if there are
 // none.
 func RemoveStack(ctx context.Context, stack string) error {
-	c, err := Connect()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return c.RemoveNetwork(ctx, stack)
+	return withCloud(func(c *Cloud) error { return c.RemoveNetwork(ctx, stack) })
 }
 
 func (c *Cloud) leftovers(ctx context.Context, stack string) ([]string, error) {

@@ -127,6 +127,15 @@ func withCloud(use func(*Cloud) error) error {
 	return use(c)
 }
 
+// fromCloud connects for one question.
+func fromCloud[T any](ask func(*Cloud) (T, error)) (answer T, err error) {
+	err = withCloud(func(c *Cloud) error {
+		answer, err = ask(c)
+		return err
+	})
+	return answer, err
+}
+
 // startAdvice says how to start Docker on this system.
 func startAdvice() string {
 	if runtime.GOOS == "darwin" {

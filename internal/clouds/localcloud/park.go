@@ -90,12 +90,8 @@ func (c *Cloud) setPolicy(ctx context.Context, stack string, from, to container.
 }
 
 // Parked reports whether a user has stopped a stack.
-func Parked(ctx context.Context, stack string) (parked bool, err error) {
-	err = withCloud(func(c *Cloud) error {
-		parked, err = c.parked(ctx, stack)
-		return err
-	})
-	return parked, err
+func Parked(ctx context.Context, stack string) (bool, error) {
+	return fromCloud(func(c *Cloud) (bool, error) { return c.parked(ctx, stack) })
 }
 
 func (c *Cloud) parked(ctx context.Context, stack string) (bool, error) {

@@ -91,20 +91,14 @@ func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(s
 // withStore calls use with a container that can read and fill the image store of a stack's own services. If it is started, it
 // removes the images that are not in keep.
 func (c *Cloud) withStore(ctx context.Context, stack string, set *images.Set, keep []string, use func(helper string) error) (err error) {
-	host := c.nodeHostConfig()
-	host.NetworkMode = "none"
-	host.Mounts = []mount.Mount{servicesMount(stack, false)}
 	helper := ""
 	err = c.call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
-		helper, err = c.createMachine(ctx, &container.Config{
-			Image:       set.Node.Ref,
-			Entrypoint:  []string{"/bin/sh", "-c", servicesScript},
-			Env:         []string{"KEEP=" + strings.Join(keep, " ")},
-			Labels:      map[string]string{labelStack: stack, labelNode: "reader"}, // as in createReader
-			AttachStdin: true,
-			OpenStdin:   true,
-			StdinOnce:   true,
-		}, host, nil, "")
+		helper, err = c.createLoader(ctx, "", servicesMount(stack, false), container.Config{
+			Image:      set.Node.Ref,
+			Entrypoint: []string{"/bin/sh", "-c", servicesScript},
+			Env:        []string{"KEEP=" + strings.Join(keep, " ")},
+			Labels:     map[string]string{labelStack: stack, labelNode: "reader"}, // as in createReader
+		})
 		return err
 	})
 	if err != nil {

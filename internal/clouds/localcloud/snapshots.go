@@ -8,7 +8,6 @@ import (
 	"io"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
@@ -30,22 +29,7 @@ func snapshotMount(stack string, readOnly bool) mount.Mount {
 // Snapshots lists the stack's etcd snapshots, the latest first. At least one node must exist, but it does not have to
 // run.
 func Snapshots(ctx context.Context, stack string) ([]snapshot.Info, error) {
-	var all []snapshot.Info
-	err := readVolume(ctx, stack, snapshotMount(stack, true), snapshot.InfoDir, func(name string, r io.Reader) error {
-		if !strings.HasSuffix(name, ".json") || strings.HasPrefix(name, ".") {
-			return nil
-		}
-		text, err := io.ReadAll(r)
-		if err != nil {
-			return err
-		}
-		info, err := snapshot.ParseInfo(text)
-		all = append(all, info)
-		return err
-	})
-	if errors.Is(err, errNotInVolume) { // there is no snapshot yet
-		return nil, nil
-	}
+	all, err := readInfos(ctx, stack, snapshotMount(stack, true), snapshot.InfoDir, snapshot.ParseInfo)
 	snapshot.Sort(all)
 	return all, err
 }

@@ -88,7 +88,7 @@ func (k *keeper) watchSpares(ctx context.Context) error {
 	for backoff.Sleep(ctx, sparesPoll) == nil {
 		if on := readSpares(api.SnapshotsDir); !maps.Equal(on, last) {
 			last = on
-			k.wake()
+			k.look.Send()
 		}
 	}
 	return nil

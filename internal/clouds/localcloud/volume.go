@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -99,4 +100,25 @@ func (c *Cloud) createReader(ctx context.Context, stack string, m mount.Mount) (
 		return err
 	})
 	return id, err
+}
+
+// readInfos parses the descriptions in a folder of a volume. There are none if the folder does not exist yet.
+func readInfos[T any](ctx context.Context, stack string, m mount.Mount, dir string, parse func([]byte) (T, error)) ([]T, error) {
+	var all []T
+	err := readVolume(ctx, stack, m, dir, func(name string, r io.Reader) error {
+		if !strings.HasSuffix(name, ".json") || strings.HasPrefix(name, ".") {
+			return nil // left by a killed process
+		}
+		text, err := io.ReadAll(r)
+		if err != nil {
+			return err
+		}
+		info, err := parse(text)
+		all = append(all, info)
+		return err
+	})
+	if errors.Is(err, errNotInVolume) {
+		return nil, nil
+	}
+	return all, err
 }

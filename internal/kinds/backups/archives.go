@@ -109,6 +109,5 @@ func (k keeper) postArchive(w http.ResponseWriter, r *http.Request) error {
 	if err := a.Restore(ctx, k.Controller, data); err != nil {
 		return err
 	}
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
 
@@ -25,11 +26,11 @@ func (all Sources) Kind() kind.Kind {
 type keeper struct {
 	kind.Controller
 	sources Sources
-	loop    Loop
+	due     wake.Signal
 }
 
 func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{c, all, NewLoop()}
+	k := keeper{c, all, wake.New()}
 	routes := []kind.Route{
 		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.postBackup},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.getList},
@@ -52,14 +53,14 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 // pass wakes the loop if something is due.
 func (k keeper) pass(_ context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
 	if l.Backups(s.Deployment) != nil && k.sources.stateOf(s).next(l.Now()) != nothing {
-		k.loop.Wake()
+		k.due.Send()
 	}
 	return nil, nil
 }
 
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {
 	l := &leader{Leader: elected, sources: k.sources}
-	return k.loop.Run(ctx, l.Log, l.step)
+	return Work(ctx, k.due, l.Log, l.step)
 }
 
 // Init prepares a new stack, before its first deployment. Its backups are completely encrypted. Older stacks stay as
@@ -94,8 +95,7 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 		return k.Unavailable(r.Context(), err)
 	}
 	k.Record(r, "backup requested")
-	httpbody.WriteJSON(w, http.StatusOK, task)
-	return nil
+	return httpbody.OK(w, task)
 }
 
 // state is a kind.State with the values that this package uses.

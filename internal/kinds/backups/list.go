@@ -28,10 +28,7 @@ func (s state) listed(earlier []api.Backup) []api.Backup {
 
 // rememberLast adds the last backup to the earlier ones, before another one takes its place.
 func (l *leader) rememberLast(ctx context.Context, s state) error {
-	return earlierKey.Update(ctx, l.Store, func(earlier *[]api.Backup) error {
-		*earlier = s.listed(*earlier)
-		return nil
-	})
+	return earlierKey.Change(ctx, l.Store, func(earlier *[]api.Backup) { *earlier = s.listed(*earlier) })
 }
 
 // getList lists the latest backups that the controllers have taken.
@@ -48,6 +45,5 @@ func (k keeper) getList(w http.ResponseWriter, r *http.Request) error {
 	if err := earlierKey.Decode(values, stored[""]); err != nil {
 		return err
 	}
-	httpbody.WriteJSON(w, http.StatusOK, s.listed(earlierKey.In(values)))
-	return nil
+	return httpbody.OK(w, s.listed(earlierKey.In(values)))
 }

@@ -47,6 +47,5 @@ func (k keeper) getSecrets(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, sealed)
-	return nil
+	return httpbody.OK(w, sealed)
 }

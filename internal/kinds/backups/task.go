@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
 
@@ -17,44 +18,19 @@ const (
 	pause    = time.Second     // between two attempts
 )
 
-// Loop runs the attempts of the leader's tasks, one at a time.
-type Loop struct{ due chan struct{} }
-
-// NewLoop returns one that sleeps.
-func NewLoop() Loop { return Loop{make(chan struct{}, 1)} }
-
-// Wake asks for a step. It does not block.
-func (l Loop) Wake() {
-	select {
-	case l.due <- struct{}{}:
-	default:
-	}
-}
-
-// Run calls step when the loop is woken, until ctx ends.
-func (l Loop) Run(ctx context.Context, log *slog.Logger, step func(context.Context) error) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-l.due:
-		}
+// Work makes one attempt at the leader's task whenever one is due, until ctx ends.
+func Work(ctx context.Context, due wake.Signal, log *slog.Logger, step func(context.Context) error) error {
+	return due.Serve(ctx, func() {
 		if err := step(ctx); err != nil && ctx.Err() == nil {
 			log.Warn("cannot work on backups, retrying", "error", err)
 		}
-		if err := backoff.Sleep(ctx, pause); err != nil {
-			return err
-		}
-	}
+		_ = backoff.Sleep(ctx, pause) // Serve returns the cause
+	})
 }
 
 // Note changes the backup status in etcd. See kind.Store.
 func Note(ctx context.Context, store kind.Store, change func(*api.BackupStatus)) error {
-	err := kind.Backups.Update(ctx, store, func(b *api.BackupStatus) error {
-		change(b)
-		return nil
-	})
-	if err != nil {
+	if err := kind.Backups.Change(ctx, store, change); err != nil {
 		return fmt.Errorf("store the backup status: %w", err)
 	}
 	return nil

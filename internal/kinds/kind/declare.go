@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"regexp"
 
 	"devctl/api"
 )
@@ -103,6 +104,16 @@ func ReadSecrets(names ...string) (out []Right) {
 		out = append(out, Right{Key: api.SecretsPrefix + name})
 	}
 	return out
+}
+
+// SecretsIn returns the secrets in the files of a unit. The first group of the pattern matches a name.
+func SecretsIn(a api.Assignment, pattern *regexp.Regexp) (names []string) {
+	for _, f := range a.Files {
+		for _, found := range pattern.FindAllStringSubmatch(f.Content, -1) {
+			names = append(names, found[1])
+		}
+	}
+	return names
 }
 
 // Archive is a file in each backup. The controllers compress it, and check it before a restore.

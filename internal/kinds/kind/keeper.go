@@ -94,6 +94,14 @@ type Controller struct {
 	Unavailable func(ctx context.Context, cause error) error
 }
 
+// Explain is Unavailable for an error that may also be nil or a refusal. These stay as they are.
+func (c Controller) Explain(ctx context.Context, err error) error {
+	if err == nil || errors.As(err, new(*api.Error)) {
+		return err
+	}
+	return c.Unavailable(ctx, err)
+}
+
 // ErrNoSecret is in the error of Controller.Secret for a secret that does not exist.
 var ErrNoSecret = errors.New("the deployment has no secret")
 

@@ -74,6 +74,12 @@ func (all Nodes) Node(name string) (record api.NodeRecord, live bool) {
 	return api.NodeRecord{}, false
 }
 
+// Live reports whether a node sends heartbeats.
+func (all Nodes) Live(name string) bool {
+	_, live := all.Node(name)
+	return live
+}
+
 // Units are the states of units by live node, then by name. A missing unit is unknown, which is not the same as down.
 type Units map[string]map[string]api.UnitStatus
 
@@ -131,6 +137,11 @@ const (
 // Group returns the nodes of a role, in their order.
 func Group(nodes []api.Identity, role api.Role) []api.Identity {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n api.Identity) bool { return n.Role != role })
+}
+
+// HasNode reports whether one of the nodes has this name.
+func HasNode(nodes []api.Identity, name string) bool {
+	return slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == name })
 }
 
 // Node is what Attend can use on its node.

@@ -62,6 +62,14 @@ func (k Key[T]) Update(ctx context.Context, store Store, change func(*T) error) 
 	})
 }
 
+// Change is Update for a change that cannot fail.
+func (k Key[T]) Change(ctx context.Context, store Store, change func(*T)) error {
+	return k.Update(ctx, store, func(value *T) error {
+		change(value)
+		return nil
+	})
+}
+
 func (k Key[T]) parse(text []byte) (value T, err error) {
 	if text == nil {
 		return value, nil

@@ -41,7 +41,7 @@ func Expected(d api.Deployment, live, silent []api.Identity, current []api.Assig
 	lacking := max(0, d.Balancer.Instances-len(workers))
 	holders := slices.DeleteFunc(elastic(d, silent), func(id api.Identity) bool {
 		return lacking == 0 || !holdsBalancer(id.Name, current) ||
-			slices.ContainsFunc(workers, func(w api.Identity) bool { return w.Name == id.Name })
+			kind.HasNode(workers, id.Name)
 	})
 	workers = slices.Concat(workers, holders[:min(lacking, len(holders))])
 	d.Nodes = slices.Concat(d.Nodes, workers)

@@ -247,7 +247,7 @@ func (p *Schedule) choose(i *Instance) bool {
 	case len(nodes) == 0:
 		i.Node = api.Identity{}
 		return false
-	case !slices.ContainsFunc(nodes, func(n api.Identity) bool { return n.Name == kept }):
+	case !kind.HasNode(nodes, kept):
 		if i.Node = p.best(i, nodes); p.needsSpare(i) {
 			i.Node, p.Waiting = api.Identity{}, true
 			return false

@@ -21,6 +21,7 @@ import (
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
 
@@ -103,4 +104,12 @@ func ReadLine(r io.Reader, into any) (io.Reader, error) {
 		return nil, fmt.Errorf("the transfer broke off: %w", err)
 	}
 	return in, json.Unmarshal(line, into)
+}
+
+// Ports opens the port of a server for the controllers, on all nodes that can have volumes.
+func Ports(d api.Deployment, name string, port int, user string) (out []kind.Port) {
+	for _, role := range kind.Hosts(d) {
+		out = append(out, kind.Open(name, role, port, port, api.RoleMain).Of(user))
+	}
+	return out
 }

@@ -35,23 +35,13 @@ const (
 // pass wakes work if there are servers.
 func (k keeper) pass(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
 	if len(running(s)) > 0 {
-		select {
-		case k.due <- struct{}{}:
-		default:
-		}
+		k.due.Send()
 	}
 	return nil, nil
 }
 
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-k.due:
-			archiveAll(ctx, l)
-		}
-	}
+	return k.due.Serve(ctx, func() { archiveAll(ctx, l) })
 }
 
 // archiveAll runs an archiver for each server and publishes their states, until there are no servers or ctx ends.

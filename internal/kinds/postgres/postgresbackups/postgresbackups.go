@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/wake"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/units"
@@ -23,14 +25,11 @@ var Kind = kind.Kind{
 	Commands: []kind.Command{{Use: "serve-postgres-backups ADDRESS", Help: "back up and restore PostgreSQL for the controllers (nodes with volumes)", Run: serve}},
 }
 
-func ports(d api.Deployment) (out []kind.Port) {
+func ports(d api.Deployment) []kind.Port {
 	if !postgreshost.Wanted(d) && !postgreshost.On(d) {
 		return nil
 	}
-	for _, role := range kind.Hosts(d) {
-		out = append(out, kind.Open("postgres-backups", role, api.PostgresBackupsPort, api.PostgresBackupsPort, api.RoleMain).Of("the backups of PostgreSQL"))
-	}
-	return out
+	return nodejob.Ports(d, "postgres-backups", api.PostgresBackupsPort, "the backups of PostgreSQL")
 }
 
 func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
@@ -50,11 +49,11 @@ func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
 // keeper answers the requests to one controller.
 type keeper struct {
 	kind.Controller
-	due chan struct{} // holds one value when there are servers to archive
+	due wake.Signal // holds one value when there are servers to archive
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{c, make(chan struct{}, 1)}
+	k := keeper{c, wake.New()}
 	return kind.Keeper{
 		Key: key, Pass: k.pass, Work: k.work, Warnings: warnings,
 		Routes: []kind.Route{

@@ -27,12 +27,6 @@ func refuse(err error) error {
 	return nil
 }
 
-// unlimited lets a request take as long as its data needs.
-func unlimited(w http.ResponseWriter) error {
-	control := http.NewResponseController(w)
-	return errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{}))
-}
-
 // look returns the latest state, and a server in it.
 func (k keeper) look(ctx context.Context, name string) (kind.State, postgresservers.Server, error) {
 	s, err := k.Look(ctx)
@@ -84,7 +78,7 @@ func (k keeper) getBase(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := unlimited(w); err != nil {
+	if err := httpbody.Unlimited(w); err != nil {
 		return err
 	}
 	return refuse(onPrimary(r.Context(), k.Controller, s, one.PostgresServer, takeBase, func(taken result, data io.Reader) error {

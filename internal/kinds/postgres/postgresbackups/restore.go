@@ -37,7 +37,7 @@ type Restore struct {
 func (r Restore) Body(data func(io.Writer) error) io.ReadCloser { return nodejob.Body(r, data) }
 
 func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
-	if err := unlimited(w); err != nil {
+	if err := httpbody.Unlimited(w); err != nil {
 		return err
 	}
 	var req Restore
@@ -53,8 +53,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 		return refuse(err)
 	}
 	k.Record(r, "PostgreSQL server %s restored to %s", req.Name, api.ExactTime(req.From.Time))
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 // restore prepares the data next to that of one copy. Only then does the server change to it, with a new archive.

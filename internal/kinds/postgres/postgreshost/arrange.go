@@ -81,7 +81,7 @@ func withDatabases(servers []api.PostgresServer, services []api.Service) []api.P
 func staying(d api.Deployment, s api.PostgresServer) []api.PostgresCopy {
 	hosts := Hosts(d)
 	return slices.DeleteFunc(slices.Clone(s.Copies), func(c api.PostgresCopy) bool {
-		return !slices.ContainsFunc(hosts, func(n api.Identity) bool { return n.Name == c.Node })
+		return !kind.HasNode(hosts, c.Node)
 	})
 }
 

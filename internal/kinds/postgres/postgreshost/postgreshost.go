@@ -74,16 +74,10 @@ func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
 			out = append(out, kind.Right{Key: keys, Prefix: true, Write: true})
 		}
 		if a.Unit == postgres.BridgeName {
-			out = append(out, kind.Right{Key: api.SecretsPrefix + api.SecretEndpoint})
-			out = append(out, kind.Right{Key: api.SecretsPrefix + postgres.CertificatePrefix + a.Node})
+			out = append(out, kind.ReadSecrets(api.SecretEndpoint, postgres.CertificatePrefix+a.Node)...)
 		}
-		if a.Instance == nil {
-			continue
-		}
-		for _, f := range a.Files {
-			for _, found := range password.FindAllStringSubmatch(f.Content, -1) {
-				out = append(out, kind.Right{Key: api.SecretsPrefix + found[1]})
-			}
+		if a.Instance != nil {
+			out = append(out, kind.ReadSecrets(kind.SecretsIn(a, password)...)...)
 		}
 	}
 	return out
@@ -91,7 +85,7 @@ func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
 
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	for _, n := range nodes {
-		hosts := slices.ContainsFunc(Hosts(after), func(h api.Identity) bool { return h.Name == n.Name })
+		hosts := kind.HasNode(Hosts(after), n.Name)
 		if On(after) && !On(before) && n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain) {
 			return fmt.Errorf("%s runs devctl %s, which cannot run PostgreSQL", n.Name, n.Version)
 		}

@@ -111,8 +111,7 @@ func discards(d api.Deployment, s api.PostgresServer, current []api.Assignment) 
 		}
 		node, _ := api.SplitLocation(d.Volumes[volume])
 		unit := units.Discard(volume, user, d.Disks[node].ID)
-		a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Service: volume, Instance: &api.Instance{Run: -1}}
-		out = append(out, kind.Unit{Assignment: a, Reason: fmt.Sprintf("PostgreSQL server %s no longer has this copy", s.Name)})
+		out = append(out, kind.Once(node, volume, unit, fmt.Sprintf("PostgreSQL server %s no longer has this copy", s.Name)))
 	}
 	return out
 }

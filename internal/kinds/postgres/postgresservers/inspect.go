@@ -41,23 +41,16 @@ type inspector struct {
 	failure  string               // the last one, so that it is logged once
 }
 
-// inspectAll runs until ctx ends. It rests while there are no servers.
-func (k keeper) inspectAll(ctx context.Context, l kind.Leader) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-k.present:
+// inspectAll runs until there are no servers, or ctx ends.
+func inspectAll(ctx context.Context, l kind.Leader) {
+	var inspectors map[string]*inspector
+	for range backoff.Ticks(ctx, changePause) {
+		now, err := l.Look(ctx)
+		if err != nil {
+			continue
 		}
-		var inspectors map[string]*inspector
-		for range backoff.Ticks(ctx, changePause) {
-			now, err := l.Look(ctx)
-			if err != nil {
-				continue
-			}
-			if inspectors = inspectDue(ctx, l, now, inspectors); len(inspectors) == 0 {
-				break
-			}
+		if inspectors = inspectDue(ctx, l, now, inspectors); len(inspectors) == 0 {
+			return
 		}
 	}
 }

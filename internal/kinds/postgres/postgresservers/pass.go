@@ -12,7 +12,6 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/postgres"
-	"devctl/units"
 )
 
 // pass brings the list up to date, and stores what the copies need before they start.
@@ -21,7 +20,10 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 		return nil, nil
 	}
 	d, _ := now.Sorted()
-	errs := []error{forgetVolumes(ctx, l, now, d), keepCertificates(ctx, l, postgreshost.Hosts(d))}
+	owns := func(volume string) bool { // a copy whose disk is lost starts empty on the new one
+		return slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) })
+	}
+	errs := []error{l.ForgetGoneVolumes(ctx, now, d, owns), keepCertificates(ctx, l, postgreshost.Hosts(d))}
 	var stored List
 	clusters := map[string]postgres.Cluster{} // by ID
 	err := Key.Update(ctx, l.Store, func(all *List) error {
@@ -60,46 +62,18 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.
 			continue
 		}
 		errs = append(errs, storePasswords(ctx, l, s), steer(ctx, l, now, s, clusters[s.ID]))
-		wake(k.present)
+		k.present.Send()
 		if s.Problem() != "" {
-			wake(k.lacking)
+			k.lacking.Send()
 		}
 	}
 	return nil, errors.Join(errs...)
-}
-
-func wake(worker chan<- struct{}) {
-	select {
-	case worker <- struct{}{}:
-	default:
-	}
 }
 
 // gone reports whether nothing is left of a deleted server on the nodes.
 func gone(now kind.State, s Server) bool {
 	runs := func(a api.Assignment) bool { return a.Service == s.Service() }
 	return s.Deleted && len(postgreshost.Surplus(s.PostgresServer, now.Volumes)) == 0 && !slices.ContainsFunc(now.Assignments, runs)
-}
-
-// forgetVolumes forgets the volumes that were deleted, that have left with their nodes, or that were on a lost disk. A copy whose disk
-// is lost starts empty on the new one.
-func forgetVolumes(ctx context.Context, l kind.Leader, now kind.State, d api.Deployment) error {
-	for volume, location := range now.Volumes {
-		if !slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { return s.Owns(volume) }) {
-			continue
-		}
-		node, disk := api.SplitLocation(location)
-		exists := disk == d.Disks[node].ID && slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node })
-		discarded := slices.ContainsFunc(now.Assignments, func(a api.Assignment) bool { return a.Unit == units.DiscardName(volume) && now.Done(a) })
-		if exists && !discarded {
-			continue
-		}
-		if err := l.ForgetVolume(ctx, volume); err != nil {
-			return fmt.Errorf("forget volume %s: %w", volume, err)
-		}
-		delete(now.Volumes, volume)
-	}
-	return nil
 }
 
 func secretKeys(s Server) string { return api.SecretsPrefix + postgres.Secrets(s.PostgresServer) }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/postgres"
@@ -99,12 +100,12 @@ func (all *List) arrange(d api.Deployment, now time.Time) {
 // keeper is the part in one controller.
 type keeper struct {
 	kind.Controller
-	lacking chan struct{} // holds a value when a pass has found a server that needs work
-	present chan struct{} // the same for any server
+	lacking wake.Signal // holds a value when a pass has found a server that needs work
+	present wake.Signal // the same for any server
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{Controller: c, lacking: make(chan struct{}, 1), present: make(chan struct{}, 1)}
+	k := keeper{Controller: c, lacking: wake.New(), present: wake.New()}
 	return kind.Keeper{
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
@@ -128,10 +129,9 @@ func observe(ctx context.Context, c kind.Controller, now kind.State, s *Server) 
 	cluster := postgres.ReadCluster(values)
 	s.Copies = slices.Clone(s.Copies) // callers share the state
 	for i, one := range s.Copies {
-		_, live := now.Node(one.Node)
 		state, unit := cluster.State(one.Number), now.Units[one.Node][postgres.UnitName(s.PostgresServer, one.Number)]
 		switch { // Patroni's last report outlives its copy by some seconds
-		case !live, unit.Failed():
+		case !now.Live(one.Node), unit.Failed():
 			state = api.CopyDown
 		case !unit.Ready() && unit.Active != "reloading" && state != api.CopyDown:
 			state = api.CopySyncing

@@ -3,7 +3,6 @@ package postgresservers
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -31,10 +30,7 @@ func change(ctx context.Context, c kind.Controller, apply func(now kind.State, a
 	if err == nil {
 		err = Key.Update(ctx, c.Store, func(all *List) error { return apply(now, all) })
 	}
-	if _, refused := errors.AsType[*api.Error](err); err != nil && !refused {
-		err = c.Unavailable(ctx, err)
-	}
-	return err
+	return c.Explain(ctx, err)
 }
 
 // Add creates a server from a saved one. It has no data, and none of its copies creates any.
@@ -215,10 +211,8 @@ func (k keeper) look(ctx context.Context, name string) (now kind.State, s Server
 		return now, s, cluster, err
 	}
 	s = *found
-	if cluster, err = observe(ctx, k.Controller, now, &s); err != nil {
-		err = k.Unavailable(ctx, err)
-	}
-	return now, s, cluster, err
+	cluster, err = observe(ctx, k.Controller, now, &s)
+	return now, s, cluster, k.Explain(ctx, err)
 }
 
 // describe sends a SERVER or a SERVER/DATABASE, with its password.
@@ -231,13 +225,12 @@ func (k keeper) describe(w http.ResponseWriter, r *http.Request, name string) er
 	if !slices.ContainsFunc(s.Databases, func(db api.PostgresDatabase) bool { return db.Name == database }) {
 		return kind.Refuse(http.StatusNotFound, fmt.Sprintf("`devctl postgres show %s` lists them.", server), "PostgreSQL server %s has no database %.80q", server, database)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, api.PostgresAccess{
+	return httpbody.OK(w, api.PostgresAccess{
 		PostgresServer: s.PostgresServer, Database: database, Password: s.admin().Password(database),
 		Applied: applied(now, s) && !s.Changing && !cluster.ChangesMode(s.PostgresServer) &&
 			!cluster.CountsOnRemoved(s.PostgresServer),
 		Awaits: awaits(now, s),
 	})
-	return nil
 }
 
 // awaits returns the lost nodes with copies of a server, if it lacks nothing else.
@@ -301,8 +294,7 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
 		}
 		k.Record(r, "switchover of PostgreSQL server %s to %s requested", s.Name, next.Node)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 // delete marks a server as deleted. The leader then deletes its data.
@@ -332,6 +324,5 @@ func (k keeper) delete(w http.ResponseWriter, r *http.Request) error {
 		k.Record(r, "the backups do not know that PostgreSQL server %s is deleted: %v", name, err)
 	}
 	k.Record(r, "PostgreSQL server %s deleted", name)
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }

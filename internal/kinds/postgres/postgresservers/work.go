@@ -51,20 +51,17 @@ func (s stall) next(position int64, now time.Time) stall {
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
 	var inspecting sync.WaitGroup
 	defer inspecting.Wait()
-	inspecting.Go(func() { k.inspectAll(ctx, l) })
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-k.lacking:
-		}
+	inspecting.Go(func() {
+		_ = k.present.Serve(ctx, func() { inspectAll(ctx, l) }) // it has the same cause
+	})
+	return k.lacking.Serve(ctx, func() {
 		r := repairs{Leader: l, stalled: map[string]stall{}, errors: map[string]string{}}
 		for r.round(ctx) {
-			if err := backoff.Sleep(ctx, workPause); err != nil {
-				return err
+			if backoff.Sleep(ctx, workPause) != nil {
+				return
 			}
 		}
-	}
+	})
 }
 
 // round looks after each server once. It reports whether one may still lack something.
@@ -116,8 +113,7 @@ func replicated(s Server) bool {
 func replicaCanCome(now kind.State, s Server) bool {
 	count := 0
 	for _, c := range s.Copies {
-		_, live := now.Node(c.Node)
-		count += kind.Bit(live)
+		count += kind.Bit(now.Live(c.Node))
 	}
 	return count > 1
 }

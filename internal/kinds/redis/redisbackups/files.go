@@ -3,7 +3,6 @@ package redisbackups
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -23,13 +22,13 @@ import (
 func (k keeper) getShard(w http.ResponseWriter, r *http.Request) error {
 	shard, err := strconv.Atoi(r.URL.Query().Get("shard"))
 	if err != nil {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("shard=%q is not a number", r.URL.Query().Get("shard"))}
+		return kind.Refuse(http.StatusBadRequest, "", "shard=%q is not a number", r.URL.Query().Get("shard"))
 	}
 	data, err := openShard(r.Context(), k.Controller, shard)
 	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	} else if err != nil { // not as unavailable: the client would ask again and again, and save no other part
-		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot copy shard %d: %v", shard+1, err)}
+		return kind.Refuse(http.StatusConflict, "", "cannot copy shard %d: %v", shard+1, err)
 	}
 	httpbody.SendFile(w, r, data, k.Log)
 	return nil
@@ -42,7 +41,7 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	before, err1 := strconv.ParseInt(query.Get("before"), 10, 64)
 	total, err2 := strconv.ParseInt(query.Get("keys"), 10, 64)
 	if _, err := backup.Begun(name); errors.Join(err, err1, err2) != nil {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%q does not name a file of a backup", r.URL.RawQuery)}
+		return kind.Refuse(http.StatusBadRequest, "", "%q does not name a file of a backup", r.URL.RawQuery)
 	}
 	s, err := look(r.Context(), k.Controller)
 	if err != nil {
@@ -84,8 +83,7 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	if err := errors.Join(failed, err); err != nil {
 		return err
 	}
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 // beginKeys records that a client restores a backup. A client may continue a restore that it has started. Otherwise the
@@ -98,7 +96,7 @@ func (k keeper) beginKeys(ctx context.Context, name string, total int64, primari
 	err = kind.Backups.Update(ctx, k.Store, func(b *api.BackupStatus) error {
 		before := b.Restore
 		if before.Running() {
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("backup %s is being restored", before.Backup), Hint: "`devctl status` shows how far it is."}
+			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.", "backup %s is being restored", before.Backup)
 		}
 		if halfRestored(before) && before.Backup == name {
 			return nil
@@ -109,10 +107,7 @@ func (k keeper) beginKeys(ctx context.Context, name string, total int64, primari
 		b.Restore = sentRestore(name, total)
 		return nil
 	})
-	if refusal := (*api.Error)(nil); err != nil && !errors.As(err, &refusal) {
-		return k.Unavailable(ctx, err)
-	}
-	return err
+	return k.Explain(ctx, err)
 }
 
 // sentRestore returns the task of a restore whose files come from a client. The leader has no work with it.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"devctl/api"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 )
@@ -16,11 +17,11 @@ var Kind = kind.Kind{Keeper: newKeeper}
 // keeper answers the requests to one controller.
 type keeper struct {
 	kind.Controller
-	loop backups.Loop
+	due wake.Signal
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{c, backups.NewLoop()}
+	k := keeper{c, wake.New()}
 	return kind.Keeper{
 		Pass: k.pass, Work: k.work,
 		Warnings: func(s kind.State) []string { return stateOf(s).problems() },
@@ -35,12 +36,12 @@ func newKeeper(c kind.Controller) kind.Keeper {
 // pass wakes the loop if a restore is due.
 func (k keeper) pass(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
 	if stateOf(s).restoreDue() {
-		k.loop.Wake()
+		k.due.Send()
 	}
 	return nil, nil
 }
 
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {
 	l := &leader{Leader: elected}
-	return k.loop.Run(ctx, l.Log, l.step)
+	return backups.Work(ctx, k.due, l.Log, l.step)
 }

@@ -2,7 +2,6 @@ package redisbackups
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/http"
 
@@ -31,7 +30,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 	}
 	info, err := store.Find(r.Context(), req.Backup)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no backup %q", req.Backup), Hint: "`devctl backup list` shows them."}
+		return kind.Refuse(http.StatusNotFound, "`devctl backup list` shows them.", "there is no backup %q", req.Backup)
 	} else if err != nil {
 		return err
 	}
@@ -50,7 +49,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 	err = kind.Backups.Update(r.Context(), k.Store, func(b *api.BackupStatus) error {
 		before := b.Restore
 		if before.Running() && before.Backup != info.Name {
-			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("backup %s is being restored", before.Backup), Hint: "`devctl status` shows how far it is."}
+			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.", "backup %s is being restored", before.Backup)
 		}
 		if halfRestored(before) && before.Backup != info.Name && !empty {
 			return onlyPart(before, "no other one can be restored")
@@ -61,14 +60,11 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 		task = *b.Restore
 		return nil
 	})
-	if refusal, ok := errors.AsType[*api.Error](err); ok {
-		return refusal
-	} else if err != nil {
-		return k.Unavailable(r.Context(), err)
+	if err != nil {
+		return k.Explain(r.Context(), err)
 	}
 	k.Record(r, "restore of a backup requested")
-	httpbody.WriteJSON(w, http.StatusOK, task)
-	return nil
+	return httpbody.OK(w, task)
 }
 
 var errNoCluster = &api.Error{Status: http.StatusConflict, Message: "the backup has keys of a Redis Cluster, but the stack has none",

@@ -94,10 +94,7 @@ func (s state) restorer(admin redis.Credentials, restored func(keys int)) *redis
 	for _, m := range rediscluster.Members(s.State) {
 		r.Members = append(r.Members, m.Address)
 	}
-	live := func(m api.ShardMember) bool {
-		_, live := s.Node(m.Node)
-		return live
-	}
+	live := func(m api.ShardMember) bool { return s.Live(m.Node) }
 	for _, shard := range s.redis.Shards {
 		if !slices.ContainsFunc(shard.Replicas, live) {
 			r.Alone = append(r.Alone, shard.Primary.Address)

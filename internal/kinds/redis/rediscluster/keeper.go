@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
@@ -43,13 +44,13 @@ type Reconcile func(context.Context, api.RedisSpec, []redis.Member, redis.Creden
 
 // Keeper returns the keeper that forms the cluster and keeps it healthy.
 func Keeper(reconcile Reconcile) kind.Keeper {
-	k := keeper{reconcile, make(chan struct{}, 1)}
+	k := keeper{reconcile, wake.New()}
 	return kind.Keeper{Key: Key, Pass: k.pass, Work: k.work}
 }
 
 type keeper struct {
 	reconcile Reconcile
-	due       chan struct{} // slots have to move
+	due       wake.Signal // slots have to move
 }
 
 // pass takes the next step, and stores the new status for all controllers.
@@ -91,10 +92,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 		err = errors.Join(err, fmt.Errorf("store the Redis status: %w", writeErr))
 	}
 	if status.Resharding != nil {
-		select {
-		case k.due <- struct{}{}:
-		default:
-		}
+		k.due.Send()
 	}
 	return news, err
 }

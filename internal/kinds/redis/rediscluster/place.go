@@ -51,7 +51,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 	}
 	for _, shard := range slices.Sorted(maps.Keys(holders)) {
 		stays := slices.ContainsFunc(holders[shard], func(node string) bool {
-			return slices.ContainsFunc(d.Regular(d.Nodes), func(n api.Identity) bool { return n.Name == node })
+			return kind.HasNode(d.Regular(d.Nodes), node)
 		})
 		if !stays && shard <= d.Redis.Shards { // a surplus shard is emptied before its machines go
 			out = append(out, fmt.Sprintf("Redis shard %d would lose all of its members (on %s)", shard, strings.Join(holders[shard], ", ")))

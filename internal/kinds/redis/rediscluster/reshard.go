@@ -42,26 +42,21 @@ const movePause = 200 * time.Millisecond
 
 // work moves slots whenever a pass has found that the number of shards changes, until ctx ends.
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-k.due:
-		}
+	return k.due.Serve(ctx, func() {
 		for more, logged := true, ""; more; {
 			var err error
 			if more, err = move(ctx, l); err == nil {
 				continue
 			}
-			if stopped := backoff.Sleep(ctx, movePause); stopped != nil {
-				return stopped
+			if backoff.Sleep(ctx, movePause) != nil {
+				return
 			}
 			if err.Error() != logged {
 				logged = err.Error()
 				l.Log.Warn("cannot move slots of Redis, retrying", "error", err)
 			}
 		}
-	}
+	})
 }
 
 // move works for a moment, and reports whether there may be more to do. Slots only move while the stored status says so, because backups

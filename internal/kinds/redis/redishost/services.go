@@ -54,13 +54,8 @@ var password = regexp.MustCompile(`\$\{secret:(` + SecretPrefix + `[^}]+)\}`)
 // rights gives a node the passwords that its instances use.
 func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
 	for _, a := range assigned {
-		if a.Instance == nil {
-			continue
-		}
-		for _, f := range a.Files {
-			for _, found := range password.FindAllStringSubmatch(f.Content, -1) {
-				out = append(out, kind.Right{Key: api.SecretsPrefix + found[1]})
-			}
+		if a.Instance != nil {
+			out = append(out, kind.ReadSecrets(kind.SecretsIn(a, password)...)...)
 		}
 	}
 	return out

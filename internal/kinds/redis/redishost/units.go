@@ -145,12 +145,11 @@ func Discards(d api.Deployment, current []api.Assignment) []kind.Unit {
 			}
 			node, _ := api.SplitLocation(d.Volumes[volume]) // if its disk is lost, the unit finds nothing on the new one
 			unit := units.Discard(volume, units.InstanceName(api.Service{Name: s.Service()}, number), d.Disks[node].ID)
-			a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Service: s.Service(), Instance: &api.Instance{Run: -1}}
 			reason := "somebody has deleted " + s.Name
 			if !s.Deleted {
 				reason = s.Name + " has fewer replicas"
 			}
-			out = append(out, kind.Unit{Assignment: a, Reason: reason})
+			out = append(out, kind.Once(node, s.Service(), unit, reason))
 		}
 	}
 	return out

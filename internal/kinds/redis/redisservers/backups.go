@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
@@ -59,10 +58,9 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 	var saved api.SavedServer
 	name := query.Get("backup")
 	if _, err := backup.Begun(name); err != nil || json.Unmarshal([]byte(query.Get("server")), &saved) != nil {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%q does not name a server in a backup", r.URL.RawQuery)}
+		return kind.Refuse(http.StatusBadRequest, "", "%q does not name a server in a backup", r.URL.RawQuery)
 	}
-	control := http.NewResponseController(w)
-	if err := errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})); err != nil { // a check takes long
+	if err := httpbody.Unlimited(w); err != nil { // a check takes long
 		return err
 	}
 	s, err := look(ctx, k.Controller)
@@ -83,8 +81,7 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 	if err := k.fillServer(ctx, saved.Name, httpbody.Reader(w, file)); err != nil {
 		return err
 	}
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 // openSaved checks the file of a server in a stored backup, and opens it.

@@ -44,7 +44,7 @@ func (k *keeper) changeServers(ctx context.Context, apply func(*List) error) err
 }
 
 func (k *keeper) storeServers(ctx context.Context, changes []*serverChange) {
-	err := Key.Update(ctx, k.Store, func(all *List) error {
+	err := Key.Change(ctx, k.Store, func(all *List) {
 		for _, change := range changes {
 			changed := *all
 			changed.All, changed.Gone = slices.Clone(all.All), slices.Clone(all.Gone)
@@ -52,7 +52,6 @@ func (k *keeper) storeServers(ctx context.Context, changes []*serverChange) {
 				*all = changed
 			}
 		}
-		return nil
 	})
 	if err != nil {
 		err = k.Unavailable(ctx, err)

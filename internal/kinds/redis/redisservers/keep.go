@@ -26,7 +26,7 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 		deleted := discarded[units.DiscardName(volume)] && slices.ContainsFunc(s.servers.All, ours)
 		node, _ := api.SplitLocation(s.Volumes[volume])
 		unwanted := func(one server) bool { return ours(one) && (one.Deleted || one.CopyOf(volume) > one.Copies()) }
-		if !slices.ContainsFunc(target.AllNodes(), func(n api.Identity) bool { return n.Name == node }) { // it took its data with it
+		if !kind.HasNode(target.AllNodes(), node) { // it took its data with it
 			deleted = slices.ContainsFunc(s.servers.All, unwanted)
 		}
 		if !deleted && !redishost.Refillable(target, volume) {

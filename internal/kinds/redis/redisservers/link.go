@@ -69,8 +69,7 @@ func (s state) takesClients(one api.RedisServer) bool {
 		return false
 	}
 	late := func(a api.Assignment) bool {
-		_, live := s.Node(a.Node)
-		return a.Service == api.ServiceProxy && live && !s.Done(a) && !s.Units[a.Node][a.Unit].Failed()
+		return a.Service == api.ServiceProxy && s.Live(a.Node) && !s.Done(a) && !s.Units[a.Node][a.Unit].Failed()
 	}
 	return !slices.ContainsFunc(s.Assignments, late)
 }

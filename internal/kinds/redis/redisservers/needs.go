@@ -37,10 +37,7 @@ func (s state) needing(ctx context.Context, node string) []api.RedisServerStatus
 //
 // A node whose own copy does not run is not needed. Replacing it may be the repair.
 func (s state) whyNeeded(ctx context.Context, one api.RedisServer, node string) string {
-	runs := func(a api.Assignment) bool {
-		_, live := s.Node(a.Node)
-		return live && s.Units[a.Node][a.Unit].Ready()
-	}
+	runs := func(a api.Assignment) bool { return s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready() }
 	var others []api.Assignment
 	service, serves := one.Service(), false
 	for _, a := range s.Assignments {

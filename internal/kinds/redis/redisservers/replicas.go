@@ -72,12 +72,11 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 	if len(moved) == 0 {
 		return news, errors.Join(errs...)
 	}
-	err = Key.Update(ctx, l.Store, func(all *List) error {
+	err = Key.Change(ctx, l.Store, func(all *List) {
 		for i := range all.All {
 			all.All[i].Primary = cmp.Or(moved[all.All[i].Hash], all.All[i].Primary)
 		}
 		s.servers = *all
-		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store the primaries of the Redis servers: %w", err)
@@ -104,7 +103,6 @@ func (s state) sentinels() (out []string) {
 // the copies that leave from replacing a failed primary.
 func (s state) hasSuccessor(one api.RedisServer) bool {
 	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
-		_, live := s.Node(a.Node)
-		return a.Service == one.Service() && !a.Once() && a.Instance.Number <= 1+one.Replicas && live && s.Units[a.Node][a.Unit].Ready()
+		return a.Service == one.Service() && !a.Once() && a.Instance.Number <= 1+one.Replicas && s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready()
 	})
 }

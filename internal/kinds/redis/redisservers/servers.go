@@ -62,10 +62,8 @@ func (k *keeper) readServer(r *http.Request) (req api.RedisServerRequest, s stat
 		return req, s, err
 	}
 	req.ID = fmt.Sprintf("%.64s", r.URL.Query().Get("request"))
-	if s, err = look(r.Context(), k.Controller); err != nil {
-		err = k.Unavailable(r.Context(), err)
-	}
-	return req, s, err
+	s, err = look(r.Context(), k.Controller)
+	return req, s, k.Explain(r.Context(), err)
 }
 
 // storeServer changes a server as requested, and lets put add it to the list or replace it there.
@@ -87,8 +85,8 @@ func (k *keeper) storeServer(ctx context.Context, s state, one *server, req api.
 // changed it meanwhile.
 func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api.RedisServerRequest) error {
 	if silent := s.silentHost(one.RedisServer); silent != "" && req.Memory != 0 && req.Memory != one.Memory {
-		return &api.Error{Status: http.StatusConflict, Hint: "Try again when `devctl status` lists it as ready.",
-			Message: fmt.Sprintf("Redis server %s has data on %s, which does not respond, so its memory cannot change", one.Name, silent)}
+		return kind.Refuse(http.StatusConflict, "Try again when `devctl status` lists it as ready.",
+			"Redis server %s has data on %s, which does not respond, so its memory cannot change", one.Name, silent)
 	}
 	return k.storeServer(ctx, s, one, req, func(all *List, one *server) error {
 		at := slices.IndexFunc(all.All, func(o server) bool { return o.Hash == one.Hash && !o.Deleted })
@@ -106,7 +104,7 @@ func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api
 // silentHost returns a node that has a copy of the server and does not respond, or "" if there is none.
 func (s state) silentHost(one api.RedisServer) string {
 	for _, a := range s.Assignments {
-		if _, live := s.Node(a.Node); a.Service == one.Service() && !a.Once() && !live {
+		if a.Service == one.Service() && !a.Once() && !s.Live(a.Node) {
 			return a.Node
 		}
 	}
@@ -137,16 +135,16 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	if req.Memory != 0 && req.Memory < one.Memory {
 		info, err := ask()
 		if (err != nil || !serves(info)) && s.hasData(*one) {
-			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
-				Message: fmt.Sprintf("Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)}
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis send --to %s PING` gets an answer.", one.Name),
+				"Redis server %s does not respond, so it is unknown whether its data fits into %d MiB", one.Name, req.Memory>>20)
 		}
 		if used := info.Number("used_memory"); used > req.Memory {
-			return &api.Error{Status: http.StatusConflict, Hint: "Delete keys first, or ask for more memory.",
-				Message: fmt.Sprintf("Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)}
+			return kind.Refuse(http.StatusConflict, "Delete keys first, or ask for more memory.",
+				"Redis server %s uses %d MiB, which does not fit into %d MiB", one.Name, used>>20+1, req.Memory>>20)
 		}
 		if held := info.Number("used_memory_rss"); held > redis.ServerLimit(req.Memory) { // the kernel would kill it
-			return &api.Error{Status: http.StatusConflict, Hint: "Try again in a minute, or ask for more memory.",
-				Message: fmt.Sprintf("Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB", one.Name, held>>20+1, req.Memory>>20)}
+			return kind.Refuse(http.StatusConflict, "Try again in a minute, or ask for more memory.",
+				"Redis server %s still holds %d MiB of its node's memory, which is too much for a server of %d MiB", one.Name, held>>20+1, req.Memory>>20)
 		}
 	}
 	if req.Replicas != nil && *req.Replicas < one.Replicas && one.Primary > 0 {
@@ -154,8 +152,8 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 		// dropping lost replicas.
 		replaced, _ := redis.Replaced(ctx, s.sentinels(), s.manager, one.Group, s.copies(one.RedisServer)[one.Primary])
 		if info, _ := ask(); info["role"] != "master" || replaced {
-			return &api.Error{Status: http.StatusConflict, Hint: fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
-				Message: fmt.Sprintf("Redis server %s has no primary now, so only a replica may have its data", one.Name)}
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl redis show %s` shows no problem.", one.Name),
+				"Redis server %s has no primary now, so only a replica may have its data", one.Name)
 		}
 	}
 	alone := one.Replicas == 0 && one.Restoring == "" // what exists or existed may stay as it is
@@ -164,8 +162,8 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 		return err
 	}
 	if d := s.Deployment; alone && one.Replicas > 0 && d.Endpoint.Platform.Cloud() && len(d.Regular(d.VolumeNodes())) < api.Sentinels {
-		return &api.Error{Status: http.StatusConflict, Hint: "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
-			Message: fmt.Sprintf("Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)}
+		return kind.Refuse(http.StatusConflict, "Ask for no replicas, or raise devctl:nodes.data.count in the spec and run `devctl up`.",
+			"Redis server %s cannot have replicas: a failover needs %d data nodes", one.Name, api.Sentinels)
 	}
 	if one.Manager, err = manager(ctx, k.Controller, s); err != nil {
 		return k.Unavailable(ctx, err)
@@ -199,8 +197,7 @@ func (k *keeper) postServer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	k.Record(r, "Redis server %s created", one.Name)
-	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: one.RedisServer, State: api.ServerStarting, Password: one.Password})
-	return nil
+	return httpbody.OK(w, api.RedisServerStatus{RedisServer: one.RedisServer, State: api.ServerStarting, Password: one.Password})
 }
 
 // putServer changes the memory, the engine or the number of replicas of a Redis server.
@@ -217,8 +214,7 @@ func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	k.Record(r, "Redis server %s changed", wanted.Name)
-	httpbody.WriteJSON(w, http.StatusOK, api.RedisServerStatus{RedisServer: wanted.RedisServer, State: api.ServerStarting, Password: wanted.Password})
-	return nil
+	return httpbody.OK(w, api.RedisServerStatus{RedisServer: wanted.RedisServer, State: api.ServerStarting, Password: wanted.Password})
 }
 
 // find returns the server with the given name, unless it is deleted.
@@ -242,22 +238,19 @@ func newServer(req api.RedisServerRequest, now time.Time) server {
 
 // add gives the server a port, unless it has a free one, and adds it.
 func (all *List) add(one *server) error {
-	no := func(hint, format string, args ...any) error {
-		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...), Hint: hint}
-	}
 	for _, other := range all.All {
 		switch {
 		case other.Name == one.Name && other.Deleted:
-			return no("Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
+			return kind.Refuse(http.StatusConflict, "Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
 		case other.Name == one.Name && other.Request != "" && other.Request == one.Request:
 			*one = other
 			return nil
 		case other.Name == one.Name:
-			return no(fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
 		}
 	}
 	if one.Port = all.freePort(one.Port); one.Port == 0 {
-		return no("`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
+		return kind.Refuse(http.StatusConflict, "`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
 	}
 	all.All, all.LastPort = append(all.All, *one), one.Port
 	return nil
@@ -282,26 +275,23 @@ func (all List) freePort(preferred int) int {
 
 // checkServer refuses a server that cannot run in the stack.
 func (s state) checkServer(req api.RedisServer) error {
-	no := func(status int, hint, format string, args ...any) error {
-		return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
-	}
 	switch err := api.CheckRedisServer(req.Name); {
 	case err != nil:
-		return no(http.StatusBadRequest, "", "%v", err)
+		return kind.Refuse(http.StatusBadRequest, "", "%v", err)
 	case req.Memory < minServerMemory:
-		return no(http.StatusBadRequest, "", "%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
+		return kind.Refuse(http.StatusBadRequest, "", "%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
 	case req.Replicas < 0 || req.Replicas > maxReplicas:
-		return no(http.StatusBadRequest, "", "a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
+		return kind.Refuse(http.StatusBadRequest, "", "a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
 	case s.Deployment == nil:
-		return no(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
+		return kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
 	case s.Deployment.Endpoint.Platform.Cloud() && len(s.Deployment.Disks) == 0:
-		return no(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
+		return kind.Refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
 	case strings.HasPrefix(s.Deployment.Endpoint.Address, "198.19."):
-		return no(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
+		return kind.Refuse(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
 	}
 	// A volume that no service uses may exist: somebody has restored a backup.
 	if volume := redishost.Borrowed(s.Deployment.Services, req); volume != "" {
-		return no(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
+		return kind.Refuse(http.StatusConflict, "Use another name.", "a service of a Compose file uses the volume %s", volume)
 	}
 	return nil
 }
@@ -338,8 +328,7 @@ func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	k.Record(r, "Redis server %s deleted", name)
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 // discard marks a server as deleted.
@@ -358,5 +347,5 @@ func (all *List) discard(name string) error {
 }
 
 func noServer(name string) error {
-	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no Redis server %q", name), Hint: "`devctl redis list` shows all."}
+	return kind.Refuse(http.StatusNotFound, "`devctl redis list` shows all.", "there is no Redis server %q", name)
 }

@@ -24,8 +24,7 @@ func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
 		return k.Unavailable(r.Context(), err)
 	}
 	if node := r.URL.Query().Get("needing"); node != "" {
-		httpbody.WriteJSON(w, http.StatusOK, s.needing(r.Context(), node))
-		return nil
+		return httpbody.OK(w, s.needing(r.Context(), node))
 	}
 	name := s.servers.resolve(r.URL.Query().Get("name"))
 	out := []api.RedisServerStatus{}
@@ -42,8 +41,7 @@ func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
 	if name != "" && len(out) == 0 {
 		return noServer(name)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return httpbody.OK(w, out)
 }
 
 // getList describes all Redis servers for viewers, who do not even get the hashes of passwords.
@@ -57,8 +55,7 @@ func (k *keeper) getList(w http.ResponseWriter, r *http.Request) error {
 		out[i] = s.serverStatus(one.RedisServer)
 		out[i].Hash, out[i].Manager = "", ""
 	}
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return httpbody.OK(w, out)
 }
 
 func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
@@ -80,12 +77,11 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 			st.ReplicaNodes = append(st.ReplicaNodes, a.Node)
 		}
 		u := s.Units[a.Node][a.Unit]
-		_, live := s.Node(a.Node)
 		// After a change, the old configuration is still assigned for a moment.
 		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
 		latest = latest && valkey.Runs(a) == (one.Engine == api.EngineValkey)
 		switch {
-		case !live:
+		case !s.Live(a.Node):
 			st.Problem = a.Node + " does not respond"
 		case s.Done(a) && latest:
 			ready++
@@ -166,10 +162,7 @@ func (s state) awaited() string {
 			names = append(names, n.Name)
 		}
 	}
-	names = slices.DeleteFunc(names, func(name string) bool {
-		_, live := s.Node(name)
-		return live
-	})
+	names = slices.DeleteFunc(names, s.Live)
 	if len(names) == 0 {
 		return ""
 	}

@@ -40,11 +40,9 @@ func rights(role api.Role, assigned []api.Assignment) (out []kind.Right) {
 		return nil
 	}
 	for _, a := range assigned {
-		for _, f := range a.Files {
-			for _, found := range secretIn.FindAllStringSubmatch(f.Content, -1) {
-				if SecretName.MatchString(found[1]) || found[1] == api.SecretServers {
-					out = append(out, kind.Right{Key: api.SecretsPrefix + found[1]})
-				}
+		for _, name := range kind.SecretsIn(a, secretIn) {
+			if SecretName.MatchString(name) || name == api.SecretServers {
+				out = append(out, kind.ReadSecrets(name)...)
 			}
 		}
 	}
@@ -100,7 +98,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 				owner, first = node, v.Name
 			case d.IsSpare(node) && !api.IsRedisServer(s.Name):
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and a spare node only runs Redis servers", s.Name, v.Name, node))
-			case !slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node }):
+			case !kind.HasNode(d.AllNodes(), node):
 				out = append(out, fmt.Sprintf("%s needs volume %s, which is on %s, and that would leave the stack", s.Name, v.Name, node))
 			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
 				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", api.ServerOf(s.Name), disk, node))

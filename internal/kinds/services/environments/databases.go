@@ -50,16 +50,11 @@ func databasesOf(e api.Environment, now kind.State) (out []database) {
 
 // work deletes the databases of removed environments until ctx ends.
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-k.due:
-		}
+	return k.due.Serve(ctx, func() {
 		if err := dropDatabases(ctx, l); err != nil && ctx.Err() == nil {
 			l.Log.Warn("cannot delete the database of an environment, retrying", "error", err)
 		}
-	}
+	})
 }
 
 func dropDatabases(ctx context.Context, l kind.Leader) error {

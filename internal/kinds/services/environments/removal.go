@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -17,11 +18,11 @@ import (
 // keeper removes environments, on request and when they expire.
 type keeper struct {
 	kind.Controller
-	due chan struct{} // holds a value when a database may be left to delete
+	due wake.Signal // holds a value when a database may be left to delete
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{Controller: c, due: make(chan struct{}, 1)}
+	k := keeper{Controller: c, due: wake.New()}
 	return kind.Keeper{
 		Key: Key, Wakes: true, Pass: k.pass, Work: k.work,
 		Routes: []kind.Route{{Method: http.MethodDelete, Path: api.PathEnvironments, Role: api.Previewer, Handle: k.delete}},
@@ -31,11 +32,10 @@ func newKeeper(c kind.Controller) kind.Keeper {
 // delete marks an environment. The leader then removes it.
 func (k keeper) delete(w http.ResponseWriter, r *http.Request) error {
 	name, at := r.URL.Query().Get("name"), -1
-	err := Key.Update(r.Context(), k.Store, func(all *List) error {
+	err := Key.Change(r.Context(), k.Store, func(all *List) {
 		if at = all.index(name); at >= 0 {
 			(*all)[at].Removing = true
 		}
-		return nil
 	})
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
@@ -43,8 +43,7 @@ func (k keeper) delete(w http.ResponseWriter, r *http.Request) error {
 	if at >= 0 {
 		k.Record(r, "removal of environment %s requested", name)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 // pass marks the environments that have expired, and forgets those of which nothing is left. Only the next pass sees the
@@ -61,11 +60,8 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) (news [
 			errs = append(errs, forget(ctx, l, e))
 			news = append(news, api.Event{Level: kind.Info, Message: "environment " + e.Name + " is removed"})
 		default:
-			errs = append(errs, forgetVolumes(ctx, l, now, e))
-			select {
-			case k.due <- struct{}{}:
-			default:
-			}
+			errs = append(errs, l.ForgetGoneVolumes(ctx, now, now.Target(), e.Owns))
+			k.due.Send()
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -76,18 +72,16 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, now kind.State) (news [
 
 // expire marks an environment, unless a deployment has just given it more time.
 func expire(ctx context.Context, l kind.Leader, e api.Environment) error {
-	return Key.Update(ctx, l.Store, func(all *List) error {
+	return Key.Change(ctx, l.Store, func(all *List) {
 		if at := all.index(e.Name); at >= 0 && (*all)[at].Expires.Equal(e.Expires) {
 			(*all)[at].Removing = true
 		}
-		return nil
 	})
 }
 
 func forget(ctx context.Context, l kind.Leader, e api.Environment) error {
-	return Key.Update(ctx, l.Store, func(all *List) error {
+	return Key.Change(ctx, l.Store, func(all *List) {
 		*all = slices.DeleteFunc(*all, func(other api.Environment) bool { return other.ID == e.ID })
-		return nil
 	})
 }
 
@@ -144,29 +138,8 @@ func discards(d api.Deployment, current []api.Assignment) (out []kind.Unit) {
 		for _, volume := range volumesOf(e, d.Volumes) {
 			node, disk := api.SplitLocation(d.Volumes[volume])
 			unit := units.Discard(volume, "local-fs.target", disk)
-			a := api.Assignment{Node: node, Unit: unit.Name, Text: unit.Text, Service: volume, Instance: &api.Instance{Run: -1}}
-			out = append(out, kind.Unit{Assignment: a, Reason: "environment " + e.Name + " is being removed"})
+			out = append(out, kind.Once(node, volume, unit, "environment "+e.Name+" is being removed"))
 		}
 	}
 	return out
-}
-
-// forgetVolumes forgets those that were deleted, and those whose node or disk has left the stack.
-func forgetVolumes(ctx context.Context, l kind.Leader, now kind.State, e api.Environment) error {
-	d := now.Target()
-	for _, volume := range volumesOf(e, now.Volumes) {
-		node, disk := api.SplitLocation(now.Volumes[volume])
-		inStack := slices.ContainsFunc(d.AllNodes(), func(n api.Identity) bool { return n.Name == node })
-		deleted := slices.ContainsFunc(now.Assignments, func(a api.Assignment) bool {
-			return a.Unit == units.DiscardName(volume) && now.Done(a)
-		})
-		if inStack && disk == d.Disks[node].ID && !deleted {
-			continue
-		}
-		if err := l.ForgetVolume(ctx, volume); err != nil {
-			return fmt.Errorf("forget volume %s: %w", volume, err)
-		}
-		delete(now.Volumes, volume)
-	}
-	return nil
 }

@@ -35,9 +35,8 @@ func pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error)
 	if reflect.DeepEqual(before, after) {
 		return nil, nil
 	}
-	err := Key.Update(ctx, l.Store, func(stored *api.Folders) error {
+	err := Key.Change(ctx, l.Store, func(stored *api.Folders) {
 		*stored = after // only the leader writes them
-		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store the replicated folders: %w", err)
@@ -67,7 +66,7 @@ func (r round) next(f api.Folder) (_ api.Folder, home string, stays bool) {
 			f.Copies[i].Complete = true
 		}
 	}
-	f.Spread = f.Spread || !slices.ContainsFunc(r.d.FolderNodes(), func(n api.Identity) bool { return r.live(n.Name) && !f.On(n.Name).Complete }) && f.Founded
+	f.Spread = f.Spread || !slices.ContainsFunc(r.d.FolderNodes(), func(n api.Identity) bool { return r.nodes.Live(n.Name) && !f.On(n.Name).Complete }) && f.Founded
 	f.Closing = !keeps && (f.Closing || r.quiet())
 	if f.Closing && r.gathered(f, home) {
 		for i, c := range f.Copies {
@@ -80,11 +79,6 @@ func (r round) next(f api.Folder) (_ api.Folder, home string, stays bool) {
 }
 
 func isComplete(c api.FolderCopy) bool { return c.Complete }
-
-func (r round) live(node string) bool {
-	_, live := r.nodes.Node(node)
-	return live
-}
 
 // report returns what a node says about its copy. It has no device if the copy does not run.
 func (r round) report(f api.Folder, node string) api.FolderReport {
@@ -144,7 +138,7 @@ func (r round) home(f api.Folder) string {
 	if near := r.near(f.Name); f.On(near).Ready() {
 		return near
 	}
-	if f.On(now).Complete && r.live(now) && !r.units[now][units.FolderName(f.Name)].Failed() {
+	if f.On(now).Complete && r.nodes.Live(now) && !r.units[now][units.FolderName(f.Name)].Failed() {
 		return now
 	}
 	if ready := first(func(node string) bool { return f.On(node).Ready() }); ready != "" {
@@ -159,7 +153,7 @@ func (r round) home(f api.Folder) string {
 // canStore reports whether a node is ready for a first volume. It refuses to format a disk that should have one.
 func (r round) canStore(node string) bool {
 	disk := r.d.Disks[node].ID
-	return r.live(node) && (disk == "" || r.units[node][units.DiskName(disk)].Ready())
+	return r.nodes.Live(node) && (disk == "" || r.units[node][units.DiskName(disk)].Ready())
 }
 
 // near returns the node of another volume that a service mounts with this folder, or "". When the replication ends, the service needs

@@ -40,7 +40,7 @@ func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
 // loses returns a sentence if the deployment takes away the files of a folder.
 func loses(d api.Deployment, f api.Folder) []string {
 	stays := func(node string) bool {
-		return slices.ContainsFunc(d.FolderNodes(), func(n api.Identity) bool { return n.Name == node })
+		return kind.HasNode(d.FolderNodes(), node)
 	}
 	if !f.Founded {
 		if node, disk := api.SplitLocation(d.Volumes[f.Name]); node != "" && (!stays(node) || disk != d.Disks[node].ID) {
@@ -69,7 +69,7 @@ func supports(_, after api.Deployment, nodes kind.Nodes) error {
 		return nil
 	}
 	for _, n := range nodes {
-		hosts := slices.ContainsFunc(after.FolderNodes(), func(id api.Identity) bool { return id.Name == n.Name })
+		hosts := kind.HasNode(after.FolderNodes(), n.Name)
 		if n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain) {
 			return fmt.Errorf("%s runs devctl %s, which has no replicated folders", n.Name, api.FirstVersion)
 		}

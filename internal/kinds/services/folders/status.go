@@ -122,7 +122,7 @@ func (r round) problems(f api.Folder, st api.FolderStatus) (out []string) {
 		return []string{fmt.Sprintf("folder %s is no longer replicated: its copies are deleted when one node has all their files", f.Name)}
 	}
 	for _, c := range st.Copies {
-		if r.live(c.Node) && !c.Complete && !lost(f) {
+		if r.nodes.Live(c.Node) && !c.Complete && !lost(f) {
 			out = append(out, fmt.Sprintf("the copy of folder %s on %s is not complete yet", f.Name, c.Node))
 		}
 	}

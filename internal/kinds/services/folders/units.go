@@ -122,6 +122,5 @@ func settingsOf(d api.Deployment, f api.Folder, self api.Identity) settings {
 
 func discard(d api.Deployment, f api.Folder, n api.Identity) kind.Unit {
 	unit := units.Discard(f.Name, units.FolderName(f.Name), d.Disks[n.Name].ID)
-	a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Service: serviceDiscard, Instance: &api.Instance{Run: -1}}
-	return kind.Unit{Assignment: a, Reason: "the folder " + f.Name + " is no longer replicated, and another node has all its files"}
+	return kind.Once(n.Name, serviceDiscard, unit, "the folder "+f.Name+" is no longer replicated, and another node has all its files")
 }

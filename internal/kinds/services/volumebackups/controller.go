@@ -2,12 +2,10 @@ package volumebackups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
@@ -31,21 +29,16 @@ func (c Relay) Routes() []kind.Route {
 	}
 }
 
-// Key returns the stack's key for backups.
-func (c Relay) Key(ctx context.Context) (string, error) { return c.BackupKey(ctx) }
-
 func (c Relay) getKey(w http.ResponseWriter, r *http.Request) error {
-	key, err := c.Key(r.Context())
+	key, err := c.BackupKey(r.Context())
 	if err != nil {
 		return c.Unavailable(r.Context(), err)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, key)
-	return nil
+	return httpbody.OK(w, key)
 }
 
 func (c Relay) postJob(w http.ResponseWriter, r *http.Request) error {
-	control := http.NewResponseController(w) // a job takes as long as its data needs
-	if err := errors.Join(control.SetReadDeadline(time.Time{}), control.SetWriteDeadline(time.Time{})); err != nil {
+	if err := httpbody.Unlimited(w); err != nil {
 		return err
 	}
 	answer, err := c.Send(r.Context(), func() (io.ReadCloser, error) { return r.Body, nil })
@@ -79,7 +72,7 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 	}
 	address, err := job.complete(s)
 	if err == nil && job.Key == "" {
-		job.Key, err = c.Key(ctx)
+		job.Key, err = c.BackupKey(ctx)
 	}
 	if err != nil {
 		return nil, err

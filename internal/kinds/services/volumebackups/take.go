@@ -66,12 +66,9 @@ func (t Taker) Add(ctx context.Context, info *backup.Info) error {
 		if err == nil {
 			continue
 		}
-		if info.Missing == nil {
-			info.Missing = map[string]string{}
-		}
 		for _, name := range group {
 			if _, file := info.Volume(name); file < 0 {
-				info.Missing[backup.MissingVolume+name] = err.Error()
+				info.MissPart(backup.VolumePart.Named(name), err)
 			}
 		}
 	}

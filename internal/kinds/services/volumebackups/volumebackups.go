@@ -8,6 +8,7 @@ import (
 	"embed"
 
 	"devctl/api"
+	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -49,14 +50,11 @@ func On(d api.Deployment) bool { return kind.Value[bool](d, Setting) }
 // FullEveryDays returns the longest time between two full copies, or 0 if backups have no volumes.
 func FullEveryDays(d api.Deployment) int { return kind.Value[int](d, fullSetting) }
 
-func ports(d api.Deployment) (out []kind.Port) {
+func ports(d api.Deployment) []kind.Port {
 	if !On(d) {
 		return nil
 	}
-	for _, role := range kind.Hosts(d) {
-		out = append(out, kind.Open("volume-backups", role, api.VolumeBackupsPort, api.VolumeBackupsPort, api.RoleMain).Of("the backups of volumes"))
-	}
-	return out
+	return nodejob.Ports(d, "volume-backups", api.VolumeBackupsPort, "the backups of volumes")
 }
 
 func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {

@@ -30,13 +30,11 @@ func SecretsOf(d api.Deployment) []string {
 }
 
 // rights lets only the nodes with an Alertmanager read the Secrets.
-func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
+func rights(_ api.Role, assigned []api.Assignment) []kind.Right {
 	if slices.ContainsFunc(assigned, func(a api.Assignment) bool { return a.Unit == api.AlertmanagerUnit }) {
-		for _, name := range Secrets {
-			out = append(out, kind.Right{Key: api.SecretsPrefix + name})
-		}
+		return kind.ReadSecrets(Secrets...)
 	}
-	return out
+	return nil
 }
 
 // receivers returns the names of those that get alarms.

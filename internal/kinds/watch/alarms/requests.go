@@ -55,8 +55,7 @@ func (k *keeper) getAlarms(w http.ResponseWriter, r *http.Request) error {
 		}
 		out.Firing, out.Silences = append(out.Firing, firing...), append(out.Silences, silences.all...)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return httpbody.OK(w, out)
 }
 
 func checkSilence(d api.Deployment, req api.SilenceRequest) error {
@@ -103,8 +102,7 @@ func (k *keeper) putSilence(w http.ResponseWriter, r *http.Request) error {
 		return unreachable(err)
 	}
 	k.Record(r, "alarm %s silenced for %s", out.Selector(), length)
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return httpbody.OK(w, out)
 }
 
 func (k *keeper) deleteSilence(w http.ResponseWriter, r *http.Request) error {
@@ -125,8 +123,7 @@ func (k *keeper) deleteSilence(w http.ResponseWriter, r *http.Request) error {
 		return unreachable(err)
 	}
 	k.Record(r, "silence of alarm %s ended", silences.all[at].Selector())
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }
 
 func (k *keeper) postTest(w http.ResponseWriter, r *http.Request) error {
@@ -143,8 +140,7 @@ func (k *keeper) postTest(w http.ResponseWriter, r *http.Request) error {
 		return unreachable(err)
 	}
 	k.Record(r, "test alarm sent")
-	httpbody.WriteJSON(w, http.StatusOK, api.TestAlarmResponse{Receivers: receivers(*s.Deployment)})
-	return nil
+	return httpbody.OK(w, api.TestAlarmResponse{Receivers: receivers(*s.Deployment)})
 }
 
 func (k *keeper) deleteGrown(w http.ResponseWriter, r *http.Request) error {
@@ -156,14 +152,10 @@ func (k *keeper) deleteGrown(w http.ResponseWriter, r *http.Request) error {
 	if Key.In(s.Values).Grown[service] == 0 {
 		return kind.Refuse(http.StatusConflict, "`devctl alarms` lists those that have.", "service %.64q has not grown", service)
 	}
-	err = Key.Update(r.Context(), k.Store, func(stored *Record) error {
-		delete(stored.Grown, service)
-		return nil
-	})
+	err = Key.Change(r.Context(), k.Store, func(stored *Record) { delete(stored.Grown, service) })
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
 	k.Record(r, "growth of %s undone", service)
-	httpbody.WriteJSON(w, http.StatusOK, struct{}{})
-	return nil
+	return httpbody.OK(w, struct{}{})
 }

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/takeover"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
 
@@ -60,7 +61,7 @@ func needs(st api.Status, _ api.Identity) (bool, error) {
 type keeper struct{ kind.Controller }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k, wake := keeper{c}, make(chan struct{}, 1)
+	k, due := keeper{c}, wake.New()
 	return kind.Keeper{
 		Key: key, Secrets: []string{takeover.Secret}, Wakes: true,
 		Routes: []kind.Route{
@@ -69,15 +70,12 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		},
 		Pass: func(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
 			if key.In(s.Values).Fault.Open() || len(dueIn(s)) > 0 {
-				select {
-				case wake <- struct{}{}:
-				default:
-				}
+				due.Send()
 			}
 			return nil, nil
 		},
 		Work: func(ctx context.Context, l kind.Leader) error {
-			return (&leader{keeper: keeper{l.Controller}}).work(ctx, wake)
+			return (&leader{keeper: keeper{l.Controller}}).work(ctx, due)
 		},
 	}
 }

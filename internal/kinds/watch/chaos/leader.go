@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
 
@@ -33,13 +34,8 @@ type leader struct {
 }
 
 // work sleeps until a pass finds something to do.
-func (l *leader) work(ctx context.Context, wake <-chan struct{}) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-wake:
-		}
+func (l *leader) work(ctx context.Context, due wake.Signal) error {
+	return due.Serve(ctx, func() {
 		for again := true; again; {
 			open, err := l.step(ctx)
 			if err != nil && ctx.Err() == nil {
@@ -47,7 +43,7 @@ func (l *leader) work(ctx context.Context, wake <-chan struct{}) error {
 			}
 			again = open && backoff.Sleep(ctx, healLook) == nil
 		}
-	}
+	})
 }
 
 // step does what is due. It reports whether it has found an open fault.
@@ -80,10 +76,7 @@ func (l *leader) follow(ctx context.Context, s kind.State) error {
 		return nil
 	}
 	l.healthy = time.Time{}
-	return key.Update(ctx, l.Store, func(r *record) error {
-		r.Fault, r.Lives = &f, nil
-		return nil
-	})
+	return key.Change(ctx, l.Store, func(r *record) { r.Fault, r.Lives = &f, nil })
 }
 
 // progress says why the open fault is not over. missed is set if a part of its target still runs as before.
@@ -130,14 +123,12 @@ func (l *leader) runSchedule(ctx context.Context, s kind.State) error {
 			_, err = l.start(ctx, s, api.Fault{ID: rand.Text(), Target: target, Seconds: int(wanted.down.Seconds())})
 			return err
 		case found:
-			err = key.Update(ctx, l.Store, func(r *record) error {
+			err = key.Change(ctx, l.Store, func(r *record) {
 				set(&r.Dry, group, note{s.Time, "a dry run would have ended " + target.String()})
-				return nil
 			})
 		case wanted.isEarlierDay(key.In(s.Values).Waited[group].Time, s.Time):
-			err = key.Update(ctx, l.Store, func(r *record) error {
+			err = key.Change(ctx, l.Store, func(r *record) {
 				set(&r.Waited, group, note{s.Time, fmt.Sprintf("no %s node could end: %s", group, summarize(p.Reasons()))})
-				return nil
 			})
 		}
 		if err != nil {

@@ -29,8 +29,7 @@ func (k keeper) getPlan(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, g.plan())
-	return nil
+	return httpbody.OK(w, g.plan())
 }
 
 func (k keeper) postFault(w http.ResponseWriter, r *http.Request) error {
@@ -43,13 +42,10 @@ func (k keeper) postFault(w http.ResponseWriter, r *http.Request) error {
 		return kind.Refuse(http.StatusBadRequest, "", "a fault needs an id of up to %d bytes, and from %d to %d seconds", maxID, least, most)
 	}
 	f, err := k.request(r, req)
-	if err != nil && !errors.As(err, new(*api.Error)) {
-		return k.Unavailable(r.Context(), err)
-	} else if err != nil {
-		return err
+	if err != nil {
+		return k.Explain(r.Context(), err)
 	}
-	httpbody.WriteJSON(w, http.StatusOK, f)
-	return nil
+	return httpbody.OK(w, f)
 }
 
 // request starts a user's fault, unless it has already started.
@@ -92,10 +88,9 @@ func (k keeper) yieldToRoll(ctx context.Context, s kind.State) error {
 	if err == nil && now.Secrets[takeover.Secret] == s.Secrets[takeover.Secret] {
 		return nil
 	}
-	withdrawn := key.Update(ctx, k.Store, func(r *record) error {
+	withdrawn := key.Change(ctx, k.Store, func(r *record) {
 		before := key.In(s.Values)
 		r.Fault, r.Lives, r.Ended = before.Fault, before.Lives, before.Ended
-		return nil
 	})
 	if err := errors.Join(err, withdrawn); err != nil {
 		return err

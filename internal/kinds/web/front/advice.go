@@ -42,11 +42,10 @@ func followAdvice(ctx context.Context, l kind.Leader, s kind.State) error {
 		if err != nil && !errors.Is(err, acme.ErrUnsupported) {
 			l.Log.Warn("cannot ask when to renew a certificate", "host", host, "error", err)
 		}
-		err = key.Update(ctx, l.Store, func(all *records) error {
+		err = key.Change(ctx, l.Store, func(all *records) {
 			if r, found := (*all)[host]; found {
 				(*all)[host] = r.advised(advice, l.Now())
 			}
-			return nil
 		})
 		if err != nil {
 			return err

@@ -9,17 +9,18 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
 
 // keeper keeps the certificates while its controller leads.
 type keeper struct {
-	due chan struct{} // holds one value when a certificate is to be ordered
+	due wake.Signal // holds one value when a certificate is to be ordered
 }
 
 func newKeeper(kind.Controller) kind.Keeper {
-	k := keeper{make(chan struct{}, 1)}
+	k := keeper{wake.New()}
 	return kind.Keeper{Key: key, Secrets: []string{thumbprintSecret}, Pass: k.pass, Work: k.work, Warnings: warnings}
 }
 
@@ -31,10 +32,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 	}
 	errs = append(errs, signMissing(ctx, l, s), forgetUnused(ctx, l, s))
 	if len(orders(s)) > 0 || len(needAdvice(s)) > 0 {
-		select {
-		case k.due <- struct{}{}:
-		default:
-		}
+		k.due.Send()
 	}
 	return nil, errors.Join(errs...)
 }
@@ -78,12 +76,11 @@ func sign(ctx context.Context, l kind.Leader, host string, ordered bool) (r reco
 
 // note stores the records of new certificates.
 func note(ctx context.Context, store kind.Store, news records) error {
-	return key.Update(ctx, store, func(all *records) error {
+	return key.Change(ctx, store, func(all *records) {
 		if *all == nil {
 			*all = records{}
 		}
 		maps.Copy(*all, news)
-		return nil
 	})
 }
 
@@ -97,10 +94,7 @@ func forgetUnused(ctx context.Context, l kind.Leader, s kind.State) error {
 			continue
 		}
 		// The record goes first. If it outlived the secret, a host that comes back would get no new one.
-		err := key.Update(ctx, l.Store, func(all *records) error {
-			delete(*all, host)
-			return nil
-		})
+		err := key.Change(ctx, l.Store, func(all *records) { delete(*all, host) })
 		if err == nil {
 			err = l.Store.Put(ctx, api.SecretsPrefix+secretOf(host), nil)
 		}
@@ -139,16 +133,11 @@ func answers(s kind.State) bool {
 
 // work orders certificates, one after the other, until ctx ends.
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-k.due:
-		}
+	return k.due.Serve(ctx, func() {
 		if err := orderDue(ctx, l); err != nil && ctx.Err() == nil {
 			l.Log.Warn("cannot update the certificates of hosts, retrying", "error", err)
 		}
-	}
+	})
 }
 
 // orderDue orders the certificates that are due, and stores them or their failures. Then it asks about the others.
@@ -195,12 +184,11 @@ func keep(ctx context.Context, store kind.Store, host string, c certificate, r r
 
 // noteFailure keeps the host's certificate, and says when to try again.
 func noteFailure(ctx context.Context, l kind.Leader, host string, from issuer, problem error) error {
-	return key.Update(ctx, l.Store, func(all *records) error {
+	return key.Change(ctx, l.Store, func(all *records) {
 		if r, found := (*all)[host]; found {
 			count := r.failed(from).Count + 1
 			r.Failure = failure{Issuer: from.hash(), Count: count, Next: l.Now().Add(pauseAfter(count)), Problem: explain(problem)}
 			(*all)[host] = r
 		}
-		return nil
 	})
 }

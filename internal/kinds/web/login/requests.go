@@ -74,8 +74,7 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 		return k.c.Unavailable(r.Context(), err)
 	}
 	k.c.Record(r, "link for the login of %s created", user.Name)
-	httpbody.WriteJSON(w, http.StatusOK, link)
-	return nil
+	return httpbody.OK(w, link)
 }
 
 // postLogout ends the sessions and the links of one user, or of all.
@@ -101,6 +100,5 @@ func (k keeper) postLogout(w http.ResponseWriter, r *http.Request) error {
 		return k.c.Unavailable(r.Context(), err)
 	}
 	k.c.Record(r, "sessions of %.260q ended", cmp.Or(req.Name, "all users"))
-	httpbody.WriteJSON(w, http.StatusOK, out)
-	return nil
+	return httpbody.OK(w, out)
 }

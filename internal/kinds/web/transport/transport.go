@@ -51,10 +51,7 @@ func pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error)
 			return nil, err
 		}
 	}
-	err := Key.Update(ctx, l.Store, func(stored *Progress) error {
-		*stored = reached
-		return nil
-	})
+	err := Key.Change(ctx, l.Store, func(stored *Progress) { *stored = reached })
 	if err != nil {
 		return nil, fmt.Errorf("store the stack's step to TLS: %w", err)
 	}
@@ -100,7 +97,7 @@ func isOld(n api.NodeRecord) bool {
 // upgraded reports whether all nodes are known to speak TLS. A silent one may be old.
 func upgraded(expected []api.Identity, live kind.Nodes) bool {
 	for _, n := range expected {
-		if _, responds := live.Node(n.Name); !responds {
+		if !live.Live(n.Name) {
 			return false
 		}
 	}
