@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/nodeauth"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
@@ -108,7 +110,7 @@ func TestBadAccessRequests(t *testing.T) {
 		`is of \"root\", want \"user:`:    {Name: "alice", Role: api.Viewer, Seconds: 3600},
 		"access cannot last 10000h0m0s: ": {Name: "alice", Role: api.Viewer, Seconds: 36_000_000},
 	} {
-		csr, _, err := pki.NewRequest(rootUser)
+		csr, _, err := pki.NewRequest(nodeauth.RootUser)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +128,7 @@ func TestLogsOfANode(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	admin := c.admin()
-	worker := testNode(api.RoleWorker, 1, 20)
+	worker := controllertest.Node(api.RoleWorker, 1, 20)
 	read := func() (string, error) {
 		var text strings.Builder
 		err := admin.Logs(t.Context(), api.LogsRequest{Node: worker.Name, Units: []string{"x.service"}, Lines: 3}, &text)

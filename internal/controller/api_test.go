@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/server"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
@@ -19,14 +21,14 @@ func TestWhoMayUseTheAPI(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	worker := testNode(api.RoleWorker, 1, 20)
+	worker := controllertest.Node(api.RoleWorker, 1, 20)
 	node, _ := c.join(worker)
 	paths := []struct {
 		method, path string
 		body         any
 	}{
 		{http.MethodPost, api.PathJoin, api.JoinRequest{Identity: worker}},
-		{http.MethodPut, api.PathDeployment, api.DeployRequest{Deployment: testDeployment(2, 3), Secrets: testSecrets}},
+		{http.MethodPut, api.PathDeployment, api.DeployRequest{Deployment: controllertest.Deployment(2, 3), Secrets: testSecrets}},
 		{http.MethodGet, api.PathAssignments, nil},
 		{http.MethodGet, api.PathStatus, nil},
 		{http.MethodGet, api.PathEvents, nil},
@@ -40,8 +42,8 @@ func TestWhoMayUseTheAPI(t *testing.T) {
 		cert pki.Pair
 		want [8]int
 	}{
-		"admin":      {c.issue("admin", orgAdmin), [8]int{403, 200, 200, 200, 200, 200, 200, 409}},
-		"bootstrap":  {c.issue("bootstrap-worker", orgBootstrap), [8]int{400, 403, 403, 403, 403, 403, 403, 403}},
+		"admin":      {c.issue("admin", server.OrgAdmin), [8]int{403, 200, 200, 200, 200, 200, 200, 409}},
+		"bootstrap":  {c.issue("bootstrap-worker", server.OrgBootstrap), [8]int{400, 403, 403, 403, 403, 403, 403, 403}},
 		"worker":     {node, [8]int{403, 403, 403, 403, 403, 403, 403, 403}},
 		"data":       {c.issue("data-1", "devctl:data"), [8]int{403, 403, 403, 403, 403, 403, 403, 403}},
 		"main":       {c.issue("main-1", "devctl:main"), [8]int{403, 403, 403, 403, 403, 403, 403, 403}},
@@ -69,7 +71,7 @@ func TestWhoMayUseTheAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	foreign, err := other.Issue(pki.Profile{CommonName: "admin", Organization: orgAdmin, Client: true}, time.Now())
+	foreign, err := other.Issue(pki.Profile{CommonName: "admin", Organization: server.OrgAdmin, Client: true}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,8 +88,8 @@ func TestBadRequests(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	admin := c.issue("admin", orgAdmin)
-	valid := api.DeployRequest{Deployment: testDeployment(2, 3), Secrets: testSecrets}
+	admin := c.issue("admin", server.OrgAdmin)
+	valid := api.DeployRequest{Deployment: controllertest.Deployment(2, 3), Secrets: testSecrets}
 	change := func(f func(*api.DeployRequest)) api.DeployRequest {
 		r := valid
 		f(&r)
@@ -104,7 +106,7 @@ func TestBadRequests(t *testing.T) {
 		"no JSON":       {request{method: "PUT", path: api.PathDeployment, body: "x"}, 400, "cannot read the request: invalid character 'x'"},
 		"unknown field": {request{method: "PUT", path: api.PathDeployment, body: `{"deploymint":{}}`}, 400, `unknown field \"deploymint\"`},
 		"two values":    {request{method: "PUT", path: api.PathDeployment, body: `{} {}`}, 400, "unexpected data after the JSON value"},
-		"too large":     {request{method: "PUT", path: api.PathDeployment, body: `{"secrets":{"a":"` + strings.Repeat("a", maxBody) + `"}}`}, 413, "the request has more than 4194304 bytes"},
+		"too large":     {request{method: "PUT", path: api.PathDeployment, body: `{"secrets":{"a":"` + strings.Repeat("a", server.MaxBody) + `"}}`}, 413, "the request has more than 4194304 bytes"},
 		"other version": {request{method: "GET", path: api.PathStatus, header: map[string]string{api.VersionHeader: "99.0.0"}}, 426, "Upgrade the controller"},
 		"no version":    {request{method: "GET", path: api.PathStatus, header: map[string]string{api.VersionHeader: ""}}, 400, "devctl says no version"},
 		"bad number":    {request{method: "GET", path: api.PathEvents + "?after=soon"}, 400, `after=\"soon\" is not a sequence number`},
@@ -113,7 +115,7 @@ func TestBadRequests(t *testing.T) {
 		"no nodes": {request{method: "PUT", path: api.PathDeployment, body: change(func(r *api.DeployRequest) { r.Deployment.Nodes = nil })},
 			400, "the deployment has no nodes"},
 		"a node twice": {request{method: "PUT", path: api.PathDeployment, body: change(func(r *api.DeployRequest) {
-			r.Deployment.Nodes = []api.Identity{testNode(api.RoleData, 1, 100), testNode(api.RoleData, 1, 100)}
+			r.Deployment.Nodes = []api.Identity{controllertest.Node(api.RoleData, 1, 100), controllertest.Node(api.RoleData, 1, 100)}
 		})}, 400, `the deployment contains node \"data-1\" twice`},
 		"a secret's name": {request{method: "PUT", path: api.PathDeployment, body: change(func(r *api.DeployRequest) { r.Secrets = map[string]string{"../deployment": "x"} })},
 			400, `invalid secret name \"../deployment\"`},
@@ -144,13 +146,13 @@ func TestQuestionForUnknownFields(t *testing.T) {
 	if _, err := cli.Assignments(t.Context()); err != nil { // this waits for the controller
 		t.Fatal(err)
 	}
-	if field := cli.UnknownField(t.Context(), testDeployment(2, 3)); field != "" {
+	if field := cli.UnknownField(t.Context(), controllertest.Deployment(2, 3)); field != "" {
 		t.Errorf("the controller does not know %q", field)
 	}
 	if now, err := cli.Assignments(t.Context()); err != nil || now.Deployment != nil {
 		t.Errorf("after the question, the deployment is %+v: %v", now.Deployment, err)
 	}
-	got, err := c.do(request{method: "PUT", path: api.PathDeployment, cert: c.issue("admin", orgAdmin), body: `{"deployment":{"services":[{"gpus":1}]}}`})
+	got, err := c.do(request{method: "PUT", path: api.PathDeployment, cert: c.issue("admin", server.OrgAdmin), body: `{"deployment":{"services":[{"gpus":1}]}}`})
 	refusal := &api.Error{Status: got.status}
 	if err := errors.Join(err, json.Unmarshal([]byte(got.body), refusal)); err != nil || api.RefusedField(refusal) != "gpus" {
 		t.Errorf("the answer to an unknown field is %d %s: %v", got.status, got.body, err)
@@ -163,7 +165,7 @@ func TestDeploymentThatWouldLoseData(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	cli := c.admin()
-	d := testDeployment(2, 3)
+	d := controllertest.Deployment(2, 3)
 	if _, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
 	}
@@ -175,7 +177,7 @@ func TestDeploymentThatWouldLoseData(t *testing.T) {
 		t.Errorf("deploying gives %v", err)
 	}
 	root := c.etcd(c.load("controller"))
-	if secret := get(t, root, "/devctl/v1/secrets/"+api.SecretStats); secret != "stats" {
+	if secret := controllertest.Get(t, root, "/devctl/v1/secrets/"+api.SecretStats); secret != "stats" {
 		t.Errorf("the secret of the refused deployment was stored: %q", secret)
 	}
 }
@@ -185,7 +187,7 @@ func TestJoin(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	node := func(role api.Role, n, base int, change func(*api.Identity)) api.Identity {
-		id := testNode(role, n, base)
+		id := controllertest.Node(role, n, base)
 		if change != nil {
 			change(&id)
 		}
@@ -198,10 +200,10 @@ func TestJoin(t *testing.T) {
 		}
 		return text
 	}
-	alive, _ := c.join(testNode(api.RoleData, 7, 100))
-	startAgent(t, c, testNode(api.RoleData, 7, 100), alive)
+	alive, _ := c.join(controllertest.Node(api.RoleData, 7, 100))
+	startAgent(t, c, controllertest.Node(api.RoleData, 7, 100), alive)
 	poll.Until(t, "data-7 is there", func() error { return hasKey(c.etcd(c.load("controller")), "/devctl/v1/nodes/data-7") })
-	if _, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: testDeployment(2, 3), Secrets: testSecrets}); err != nil {
+	if _, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: controllertest.Deployment(2, 3), Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
 	}
 	cases := map[string]struct {
@@ -243,7 +245,7 @@ func TestJoin(t *testing.T) {
 		if text == "" {
 			text = csr(tc.id.Name)
 		}
-		got, err := c.do(request{method: "POST", path: api.PathJoin, from: from, cert: c.issue(holder, orgBootstrap), body: api.JoinRequest{Identity: tc.id, CSR: text}})
+		got, err := c.do(request{method: "POST", path: api.PathJoin, from: from, cert: c.issue(holder, server.OrgBootstrap), body: api.JoinRequest{Identity: tc.id, CSR: text}})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -259,7 +261,7 @@ func TestOldSecretsGo(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	d := testDeployment(2, 3)
+	d := controllertest.Deployment(2, 3)
 	d.Services = []api.Service{{Name: "web", Environment: map[string]string{"TOKEN": "${secret:app-web-TOKEN-2}"}}}
 	secrets := maps.Clone(testSecrets)
 	secrets["app-web-TOKEN-1"], secrets["app-web-TOKEN-2"] = "old", "new"
@@ -267,10 +269,10 @@ func TestOldSecretsGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	root := c.etcd(c.load("controller"))
-	if secret := get(t, root, "/devctl/v1/secrets/app-web-TOKEN-2"); secret != "new" {
+	if secret := controllertest.Get(t, root, "/devctl/v1/secrets/app-web-TOKEN-2"); secret != "new" {
 		t.Errorf("the secret of the service is %q", secret)
 	}
-	if secret := get(t, root, "/devctl/v1/secrets/"+api.SecretRedisAdmin); secret != testSecrets[api.SecretRedisAdmin] {
+	if secret := controllertest.Get(t, root, "/devctl/v1/secrets/"+api.SecretRedisAdmin); secret != testSecrets[api.SecretRedisAdmin] {
 		t.Errorf("the secret of Redis is %q", secret)
 	}
 	if err := hasKey(root, "/devctl/v1/secrets/app-web-TOKEN-1"); err == nil {

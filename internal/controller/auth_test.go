@@ -12,25 +12,14 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/nodeauth"
+	"devctl/internal/controller/server"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
-
-func get(t *testing.T, cli *clientv3.Client, key string) string {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
-	defer cancel()
-	resp, err := cli.Get(ctx, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(resp.Kvs) == 0 {
-		return ""
-	}
-	return string(resp.Kvs[0].Value)
-}
 
 func hasKey(cli *clientv3.Client, key string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -62,8 +51,8 @@ func TestWhoMayDoWhatInEtcd(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	worker, _ := c.join(testNode(api.RoleWorker, 1, 20))
-	data, _ := c.join(testNode(api.RoleData, 1, 100))
+	worker, _ := c.join(controllertest.Node(api.RoleWorker, 1, 20))
+	data, _ := c.join(controllertest.Node(api.RoleData, 1, 100))
 	c.authOn()
 	holders := []string{"root", "worker-1", "data-1", "main-1"}
 	clients := map[string]*clientv3.Client{
@@ -87,7 +76,7 @@ func TestWhoMayDoWhatInEtcd(t *testing.T) {
 		{discovery.ElectionKey + "/1", [4]string{"rw", "-", "-", "-"}},
 		{discovery.EndpointKey, [4]string{"rw", "rw", "-", "-"}},
 		{discovery.EndpointPrefix + "1", [4]string{"rw", "r", "-", "-"}},
-		{eventKey(1), [4]string{"rw", "-", "-", "-"}},
+		{discovery.EventsPrefix + "0000000000000001", [4]string{"rw", "-", "-", "-"}},
 		{discovery.ToldKey, [4]string{"rw", "-", "-", "-"}},
 		{rediscluster.Key.String(), [4]string{"rw", "-", "-", "-"}},
 		{discovery.SecretKey(api.SecretRedisAdmin), [4]string{"rw", "-", "r", "-"}},
@@ -155,17 +144,17 @@ func TestStrangersGetNothingFromEtcd(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	c.authOn()
-	other, err := pki.NewAuthority(testStack, time.Now())
+	other, err := pki.NewAuthority(controllertest.Stack, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	foreign, err := other.Issue(pki.Profile{CommonName: rootUser, Organization: "devctl:controller", Client: true}, time.Now())
+	foreign, err := other.Issue(pki.Profile{CommonName: nodeauth.RootUser, Organization: "devctl:controller", Client: true}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	strangers := map[string]*clientv3.Client{
-		"admin":               c.etcd(c.issue("admin", orgAdmin)),
-		"bootstrap":           c.etcd(c.issue("bootstrap-data", orgBootstrap)),
+		"admin":               c.etcd(c.issue("admin", server.OrgAdmin)),
+		"bootstrap":           c.etcd(c.issue("bootstrap-data", server.OrgBootstrap)),
 		"a node never joined": c.etcd(c.issue("data-9", "devctl:data")),
 		"another stack's":     c.etcd(foreign),
 	}
@@ -199,14 +188,14 @@ func TestAuthIsRepaired(t *testing.T) {
 	c.authOn()
 	stop()
 	root := c.etcd(c.load("controller"))
-	con := &controller{etcd: root, mains: c.mains}
+	con := c.registry()
 	if _, err := root.RoleGrantPermission(t.Context(), "node-main-1", discovery.DeploymentKey, "", clientv3.PermissionType(clientv3.PermReadWrite)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := root.RoleRevokePermission(t.Context(), "node-main-1", discovery.NodeKey("main-1"), ""); err != nil {
 		t.Fatal(err)
 	}
-	if err := con.ensureNodeUser(t.Context(), "main-1", api.RoleMain, laterRelease); err != nil {
+	if err := con.Bootstrap(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	main1 := c.etcd(c.issue("main-1", "devctl:main"))
@@ -220,7 +209,7 @@ func TestAuthIsRepaired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := con.ensureNodeUser(t.Context(), "main-1", api.RoleMain, laterRelease); err != nil {
+	if err := con.Bootstrap(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	after, err := root.AuthStatus(t.Context())

@@ -21,6 +21,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/controller/controllertest"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/redis"
 	"devctl/test/poll"
@@ -100,7 +101,7 @@ func TestBackups(t *testing.T) {
 	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
 	pid := os.Getpid()
-	node := testNode(api.RoleData, 1, 100)
+	node := controllertest.Node(api.RoleData, 1, 100)
 	node.Address = fmt.Sprintf("127.%d.%d.101", 50+pid%50, pid/50%250)
 	address := fmt.Sprintf("%s:%d", node.Address, api.RedisPort(1))
 	data := startRedis(t, address)
@@ -116,7 +117,7 @@ func TestBackups(t *testing.T) {
 	cli := c.admin()
 	cert, _ := c.join(node)
 	startAgent(t, c, node, cert)
-	d := testDeployment(0, 0)
+	d := controllertest.Deployment(0, 0)
 	d.Nodes = []api.Identity{node}
 	d.Redis = api.RedisSpec{Shards: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
 	d.Balancer.Instances = 0
@@ -252,14 +253,14 @@ func TestBackups(t *testing.T) {
 	if _, err := cli.Shard(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "is not completely restored, so a new backup would be partial") {
 		t.Errorf("a shard with half of its data gives %v", err)
 	}
-	other, err := store.Write(t.Context(), backup.Name(noon), 0, bytes.NewReader(whole))
+	other, err := store.Write(t.Context(), backup.Name(controllertest.Noon), 0, bytes.NewReader(whole))
 	if err == nil {
-		err = store.Finish(t.Context(), backup.Info{Name: backup.Name(noon), Time: noon, Shards: []backup.File{other}})
+		err = store.Finish(t.Context(), backup.Info{Name: backup.Name(controllertest.Noon), Time: controllertest.Noon, Shards: []backup.File{other}})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = cli.Restore(t.Context(), api.RestoreRequest{Backup: backup.Name(noon)})
+	_, err = cli.Restore(t.Context(), api.RestoreRequest{Backup: backup.Name(controllertest.Noon)})
 	if err == nil || !strings.Contains(err.Error(), "backup "+all[0].Name+" is not completely restored, so no other one can be restored") {
 		t.Errorf("a restore of another backup gives %v", err)
 	}
@@ -303,7 +304,7 @@ func TestBackups(t *testing.T) {
 	if _, err := cli.Shard(t.Context(), 1); err == nil || !strings.Contains(err.Error(), "shard 2 does not exist: the stack has 1") {
 		t.Errorf("a shard that does not exist gives %v", err)
 	}
-	name := backup.Name(noon)
+	name := backup.Name(controllertest.Noon)
 	send := func(last bool) error {
 		return cli.Keys(t.Context(), api.KeysRequest{Backup: name, Keys: keys, Last: last}, func() (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(saved.Bytes())), nil
@@ -412,7 +413,7 @@ func TestBackupsByMostClocks(t *testing.T) {
 		return st, done, err
 	})
 	cli := c.admin()
-	d := testDeployment(2, 3)
+	d := controllertest.Deployment(2, 3)
 	d.Backups = api.BackupSpec{Minutes: 30, Keep: 2}
 	var others []*testAgent
 	for _, n := range d.Nodes {

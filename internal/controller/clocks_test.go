@@ -6,48 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/status"
 )
-
-func TestClocks(t *testing.T) {
-	t.Parallel()
-	names := []string{"main-1", "main-2", "main-3", "data-1"}
-	for name, tc := range map[string]struct {
-		beats  [][]time.Duration // how far each node's clock is ahead of the leader's, in each round
-		before map[string]time.Duration
-		want   map[string]time.Duration
-	}{
-		"all are right":            {beats: [][]time.Duration{{0, -time.Second, -2 * time.Second, 0}}},
-		"an hour ahead":            {beats: [][]time.Duration{{0, 0, 0, time.Hour}}, want: map[string]time.Duration{"data-1": time.Hour}},
-		"an hour behind":           {beats: [][]time.Duration{{0, 0, 0, -time.Hour}}, want: map[string]time.Duration{"data-1": -time.Hour}},
-		"the leader's":             {beats: [][]time.Duration{{0, -time.Hour, -time.Hour, -time.Hour}}, want: map[string]time.Duration{"main-1": time.Hour}},
-		"one late heartbeat":       {beats: [][]time.Duration{{0, 0, 0, 0}, {0, 0, 0, -time.Minute}}},
-		"it jumps":                 {beats: [][]time.Duration{{0, 0, 0, 0}, {0, 0, 0, time.Minute}}, want: map[string]time.Duration{"data-1": time.Minute}},
-		"it jumps, and is set":     {beats: [][]time.Duration{{0, 0, 0, time.Minute}, {0, 0, 0, 0}, {0, 0, 0, 0}}},
-		"nearly as it was":         {beats: [][]time.Duration{{0, 0, 0, time.Hour}}, before: map[string]time.Duration{"data-1": time.Hour - time.Second}, want: map[string]time.Duration{"data-1": time.Hour - time.Second}},
-		"most have not been heard": {beats: [][]time.Duration{{0, time.Hour}}, before: map[string]time.Duration{"main-2": time.Hour}, want: map[string]time.Duration{"main-2": time.Hour}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var c clocks
-			var nodes []api.NodeRecord
-			for _, n := range names {
-				nodes = append(nodes, api.NodeRecord{Identity: api.Identity{Name: n}})
-			}
-			for _, ahead := range tc.beats {
-				for i := range ahead {
-					nodes[i].LastHeartbeat = noon.Add(ahead[i])
-					c.hear(nodes[i], noon)
-				}
-			}
-			if diff := cmp.Diff(tc.want, c.wrong(nodes, tc.before)); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
-		})
-	}
-}
 
 // TestWrongClock sets the clock of a worker an hour ahead. The status must name it, and nothing else may change.
 func TestWrongClock(t *testing.T) {
@@ -55,7 +17,7 @@ func TestWrongClock(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	cli := c.admin()
-	d := testDeployment(2, 3)
+	d := controllertest.Deployment(2, 3)
 	agents := startAgents(t, c, d.Nodes)
 	if _, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
@@ -69,7 +31,7 @@ func TestWrongClock(t *testing.T) {
 	set(time.Hour)
 	st := eventuallyStatus(t, cli, func(st api.Status) error {
 		for _, late := range []time.Duration{0, time.Second, -time.Second} { // as heartbeats are on a busy machine
-			if !st.Healthy && slices.Equal(st.Problems, []string{clockProblem("worker-2", time.Hour-late)}) {
+			if !st.Healthy && slices.Equal(st.Problems, []string{status.ClockProblem("worker-2", time.Hour-late)}) {
 				return nil
 			}
 		}

@@ -22,6 +22,12 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/version"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/fleet"
+	"devctl/internal/controller/nodeauth"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/snapshots"
+	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/etcd/snapshot"
@@ -49,22 +55,20 @@ type cluster struct {
 	console   string   // and of its console
 	snapshots snapshot.Dir
 	backups   backup.Place
-	workers   Workers
+	workers   fleet.Workers
 }
-
-const testStack = "test"
 
 // newCluster starts etcd members, but no controller yet. The flags are for etcd.
 func newCluster(t *testing.T, size int, flags ...string) *cluster {
 	t.Helper()
-	ca, err := pki.NewAuthority(testStack, time.Now())
+	ca, err := pki.NewAuthority(controllertest.Stack, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &cluster{t: t, ca: ca, dir: t.TempDir()}
 	c.store("ca", ca)
 	c.store("etcd", c.issue("etcd", "devctl:etcd"))
-	c.store("controller", c.issue(rootUser, "devctl:controller"))
+	c.store("controller", c.issue(nodeauth.RootUser, "devctl:controller"))
 	file := func(name string) string { return filepath.Join(c.dir, name) }
 	for i := range size {
 		m := etcdtest.New(t, fmt.Sprintf("main-%d", i+1))
@@ -84,11 +88,11 @@ func newCluster(t *testing.T, size int, flags ...string) *cluster {
 		m.Start()
 	}
 	cli := c.etcd(c.load("controller"))
-	con := &controller{etcd: cli, mains: c.mains}
-	defer con.probes.Close()
+	con := &store.Store{Etcd: cli, Mains: c.mains}
+	defer con.Close()
 	poll.Until(t, "all members of etcd serve", func() error {
-		all, err := con.members(t.Context())
-		if err == nil && slices.ContainsFunc(all, func(m member) bool { return !m.healthy }) {
+		all, err := con.Members(t.Context())
+		if err == nil && slices.ContainsFunc(all, func(m store.Member) bool { return !m.Healthy }) {
 			return fmt.Errorf("they are %+v", all)
 		}
 		return err
@@ -176,13 +180,13 @@ func (c *cluster) control(main int, reconcile rediscluster.Reconcile) (stop func
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	backups := func(api.BackupSpec) backup.Place { return c.backups }
-	var kept Snapshots
+	var kept snapshots.Place
 	if c.snapshots != "" {
 		kept = c.snapshots
 	}
 	go func() {
 		ended <- run(ctx, Config{
-			Identity: api.Identity{Stack: testStack, Name: fmt.Sprintf("main-%d", main), Role: api.RoleMain, Zone: "a", Address: "127.0.0.1"},
+			Identity: api.Identity{Stack: controllertest.Stack, Name: fmt.Sprintf("main-%d", main), Role: api.RoleMain, Zone: "a", Address: "127.0.0.1"},
 			Mains:    c.mains, EtcdEndpoints: c.endpoints, CADir: c.dir, CertDir: c.dir, Snapshots: kept, Backups: backups, Workers: c.workers,
 			Log: slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("main", main), scaleInterval: 300 * time.Millisecond,
 		}, l, listen, func(con kind.Controller) []kind.Keeper {
@@ -329,32 +333,13 @@ func wholeRedis() rediscluster.Reconcile {
 	}
 }
 
-// testDeployment returns the default stack's deployment, on loopback addresses.
-func testDeployment(workers, data int) api.Deployment {
-	d := api.Deployment{
-		Stack:    testStack,
-		Redis:    api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000},
-		Balancer: api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020},
-		Endpoint: api.EndpointSpec{Address: "198.18.0.10", Prefix: 24, RouterID: 7},
-		Images:   api.ServiceImages{Redis: "redis:1", HAProxy: "haproxy:1", Keepalived: "keepalived:1"},
-	}
-	add := func(role api.Role, count, base int) {
-		for i := range count {
-			d.Nodes = append(d.Nodes, testNode(role, i+1, base))
-		}
-	}
-	add(api.RoleData, data, 100)
-	add(api.RoleMain, 1, 10)
-	add(api.RoleWorker, workers, 20)
-	return d
-}
-
-func testNode(role api.Role, n, base int) api.Identity {
-	return api.Identity{Stack: testStack, Role: role, Name: fmt.Sprintf("%s-%d", role, n),
-		Zone: string(rune('a' + (n-1)%3)), Address: fmt.Sprintf("127.0.0.%d", base+n)}
-}
-
 var testSecrets = map[string]string{
 	api.SecretRedisAdmin: "geheim", api.SecretRedisApp: "app", api.SecretRedisCheck: "check",
 	api.SecretRedisReplication: "repl", api.SecretStats: "stats",
+}
+
+// registry returns the users of nodes, as a controller without its loops has them.
+func (c *cluster) registry() *nodeauth.Registry {
+	db := &store.Store{Etcd: c.etcd(c.load("controller")), Mains: c.mains, Log: slog.New(slog.DiscardHandler)}
+	return &nodeauth.Registry{Backend: server.Backend{Store: db}}
 }

@@ -10,10 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"devctl/api"
 	"devctl/internal/console"
+	"devctl/internal/controller/controllertest"
 	"devctl/test/poll"
 )
 
@@ -66,7 +65,7 @@ func TestConsoleHost(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCluster(t, 1), t.Context()
 	c.control(1, wholeRedis())
-	admin, d := c.admin(), testDeployment(1, 3)
+	admin, d := c.admin(), controllertest.Deployment(1, 3)
 	want := func(user []*http.Cookie, request, body string, status int, text string) {
 		t.Helper()
 		method, path, _ := strings.Cut(request, " ")
@@ -83,7 +82,7 @@ func TestConsoleHost(t *testing.T) {
 	} {
 		s.Name, s.Image, s.Instances = "web", "web:1", 1
 		d.Services = []api.Service{s}
-		if _, err := admin.Deploy(ctx, api.DeployRequest{Deployment: d, Secrets: testSecrets}); !refused(err, http.StatusConflict, text) {
+		if _, err := admin.Deploy(ctx, api.DeployRequest{Deployment: d, Secrets: testSecrets}); !controllertest.Refused(err, http.StatusConflict, text) {
 			t.Errorf("%+v: %v, want %s", s, err, text)
 		}
 	}
@@ -139,7 +138,7 @@ func TestViewersSeeNoSecrets(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCluster(t, 1), t.Context()
 	c.control(1, wholeRedis())
-	admin, viewer, d := c.admin(), c.grant("alice", api.Viewer), testDeployment(1, 3)
+	admin, viewer, d := c.admin(), c.grant("alice", api.Viewer), controllertest.Deployment(1, 3)
 	startAgents(t, c, d.Nodes)
 	for n := 1; n <= 2; n++ {
 		hidden := fmt.Sprint("hidden-", n)
@@ -177,43 +176,8 @@ func TestViewersSeeNoSecrets(t *testing.T) {
 	for query, status := range map[string]int{
 		"": 400, "service=web&unit=a": 400, "service=web&lines=1001": 400, "service=db": 404, "node=x": 404,
 	} {
-		if _, err := viewer.Relay(ctx, http.MethodGet, api.PathJournal+"?"+query, nil); !refused(err, status, "") {
+		if _, err := viewer.Relay(ctx, http.MethodGet, api.PathJournal+"?"+query, nil); !controllertest.Refused(err, status, "") {
 			t.Errorf("the journal for %q: %v, want %d", query, err, status)
-		}
-	}
-}
-
-func TestChangesBetween(t *testing.T) {
-	t.Parallel()
-	origin := &api.Origin{Image: &api.Pin{Name: "postgres:17"}}
-	before := []api.Service{{Name: "db", Image: "a", Origin: origin, Instances: 1}, {Name: "old"}, {Name: "same"}}
-	after := []api.Service{
-		{Name: "db", Image: "b", Origin: origin, Instances: 2, Environment: map[string]string{"EMPTY": ""}},
-		{Name: "new", Image: "new:1"}, {Name: "same", Control: api.Control{Restarted: "1"}},
-	}
-	want := []api.ServiceChange{
-		{Service: "db", Action: "changes", Details: []string{"environment: EMPTY", "image: another version of postgres:17", "instances: 1 → 2"}},
-		{Service: "new", Action: "adds", Details: []string{"image: new:1"}},
-		{Service: "old", Action: "removes"},
-	}
-	if diff := cmp.Diff(want, changesBetween(before, after)); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
-	}
-}
-
-func TestJournalNodes(t *testing.T) {
-	t.Parallel()
-	s := state{
-		nodes:       []api.NodeRecord{{Identity: api.Identity{Name: "a"}}, {Identity: api.Identity{Name: "b"}}},
-		assignments: []api.Assignment{{Node: "a", Service: "web"}, {Node: "lost", Service: "web"}},
-		units:       map[string]map[string]api.UnitStatus{"b": {"etcd.service": {}}},
-	}
-	for choice, want := range map[journalChoice]string{
-		{service: "web"}: "[a]", {service: "task"}: "[a b]", {unit: "etcd.service"}: "[b]",
-		{service: "web", node: "b"}: "[b]", {node: "lost"}: "[]",
-	} {
-		if got, _ := choice.nodes(s); fmt.Sprint(got) != want {
-			t.Errorf("%+v asks %v, want %s", choice, got, want)
 		}
 	}
 }

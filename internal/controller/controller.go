@@ -1,33 +1,35 @@
 // Package controller is the daemon of main nodes. Every controller serves the HTTPS API from the data in etcd. One of
 // them is elected as the leader. It turns the deployment and the reports of the nodes into assignments, runs the
-// keepers of the kinds, and writes events for users.
+// keepers of the kinds, and writes events for users. This package connects the ones below it, and has the leader's loop.
 //
 // A controller changes something only after an answer from etcd's quorum. A leader that was replaced cannot write,
-// because every write is conditional on its election.
+// because every write is conditional on its election: see store.Term.
 package controller
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/controller/access"
+	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/imagerelay"
+	"devctl/internal/controller/nodeauth"
+	"devctl/internal/controller/relay"
+	"devctl/internal/controller/scaling"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/snapshots"
+	"devctl/internal/controller/store"
+	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
@@ -48,21 +50,21 @@ type Config struct {
 	// Lifetime is that of the certificates that nodes get; zero means the usual one.
 	Lifetime time.Duration
 	// Snapshots is where the leader stores snapshots of etcd; nil for nowhere.
-	Snapshots Snapshots
+	Snapshots snapshots.Place
 	// Backups returns where the leader stores backups. If Backups or its result is nil, there are none.
 	Backups func(api.BackupSpec) backup.Place
 	// Bucket replaces both where machines have no permissions of their own, if the deployment has a folder for backups.
-	Bucket KeyedBucket
+	Bucket snapshots.KeyedBucket
 	// Images is the bucket with the images of services; nil if there is none.
 	Images imagerelay.Open
 	// Workers is the group of elastic workers; nil if the controllers do not manage their number.
-	Workers Workers
+	Workers fleet.Workers
 	// Machines are all machines of the stack; nil if the controllers cannot replace them.
-	Machines Machines
+	Machines fleet.Machines
 	// Fleet takes the place of Workers where the controllers need a token for machines; nil elsewhere.
-	Fleet OpenFleet
+	Fleet fleet.Open
 	// Spares starts and stops spare nodes; nil if the controllers cannot.
-	Spares Spares
+	Spares scaling.Spares
 	// Ready is called once the API is served; may be nil.
 	Ready func()
 	Log   *slog.Logger
@@ -70,34 +72,31 @@ type Config struct {
 	scaleInterval time.Duration // zero means the usual one
 }
 
-// controller is what the API and the leader share. Except for seen, its fields do not change after the start.
+// controller is what the API and the leader share. Its fields do not change after the start.
 type controller struct {
-	self      api.Identity
-	mains     []api.Peer
+	server.Backend
+	config    Config
 	authority pki.Pair
-	lifetime  time.Duration // of the certificates that nodes get
-	etcd      *clientv3.Client
-	probes    discovery.Probes
-	clientTLS *tls.Config // for etcd
-	agents    http.RoundTripper
-	snapshots Snapshots
-	bucket    KeyedBucket
-	backups   func(api.BackupSpec) backup.Place
-	workers   Workers
-	machines  Machines
-	fleet     OpenFleet
-	spares    Spares
-	images    imagerelay.Relay
-	keepers   []kind.Keeper
-	leading   atomic.Bool
-	seen      lastLook
-	joining   sync.Mutex // lets workers take turns at JoinedKey; otherwise, all but one would have to try again
+	nodes     *nodeauth.Registry
+	users     access.API
+	agents    relay.Agents
+	places    snapshots.Places
+}
 
-	scaleInterval time.Duration
-
-	planned     atomic.Pointer[lastPlan]
-	assignments atomic.Pointer[map[string]*storedAssignment] // by key, as last read
-	log         *slog.Logger
+// connect creates the parts of a controller.
+func connect(config Config, db *store.Store, authority pki.Pair) *controller {
+	if config.Fleet != nil {
+		config.Workers = fleet.Group{Store: db, Open: config.Fleet}
+	}
+	b := server.Backend{Store: db, Leading: new(atomic.Bool)}
+	c := &controller{Backend: b, config: config, authority: authority}
+	c.nodes = &nodeauth.Registry{Backend: b, Authority: authority, Lifetime: config.Lifetime}
+	c.users = access.API{Backend: b, Authority: authority, Nodes: c.nodes, Visitor: c.visitor}
+	c.places = snapshots.Places{Store: db, Snapshots: config.Snapshots, Backups: config.Backups, Bucket: config.Bucket}
+	c.agents = relay.Agents{Backend: b, Transport: &http.Transport{
+		TLSClientConfig: db.TLS, ResponseHeaderTimeout: server.RequestTimeout, IdleConnTimeout: time.Minute,
+	}}
+	return c
 }
 
 // Run serves the API and takes part in the election until ctx ends, then returns nil. It returns an error only if it
@@ -140,39 +139,34 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		return err
 	}
 	defer etcd.Close()
-	con := &controller{
-		self: c.Identity, mains: c.Mains, authority: authority, lifetime: c.Lifetime, etcd: etcd, clientTLS: clientTLS, snapshots: c.Snapshots,
-		backups: c.Backups, bucket: c.Bucket, workers: c.Workers, machines: c.Machines, spares: c.Spares, log: c.Log, scaleInterval: c.scaleInterval,
-		agents: &http.Transport{TLSClientConfig: clientTLS, ResponseHeaderTimeout: requestTimeout, IdleConnTimeout: time.Minute},
-	}
-	defer con.probes.Close()
-	if c.Fleet != nil {
-		con.fleet, con.workers = c.Fleet, fleetWorkers{con}
-	}
-	con.keepers = keepers(con.forKeepers())
-	con.images = imagerelay.Relay{Controller: con.forKeepers(), Open: c.Images, RoleOf: con.roleOf}
+	db := &store.Store{Etcd: etcd, TLS: clientTLS, Self: c.Identity, Mains: c.Mains, Log: c.Log}
+	defer db.Close()
+	con := connect(c, db, authority)
+	db.Keepers = keepers(con.forKeepers())
+	router := &server.Router{Routes: con.routes(), Access: con.users.RoleOf, Log: c.Log}
 	pages := map[net.Listener]http.Handler{}
-	for port, page := range con.pages() {
+	all, secure := con.pages(router)
+	for port, page := range all {
 		l, err := listen(port)
 		if err != nil {
 			return fmt.Errorf("listen for a web page: %w", err)
 		}
 		defer l.Close()
-		if page.secure {
+		if secure[port] != nil {
 			l = con.secure(ctx, l, serverTLS)
 		}
 		pages[l] = page
 	}
 
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return con.serve(gctx, l, http.HandlerFunc(con.serveHTTP), serverTLS) })
+	g.Go(func() error { return con.Serve(gctx, l, router, serverTLS) })
 	for l, page := range pages {
-		g.Go(func() error { return con.serve(gctx, l, page, nil) })
+		g.Go(func() error { return con.Serve(gctx, l, page, nil) })
 	}
 	g.Go(func() error { return con.campaign(gctx) })
-	g.Go(func() error { return con.enroll(gctx) })
+	g.Go(func() error { return con.nodes.Enroll(gctx) })
 	g.Go(func() error { return discovery.Reap(gctx, etcd, c.Log) })
-	g.Go(func() error { return con.keepEtcd(gctx) })
+	g.Go(func() error { return upkeep.KeepSpace(db).Run(gctx, c.Log) })
 	if c.Ready != nil {
 		c.Ready() // the listener accepts connections; without a quorum, the API reports that
 	}
@@ -180,71 +174,4 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 		return err
 	}
 	return nil
-}
-
-// member is what one etcd member reports about itself.
-type member struct {
-	id      uint64
-	name    string
-	url     string // where clients reach it
-	learner bool
-	answers bool
-	healthy bool // it answers, votes, and knows a leader
-	leader  bool
-	full    bool // etcd rejects writes, because a member's database has reached its maximum size
-	// These are sizes of its database in bytes: of the file, of the part in use, and the maximum.
-	size, used, quota int64
-}
-
-// probeTimeout is the time limit for one request to one etcd member.
-const probeTimeout = time.Second
-
-// members asks each etcd member separately whether it serves. This needs no quorum, so it works even if etcd does not.
-func (c *controller) members(ctx context.Context) ([]member, error) {
-	listCtx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	list, err := c.etcd.MemberList(listCtx, clientv3.WithSerializable())
-	if err != nil {
-		return nil, fmt.Errorf("list etcd members: %w", err)
-	}
-	out := make([]member, len(list.Members))
-	var g errgroup.Group
-	for i, m := range list.Members {
-		out[i] = member{id: m.ID, name: m.Name, learner: m.IsLearner}
-		if out[i].name == "" && len(m.PeerURLs) > 0 { // added, but not started yet
-			out[i].name = c.mainAt(m.PeerURLs[0])
-		}
-		if len(m.ClientURLs) == 0 {
-			continue
-		}
-		out[i].url = m.ClientURLs[0]
-		g.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-			defer cancel()
-			st, err := c.probes.Status(ctx, c.etcd, out[i].url)
-			if err == nil {
-				out[i].answers = true
-				out[i].healthy = !m.IsLearner && st.Leader != 0 && len(st.Errors) == 0
-				out[i].leader = st.Leader == m.ID
-				out[i].full = slices.ContainsFunc(st.Errors, func(e string) bool { return strings.Contains(e, pb.AlarmType_NOSPACE.String()) })
-				out[i].size, out[i].used, out[i].quota = st.DbSize, st.DbSizeInUse, st.DbSizeQuota
-			}
-			return nil
-		})
-	}
-	return out, g.Wait()
-}
-
-// mainAt returns the name of the main node that a URL belongs to, or the URL itself.
-func (c *controller) mainAt(address string) string {
-	u, err := url.Parse(address)
-	if err != nil {
-		return address
-	}
-	for _, m := range c.mains {
-		if m.Address == u.Hostname() {
-			return m.Name
-		}
-	}
-	return address
 }

@@ -14,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/redis"
@@ -92,7 +94,7 @@ func TestDeployUntilSettled(t *testing.T) {
 	c.control(1, wholeRedis())
 	cli := c.admin()
 	events := c.events(cli)
-	d := testDeployment(2, 3)
+	d := controllertest.Deployment(2, 3)
 	agents := startAgents(t, c, d.Nodes)
 	for _, n := range d.Nodes {
 		waitEvent(t, events, n.Name+" joined (")
@@ -139,7 +141,7 @@ func TestDeployUntilSettled(t *testing.T) {
 	}
 
 	var placed api.Placement
-	if err := json.Unmarshal([]byte(get(t, c.etcd(c.load("controller")), discovery.PlacementKey)), &placed); err != nil || len(placed.Redis) != 6 || len(placed.Balancers) != 2 {
+	if err := json.Unmarshal([]byte(controllertest.Get(t, c.etcd(c.load("controller")), discovery.PlacementKey)), &placed); err != nil || len(placed.Redis) != 6 || len(placed.Balancers) != 2 {
 		t.Errorf("the placement is %+v, %v", placed, err)
 	}
 	assigned, err := cli.Assignments(t.Context())
@@ -166,8 +168,8 @@ func TestDeployUntilSettled(t *testing.T) {
 		}
 		return nil
 	})
-	cert, _ := c.join(testNode(api.RoleData, 2, 100))
-	startAgent(t, c, testNode(api.RoleData, 2, 100), cert)
+	cert, _ := c.join(controllertest.Node(api.RoleData, 2, 100))
+	startAgent(t, c, controllertest.Node(api.RoleData, 2, 100), cert)
 	waitEvent(t, events, "data-2 sends heartbeats again, after ")
 	eventuallyStatus(t, cli, settled)
 
@@ -195,9 +197,9 @@ func TestFailedUnit(t *testing.T) {
 	c.control(1, wholeRedis())
 	cli := c.admin()
 	events := c.events(cli)
-	d := testDeployment(1, 1)
+	d := controllertest.Deployment(1, 1)
 	d.Redis = api.RedisSpec{}
-	d.Nodes = []api.Identity{testNode(api.RoleWorker, 1, 20)}
+	d.Nodes = []api.Identity{controllertest.Node(api.RoleWorker, 1, 20)}
 	cert, _ := c.join(d.Nodes[0])
 	agent := startAgent(t, c, d.Nodes[0], cert)
 	agent.mu.Lock()
@@ -237,8 +239,8 @@ func TestHandover(t *testing.T) {
 	stop := c.control(1, wholeRedis())
 	cli := c.admin()
 	root := c.etcd(c.load("controller"))
-	elected := func(name string) *leader {
-		var l *leader
+	elected := func(name string) *store.Term {
+		var l *store.Term
 		poll.Until(t, name+" is elected", func() error {
 			resp, err := root.Get(t.Context(), discovery.ElectionKey+"/", clientv3.WithFirstCreate()...)
 			if err != nil {
@@ -248,21 +250,21 @@ func TestHandover(t *testing.T) {
 				return errors.New("nobody is elected, or another")
 			}
 			kv := resp.Kvs[0]
-			l = &leader{controller: &controller{etcd: root}, elected: clientv3.Compare(clientv3.CreateRevision(string(kv.Key)), "=", kv.CreateRevision)}
+			l = &store.Term{Store: &store.Store{Etcd: root}, Elected: clientv3.Compare(clientv3.CreateRevision(string(kv.Key)), "=", kv.CreateRevision)}
 			return nil
 		})
 		return l
 	}
 	old := elected("main-1")
-	if err := old.write(t.Context(), clientv3.OpPut("/test", "1")); err != nil {
+	if err := old.Write(t.Context(), clientv3.OpPut("/test", "1")); err != nil {
 		t.Fatalf("the leader cannot write: %v", err)
 	}
 	c.control(2, wholeRedis())
 	second := api.NewClient(c.apis[1:], c.clientTLS(c.issue("admin", "devctl:admin")))
 	t.Cleanup(second.Close)
 	events := c.events(second)
-	cert, _ := c.join(testNode(api.RoleWorker, 1, 20))
-	startAgent(t, c, testNode(api.RoleWorker, 1, 20), cert)
+	cert, _ := c.join(controllertest.Node(api.RoleWorker, 1, 20))
+	startAgent(t, c, controllertest.Node(api.RoleWorker, 1, 20), cert)
 	waitEvent(t, events, "worker-1 joined")
 	if h, err := cli.Health(t.Context()); err != nil || !h.Leader || h.Node != "main-1" {
 		t.Errorf("the first controller says %+v, %v", h, err)
@@ -273,12 +275,12 @@ func TestHandover(t *testing.T) {
 
 	stop()
 	elected("main-2")
-	if err := old.write(t.Context(), clientv3.OpPut("/test", "2")); !errors.Is(err, errDeposed) {
-		t.Errorf("the old leader's write gives %v, want %v", err, errDeposed)
+	if err := old.Write(t.Context(), clientv3.OpPut("/test", "2")); !errors.Is(err, store.ErrDeposed) {
+		t.Errorf("the old leader's write gives %v, want %v", err, store.ErrDeposed)
 	}
 	c.apis = c.apis[1:]
-	cert, _ = c.join(testNode(api.RoleWorker, 2, 20))
-	startAgent(t, c, testNode(api.RoleWorker, 2, 20), cert)
+	cert, _ = c.join(controllertest.Node(api.RoleWorker, 2, 20))
+	startAgent(t, c, controllertest.Node(api.RoleWorker, 2, 20), cert)
 	waitEvent(t, events, "worker-2 joined")
 	checkSequence(t, events())
 	if count := len(slices.DeleteFunc(events(), func(e api.Event) bool { return !strings.HasPrefix(e.Message, "worker-1 joined") })); count != 1 {
@@ -339,12 +341,12 @@ func TestConfirm(t *testing.T) {
 		}
 		return api.RedisStatus{}, nil, nil
 	})
-	if _, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: testDeployment(2, 3), Secrets: testSecrets}); err != nil {
+	if _, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: controllertest.Deployment(2, 3), Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
 	}
 	select {
 	case got := <-confirmed:
-		if got[0] != nil || !errors.Is(got[1], errDeposed) {
+		if got[0] != nil || !errors.Is(got[1], store.ErrDeposed) {
 			t.Errorf("with the lease: %v; without: %v", got[0], got[1])
 		}
 	case <-time.After(poll.Limit):
@@ -396,7 +398,7 @@ func TestNoQuorum(t *testing.T) {
 		return err
 	})
 	refused("deploy", func(ctx context.Context) error {
-		_, err := cli.Deploy(ctx, api.DeployRequest{Deployment: testDeployment(2, 3)})
+		_, err := cli.Deploy(ctx, api.DeployRequest{Deployment: controllertest.Deployment(2, 3)})
 		return err
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
 	"devctl/test/poll"
 )
 
@@ -14,7 +15,7 @@ func TestEnvironments(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
 	ctx, admin, operator, viewer := t.Context(), c.admin(), c.grant("bob", api.Operator), c.grant("alice", api.Viewer)
-	d := testDeployment(1, 3)
+	d := controllertest.Deployment(1, 3)
 	deploy := func(service string) error {
 		d.Services = []api.Service{{Name: service, Image: "web:1"}}
 		_, err := admin.Deploy(ctx, api.DeployRequest{Deployment: d, Secrets: testSecrets})
@@ -56,7 +57,7 @@ func TestEnvironments(t *testing.T) {
 		{operator.DeployEnvironment(ctx, request("old", api.Service{})), http.StatusConflict, "the name old-web"},
 		{deploy("pr1-web"), http.StatusConflict, "the name pr1-web"},
 	} {
-		if !refused(tc.err, tc.status, tc.want) {
+		if !controllertest.Refused(tc.err, tc.status, tc.want) {
 			t.Errorf("got %v, want %q", tc.err, tc.want)
 		}
 	}

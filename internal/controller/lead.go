@@ -2,62 +2,52 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/controller/events"
+	"devctl/internal/controller/fleet"
+	"devctl/internal/controller/heartbeats"
+	"devctl/internal/controller/rollout"
+	"devctl/internal/controller/scaling"
+	"devctl/internal/controller/snapshots"
+	"devctl/internal/controller/store"
+	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 )
 
-// errDeposed means that a leader's write was rejected because its election is over.
-var errDeposed = errors.New("another controller may be the leader now")
-
 // leader is a controller while it is elected.
 type leader struct {
-	*controller
-	lease clientv3.LeaseID
-	// elected is true while this election holds. It is the condition of every write.
-	elected clientv3.Cmp
-	clocks  clocks
-	wake    chan struct{}        // holds one value when something changed
-	beats   map[string]time.Time // the last heartbeat of every node seen
-	lastRun pass
-	settled atomic.Bool  // of the last pass
-	scales  atomic.Bool  // likewise
-	ahead   atomic.Int64 // how wrong this machine's clock is, in nanoseconds
-	writes  *meter
-	hurried time.Time         // when a keeper last asked for short pauses
-	saved   map[string]string // what saveLatest has last seen
-	outbox  outbox
-	wanted  atomic.Pointer[api.Deployment] // as saveLatest has last seen it
+	*store.Term
+	con     *controller
+	wake    chan struct{} // holds one value when something changed
+	hurried time.Time     // when a keeper last asked for short pauses
 
-	// Since when instances of changed services have failed at times, have not been healthy, and have run without a check.
-	failing, starting, running timers
-
-	since    time.Time            // when it was elected
-	needed   map[string]time.Time // when each spare was last needed
-	switches chan map[string]bool // from keepSpares to runSpares
+	// These parts remember something during a term.
+	monitor   *heartbeats.Monitor
+	judge     *rollout.Judge
+	teller    *events.Teller
+	spares    *scaling.SpareKeeper
+	scaler    *scaling.Scaler
+	snapshots *snapshots.Taker
 }
 
 // campaign takes part in elections until ctx ends.
 func (c *controller) campaign(ctx context.Context) error {
 	retry := backoff.Backoff{Min: 200 * time.Millisecond, Max: 3 * time.Second}
 	for {
-		err := discovery.Lead(ctx, c.etcd, c.self.Name, func(ctx context.Context, term discovery.Term) error {
+		err := discovery.Lead(ctx, c.Etcd, c.Self.Name, func(ctx context.Context, term discovery.Term) error {
 			retry.Reset()
 			return c.lead(ctx, term)
 		})
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		c.log.Warn("not the leader, retrying the election", "error", err)
+		c.Log.Warn("not the leader, retrying the election", "error", err)
 		if err := retry.Wait(ctx); err != nil {
 			return err
 		}
@@ -66,74 +56,51 @@ func (c *controller) campaign(ctx context.Context) error {
 
 // lead leads until ctx ends.
 func (c *controller) lead(ctx context.Context, term discovery.Term) error {
-	c.log.Info("elected")
-	c.leading.Store(true)
-	defer c.leading.Store(false)
+	c.Log.Info("elected")
+	c.Leading.Store(true)
+	defer c.Leading.Store(false)
 
+	t := &store.Term{Store: c.Store, Elected: term.Holds, Lease: term.Lease}
 	l := &leader{
-		controller: c,
-		lease:      term.Lease,
-		elected:    term.Holds,
-		wake:       make(chan struct{}, 1),
-		beats:      map[string]time.Time{},
-		writes:     newMeter(time.Now()),
-		since:      time.Now(),
-		needed:     map[string]time.Time{},
-		switches:   make(chan map[string]bool),
+		Term: t, con: c, wake: make(chan struct{}, 1), monitor: heartbeats.NewMonitor(time.Now()),
+		judge: &rollout.Judge{Term: t}, teller: &events.Teller{Term: t}, spares: scaling.NewSpareKeeper(t),
+		scaler:    &scaling.Scaler{Term: t, Workers: c.config.Workers, Usage: c.agents.Usage},
+		snapshots: &snapshots.Taker{Term: t, Places: c.places},
 	}
-	if err := l.markFormat(ctx); err != nil {
+	if err := l.MarkFormat(ctx); err != nil {
 		return err
 	}
-	if err := l.bootstrapAuth(ctx); err != nil {
+	if err := c.nodes.Bootstrap(ctx); err != nil {
 		return err
 	}
 	for _, p := range kinds.Passwords() {
 		if p.Former == "" {
 			continue
 		}
-		if err := l.createSecret(ctx, p.Former); err != nil { // units need it, even before there is an old value
+		if err := l.CreateSecret(ctx, p.Former); err != nil { // units need it, even before there is an old value
 			return fmt.Errorf("create the secret %s: %w", p.Former, err)
 		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.watch(ctx) })
 	g.Go(func() error { return l.reconcileLoop(ctx) })
-	g.Go(func() error { return l.keepSnapshots(ctx) })
-	g.Go(func() error { return l.followLoad(ctx) })
-	g.Go(func() error { return l.keepUsers(ctx) })
-	g.Go(func() error { return l.reapMembers(ctx) })
-	for _, k := range l.keepers {
+	g.Go(func() error { return l.snapshots.Run(ctx) })
+	g.Go(func() error { return l.scaler.Run(ctx, c.config.scaleInterval) })
+	g.Go(func() error { return c.nodes.KeepUsers().Run(ctx, c.Log) })
+	g.Go(func() error { return upkeep.ReapMembers(c.Store).Run(ctx, c.Log) })
+	for _, k := range l.Keepers {
 		if k.Work != nil {
 			g.Go(func() error { return k.Work(ctx, l.forKeepers()) })
 		}
 	}
-	if l.spares != nil {
-		g.Go(func() error { return l.runSpares(ctx) })
+	if c.config.Spares != nil {
+		g.Go(func() error { return l.spares.Run(ctx, c.config.Spares) })
 	}
-	if l.fleet != nil {
-		g.Go(func() error { return l.replaceLost(ctx) })
+	if c.config.Fleet != nil {
+		g.Go(func() error { return fleet.ReplaceLost(t, c.config.Fleet).Run(ctx, c.Log) })
 	}
-	if l.machines != nil {
-		g.Go(func() error { return l.reportHung(ctx) })
+	if c.config.Machines != nil {
+		g.Go(func() error { return fleet.ReportHung(t, c.config.Machines).Run(ctx, c.Log) })
 	}
 	return g.Wait()
-}
-
-// confirm asks a quorum whether this controller still leads. Without the read, a single etcd member would answer.
-func (l *leader) confirm(ctx context.Context) error {
-	return l.write(ctx, clientv3.OpGet(string(l.elected.KeyBytes()), clientv3.WithKeysOnly()))
-}
-
-// write runs ops in one transaction, if this controller still leads.
-func (l *leader) write(ctx context.Context, ops ...clientv3.Op) error {
-	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
-	defer cancel()
-	resp, err := l.etcd.Txn(ctx).If(l.elected).Then(ops...).Commit()
-	if err != nil {
-		return err
-	}
-	if !resp.Succeeded {
-		return errDeposed
-	}
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/proxy/signin"
 	"devctl/test/poll"
@@ -19,13 +20,13 @@ func TestLogin(t *testing.T) {
 	c, ctx := newCluster(t, 1), t.Context()
 	c.control(1, wholeRedis())
 	admin, alice, bob := c.admin(), c.grant("alice", api.Viewer), c.grant("bob", api.Operator)
-	if _, err := admin.LoginLink(ctx, api.LinkRequest{Name: "bob"}); !refused(err, http.StatusConflict, "no service of the stack needs a login") {
+	if _, err := admin.LoginLink(ctx, api.LinkRequest{Name: "bob"}); !controllertest.Refused(err, http.StatusConflict, "no service of the stack needs a login") {
 		t.Errorf("a link without a login: %v", err)
 	}
-	d := testDeployment(1, 3)
+	d := controllertest.Deployment(1, 3)
 	d.Services = []api.Service{{Name: "wiki", Image: "wiki:1", Instances: 1, Sites: []api.Site{{Host: "wiki.test"}}, Auth: &api.Auth{Groups: []string{"operator"}},
 		Ports: []api.ServicePort{{Target: 80, Published: 8000}}}}
-	if _, err := admin.Deploy(ctx, api.DeployRequest{Deployment: d, Secrets: testSecrets}); !refused(err, http.StatusConflict, "does not protect the published port 8000") {
+	if _, err := admin.Deploy(ctx, api.DeployRequest{Deployment: d, Secrets: testSecrets}); !controllertest.Refused(err, http.StatusConflict, "does not protect the published port 8000") {
 		t.Errorf("a port around the login: %v", err)
 	}
 	d.Services[0].Ports[0].Published = 0
@@ -58,7 +59,7 @@ func TestLogin(t *testing.T) {
 		{admin, api.LinkRequest{Name: "carol"}, http.StatusNotFound, `"carol" has no access`},
 		{bob, api.LinkRequest{Name: "bob", Host: "other.test"}, http.StatusBadRequest, "use one of wiki.test"},
 	} {
-		if _, err := tc.by.LoginLink(ctx, tc.req); !refused(err, tc.status, tc.want) {
+		if _, err := tc.by.LoginLink(ctx, tc.req); !controllertest.Refused(err, tc.status, tc.want) {
 			t.Errorf("%+v: %v, want %s", tc.req, err, tc.want)
 		}
 	}
@@ -90,7 +91,7 @@ func TestLogin(t *testing.T) {
 	}
 
 	signIn(bob)
-	if _, err := bob.Logout(ctx, api.LogoutRequest{All: true}); !refused(err, http.StatusForbidden, "needs the role admin") {
+	if _, err := bob.Logout(ctx, api.LogoutRequest{All: true}); !controllertest.Refused(err, http.StatusForbidden, "needs the role admin") {
 		t.Errorf("an operator signs all users out: %v", err)
 	}
 	for _, req := range []api.LogoutRequest{{Name: "Bob"}, {All: true}} {

@@ -1,42 +1,32 @@
 package controller
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/relay"
+	"devctl/internal/controller/server"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 )
-
-func TestBrokenMonitoringOnlyWarns(t *testing.T) {
-	t.Parallel()
-	s := wholeState()
-	s.deployment.Settings = map[string]json.RawMessage{api.SettingMonitoring: []byte("true")}
-	s.assignments = plan.Apply(s.assignments, plan.Assignments(*s.deployment, s.assignments))
-	s.units["worker-1"][api.PrometheusUnit] = api.UnitStatus{Name: api.PrometheusUnit, Active: "failed"}
-	if st := s.status(testStack, noon); !st.Healthy || !st.Settled || len(s.serviceProblems()) != 4 {
-		t.Errorf("got the problems %q and the warnings %q; settled: %v", st.Problems, s.serviceProblems(), st.Settled)
-	}
-}
 
 // TestMetrics asks as Prometheus does, without a version.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	d := testDeployment(2, 3)
+	d := controllertest.Deployment(2, 3)
 	poll.Until(t, "the deployment is stored", func() error {
 		_, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
 		return err
 	})
 	worker := d.Nodes[len(d.Nodes)-1]
 	startAgents(t, c, []api.Identity{worker})
-	own, admin := c.issue("monitoring", api.OrgMonitoring), c.issue("admin", orgAdmin)
+	own, admin := c.issue("monitoring", api.OrgMonitoring), c.issue("admin", server.OrgAdmin)
 	has := func(cert pki.Pair, path, want string) {
 		t.Helper()
 		poll.Until(t, path+" has "+want, func() error {
@@ -50,7 +40,7 @@ func TestMetrics(t *testing.T) {
 	has(own, api.PathMetrics, "\ndevctl_etcd_quorum 1\n")
 	has(own, api.PathMetrics, fmt.Sprintf("devctl_node_up{node=%q,role=%q,zone=%q} 1", worker.Name, worker.Role, worker.Zone))
 	has(own, api.PathMetrics, `devctl_node_up{node="data-1",role="data",zone="a"} 0`)
-	has(own, api.PathMetricTargets, agentAt(worker.Address))
+	has(own, api.PathMetricTargets, relay.AgentAt(worker.Address))
 	has(admin, api.PathMetricTargets, c.apis[0])
 	has(admin, api.PathMetrics+"?node=data-1", "sends heartbeats")
 	has(admin, api.PathPrometheus+"/api/v1/query", "the stack runs no Prometheus")

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/backup"
+	"devctl/internal/controller/controllertest"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/stacks"
@@ -106,7 +107,7 @@ func withNotes(t *testing.T, lines string) (*stacks.Spec, api.Deployment) {
 	before := kinds.All
 	kinds.All = append(slices.Clone(before), notes)
 	t.Cleanup(func() { kinds.All = before })
-	spec, err := stacks.Parse("spec", []byte(notesSpec+lines), testStack)
+	spec, err := stacks.Parse("spec", []byte(notesSpec+lines), controllertest.Stack)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +130,7 @@ func TestNewKindInTheSpec(t *testing.T) {
 	spec, d := withNotes(t, "  devctl:notes: {}\n")
 	spec.AdminCIDRs, spec.Endpoint.ClientCIDRs = []string{"192.0.2.0/24"}, []string{"203.0.113.0/24"}
 	parse := func(value string) error {
-		_, err := stacks.Parse("spec", []byte(notesSpec+"  devctl:notes: "+value), testStack)
+		_, err := stacks.Parse("spec", []byte(notesSpec+"  devctl:notes: "+value), controllertest.Stack)
 		return err
 	}
 	for want, got := range map[string]any{

@@ -1,10 +1,8 @@
 package controller
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -13,21 +11,12 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/version"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/server"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
 )
-
-func putJSON(t *testing.T, cli *clientv3.Client, key string, value any) {
-	t.Helper()
-	text, err := json.Marshal(value)
-	if err == nil {
-		_, err = cli.Put(t.Context(), key, string(text))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // TestAgentOfTheFirstRelease follows the permissions of a worker from the first release's controllers to its replacement.
 func TestAgentOfTheFirstRelease(t *testing.T) {
@@ -35,10 +24,10 @@ func TestAgentOfTheFirstRelease(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis()) // without a deployment, it changes no assignment
 	c.authOn()
-	id := testNode(api.RoleWorker, 1, 20)
+	id := controllertest.Node(api.RoleWorker, 1, 20)
 	cert, _ := c.join(id)
 	root, node := c.etcd(c.load("controller")), c.etcd(cert)
-	l := &leader{controller: &controller{etcd: root, mains: c.mains, log: slog.New(slog.DiscardHandler)}}
+	l := c.registry()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -46,7 +35,7 @@ func TestAgentOfTheFirstRelease(t *testing.T) {
 		}
 	}
 	const observed = "/devctl/v1/observed/worker-1/"
-	keep := func() { must(l.keepUsersOnce(t.Context(), map[string]int{})) }
+	keep := func() { must(l.Tidy(t.Context(), map[string]int{})) }
 	expect := func(when, want string) { // it deletes the keys that the node may write
 		t.Helper()
 		var got []string
@@ -60,24 +49,24 @@ func TestAgentOfTheFirstRelease(t *testing.T) {
 		}
 	}
 
-	putJSON(t, root, discovery.AssignmentKey(id.Name, "assigned"), api.Assignment{Node: id.Name, Unit: "assigned"})
+	controllertest.PutJSON(t, root, discovery.AssignmentKey(id.Name, "assigned"), api.Assignment{Node: id.Name, Unit: "assigned"})
 	for _, p := range []string{observed, discovery.EndpointPrefix} {
-		_, err := root.RoleGrantPermission(t.Context(), roleOf(id.Name), p, clientv3.GetPrefixRangeEnd(p), clientv3.PermissionType(clientv3.PermReadWrite))
+		_, err := root.RoleGrantPermission(t.Context(), "node-"+id.Name, p, clientv3.GetPrefixRangeEnd(p), clientv3.PermissionType(clientv3.PermReadWrite))
 		must(err)
 	}
-	putJSON(t, node, observed+"leaving", api.UnitStatus{})
+	controllertest.PutJSON(t, node, observed+"leaving", api.UnitStatus{})
 	keep()
 	expect("while it is silent", "assigned leaving lease")
 
 	old := api.NodeRecord{Identity: id, Version: "0.1.0"}
-	putJSON(t, node, discovery.NodeKey(id.Name), old)
+	controllertest.PutJSON(t, node, discovery.NodeKey(id.Name), old)
 	keep()
 	expect("after it has removed a unit", "assigned lease")
 
-	s, err := l.read(t.Context())
+	s, err := l.Read(t.Context())
 	must(err)
-	s.deployment, s.nodes = &api.Deployment{}, []api.NodeRecord{old}
-	must(l.grantSecrets(t.Context(), &s, []plan.Operation{{Kind: plan.Put, Assignment: api.Assignment{Node: id.Name, Unit: "coming"}}}))
+	s.Deployment, s.Nodes = &api.Deployment{}, []api.NodeRecord{old}
+	must(l.Grant(t.Context(), &s, []plan.Operation{{Kind: plan.Put, Assignment: api.Assignment{Node: id.Name, Unit: "coming"}}}))
 	expect("before it gets a unit", "assigned coming lease")
 
 	c.join(id)
@@ -87,25 +76,16 @@ func TestAgentOfTheFirstRelease(t *testing.T) {
 	must(err)
 	got, err := c.do(request{
 		method: http.MethodPost, path: api.PathJoin, from: id.Address, body: api.JoinRequest{Identity: id, CSR: csr},
-		cert: c.issue("bootstrap-worker", orgBootstrap), header: map[string]string{api.VersionHeader: "0.1.0"},
+		cert: c.issue("bootstrap-worker", server.OrgBootstrap), header: map[string]string{api.VersionHeader: "0.1.0"},
 	})
 	if must(err); got.status != http.StatusOK || got.header.Get(api.VersionHeader) != "0.1.0" || api.VersionOf(got.header) != version.Version {
 		t.Errorf("an old agent joins: %+v", got)
 	}
 	expect("after an old machine has joined", "assigned")
 
-	putJSON(t, node, discovery.NodeKey(id.Name), api.NodeRecord{Identity: id, Version: "0.1.0", Memory: 1 << 30})
+	controllertest.PutJSON(t, node, discovery.NodeKey(id.Name), api.NodeRecord{Identity: id, Version: "0.1.0", Memory: 1 << 30})
 	keep()
 	expect("with an agent of the second release", "")
-
-	var many []api.Assignment
-	for i := range 2 * maxObserved {
-		many = append(many, api.Assignment{Node: id.Name, Unit: fmt.Sprint(i)})
-	}
-	all, err := l.grantsByAge(t.Context(), id.Name, id.Role, firstRelease, many)
-	if more := len(all) - len(grants(id.Name, id.Role, many)); err != nil || more != maxObserved {
-		t.Errorf("a node with many units may write %d more keys: %v", more, err)
-	}
 }
 
 // TestKeysOfANewerFormat checks that a controller neither reads such keys nor leads.
@@ -115,17 +95,17 @@ func TestKeysOfANewerFormat(t *testing.T) {
 	c.control(1, wholeRedis())
 	c.authOn()
 	root := c.etcd(c.load("controller"))
-	if got := get(t, root, api.FormatKey); got != fmt.Sprint(version.KeysFormat) {
+	if got := controllertest.Get(t, root, api.FormatKey); got != fmt.Sprint(version.KeysFormat) {
 		t.Errorf("the leader has stored the format %q", got)
 	}
-	putJSON(t, root, api.FormatKey, 99)
-	got, err := c.do(request{method: http.MethodGet, path: api.PathStatus, cert: c.issue("admin", orgAdmin)})
+	controllertest.PutJSON(t, root, api.FormatKey, 99)
+	got, err := c.do(request{method: http.MethodGet, path: api.PathStatus, cert: c.issue("admin", server.OrgAdmin)})
 	if err != nil || got.status != http.StatusServiceUnavailable || !strings.Contains(got.body, "main-1 is too old: the stack's data in etcd has format 99") {
 		t.Errorf("status: %+v, %v", got, err)
 	}
-	next := &controller{etcd: root, log: slog.New(slog.DiscardHandler)}
+	next := connect(Config{}, c.registry().Store, c.ca)
 	err = next.lead(t.Context(), discovery.Term{Holds: clientv3.Compare(clientv3.Version(api.FormatKey), ">", 0)})
-	if _, newer := errors.AsType[*version.NewerError](err); !newer || get(t, root, api.FormatKey) != "99" {
+	if _, newer := errors.AsType[*version.NewerError](err); !newer || controllertest.Get(t, root, api.FormatKey) != "99" {
 		t.Errorf("lead: %v", err)
 	}
 }

@@ -1,21 +1,31 @@
 package controller
 
 import (
-	"slices"
-	"strings"
 	"testing"
+	"time"
 
-	"devctl/api"
-	"devctl/internal/kinds/plan"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/heartbeats"
+	"devctl/internal/controller/state"
+	"devctl/internal/etcd/discovery"
+	"devctl/test/poll"
 )
 
-// TestFirstWrites checks that large assignments are written in more transactions. etcd would refuse the same one in every pass.
-func TestFirstWrites(t *testing.T) {
+func TestRecordsEndWithTheirMachine(t *testing.T) {
 	t.Parallel()
-	for size, want := range map[int]int{1: batch, 100 << 10: 5, 600 << 10: 1} {
-		op := plan.Operation{Kind: plan.Put, Assignment: api.Assignment{Node: "worker-1", Text: strings.Repeat("a", size)}}
-		if got := len(firstWrites(slices.Repeat([]plan.Operation{op}, 40))); got != want {
-			t.Errorf("%d assignments of %d bytes are written at once, want %d", got, size, want)
-		}
+	s := controllertest.WholeState()
+	s.Drains = map[string]string{"worker-1": "machine-of-worker-1", "worker-2": "machine-of-worker-2"}
+	s.Told.Floods, s.Told.Clocks = []string{"worker-1"}, map[string]time.Duration{"worker-1": time.Hour}
+	s.Told.Units = map[string]state.ToldUnit{"worker-1/haproxy.service": {Hash: "failed"}}
+	controllertest.Record(&s, "worker-1").ID = "successor"
+	l := &leader{Term: controllertest.Lead(t), monitor: heartbeats.NewMonitor(controllertest.Noon)}
+	poll.Until(t, "the drains are stored", func() error {
+		return l.Keys().Put(t.Context(), discovery.DrainedKey, []byte(state.Encode(s.Drains)))
+	})
+	if err := l.forgetMachines(t.Context(), &s); err != nil || len(s.Told.Floods)+len(s.Told.Clocks)+len(s.Told.Units) > 0 {
+		t.Errorf("left: %+v: %v", s.Told, err)
+	}
+	if after, err := l.Read(t.Context()); err != nil || state.Encode(after.Drains) != `{"worker-2":"machine-of-worker-2"}` {
+		t.Errorf("drains: %v: %v", after.Drains, err)
 	}
 }

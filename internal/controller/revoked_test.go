@@ -11,6 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/nodeauth"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
 	"devctl/internal/pki"
@@ -24,7 +26,7 @@ func TestRevokedNode(t *testing.T) {
 	c.control(1, wholeRedis())
 	c.authOn()
 	admin, root := c.admin(), c.etcd(c.load("controller"))
-	if _, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: testDeployment(2, 3), Secrets: testSecrets}); err != nil {
+	if _, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: controllertest.Deployment(2, 3), Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -43,7 +45,7 @@ func TestRevokedNode(t *testing.T) {
 		t.Cleanup(func() { _ = cli.Close() })
 		return cli
 	}
-	worker := testNode(api.RoleWorker, 1, 20)
+	worker := controllertest.Node(api.RoleWorker, 1, 20)
 	key := discovery.SecretKey(api.SecretStats)
 	read := func(cli *clientv3.Client) error { _, err := cli.Get(t.Context(), key); return err }
 
@@ -85,7 +87,7 @@ func TestRevokedNode(t *testing.T) {
 		t.Error("the stolen certificate works again")
 	}
 	poll.Until(t, "another node can join", func() error {
-		cert, _ := c.join(testNode(api.RoleWorker, 2, 20))
+		cert, _ := c.join(controllertest.Node(api.RoleWorker, 2, 20))
 		return read(dial(cert))
 	})
 	for name, want := range map[string]string{"main-1": "main nodes have the CA's key", "worker-77": `there is no node "worker-77"`} {
@@ -102,11 +104,11 @@ func TestRevokedElasticWorker(t *testing.T) {
 	c.control(1, wholeRedis())
 	c.authOn()
 	admin := c.admin()
-	if _, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: elasticDeployment(), Secrets: testSecrets}); err != nil {
+	if _, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: controllertest.ElasticDeployment(), Secrets: testSecrets}); err != nil {
 		t.Fatal(err)
 	}
 	join := func(name, address string) (pki.Pair, answer) {
-		return c.join(api.Identity{Stack: testStack, Name: name, Role: api.RoleWorker, Zone: "a", Address: address})
+		return c.join(api.Identity{Stack: controllertest.Stack, Name: name, Role: api.RoleWorker, Zone: "a", Address: address})
 	}
 	clients := map[string]*clientv3.Client{}
 	for name, address := range map[string]string{"worker-0aaaaaaa": "127.0.0.31", "worker-0bbbbbbb": "127.0.0.31", "worker-0ccccccc": "127.0.0.32"} {
@@ -116,8 +118,8 @@ func TestRevokedElasticWorker(t *testing.T) {
 	if _, got := join("worker-0ccccccc", "127.0.0.31"); got.status != http.StatusConflict {
 		t.Errorf("it joins under the name of a silent worker: %d %s", got.status, got.body)
 	}
-	for n := 1; n <= maxNames; n++ {
-		if _, got := join(fmt.Sprintf("worker-0ccccc%02x", n), "127.0.0.32"); (got.status == http.StatusTooManyRequests) != (n == maxNames) {
+	for n := 1; n <= nodeauth.MaxNames; n++ {
+		if _, got := join(fmt.Sprintf("worker-0ccccc%02x", n), "127.0.0.32"); (got.status == http.StatusTooManyRequests) != (n == nodeauth.MaxNames) {
 			t.Errorf("it joins under %d more names: %d %s", n, got.status, got.body)
 		}
 	}
@@ -131,14 +133,5 @@ func TestRevokedElasticWorker(t *testing.T) {
 	}
 	if _, got := join("worker-0bbbbbbb", "127.0.0.31"); got.status != http.StatusForbidden {
 		t.Errorf("it joins again: %d %s", got.status, got.body)
-	}
-}
-
-// TestAliasOfRevokedWorker has a worker that joined under another name while it was revoked.
-func TestAliasOfRevokedWorker(t *testing.T) {
-	t.Parallel()
-	all := revocations{"worker-a": {Count: 1, Out: true, Address: "198.18.0.21"}}.withAliases(map[string]string{"worker-b": "198.18.0.21", "worker-c": "198.18.0.22"})
-	if !all.ends("worker-b") || all.ends("worker-c") {
-		t.Errorf("the revocations are %+v", all)
 	}
 }

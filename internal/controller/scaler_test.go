@@ -16,8 +16,9 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
-	"devctl/internal/kinds/plan"
 	"devctl/internal/pki"
 	"devctl/test/poll"
 	"devctl/test/size"
@@ -60,11 +61,11 @@ func TestFollowLoad(t *testing.T) {
 	for name, format := range map[string]string{"local": "worker-%d", "cloud": "worker-%05d"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, d, network := newCluster(t, 1), testDeployment(0, 3), 1+rand.IntN(250)
-			others, group := d.Nodes, &fakeWorkers{wanted: 2}
+			c, d, network := newCluster(t, 1), controllertest.Deployment(0, 3), 1+rand.IntN(250)
+			others, group := d.Nodes, &controllertest.Workers{Wanted: 2}
 			var workers []api.Identity
 			for n := 1; n <= 3; n++ {
-				workers = append(workers, api.Identity{Stack: testStack, Name: fmt.Sprintf(format, n), Role: api.RoleWorker, Zone: "a", Address: fmt.Sprintf("127.%d.%d.%d", len(format), network, n)})
+				workers = append(workers, api.Identity{Stack: controllertest.Stack, Name: fmt.Sprintf(format, n), Role: api.RoleWorker, Zone: "a", Address: fmt.Sprintf("127.%d.%d.%d", len(format), network, n)})
 			}
 			if name == "cloud" {
 				c.workers, d.Workers = group, &api.ElasticWorkers{Network: "127.0.0.0/8", Min: 2}
@@ -81,25 +82,25 @@ func TestFollowLoad(t *testing.T) {
 			}
 			var percent, readings atomic.Int64
 			boot := func(id api.Identity) *testAgent {
-				group.mu.Lock()
-				group.machines = append(group.machines, "machine-of-"+id.Name)
-				group.mu.Unlock()
+				group.Mu.Lock()
+				group.IDs = append(group.IDs, "machine-of-"+id.Name)
+				group.Mu.Unlock()
 				return startMeasured(t, c, id, &percent, &readings)
 			}
 			// reach waits for a number of wanted workers, and of instances on each worker.
 			reach := func(wanted int, instances ...int) {
 				t.Helper()
 				poll.Until(t, fmt.Sprint(wanted, " workers with ", instances), func() error {
-					s, err := (&controller{etcd: root}).read(t.Context())
+					s, err := (&store.Store{Etcd: root}).Read(t.Context())
 					_, have, _ := group.Machines(t.Context())
 					got := make([]int, 3)
-					for _, a := range s.assignments {
+					for _, a := range s.Assignments {
 						if a.Service == "web" {
 							got[slices.IndexFunc(workers, func(w api.Identity) bool { return w.Name == a.Node })]++
 						}
 					}
-					if have += len(s.spares); err != nil || have != wanted || !slices.Equal(got, instances) || s.told.Settled != s.deployed {
-						return fmt.Errorf("%d with %v, after %+v: %v", have, got, s.scaling, err)
+					if have += len(s.Spares); err != nil || have != wanted || !slices.Equal(got, instances) || s.Told.Settled != s.Deployed {
+						return fmt.Errorf("%d with %v, after %+v: %v", have, got, s.Scaling, err)
 					}
 					return nil
 				})
@@ -170,85 +171,5 @@ func TestFollowLoad(t *testing.T) {
 				t.Errorf("the use is %+v: %v", use, err)
 			}
 		})
-	}
-}
-
-// withSpareWorker returns a local stack whose third worker has come with the load.
-func withSpareWorker(services ...api.Service) measured {
-	m := measured{state: wholeState(), readings: map[string]api.NodeUsage{}, loads: map[string]api.Load{}}
-	spare := testNode(api.RoleWorker, 3, 20)
-	m.deployment.Spares, m.deployment.Autoscale, m.deployment.Services = []api.Identity{spare}, &api.Autoscale{Min: 2, Max: 3}, services
-	m.spares, m.nodes = []string{spare.Name}, append(m.nodes, api.NodeRecord{Identity: spare, ID: "machine-of-worker-3"})
-	for i, n := range m.nodes {
-		m.nodes[i].Memory, m.loads[n.Name] = 1000<<20, api.Load{}
-	}
-	for _, op := range plan.Assignments(m.target(), m.assignments) {
-		m.apply(op)
-	}
-	return m
-}
-
-func TestWhatKeepsAWorker(t *testing.T) {
-	t.Parallel()
-	assign := func(a api.Assignment) func(*measured) {
-		a.Node = "worker-3"
-		return func(m *measured) { m.assignments = append(m.assignments, a) }
-	}
-	for name, change := range map[string]func(*measured){
-		"":                   func(*measured) {},
-		"a volume":           func(m *measured) { m.volumes = map[string]string{"left": "worker-3"} },
-		"a load balancer":    assign(api.Assignment{Unit: "haproxy.service"}),
-		"an instance":        assign(api.Assignment{Unit: "app-web-1.service", Service: "web", Instance: &api.Instance{Number: 1}}),
-		"a task":             func(m *measured) { m.runs.Due = []api.Run{{Node: "worker-3"}} },
-		"a command":          func(m *measured) { m.readings["worker-3"] = api.NodeUsage{Commands: 1} },
-		"no measurement":     func(m *measured) { delete(m.loads, "worker-3") },
-		"none of another":    func(m *measured) { delete(m.loads, "worker-1") },
-		"a missing node":     func(m *measured) { m.lose("main-1") },
-		"a user's drain":     func(m *measured) { m.drains = map[string]string{"worker-1": "machine-of-worker-1"} },
-		"an outdated worker": func(m *measured) { m.record("worker-2").Config = "old" },
-		"a deployment":       func(m *measured) { m.worked = &worked{} },
-	} {
-		m := withSpareWorker(api.Service{Name: "logs", Global: true, Instances: 2})
-		m.scaling.Progress.Leaving = "worker-3"
-		change(&m)
-		machines, wanted, _ := spareWorkers{s: m.state}.Machines(t.Context())
-		if s := m.stack(machines, wanted); (s.Vacated && !s.Kept && !s.Updating) != (name == "") {
-			t.Errorf("with %q: %+v", name, s)
-		}
-	}
-}
-
-func TestMovedInstanceStays(t *testing.T) {
-	t.Parallel()
-	m := withSpareWorker(api.Service{Name: "web", Instances: 1, StartFirst: true, Ports: []api.ServicePort{{Target: 80}}})
-	m.scaling.Progress.Moves = map[string]string{"web-1": "worker-3"}
-	for _, want := range []string{"put worker-3, delete worker-1", "delete worker-1", ""} {
-		if want == "" {
-			m.scaling = scaling{}
-		}
-		var got []string
-		for _, op := range plan.Assignments(m.target(), m.assignments) {
-			if op.Assignment.Service == "web" {
-				if got = append(got, fmt.Sprint(op.Kind, " ", op.Assignment.Node)); len(got) == 1 {
-					m.apply(op)
-				}
-			}
-		}
-		if strings.Join(got, ", ") != want {
-			t.Fatalf("the plan is %q, want %s", got, want)
-		}
-	}
-	m.spares = nil // as if the minimum had been 3
-	if on := m.nextSpares(map[string]time.Time{}, noon); len(on) != 1 {
-		t.Errorf("the spares are %v, but worker-3 has an instance", on)
-	}
-}
-
-func TestAutoscaleRestartsNothing(t *testing.T) {
-	t.Parallel()
-	m := withSpareWorker(api.Service{Name: "web", Instances: 5, StartFirst: true})
-	m.deployment.Services = []api.Service{{Name: "web", Instances: 1, StartFirst: true, Autoscale: &api.Autoscale{Min: 1, Max: 9}}}
-	if ops := plan.Assignments(m.target(), m.assignments); len(ops) > 0 {
-		t.Errorf("the new key causes %v", ops)
 	}
 }

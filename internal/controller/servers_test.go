@@ -1,18 +1,13 @@
 package controller
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +17,9 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redisservers"
@@ -34,7 +32,7 @@ func TestRedisServers(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, nil) // there is no Redis Cluster
 	cli := c.admin()
-	d := testDeployment(1, 0)
+	d := controllertest.Deployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances = api.RedisSpec{}, api.EndpointSpec{}, 0
 	main, worker := d.Nodes[0], d.Nodes[1]
 	startAgent(t, c, main, c.issue(main.Name, "devctl:main"))
@@ -180,7 +178,7 @@ func TestRedisServers(t *testing.T) {
 	if _, err := cli.CreateRedis(t.Context(), api.RedisServerRequest{Name: "cache", Memory: 64 << 20}); err != nil {
 		t.Fatal(err)
 	}
-	err = redisservers.Key.Update(t.Context(), storeIn(c.etcd(c.load("controller"))), func(all *redisservers.List) error {
+	err = redisservers.Key.Update(t.Context(), (&store.Store{Etcd: c.etcd(c.load("controller"))}).Keys(), func(all *redisservers.List) error {
 		all.All[len(all.All)-1].Expires = time.Now().Add(time.Second)
 		return nil
 	})
@@ -202,11 +200,11 @@ func TestRedisServers(t *testing.T) {
 
 func TestCheckServer(t *testing.T) {
 	t.Parallel()
-	s := wholeState()
-	s.volumes = map[string]string{"old_redis": "worker-1", "restored_redis": "worker-1"}
-	s.deployment.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "old_redis"}, {Name: "shop_redis-2"}}}}
-	for i := range s.nodes {
-		s.nodes[i].Memory = 1 << 30
+	s := controllertest.WholeState()
+	s.Volumes = map[string]string{"old_redis": "worker-1", "restored_redis": "worker-1"}
+	s.Deployment.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "old_redis"}, {Name: "shop_redis-2"}}}}
+	for i := range s.Nodes {
+		s.Nodes[i].Memory = 1 << 30
 	}
 	for _, tc := range []struct {
 		name   string
@@ -227,30 +225,30 @@ func TestCheckServer(t *testing.T) {
 		{"restored", 64 << 20, ""},
 	} {
 		got := ""
-		if err := s.refusal(api.RedisServerRequest{Name: tc.name, Memory: tc.memory}); err != nil {
+		if err := controllertest.ServerRefusal(s, api.RedisServerRequest{Name: tc.name, Memory: tc.memory}); err != nil {
 			got = err.Error()
 		}
 		if tc.want == "" && got != "" || !strings.Contains(got, tc.want) {
 			t.Errorf("%q with %d bytes: %q, want %q", tc.name, tc.memory, got, tc.want)
 		}
 	}
-	s.deployment.Endpoint.Platform = facts.AWS
+	s.Deployment.Endpoint.Platform = facts.AWS
 	var refusal *api.Error
-	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
+	if err := controllertest.ServerRefusal(s, api.RedisServerRequest{Name: "cache", Memory: 64 << 20}); !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "devctl:nodes.data.disk") {
 		t.Errorf("on a cloud without disks: %v", err)
 	}
-	s.deployment.Disks = map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}, "data-3": {ID: "vol-3"}}
-	s.deployment.Redis.MaxMemory = 300 << 20
-	s.assignments = []api.Assignment{{Node: "data-1", Shard: 1}, {Node: "data-1", Shard: 2}, {Node: "data-2", Shard: 1}}
-	s.nodes = slices.DeleteFunc(s.nodes, func(n api.NodeRecord) bool { return n.Name == "data-3" })
-	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 212 << 20}); err != nil {
+	s.Deployment.Disks = map[string]api.Disk{"data-1": {ID: "vol-1"}, "data-2": {ID: "vol-2"}, "data-3": {ID: "vol-3"}}
+	s.Deployment.Redis.MaxMemory = 300 << 20
+	s.Assignments = []api.Assignment{{Node: "data-1", Shard: 1}, {Node: "data-1", Shard: 2}, {Node: "data-2", Shard: 1}}
+	s.Nodes = slices.DeleteFunc(s.Nodes, func(n api.NodeRecord) bool { return n.Name == "data-3" })
+	if err := controllertest.ServerRefusal(s, api.RedisServerRequest{Name: "cache", Memory: 212 << 20}); err != nil {
 		t.Errorf("next to the Redis Cluster: %v", err)
 	}
-	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 213 << 20}); !refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
+	if err := controllertest.ServerRefusal(s, api.RedisServerRequest{Name: "cache", Memory: 213 << 20}); !controllertest.Refused(err, http.StatusConflict, "no data node has 213 MiB free: data-1 has 0 MiB, data-2 has 212 MiB") {
 		t.Errorf("too large next to the Redis Cluster: %v", err)
 	}
-	delete(s.deployment.Disks, "data-3")
-	if err := s.refusal(api.RedisServerRequest{Name: "cache", Memory: 64 << 20, Replicas: new(1)}); !refused(err, http.StatusConflict, "a failover needs 3 data nodes") {
+	delete(s.Deployment.Disks, "data-3")
+	if err := controllertest.ServerRefusal(s, api.RedisServerRequest{Name: "cache", Memory: 64 << 20, Replicas: new(1)}); !controllertest.Refused(err, http.StatusConflict, "a failover needs 3 data nodes") {
 		t.Errorf("replicas with two Sentinels: %v", err)
 	}
 }
@@ -260,7 +258,7 @@ func TestPage(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, nil)
-	d := testDeployment(1, 0)
+	d := controllertest.Deployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances = api.RedisSpec{}, api.EndpointSpec{}, 0
 	get := func() (status int, text string) {
 		t.Helper()
@@ -292,7 +290,7 @@ func TestMrRedis(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	stop := c.control(1, nil)
-	d := testDeployment(1, 0)
+	d := controllertest.Deployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances, d.MrRedis = api.RedisSpec{}, api.EndpointSpec{}, 0, 5656
 	if _, err := c.admin().Deploy(t.Context(), api.DeployRequest{Deployment: d}); err != nil {
 		t.Fatal(err)
@@ -371,16 +369,16 @@ func TestRoomIsGivenOnce(t *testing.T) {
 	etcd.Env = []string{"ETCD_INITIAL_CLUSTER=" + etcdtest.InitialCluster(etcd), "ETCD_INITIAL_CLUSTER_STATE=new"}
 	etcd.Start()
 	etcd.WaitHealthy()
-	d := testDeployment(1, 0)
-	s := state{deployment: &d, nodes: []api.NodeRecord{{Identity: d.Nodes[1], Memory: 20 << 30}}}
+	d := controllertest.Deployment(1, 0)
+	s := state.State{Deployment: &d, Nodes: []api.NodeRecord{{Identity: d.Nodes[1], Memory: 20 << 30}}}
 	var requests sync.WaitGroup
 	var accepted atomic.Int32
 	for range 3 {
-		k := s.serversKeeper(storeIn(etcdtest.Dial(t, etcd)))
+		k := controllertest.ServersKeeper(s, (&store.Store{Etcd: etcdtest.Dial(t, etcd)}).Keys())
 		for range 10 {
 			requests.Go(func() {
 				req := api.RedisServerRequest{Name: strings.ToLower(rand.Text()), Memory: 1 << 30}
-				if err := askKeeper(k, http.MethodPost, req, new(any)); err == nil {
+				if err := controllertest.AskKeeper(k, http.MethodPost, req, new(any)); err == nil {
 					accepted.Add(1)
 				} else if !strings.HasPrefix(err.Error(), "no worker has 1024 MiB free") {
 					t.Error(err)
@@ -397,56 +395,19 @@ func TestRoomIsGivenOnce(t *testing.T) {
 // need it.
 func TestSilentServerKeepsItsSize(t *testing.T) {
 	t.Parallel()
-	s := wholeState()
-	s.values = kind.Values{}
-	if err := redisservers.Key.Decode(s.values, []byte(`{"all": [{"name": "cache", "memory": 16777216, "replicas": 1, "primary": 1}]}`)); err != nil {
+	s := controllertest.WholeState()
+	s.Values = kind.Values{}
+	if err := redisservers.Key.Decode(s.Values, []byte(`{"all": [{"name": "cache", "memory": 16777216, "replicas": 1, "primary": 1}]}`)); err != nil {
 		t.Fatal(err)
 	}
-	k := s.serversKeeper(func(context.Context, string, func([]byte) ([]byte, error)) error { return nil })
-	err := askKeeper(k, http.MethodPut, api.RedisServerRequest{Name: "cache", Replicas: new(int)}, new(any))
+	k := controllertest.ServersKeeper(s, func(context.Context, string, func([]byte) ([]byte, error)) error { return nil })
+	err := controllertest.AskKeeper(k, http.MethodPut, api.RedisServerRequest{Name: "cache", Replicas: new(int)}, new(any))
 	if err == nil || !strings.Contains(err.Error(), "cache has no primary now") {
 		t.Errorf("removing the replica: %v", err)
 	}
-	s.volumes = map[string]string{"cache_redis": "worker-1"}
-	err = askKeeper(s.serversKeeper(nil), http.MethodPut, api.RedisServerRequest{Name: "cache", Memory: 8 << 20}, new(any))
+	s.Volumes = map[string]string{"cache_redis": "worker-1"}
+	err = controllertest.AskKeeper(controllertest.ServersKeeper(s, nil), http.MethodPut, api.RedisServerRequest{Name: "cache", Memory: 8 << 20}, new(any))
 	if err == nil || !strings.Contains(err.Error(), "it is unknown whether its data fits into 8 MiB") {
 		t.Errorf("less memory: %v", err)
 	}
-}
-
-// serversKeeper returns the keeper of the servers, on a controller that always sees this state.
-func (s state) serversKeeper(store kind.Store) kind.Keeper {
-	s.secrets = map[string]string{api.SecretServers: "secret"}
-	return redisservers.Kind.Keeper(kind.Controller{
-		Store:       store,
-		Look:        func(context.Context) (kind.State, error) { return s.forKeepers(noon), nil },
-		Record:      func(*http.Request, string, ...any) {},
-		Unavailable: func(_ context.Context, err error) error { return err },
-	})
-}
-
-// askKeeper sends it a request about one server.
-func askKeeper(k kind.Keeper, method string, req api.RedisServerRequest, answer any) error {
-	at := slices.IndexFunc(k.Routes, func(rt kind.Route) bool { return rt.Method == method && rt.Path == api.PathRedis })
-	text, _ := json.Marshal(req) // it is plain data
-	w := httptest.NewRecorder()
-	if err := k.Routes[at].Handle(w, httptest.NewRequest(method, "/?name="+url.QueryEscape(req.Name), bytes.NewReader(text))); err != nil {
-		return err
-	}
-	return json.NewDecoder(w.Body).Decode(answer)
-}
-
-// create adds a server to the state.
-func (s state) create(req api.RedisServerRequest) error {
-	return askKeeper(s.serversKeeper(func(_ context.Context, key string, change func([]byte) ([]byte, error)) error {
-		old, _ := json.Marshal(s.values[key]) // it is plain data
-		text, err := change(old)
-		return errors.Join(err, redisservers.Key.Decode(s.values, text))
-	}), http.MethodPost, req, new(any))
-}
-
-// refusal returns why a server cannot be created.
-func (s state) refusal(req api.RedisServerRequest) error {
-	s.values = maps.Clone(s.values)
-	return s.create(req)
 }

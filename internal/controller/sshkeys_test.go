@@ -9,6 +9,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/version"
+	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
 	"devctl/test/poll"
@@ -21,7 +22,7 @@ func TestSSHKeysFollowAccess(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	admin, d, worker := c.admin(), testDeployment(2, 3), testNode(api.RoleWorker, 1, 20)
+	admin, d, worker := c.admin(), controllertest.Deployment(2, 3), controllertest.Node(api.RoleWorker, 1, 20)
 	d.Endpoint.Platform = facts.AWS
 	if _, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets}); err != nil {
 		t.Fatal(err)

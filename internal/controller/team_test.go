@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )
@@ -23,11 +24,11 @@ func TestOperatorDeploys(t *testing.T) {
 	c.control(1, wholeRedis())
 	admin, operator := c.admin(), c.grant("bob", api.Operator)
 	operator.Caller = "bob@laptop: devctl deploy"
-	if _, err := operator.DeployServices(t.Context(), api.ServicesRequest{Base: "x"}); !refused(err, http.StatusConflict, "an admin has not deployed") {
+	if _, err := operator.DeployServices(t.Context(), api.ServicesRequest{Base: "x"}); !controllertest.Refused(err, http.StatusConflict, "an admin has not deployed") {
 		t.Errorf("before the first deployment: %v", err)
 	}
 
-	d := testDeployment(1, 1)
+	d := controllertest.Deployment(1, 1)
 	d.Redis.Shards, d.Redis.Replicas, d.Balancer.Instances = 1, 0, 1
 	startAgents(t, c, d.Nodes)
 	secrets := map[string]string{api.SecretServiceKey: "key"}
@@ -72,7 +73,7 @@ func TestOperatorDeploys(t *testing.T) {
 	}
 	waitEvent(t, c.events(admin), "deployment "+second.Revision+" requested by bob (bob@laptop: devctl deploy)")
 	d.Redis.MaxMemory *= 2
-	if _, err := deploy(first); !refused(err, http.StatusConflict, "there is another deployment") {
+	if _, err := deploy(first); !controllertest.Refused(err, http.StatusConflict, "there is another deployment") {
 		t.Errorf("an admin undoes the operator's deployment: %v", err)
 	}
 	d.Services = req.Services
@@ -81,7 +82,7 @@ func TestOperatorDeploys(t *testing.T) {
 		t.Fatal(err)
 	}
 	req.Base, req.Services = second.Revision, nil
-	if _, err := operator.DeployServices(t.Context(), req); !refused(err, http.StatusConflict, "there is another deployment") {
+	if _, err := operator.DeployServices(t.Context(), req); !controllertest.Refused(err, http.StatusConflict, "there is another deployment") {
 		t.Errorf("an operator undoes the admin's deployment: %v", err)
 	}
 
@@ -110,7 +111,7 @@ func TestOperatorHasLimits(t *testing.T) {
 	c := newCluster(t, 1)
 	c.control(1, nil)
 	admin, operator, viewer := c.admin(), c.grant("bob", api.Operator), c.grant("alice", api.Viewer)
-	d := testDeployment(1, 0)
+	d := controllertest.Deployment(1, 0)
 	d.Redis, d.Endpoint, d.Balancer.Instances = api.RedisSpec{}, api.EndpointSpec{}, 0
 	d.Services = []api.Service{{Name: "db", Image: "x:1", Archive: "${secret:app-db-image-0123456789ab}"}}
 	secrets := map[string]string{"app-db-image-0123456789ab": "https://bucket.example/x"}
@@ -119,10 +120,10 @@ func TestOperatorHasLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := operator.Hash(t.Context(), "text"); !refused(err, http.StatusConflict, "an admin has not deployed the stack with this version") {
+	if _, err := operator.Hash(t.Context(), "text"); !controllertest.Refused(err, http.StatusConflict, "an admin has not deployed the stack with this version") {
 		t.Errorf("without the stack's key: %v", err)
 	}
-	if _, err := operator.Deploy(t.Context(), api.DeployRequest{Deployment: d}); !refused(err, http.StatusForbidden, "needs the role admin") {
+	if _, err := operator.Deploy(t.Context(), api.DeployRequest{Deployment: d}); !controllertest.Refused(err, http.StatusForbidden, "needs the role admin") {
 		t.Errorf("an operator deploys everything: %v", err)
 	}
 	web := api.Service{Name: "web", Image: "x:1", Instances: 1}
@@ -163,9 +164,4 @@ func TestOperatorHasLimits(t *testing.T) {
 	if now, err := admin.Assignments(t.Context()); err != nil || now.Deployed != first.Revision {
 		t.Errorf("deployment %s runs instead of %s: %v", now.Deployed, first.Revision, err)
 	}
-}
-
-func refused(err error, status int, message string) bool {
-	refusal := &api.Error{}
-	return errors.As(err, &refusal) && refusal.Status == status && strings.Contains(refusal.Message, message)
 }

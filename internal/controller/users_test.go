@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -13,6 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/nodeauth"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )
@@ -51,11 +52,11 @@ func TestUsersOfNodesThatAreGone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	put(discovery.DeploymentKey, elasticDeployment())
-	alive := api.Identity{Stack: testStack, Name: "worker-0aaaaaaa", Role: api.RoleWorker, Zone: "a", Address: "127.0.0.31"}
-	gone := api.Identity{Stack: testStack, Name: "worker-0bbbbbbb", Role: api.RoleWorker, Zone: "a", Address: "127.0.0.32"}
-	former := testNode(api.RoleData, 9, 100) // of an earlier deployment
-	for _, id := range []api.Identity{alive, gone, testNode(api.RoleData, 1, 100), former} {
+	put(discovery.DeploymentKey, controllertest.ElasticDeployment())
+	alive := api.Identity{Stack: controllertest.Stack, Name: "worker-0aaaaaaa", Role: api.RoleWorker, Zone: "a", Address: "127.0.0.31"}
+	gone := api.Identity{Stack: controllertest.Stack, Name: "worker-0bbbbbbb", Role: api.RoleWorker, Zone: "a", Address: "127.0.0.32"}
+	former := controllertest.Node(api.RoleData, 9, 100) // of an earlier deployment
+	for _, id := range []api.Identity{alive, gone, controllertest.Node(api.RoleData, 1, 100), former} {
 		if _, answer := c.join(id); answer.status != 200 {
 			t.Fatalf("%s cannot join: %s", id.Name, answer.body)
 		}
@@ -67,11 +68,11 @@ func TestUsersOfNodesThatAreGone(t *testing.T) {
 	}
 
 	// An older controller has let the worker join.
-	if _, err := root.RoleRevokePermission(t.Context(), roleOf(alive.Name), discovery.PlacementKey, clientv3.GetPrefixRangeEnd(discovery.PlacementKey)); err != nil {
+	if _, err := root.RoleRevokePermission(t.Context(), "node-"+alive.Name, discovery.PlacementKey, clientv3.GetPrefixRangeEnd(discovery.PlacementKey)); err != nil {
 		t.Fatal(err)
 	}
 
-	l := &leader{controller: &controller{etcd: root, mains: c.mains, log: slog.New(slog.DiscardHandler)}}
+	l := c.registry()
 	absences := map[string]int{}
 	users := func() []string {
 		t.Helper()
@@ -82,25 +83,25 @@ func TestUsersOfNodesThatAreGone(t *testing.T) {
 		return slices.Sorted(slices.Values(got.Users))
 	}
 	everybody := []string{"data-1", "data-9", "main-1", "root", "somebody", alive.Name, gone.Name}
-	for range usersGrace - 1 {
-		if err := l.keepUsersOnce(t.Context(), absences); err != nil {
+	for range nodeauth.Grace - 1 {
+		if err := l.Tidy(t.Context(), absences); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if d := cmp.Diff(everybody, users()); d != "" {
 		t.Fatalf("users within the time of grace (-want +got):\n%s", d)
 	}
-	if err := l.keepUsersOnce(t.Context(), absences); err != nil {
+	if err := l.Tidy(t.Context(), absences); err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff([]string{"data-1", "main-1", "root", "somebody", alive.Name}, users()); d != "" {
 		t.Errorf("users afterwards (-want +got):\n%s", d)
 	}
-	if role, err := root.RoleGet(t.Context(), roleOf(alive.Name)); err != nil || !slices.ContainsFunc(role.Perm, func(p *authpb.Permission) bool { return string(p.Key) == discovery.PlacementKey }) {
+	if role, err := root.RoleGet(t.Context(), "node-"+alive.Name); err != nil || !slices.ContainsFunc(role.Perm, func(p *authpb.Permission) bool { return string(p.Key) == discovery.PlacementKey }) {
 		t.Errorf("the worker may still not read where Redis is: %v, %v", role, err)
 	}
 	roles, err := root.RoleList(t.Context())
-	if err != nil || slices.Contains(roles.Roles, roleOf(gone.Name)) || !slices.Contains(roles.Roles, roleOf(alive.Name)) {
+	if err != nil || slices.Contains(roles.Roles, "node-"+gone.Name) || !slices.Contains(roles.Roles, "node-"+alive.Name) {
 		t.Errorf("roles afterwards are %v, %v", roles, err)
 	}
 
@@ -109,37 +110,5 @@ func TestUsersOfNodesThatAreGone(t *testing.T) {
 	back, _ := c.join(gone)
 	if got := rights(t, c.etcd(back), discovery.NodeKey(gone.Name)); got != "rw" {
 		t.Errorf("a node that is back has %q on its record", got)
-	}
-}
-
-// TestNoAnswerRemovesNoUser checks that checks without an answer from etcd do not count.
-func TestNoAnswerRemovesNoUser(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1)
-	l := &leader{controller: &controller{etcd: c.etcd(c.load("controller")), mains: c.mains, log: slog.New(slog.DiscardHandler)}}
-	c.members[0].Stop()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	absences := map[string]int{"worker-0bbbbbbb": usersGrace - 1}
-	if err := l.keepUsersOnce(ctx, absences); err == nil {
-		t.Error("there is an answer from nobody")
-	}
-	if absences["worker-0bbbbbbb"] != usersGrace-1 {
-		t.Errorf("it counts as look %d", absences["worker-0bbbbbbb"])
-	}
-}
-
-func TestLongGone(t *testing.T) {
-	t.Parallel()
-	absences := map[string]int{}
-	for look := range usersGrace {
-		absent := []string{"worker-0aaaaaaa", "worker-0bbbbbbb"}
-		if look == usersGrace/2 {
-			absent = absent[:1] // the other one is found once
-		}
-		got := longGone(absent, absences, func(string) int { return usersGrace })
-		if want := look == usersGrace-1; want != (len(got) == 1) || want && got[0] != "worker-0aaaaaaa" {
-			t.Errorf("after look %d %v are long gone", look+1, got)
-		}
 	}
 }

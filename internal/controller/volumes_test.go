@@ -2,52 +2,24 @@ package controller
 
 import (
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/controller/controllertest"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
 )
-
-func TestCheckVolume(t *testing.T) {
-	t.Parallel()
-	s := wholeState()
-	s.volumes = map[string]string{"data": "worker-1", "old": "worker-2", "going": "worker-2", "shared": "worker-1"}
-	s.deployment.Services = []api.Service{{Name: "db", Volumes: []api.Volume{{Name: "data"}}, Folders: []api.Volume{{Name: "shared"}}}}
-	s.assignments = append(s.assignments, api.Assignment{Service: "web", Instance: &api.Instance{Volumes: []string{"going"}}})
-	for request, want := range map[api.VolumeRequest]string{
-		{Name: "old"}:                    "",
-		{Name: "new", Node: "worker-1"}:  "",
-		{Name: "data"}:                   "volume data is in use by db",
-		{Name: "going"}:                  "volume going is in use by web",
-		{Name: "shared"}:                 "volume shared is replicated",
-		{Name: "new"}:                    "there is no volume new",
-		{Name: "data", Node: "worker-2"}: "volume data already exists on worker-1",
-		{Name: "new", Node: "data-1"}:    "data-1 has no disk for volumes",
-		{Name: "../new", Node: "data-1"}: "invalid name",
-	} {
-		got := ""
-		if err := s.checkVolume(request); err != nil {
-			got = err.Error()
-		}
-		if want == "" && got != "" || !strings.Contains(got, want) {
-			t.Errorf("%+v: %q, want %q", request, got, want)
-		}
-	}
-}
 
 // TestVolumesOnDisks checks that the controllers remember the disk of a volume, and which secrets its data node can read.
 func TestVolumesOnDisks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	stop := c.control(1, wholeRedis())
-	admin, d := c.admin(), testDeployment(1, 2)
+	admin, d := c.admin(), controllertest.Deployment(1, 2)
 	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform = 1, 1, facts.AWS
 	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "new"}}
 	d.Services = []api.Service{
@@ -60,7 +32,7 @@ func TestVolumesOnDisks(t *testing.T) {
 		_, err := admin.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
 		return err
 	}
-	if err := deploy(); !refused(err, http.StatusBadRequest, "the disk of data-2 does not exist yet") {
+	if err := deploy(); !controllertest.Refused(err, http.StatusBadRequest, "the disk of data-2 does not exist yet") {
 		t.Errorf("before up: %v", err)
 	}
 	d.Disks["data-2"] = api.Disk{ID: "vol-2", Device: "/dev/two"}
@@ -89,22 +61,22 @@ func TestVolumesOnDisks(t *testing.T) {
 		}
 	}
 	reads("at first", "r--")
-	c.join(testNode(api.RoleData, 1, 100))
+	c.join(controllertest.Node(api.RoleData, 1, 100))
 	reads("on the next machine", "r--")
 
 	d.Disks["data-1"] = api.Disk{ID: "vol-3", Device: "/dev/one"}
-	if err := deploy(); !refused(err, http.StatusConflict, "db needs volume data, which was on the lost disk vol-1 of data-1") {
+	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "db needs volume data, which was on the lost disk vol-1 of data-1") {
 		t.Errorf("with another disk: %v", err)
 	}
 
 	stop()
-	l := &leader{controller: &controller{etcd: c.etcd(c.load("controller")), mains: c.mains, log: slog.New(slog.DiscardHandler)}}
+	l := c.registry()
 	for _, want := range []string{"r--", "---"} { // with and without the service
-		if err := l.keepUsersOnce(t.Context(), map[string]int{}); err != nil {
+		if err := l.Tidy(t.Context(), map[string]int{}); err != nil {
 			t.Fatal(err)
 		}
 		reads("after a check of the users", want)
-		if _, err := l.etcd.Delete(t.Context(), discovery.AssignmentKey("data-1", "app-db-1.service")); err != nil {
+		if _, err := l.Etcd.Delete(t.Context(), discovery.AssignmentKey("data-1", "app-db-1.service")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -115,7 +87,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.control(1, wholeRedis())
-	admin, d := c.admin(), testDeployment(1, 3)
+	admin, d := c.admin(), controllertest.Deployment(1, 3)
 	d.Redis.Shards, d.Balancer.Instances, d.Endpoint.Platform, d.Images.Source = 1, 1, facts.AWS, "s3://bucket/images"
 	d.Disks = map[string]api.Disk{"data-1": {ID: "vol-1", Device: "/dev/one"}, "data-2": {ID: "vol-2", Device: "/dev/two"}, "data-3": {ID: "vol-9", Device: "/dev/three"}}
 	startAgents(t, c, d.Nodes)
@@ -161,7 +133,7 @@ func TestRedisServersOnDisks(t *testing.T) {
 	})
 
 	d.Disks["data-2"] = api.Disk{ID: "vol-3", Device: "/dev/two"}
-	if err := deploy(); !refused(err, http.StatusConflict, "lost disk vol-2 of data-2 (run `devctl redis delete cache`)") {
+	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "lost disk vol-2 of data-2 (run `devctl redis delete cache`)") {
 		t.Errorf("with another disk: %v", err)
 	}
 	must(admin.DeleteRedis(t.Context(), "cache"))

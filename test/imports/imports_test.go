@@ -84,7 +84,7 @@ var only = []struct {
 	{"devctl/internal/clouds/program", []string{"internal/cli", "cmd/stack"}, "it links the providers' SDKs"},
 	{"devctl/internal/clouds/localcloud/...", []string{"internal/clouds/...", "internal/cli", "internal/ops/host", "internal/release", "cmd/..."}, "commands reach local machines through their driver"},
 	{"github.com/docker/...", []string{"internal/clouds/localcloud/..."}, "one place knows Docker"},
-	{"go.etcd.io/...", []string{"internal/etcd/discovery/...", "internal/agent", "internal/controller", "internal/etcd/bridge", "internal/etcd/etcdmember", "internal/etcd/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
+	{"go.etcd.io/...", []string{"internal/etcd/discovery/...", "internal/agent", "internal/controller/...", "internal/etcd/bridge", "internal/etcd/etcdmember", "internal/etcd/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
 	{"github.com/coreos/butane/...", []string{"ignition"}, "one place knows Butane"},
 	{"devctl/internal/cli/...", []string{"internal/cli/...", "cmd/devctl"}, "the command line is the top"},
 	{"devctl/internal/engine", []string{"internal/cli/...", "internal/ops", "internal/ops/offline", "internal/ops/resources", "internal/ops/host"}, "only commands start runs, or read their events"},
@@ -105,6 +105,7 @@ var pure = []struct{ place, why string }{
 	{"internal/kinds/watch/chaos/guard.go", "seeded tests repeat its decisions"},
 	{"internal/kinds/watch/chaos/holdings.go", "seeded tests repeat its decisions"},
 	{"internal/kinds/watch/chaos/schedule.go", "seeded tests repeat its decisions"},
+	{"internal/controller/state", "every controller must draw the same conclusions"},
 	{"internal/controller/autoscale", "seeded tests repeat its decisions"},
 	{"internal/kinds/capacity", "the same state is the same plan"},
 	{"internal/kinds/schedule", "the same state is the same plan"},
@@ -141,7 +142,7 @@ var (
 
 // general lists the packages and files that know kinds of services and no product. They may use products' types of the
 // wire, in api.
-var general = []string{"internal/kinds/plan", "internal/agent", "internal/controller/auth.go", "internal/controller/narrate.go"}
+var general = []string{"internal/kinds/plan", "internal/agent", "internal/controller/nodeauth", "internal/controller/events"}
 
 var (
 	product  = regexp.MustCompile(`(?i:haproxy|keepalived|sentinel)|[Rr]edis|REDIS`) // not RequireDisk

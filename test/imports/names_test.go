@@ -50,7 +50,8 @@ func TestNames(t *testing.T) {
 	for _, rule := range names {
 		needed := map[string]bool{}
 		for name, p := range all {
-			if matches("test/...", name) || matches("examples/...", name) || name == "internal/cli/clitest" {
+			if matches("test/...", name) || matches("examples/...", name) || name == "internal/cli/clitest" ||
+				name == "internal/controller/controllertest" {
 				continue
 			}
 			for _, file := range p.GoFiles {

@@ -30,7 +30,7 @@ type Open func(ctx context.Context, secret func(context.Context, string) (string
 type Relay struct {
 	kind.Controller
 	Open   Open // nil without a bucket
-	RoleOf func(*http.Request) (api.AccessRole, error)
+	RoleOf func(*http.Request) api.AccessRole
 }
 
 // Routes returns its part of the controllers' API.
@@ -107,10 +107,7 @@ func (x Relay) put(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	role, err := x.RoleOf(r)
-	if err != nil {
-		return err
-	}
+	role := x.RoleOf(r)
 	if !role.Includes(api.Operator) && !previewKey.MatchString(query.Get("key")) {
 		return kind.Refuse(http.StatusForbidden, "Use `devctl deploy --as NAME`, or ask an admin for the role operator.",
 			"the role %s may only upload the images of environments", role)

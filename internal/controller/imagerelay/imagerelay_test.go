@@ -37,7 +37,7 @@ func start(t *testing.T, role api.AccessRole) (x Relay, client bundle.Client) {
 	direct.Credentials = sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
 		return sdk.Credentials{AccessKeyID: "id", SecretAccessKey: "secret"}, nil
 	})
-	x.RoleOf = func(*http.Request) (api.AccessRole, error) { return role, nil }
+	x.RoleOf = func(*http.Request) api.AccessRole { return role }
 	x.Log = slog.New(slog.DiscardHandler)
 	x.Secret = func(context.Context, string) (string, error) { return "key", nil }
 	x.Open = func(context.Context, func(context.Context, string) (string, error)) (Bucket, error) {

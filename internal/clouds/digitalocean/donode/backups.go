@@ -10,11 +10,11 @@ import (
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/aws/s3store"
 	"devctl/internal/clouds/digitalocean"
-	"devctl/internal/controller"
+	"devctl/internal/controller/snapshots"
 )
 
-// backupSpace is a controller.KeyedBucket in Spaces.
-func backupSpace(folder string, key, seal func(context.Context) (string, error)) (backup.Place, controller.Snapshots) {
+// backupSpace is a snapshots.KeyedBucket in Spaces.
+func backupSpace(folder string, key, seal func(context.Context) (string, error)) (backup.Place, snapshots.Place) {
 	connect := func(ctx context.Context) (aws.Client, error) {
 		text, err := key(ctx)
 		if err != nil {

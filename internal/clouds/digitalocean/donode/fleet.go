@@ -16,25 +16,25 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/digitalocean"
-	"devctl/internal/controller"
+	"devctl/internal/controller/fleet"
 )
 
-// fleet implements controller.Fleet.
-type fleet struct {
+// dropletFleet implements fleet.Fleet.
+type dropletFleet struct {
 	digitalocean.Workers
 	templates facts.DropletTemplates
 	spaces    aws.Client
 	registry  string // s3://bucket/folder
 }
 
-// fleetAt returns a controller.OpenFleet for the API at this URL. spaces returns the URL of Spaces in a region.
-func fleetAt(url string, spaces func(region string) string) controller.OpenFleet {
-	return func(ctx context.Context, token, secret string) (controller.Fleet, error) {
+// fleetAt returns a fleet.Open for the API at this URL. spaces returns the URL of Spaces in a region.
+func fleetAt(url string, spaces func(region string) string) fleet.Open {
+	return func(ctx context.Context, token, secret string) (fleet.Fleet, error) {
 		var access facts.FleetAccess
 		if err := json.Unmarshal([]byte(secret), &access); err != nil {
 			return nil, fmt.Errorf("read the secret %s: %w", facts.FleetSecret, err)
 		}
-		f := fleet{registry: "s3://" + access.Bucket + "/" + access.Registry, spaces: aws.Client{
+		f := dropletFleet{registry: "s3://" + access.Bucket + "/" + access.Registry, spaces: aws.Client{
 			Region: access.Region, Endpoint: func(string) string { return spaces(access.Region) },
 			Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
 				return sdk.Credentials{AccessKeyID: access.AccessKey, SecretAccessKey: access.SecretKey}, nil
@@ -52,7 +52,7 @@ func fleetAt(url string, spaces func(region string) string) controller.OpenFleet
 	}
 }
 
-func (f fleet) read(ctx context.Context, name string) ([]byte, error) {
+func (f dropletFleet) read(ctx context.Context, name string) ([]byte, error) {
 	resp, err := f.spaces.Open(ctx, f.registry+"/"+name)
 	if err != nil {
 		return nil, fmt.Errorf("read %s in the stack's bucket: %w", name, err)
@@ -61,7 +61,7 @@ func (f fleet) read(ctx context.Context, name string) ([]byte, error) {
 	return io.ReadAll(resp.Body)
 }
 
-func (f fleet) Machines(ctx context.Context) (ids []string, wanted int, err error) {
+func (f dropletFleet) Machines(ctx context.Context) (ids []string, wanted int, err error) {
 	all, err := f.List(ctx)
 	for _, d := range all {
 		ids = append(ids, strconv.FormatInt(d.ID, 10))
@@ -69,9 +69,9 @@ func (f fleet) Machines(ctx context.Context) (ids []string, wanted int, err erro
 	return ids, len(ids), err
 }
 
-func (f fleet) Resize(ctx context.Context, count int) error { return f.Grow(ctx, count) }
+func (f dropletFleet) Resize(ctx context.Context, count int) error { return f.Grow(ctx, count) }
 
-func (f fleet) Addresses(ctx context.Context) (map[string][]string, error) {
+func (f dropletFleet) Addresses(ctx context.Context) (map[string][]string, error) {
 	nodes, err := f.API.Nodes(ctx, f.templates)
 	addresses := map[string][]string{}
 	for node, droplets := range nodes {
@@ -83,15 +83,15 @@ func (f fleet) Addresses(ctx context.Context) (map[string][]string, error) {
 	return addresses, err
 }
 
-func (f fleet) Gone(ctx context.Context, id string) (bool, error) { return f.API.Gone(ctx, id) }
+func (f dropletFleet) Gone(ctx context.Context, id string) (bool, error) { return f.API.Gone(ctx, id) }
 
-func (f fleet) Create(ctx context.Context, node string) error {
+func (f dropletFleet) Create(ctx context.Context, node string) error {
 	_, err := f.API.Create(ctx, f.templates[node])
 	return err
 }
 
 // Register changes only this entry. `up` may have added main nodes that are not deployed yet.
-func (f fleet) Register(ctx context.Context, main api.Peer) error {
+func (f dropletFleet) Register(ctx context.Context, main api.Peer) error {
 	old, err := f.read(ctx, api.RegistryMains)
 	if err != nil {
 		return err

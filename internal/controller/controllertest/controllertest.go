@@ -1,0 +1,108 @@
+// Package controllertest has the stacks, states and stores that the tests of the controller's packages share.
+package controllertest
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/controller/events"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/redis/rediscluster"
+)
+
+const Stack = "test"
+
+var Noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+
+// Deployment returns the default stack's deployment, on loopback addresses.
+func Deployment(workers, data int) api.Deployment {
+	d := api.Deployment{
+		Stack:    Stack,
+		Redis:    api.RedisSpec{Shards: 3, Replicas: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000},
+		Balancer: api.BalancerSpec{Instances: 2, Port: 7010, StatsPort: 7020},
+		Endpoint: api.EndpointSpec{Address: "198.18.0.10", Prefix: 24, RouterID: 7},
+		Images:   api.ServiceImages{Redis: "redis:1", HAProxy: "haproxy:1", Keepalived: "keepalived:1"},
+	}
+	add := func(role api.Role, count, base int) {
+		for i := range count {
+			d.Nodes = append(d.Nodes, Node(role, i+1, base))
+		}
+	}
+	add(api.RoleData, data, 100)
+	add(api.RoleMain, 1, 10)
+	add(api.RoleWorker, workers, 20)
+	return d
+}
+
+func Node(role api.Role, n, base int) api.Identity {
+	return api.Identity{Stack: Stack, Role: role, Name: fmt.Sprintf("%s-%d", role, n),
+		Zone: string(rune('a' + (n-1)%3)), Address: fmt.Sprintf("127.0.0.%d", base+n)}
+}
+
+func ElasticDeployment() api.Deployment {
+	d := Deployment(2, 3)
+	d.Nodes = slices.DeleteFunc(d.Nodes, func(id api.Identity) bool { return id.Role == api.RoleWorker })
+	d.Workers = &api.ElasticWorkers{Network: "127.0.0.0/24", Min: 2}
+	return d
+}
+
+// WholeState returns a stack on which everything runs and everything has been reported.
+func WholeState() state.State {
+	d := Deployment(2, 3)
+	s := state.State{Leading: true, Deployment: &d, Deployed: "abc", Units: map[string]map[string]api.UnitStatus{}}
+	for _, op := range plan.Assignments(d, nil) {
+		s.Assignments = append(s.Assignments, op.Assignment)
+	}
+	for _, n := range d.Nodes {
+		r := api.NodeRecord{Identity: n, ID: "machine-of-" + n.Name, LastHeartbeat: Noon, HoldsEndpoint: n.Name == "worker-1"}
+		if n.Role == api.RoleWorker {
+			r.LoadBalancer = &api.LoadBalancer{Backends: 3, Up: 3}
+		}
+		s.Nodes = append(s.Nodes, r)
+		s.Units[n.Name] = map[string]api.UnitStatus{"devctl-agent.service": {Name: "devctl-agent.service", Active: "active"}}
+	}
+	for _, a := range s.Assignments {
+		s.Units[a.Node][a.Unit] = api.UnitStatus{Name: a.Unit, Active: "active", Sub: "running", Hash: a.Hash}
+	}
+	seen := rediscluster.Sighting{
+		RedisStatus: api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 3, Replicas: 3},
+		Machines:    map[string]string{},
+	}
+	for _, n := range s.Nodes {
+		seen.Machines[n.Name] = n.ID
+	}
+	s.Values = kind.Values{rediscluster.Key.String(): seen}
+	_, s.Told = events.Narrate(s, status.Of(s, Stack, Noon), nil, Noon)
+	s.Told.Deployed = s.Deployed
+	return s
+}
+
+// See sets the status of the Redis Cluster.
+func See(s *state.State, st api.RedisStatus) {
+	rediscluster.Key.Set(s.Values, rediscluster.Sighting{RedisStatus: st, Machines: rediscluster.Key.In(s.Values).Machines})
+}
+
+func Record(s *state.State, name string) *api.NodeRecord {
+	for i := range s.Nodes {
+		if s.Nodes[i].Name == name {
+			return &s.Nodes[i]
+		}
+	}
+	return nil
+}
+
+func Lose(s *state.State, name string) {
+	var left []api.NodeRecord
+	for _, n := range s.Nodes {
+		if n.Name != name {
+			left = append(left, n)
+		}
+	}
+	s.Nodes = left
+	delete(s.Units, name)
+}

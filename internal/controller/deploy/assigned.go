@@ -1,0 +1,97 @@
+package deploy
+
+import (
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/controller/history"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+)
+
+// getAssignments returns what the nodes have to run, as stored in etcd: with placeholders for secrets.
+func (h API) getAssignments(w http.ResponseWriter, r *http.Request) error {
+	out, err := h.assigned(r.Context())
+	if err != nil {
+		return err
+	}
+	return sendAssigned(w, r, out)
+}
+
+// getServices returns what GetAssignments does, but nothing about Redis' passwords: users may have chosen weak ones, and a hash
+// helps to guess them.
+func (h API) getServices(w http.ResponseWriter, r *http.Request) error {
+	out, err := h.assigned(r.Context())
+	if err != nil {
+		return err
+	}
+	out.Passwords = nil
+	out.Assignments = slices.DeleteFunc(out.Assignments, kinds.ChecksPasswords)
+	return sendAssigned(w, r, out)
+}
+
+func (h API) assigned(ctx context.Context) (api.Assigned, error) {
+	s, err := h.Read(ctx)
+	if err != nil {
+		return api.Assigned{}, h.Unavailable(ctx, err)
+	}
+	assigned := slices.SortedFunc(slices.Values(s.Assignments), func(a, b api.Assignment) int {
+		return cmp.Or(plan.CompareNames(a.Node, b.Node), cmp.Compare(a.Unit, b.Unit))
+	})
+	live, silent := s.Around()
+	out := api.Assigned{
+		Deployed: s.Deployed, Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
+		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes, Servers: kind.Complete(api.Deployment{}, s.Values).Servers,
+		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(),
+	}
+	if s.Deployment != nil {
+		target := s.Target()
+		out.Sizes, out.Drained, out.ShardData = target.Sizes, s.Drained(), s.Deployment.LargestShard(s.Nodes)
+		out.ShardUses, out.Folders, out.Postgres = api.ShardUses(s.Nodes), target.Folders, target.Postgres
+		out.Lost = target.Lost
+	}
+	if s.Worked != nil {
+		out.Worked = s.Worked.Services
+	}
+	releases, err := history.Releases(ctx, h.Store, s)
+	if err != nil {
+		return out, h.Unavailable(ctx, err)
+	}
+	out.Kept, out.Environments = history.ImagesOf(releases), s.Environments()
+	for _, e := range out.Environments { // an older devctl then keeps their images too
+		out.Kept = append(out.Kept, history.ImagesOf([]history.Release{{Services: e.Services}})...)
+	}
+	return out, nil
+}
+
+// maxInResponse limits the bytes of shared files for a client that needs them in each assignment.
+const maxInResponse = 64 << 20
+
+// sendAssigned responds in the smallest form that the client accepts.
+func sendAssigned(w http.ResponseWriter, r *http.Request, out api.Assigned) error {
+	if r.URL.Query().Has(api.SharedQuery) {
+		out.Pack()
+	}
+	if state.SharedSize(out.Assignments...) > maxInResponse {
+		return &api.Error{Status: http.StatusBadRequest, Message: "the stack is too large for a response with a copy of all files for each node",
+			Hint: "Upgrade devctl, or add ?" + api.SharedQuery + " to the request."}
+	}
+	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+		return server.Reply(w, out)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Encoding", "gzip")
+	body, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
+	defer body.Close()
+	_ = json.NewEncoder(body).Encode(out) // the client is gone
+	return nil
+}

@@ -1,0 +1,267 @@
+// Package deploy checks and stores what users want to run. The leader carries it out.
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/controller/fleet"
+	"devctl/internal/controller/history"
+	"devctl/internal/controller/imagerelay"
+	"devctl/internal/controller/passwords"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/backups"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+)
+
+// API accepts deployments, and changes of their parts.
+type API struct {
+	server.Backend
+	Images   imagerelay.Relay
+	HasFleet bool // the controllers need a token to change machines
+}
+
+// Routes returns its part of the controllers' API.
+func (h API) Routes() []kind.Route {
+	return []kind.Route{
+		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: h.putDeployment},
+		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: h.putServices},
+		{Method: http.MethodGet, Path: api.PathServices, Role: api.Previewer, Handle: h.getServices},
+		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Handle: h.postControl},
+		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Handle: h.postRollback},
+		{Method: http.MethodPut, Path: api.PathEnvironments, Role: api.Previewer, Handle: h.putEnvironment},
+		{Method: http.MethodPost, Path: api.PathHash, Role: api.Previewer, Handle: h.postHash},
+		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: h.getAssignments},
+	}
+}
+
+// putDeployment sets the deployment that should run. It changes the deployment and its secrets together or not at all.
+func (h API) putDeployment(w http.ResponseWriter, r *http.Request) error {
+	var req api.DeployRequest
+	if err := httpbody.ReadJSON(r, &req); err != nil {
+		return err
+	}
+	if err := checkDeployment(h.Self.Stack, req); err != nil {
+		return err
+	}
+	s, err := h.Read(r.Context())
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	if h.HasFleet {
+		fleet.ForgetToken(req.Secrets)
+	}
+	req.Base = r.URL.Query().Get("base")
+	return h.deploy(w, r, s, req)
+}
+
+// deploy stores a deployment that was checked. s is the state before it.
+func (h API) deploy(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest) error {
+	if err := checkSize(s.Deployment, req.Deployment); err != nil {
+		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
+	}
+	if err := checkRecovery(req, s.Deployment); err != nil {
+		return err
+	}
+	if err := checkCertificates(req, s.Deployment); err != nil {
+		return err
+	}
+	req.Deployment = kind.Complete(req.Deployment, s.Values)
+	req.Deployment.Volumes = s.Volumes
+	if s.Deployment != nil {
+		req.Deployment.Sizes, req.Deployment.ShardData = s.Target().Sizes, s.Deployment.LargestShard(s.Nodes)
+		req.Deployment.ShardUses = api.ShardUses(s.Nodes)
+	}
+	if obstacles := plan.Obstacles(req.Deployment.WithEnvironments(), s.Assignments); len(obstacles) > 0 {
+		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + strings.Join(obstacles, "; "),
+			Hint: "Undo the change in the stack's file, or destroy the stack and create it again."}
+	}
+	if err := kinds.CheckSupported(s.Deployment, req.Deployment, s.Nodes); err != nil {
+		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + err.Error(),
+			Hint: "Undo the change in the stack's file until all nodes are upgraded. `devctl outdated` lists the old ones."}
+	}
+	text, err := json.Marshal(req.Deployment)
+	if err != nil {
+		return fmt.Errorf("encode deployment: %w", err)
+	}
+	revision := state.RevisionOf(text)
+	if s.Worked != nil && s.Worked.Undone != nil && s.Worked.Undone.Deployed == req.Base {
+		req.Base = s.Deployed // only the controllers have changed it since
+	}
+	if overtaken(req.Base, s.Deployed, revision) {
+		return errOvertaken
+	}
+	if err := h.forgive(r.Context(), s); err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	if s.Deployment == nil {
+		if err := backups.Init(r.Context(), h.Keys()); err != nil {
+			return h.Unavailable(r.Context(), err)
+		}
+	}
+	keep := api.KeepPasswords
+	if req.Keep != nil {
+		keep = time.Duration(*req.Keep) * time.Second
+	}
+	changed, err := h.save(r.Context(), text, req.Secrets, keep, req.Base)
+	if errors.Is(err, errOvertaken) {
+		return err
+	}
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	if changed {
+		h.Record(r, "deployment %s requested", revision)
+		if err := h.forgetSecrets(r.Context(), string(text), s); err != nil {
+			h.Log.Warn("cannot delete old secrets, trying again after the next deployment", "error", err)
+		}
+	}
+	answer := api.DeployResponse{Revision: revision, Changed: changed, Seq: s.Told.Seq}
+	answer.Degraded = changesOnlyServices(s, req.Deployment) && !status.Of(s, h.Self.Stack, time.Now()).Healthy
+	return server.Reply(w, answer)
+}
+
+// errOvertaken refuses a deployment that would undo another one.
+var errOvertaken = &api.Error{Status: http.StatusConflict, Message: "there is another deployment since this one was prepared, so nothing was changed",
+	Hint: "`devctl logs devctl-controller` shows who has deployed. Then run the command again."}
+
+// overtaken reports whether the current revision is neither the one that a sender has seen, nor the wanted one. Clients repeat a
+// request without an answer.
+func overtaken(base, current, wanted string) bool {
+	return base != "" && current != base && current != wanted
+}
+
+// changesOnlyServices reports whether a deployment has other services than the current one, and is otherwise the same.
+func changesOnlyServices(s state.State, next api.Deployment) bool {
+	if s.Deployment == nil || state.Encode(next.Services) == state.Encode(s.Deployment.Services) {
+		return false
+	}
+	next.Services = s.Deployment.Services
+	return state.Encode(next) == state.Encode(s.Deployment)
+}
+
+// forgive forgets that a deployment was undone, before there is another one.
+func (h API) forgive(ctx context.Context, s state.State) error {
+	if s.Worked == nil || s.Worked.Undone == nil {
+		return nil
+	}
+	forgiven := *s.Worked
+	forgiven.Undone = nil
+	put := clientv3.OpPut(discovery.ServicesKey, state.Encode(forgiven))
+	_, err := h.Commit(ctx, []clientv3.Cmp{store.SameDeployment(s)}, put)
+	return err
+}
+
+// save writes what has changed in the deployment and the secrets, in one transaction. keep is how long replaced passwords
+// stay valid. base is as in a DeployRequest.
+func (h API) save(ctx context.Context, deployment []byte, secrets map[string]string, keep time.Duration, base string) (changed bool, err error) {
+	want := map[string]string{discovery.DeploymentKey: string(deployment)}
+	for name, secret := range secrets {
+		want[discovery.SecretKey(name)] = secret
+	}
+	for range store.Attempts {
+		done, changed, err := h.saveOnce(ctx, want, keep, base)
+		if done || err != nil {
+			return changed, err
+		}
+	}
+	return false, errors.New("store deployment: too many concurrent changes")
+}
+
+// saveOnce tries to store once. done is true if nothing had to be written, or if no other write came in between.
+func (h API) saveOnce(ctx context.Context, want map[string]string, keep time.Duration, base string) (done, changed bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	keys := append(slices.Sorted(maps.Keys(want)), discovery.PasswordsKey)
+	var gets []clientv3.Op
+	for _, key := range keys {
+		gets = append(gets, clientv3.OpGet(key))
+	}
+	have, err := h.Etcd.Txn(ctx).Then(gets...).Commit()
+	if err != nil {
+		return false, false, fmt.Errorf("read deployment: %w", err)
+	}
+	var unchanged []clientv3.Cmp
+	now := map[string]string{}
+	for i, key := range keys {
+		revision := int64(0)
+		if kvs := have.Responses[i].GetResponseRange().Kvs; len(kvs) > 0 {
+			revision, now[key] = kvs[0].ModRevision, string(kvs[0].Value)
+		}
+		unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "=", revision))
+	}
+	if overtaken(base, state.RevisionOf([]byte(now[discovery.DeploymentKey])), state.RevisionOf([]byte(want[discovery.DeploymentKey]))) {
+		return false, false, errOvertaken
+	}
+	if want, err = passwords.Replace(now, want, keep, time.Now()); err != nil {
+		return false, false, err
+	}
+	var puts []clientv3.Op
+	for _, key := range slices.Sorted(maps.Keys(want)) {
+		if value, found := now[key]; !found || value != want[key] {
+			puts = append(puts, clientv3.OpPut(key, want[key]))
+		}
+	}
+	if len(puts) == 0 {
+		return true, false, nil
+	}
+	if done, err = h.Commit(ctx, unchanged, puts...); err != nil {
+		return false, false, fmt.Errorf("store deployment: %w", err)
+	}
+	return done, done, nil
+}
+
+// forgetSecrets deletes the secrets of services that neither the deployment nor a current assignment uses, nor a release
+// in the history. It deletes none if there is another deployment by now.
+func (h API) forgetSecrets(ctx context.Context, deployment string, s state.State) error {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	all, err := h.Etcd.Get(ctx, discovery.SecretKey(api.InstancePrefix), clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	if err != nil {
+		return err
+	}
+	releases, err := history.Releases(ctx, h.Store, s)
+	if err != nil {
+		return err
+	}
+	assigned := api.Assigned{Assignments: s.Assignments}
+	assigned.Pack()
+	used := map[string]bool{}
+	for _, rest := range strings.Split(deployment+state.Encode([]any{assigned, s.Worked, releases, s.Environments()}), "${secret:")[1:] {
+		name, _, _ := strings.Cut(rest, "}")
+		used[discovery.SecretKey(name)] = true
+	}
+	var old []clientv3.Op
+	for _, kv := range all.Kvs {
+		if strings.HasPrefix(string(kv.Key), discovery.SecretKey(api.InstancePrefix+"_")) { // the controllers created it
+			continue
+		}
+		if !used[string(kv.Key)] {
+			old = append(old, clientv3.OpDelete(string(kv.Key)))
+		}
+	}
+	for some := range slices.Chunk(old, store.MaxChanges) { // each request contains the deployment, so few are better
+		latest := clientv3.Compare(clientv3.Value(discovery.DeploymentKey), "=", deployment)
+		if _, err := h.Commit(ctx, []clientv3.Cmp{latest, sameEnvironments(s)}, some...); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/controller/history"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
+)
+
+// errNotDeployed refuses what needs a deployment by an admin.
+var errNotDeployed = &api.Error{Status: http.StatusConflict, Message: "an admin has not deployed the stack with this version of devctl yet",
+	Hint: "Ask an admin of the stack to run `devctl deploy`."}
+
+// archiveSecret matches the secrets with the URL of an image or of mounted files. They are in the environment of a unit that runs as root, also after
+// their service is gone.
+var archiveSecret = regexp.MustCompile(`-(image|files)-[0-9a-f]{12}$`)
+
+// putServices replaces the services from Compose files, and nothing else. Operators may do this, so it does not trust what they
+// send.
+func (h API) putServices(w http.ResponseWriter, r *http.Request) error {
+	var req api.ServicesRequest
+	s, err := h.Request(r, &req)
+	if err == nil {
+		err = checkBase(s, req.Base)
+	}
+	if err != nil {
+		return err
+	}
+	secrets, err := h.admit(r.Context(), s, req)
+	if err != nil {
+		return err
+	}
+	d := *s.Deployment // save checks that it is still the latest one
+	d.Services = req.Services
+	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Secrets: secrets, Base: req.Base})
+}
+
+// admit refuses what only an admin may deploy. It gives the services the URLs of their images, and returns all secrets.
+func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) (map[string]string, error) {
+	s = s.WithEnvironments()
+	problems := kinds.Refusals(*s.Deployment, req.Services)
+	for name := range req.Secrets {
+		if !containers.SecretName.MatchString(name) {
+			problems = append(problems, fmt.Sprintf("%q is not a secret of a service", name))
+		} else if archiveSecret.MatchString(name) {
+			problems = append(problems, fmt.Sprintf("%q is named like the URL of an image: use a name that does not end in \"image\" or \"files\"", name))
+		}
+	}
+	if len(problems) > 0 {
+		return nil, &api.Error{Status: http.StatusForbidden, Message: "an operator cannot deploy this: " + strings.Join(problems, "; ")}
+	}
+	secrets := map[string]string{}
+	maps.Copy(secrets, req.Secrets)
+	if facts.Of(string(s.Deployment.Endpoint.Platform)).Anonymous && h.Images.Open != nil {
+		if err := h.Images.Sign(ctx, req.Services, secrets); err != nil {
+			return nil, err
+		}
+	}
+	return secrets, nil
+}
+
+// postHash returns the hash of a text with the key that only admins have.
+func (h API) postHash(w http.ResponseWriter, r *http.Request) error {
+	var req api.HashRequest
+	if err := httpbody.ReadJSON(r, &req); err != nil {
+		return err
+	}
+	key, err := h.Get(r.Context(), discovery.SecretKey(api.SecretServiceKey))
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	if len(key.Kvs) == 0 {
+		return errNotDeployed
+	}
+	return server.Reply(w, api.HashResponse{Hash: api.ServiceHash(key.Kvs[0].Value, req.Text)})
+}
+
+// postControl restarts, stops or starts services. Each is a deployment, so instances change in the usual order.
+func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
+	var req api.ControlRequest
+	s, err := h.Request(r, &req)
+	if err == nil {
+		err = checkBase(s, req.Base)
+	}
+	if err != nil {
+		return err
+	}
+	if !slices.Contains([]api.Action{api.Restart, api.Stop, api.Start}, req.Action) {
+		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%q is not an action: use restart, stop or start", req.Action)}
+	}
+	d := *s.Deployment
+	d.Services = slices.Clone(d.Services)
+	for _, name := range req.Services {
+		at := slices.IndexFunc(d.Services, func(s api.Service) bool { return s.Name == name })
+		switch {
+		case s.Environments().Has(name):
+			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot %s service %s, which belongs to an environment", req.Action, name),
+				Hint: "`devctl deploy --as NAME` changes an environment, and `devctl env rm NAME` removes it."}
+		case at < 0:
+			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no service %q", name), Hint: "`devctl service list` shows all."}
+		case d.Services[at].Trigger != nil:
+			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot %s service %s, which ends by itself", req.Action, name), Hint: "`devctl run " + name + "` runs it now."}
+		case req.Action == api.Restart:
+			d.Services[at].Control.Restarted = req.Base // so a repeated request restarts nothing
+		}
+		d.Services[at].Control.Stopped = req.Action == api.Stop
+	}
+	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
+}
+
+// postRollback deploys the services of a release again. It is a deployment like any other, with the same order of changes.
+func (h API) postRollback(w http.ResponseWriter, r *http.Request) error {
+	var req api.RollbackRequest
+	s, err := h.Request(r, &req)
+	if err == nil {
+		err = checkBase(s, req.Base)
+	}
+	if err != nil {
+		return err
+	}
+	all, err := history.Releases(r.Context(), h.Store, s)
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	at := slices.IndexFunc(all, func(one history.Release) bool { return one.Number == req.Number })
+	if at < 0 {
+		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no release %d", req.Number), Hint: "`devctl history` lists them."}
+	}
+	d := *s.Deployment
+	d.Services = plan.OnEachWorker(kinds.RollBack(all[at].Services, d.Services), d.Nodes)
+	for i, old := range d.Services {
+		d.Services[i].Control = plan.ControlOf(old, s.Deployment.Services)
+	}
+	if problems := rollbackRefusals(*s.Deployment, d.Services, server.RoleOf(r)); len(problems) > 0 {
+		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "; "))}
+	}
+	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
+}
+
+// rollbackRefusals returns why old services may not replace those of d. An operator does not get back rights that an admin has
+// taken from a service. Nobody gets back ports that are closed or taken by now.
+func rollbackRefusals(d api.Deployment, old []api.Service, role api.AccessRole) []string {
+	old = slices.Clone(old)
+	tcp, _ := api.PublishedPorts(d.Services)
+	for i, s := range old {
+		s.Archive, s.Copies.Archive = "", "" // they do not come from the client
+		if role == api.Admin {
+			s = api.Service{Name: s.Name, Image: s.Image, Ports: s.Ports, UDP: s.UDP}
+		}
+		s.Ports = slices.Clone(s.Ports)
+		for n, p := range s.Ports {
+			if slices.Contains(tcp, p.Published) {
+				s.Ports[n].Published = 0
+			}
+		}
+		old[i] = s
+	}
+	return kinds.Refusals(d, old)
+}

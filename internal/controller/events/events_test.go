@@ -1,0 +1,62 @@
+package events_test
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/controller/controllertest"
+	"devctl/internal/controller/events"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/plan"
+)
+
+// TestUpgradeRepeatsNothing has an older devctl that has reported the same state, and stored this in another way.
+func TestUpgradeRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	s := controllertest.WholeState()
+	s.Told.Lines, s.Told.Seq = nil, 7
+	events, after := events.Narrate(s, status.Of(s, controllertest.Stack, controllertest.Noon), nil, controllertest.Noon)
+	if len(events) > 0 || len(after.Lines) != 4 {
+		t.Errorf("reported %v, and stored %v", events, after.Lines)
+	}
+}
+
+// TestTheLastHeartbeat checks that every controller knows for how long a node has been silent, once that was reported.
+func TestTheLastHeartbeat(t *testing.T) {
+	t.Parallel()
+	s := controllertest.WholeState()
+	controllertest.Lose(&s, "data-1")
+	_, s.Told = events.Narrate(s, status.Of(s, controllertest.Stack, controllertest.Noon), map[string]time.Time{"data-1": controllertest.Noon.Add(-12 * time.Second)}, controllertest.Noon)
+	st := status.Of(s, controllertest.Stack, controllertest.Noon.Add(8*time.Second))
+	if want := "data-1 has been silent for 20s"; !strings.HasPrefix(strings.Join(st.Problems, ";"), want) {
+		t.Errorf("problems are %q, want %q first", st.Problems, want)
+	}
+}
+
+// TestToldUnits starts with what an older controller has stored. Each unit must be reported once.
+func TestToldUnits(t *testing.T) {
+	t.Parallel()
+	l := controllertest.Lead(t)
+	controllertest.PutJSON(t, l.Etcd, discovery.ToldKey, state.Told{Seq: 7, Units: map[string]state.ToldUnit{"worker-0/a": {Hash: "1", Active: true}}})
+	for _, step := range []struct{ nodes, seq int }{{250, 256}, {250, 256}, {3, 256}, {4, 257}} {
+		s, want := controllertest.ReadState(t, l), map[string]state.ToldUnit{}
+		s.Deployment, s.Nodes = &api.Deployment{}, nil
+		for n := range step.nodes {
+			node := fmt.Sprint("worker-", n)
+			s.Apply(plan.Operation{Kind: plan.Put, Assignment: api.Assignment{Node: node, Unit: "a", Hash: "1"}})
+			s.Units[node], want[node+"/a"] = map[string]api.UnitStatus{"a": {Active: "active", Hash: "1"}}, state.ToldUnit{Hash: "1", Active: true}
+		}
+		if err := (&events.Teller{Term: l}).Tell(t.Context(), s, api.Status{}, nil); err != nil {
+			t.Fatal(err)
+		}
+		if s = controllertest.ReadState(t, l); int(s.Told.Seq) != step.seq || !reflect.DeepEqual(s.Told.Units, want) || len(s.ToldParts) != step.nodes {
+			t.Errorf("%+v: got event %d, and %d units in %d keys", step, s.Told.Seq, len(s.Told.Units), len(s.ToldParts))
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package events
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/units"
+)
+
+// OfDeployment reports a new deployment.
+func OfDeployment(revision string) api.Event {
+	return api.Event{Level: kind.Info, Message: fmt.Sprintf("new deployment %s", revision)}
+}
+
+// OfOperation reports a change of the assignments.
+func OfOperation(op plan.Operation) api.Event {
+	verb := "starts"
+	switch {
+	case op.Kind == plan.Delete:
+		verb = "is removed"
+	case !op.Creates():
+		verb = "is updated"
+	}
+	a := op.Assignment
+	return api.Event{Level: kind.Info, Node: a.Node, Unit: a.Unit, Message: fmt.Sprintf("%s on %s %s: %s", a.Unit, a.Node, verb, op.Reason)}
+}
+
+// narrator compares what was reported with the current state, and collects the differences as events.
+type narrator struct {
+	before, after state.Told
+	state         state.State
+	beats         map[string]time.Time // last heartbeats that this leader has seen
+	now           time.Time
+	events        []api.Event
+}
+
+// Narrate returns the events since s.told, and what they will have reported. The events have no sequence numbers and
+// times yet.
+func Narrate(s state.State, st api.Status, beats map[string]time.Time, now time.Time) ([]api.Event, state.Told) {
+	n := &narrator{before: s.Told, state: s, beats: beats, now: now}
+	n.after = state.Told{
+		Seq: s.Told.Seq, Deployed: s.Deployed, Nodes: map[string]state.ToldNode{}, Units: map[string]state.ToldUnit{}, Lines: map[string]string{},
+	}
+	n.nodes()
+	n.floods()
+	n.clocks()
+	if s.Deployment == nil {
+		return n.events, n.after
+	}
+	n.units()
+	n.services()
+	if st.Settled {
+		n.after.Settled = s.Deployed
+		if n.before.Settled != s.Deployed {
+			n.say(kind.Info, "", "", "settled: everything runs and is ready")
+		}
+	}
+	return n.events, n.after
+}
+
+func (n *narrator) say(level, node, unit, format string, args ...any) {
+	n.events = append(n.events, api.Event{Level: level, Node: node, Unit: unit, Message: fmt.Sprintf(format, args...)})
+}
+
+func (n *narrator) nodes() {
+	for _, r := range n.state.Nodes {
+		t, known := n.before.Nodes[r.Name]
+		switch {
+		case !known:
+			n.say(kind.Info, r.Name, "", "%s joined (%s, zone %s, %s)", r.Name, r.Role, r.Zone, r.Address)
+		case t.ID != r.ID:
+			n.say(kind.Info, r.Name, "", "%s joined again, on another machine (%s, zone %s, %s)", r.Name, r.Role, r.Zone, r.Address)
+		case !t.Silent.IsZero():
+			n.say(kind.Info, r.Name, "", "%s sends heartbeats again, after %s", r.Name, n.now.Sub(t.Silent).Round(time.Second))
+		}
+		t = state.ToldNode{ID: r.ID}
+		if n.state.Deployment != nil && plan.IsElastic(*n.state.Deployment, r.Identity) {
+			t.Elastic = &r.Identity
+		}
+		n.after.Nodes[r.Name] = t
+	}
+	records, expects := n.state.Records(), n.state.Expected()
+	for _, name := range slices.SortedFunc(maps.Keys(n.before.Nodes), plan.CompareNames) {
+		t := n.before.Nodes[name]
+		if records[name] != nil {
+			continue
+		}
+		expected := expects(name)
+		if t.Silent.IsZero() {
+			t.Silent = n.now
+			if beat, seen := n.beats[name]; seen {
+				t.Silent = beat
+			}
+			if expected {
+				n.say(kind.Warning, name, "", "%s stopped sending heartbeats (last one at %s)", name, t.Silent.UTC().Format("15:04:05 MST"))
+			} else {
+				n.say(kind.Info, name, "", "%s left the stack", name)
+			}
+		}
+		if expected {
+			n.after.Nodes[name] = t
+		}
+	}
+}
+
+func (n *narrator) floods() {
+	n.after.Floods = n.state.Floods
+	for _, name := range n.after.Floods {
+		if !slices.Contains(n.before.Floods, name) {
+			n.say(kind.Warning, name, "", "%s", status.FloodProblem(name))
+		}
+	}
+	for _, name := range n.before.Floods {
+		if !slices.Contains(n.after.Floods, name) {
+			n.say(kind.Info, name, "", "%s no longer writes too much to etcd", name)
+		}
+	}
+}
+
+// units reports when an assigned unit has started or failed. A unit that keeps failing changes between both all the
+// time, so this is reported once.
+func (n *narrator) units() {
+	for _, a := range n.state.Assignments {
+		if units.IsHalted(a.Text) {
+			continue
+		}
+		if a.Once() {
+			n.attempt(a)
+			continue
+		}
+		key := a.Node + "/" + a.Unit
+		t, told := n.before.Units[key]
+		u, known := n.state.Units[a.Node][a.Unit]
+		// Reports about the previous assignment are not news.
+		failed := u.Failed() && (u.Hash == a.Hash || u.Hash != t.Hash && u.Hash != api.OutdatedHash)
+		was := t.Hash == a.Hash
+		switch {
+		case known && u.Ready() && u.Hash == a.Hash:
+			if !was || !t.Active {
+				n.say(kind.Info, a.Node, a.Unit, "%s on %s is active", a.Unit, a.Node)
+			}
+			t = state.ToldUnit{Hash: a.Hash, Active: true}
+		case known && failed:
+			if !was || t.Active {
+				n.say(kind.Error, a.Node, a.Unit, "%s on %s failed%s", a.Unit, a.Node, state.Because(u.Message))
+			}
+			t = state.ToldUnit{Hash: a.Hash}
+		case !told: // an entry of the previous assignment stays, for the next report about it
+			continue
+		}
+		n.after.Units[key] = t
+	}
+}
+
+// attempt reports the first failure of a run that is tried again. runs.Keep reports its end.
+func (n *narrator) attempt(a api.Assignment) {
+	key, u := a.Node+"/"+a.Unit, n.state.Units[a.Node][a.Unit]
+	if _, told := n.before.Units[key]; !told {
+		if u.Hash != a.Hash || u.Active != "activating" || u.Message == "" {
+			return
+		}
+		n.say(kind.Warning, a.Node, a.Unit, "%s on %s failed, and is tried again%s", a.Unit, a.Node, state.Because(u.Message))
+	}
+	n.after.Units[key] = state.ToldUnit{Hash: a.Hash}
+}
+
+// services reports what is new about the services.
+func (n *narrator) services() {
+	upgraded := n.before.Lines == nil && n.before.Seq > 0 // an older devctl has already reported it
+	for _, line := range n.state.Judge().Lines {
+		before := n.before.Lines[line.About]
+		text := cmp.Or(line.Message, before)
+		// It is not news that something is missing until it was there.
+		if text == "" || before == "" && line.Level == kind.Warning {
+			continue
+		}
+		n.after.Lines[line.About] = text
+		if text != before && !upgraded {
+			n.events = append(n.events, line.Event)
+		}
+	}
+}
+
+func (n *narrator) clocks() {
+	n.after.Clocks = n.state.Clocks
+	for _, name := range slices.Sorted(maps.Keys(n.after.Clocks)) {
+		if _, known := n.before.Clocks[name]; !known {
+			n.say(kind.Warning, name, "", "%s", status.ClockProblem(name, n.after.Clocks[name]))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.before.Clocks)) {
+		if _, still := n.after.Clocks[name]; !still {
+			n.say(kind.Info, name, "", "the clock of %s is correct again", name)
+		}
+	}
+}

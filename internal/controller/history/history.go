@@ -1,0 +1,197 @@
+// Package history keeps the last sets of services that have worked, and describes how they differ.
+package history
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+)
+
+// API shows the history.
+type API struct{ server.Backend }
+
+// Routes returns its part of the controllers' API.
+func (h API) Routes() []kind.Route {
+	return []kind.Route{{Method: http.MethodGet, Path: api.PathHistory, Role: api.Viewer, Handle: h.getHistory}}
+}
+
+// MaxReleases is how many releases a stack keeps, with their images and secrets.
+const MaxReleases = 10
+
+// Release is a set of services that has worked.
+type Release struct {
+	Number   int           `json:"number"`
+	Time     time.Time     `json:"time,omitzero"`
+	Services []api.Service `json:"services"`
+}
+
+func releaseKey(number int) string { return fmt.Sprintf("%s%010d", discovery.HistoryPrefix, number) }
+
+// versionsOf returns what tells releases apart. Restarts, stops and new workers do not.
+func versionsOf(services []api.Service) api.ServiceVersions {
+	out := api.ServiceVersions{}
+	for _, s := range plan.OnEachWorker(services, nil) {
+		s.Control = api.Control{}
+		out[s.Name] = state.HashOf(s)
+	}
+	return out
+}
+
+// Releases returns the history, the oldest first. On a stack of an older devctl, it begins with the services that worked last.
+func Releases(ctx context.Context, db *store.Store, s state.State) ([]Release, error) {
+	resp, err := db.Get(ctx, discovery.HistoryPrefix, clientv3.WithPrefix())
+	if err != nil {
+		return nil, fmt.Errorf("read the history: %w", err)
+	}
+	all := make([]Release, len(resp.Kvs))
+	for i := range all {
+		if err := store.Decode(resp.Kvs[i:], &all[i]); err != nil {
+			return nil, err
+		}
+	}
+	if len(all) == 0 && s.Worked != nil && len(s.Worked.Services) > 0 {
+		all = append(all, Release{Number: 1, Services: s.Worked.Services})
+	}
+	return all, nil
+}
+
+// Add adds services that work to the history, unless it ends with them.
+func Add(ctx context.Context, term *store.Term, s state.State, services []api.Service) error {
+	all, err := Releases(ctx, term.Store, s)
+	if err != nil {
+		return err
+	}
+	var last Release
+	var changes []clientv3.Op
+	if len(all) > 0 {
+		last = all[len(all)-1]
+		changes = append(changes, clientv3.OpPut(releaseKey(last.Number), state.Encode(last))) // the first one may not be stored yet
+	}
+	if maps.Equal(versionsOf(last.Services), versionsOf(services)) {
+		return nil
+	}
+	next := Release{Number: last.Number + 1, Time: time.Now().UTC().Truncate(time.Second), Services: services}
+	for _, old := range all[:max(0, len(all)+1-MaxReleases)] {
+		changes = append(changes, clientv3.OpDelete(releaseKey(old.Number)))
+	}
+	return term.Write(ctx, append(changes, clientv3.OpPut(releaseKey(next.Number), state.Encode(next)))...)
+}
+
+// ImagesOf returns the images that releases need.
+func ImagesOf(all []Release) (refs []string) {
+	for _, r := range all {
+		for _, s := range r.Services {
+			if refs = append(refs, s.Image); s.Copies.Image != "" {
+				refs = append(refs, s.Copies.Image)
+			}
+		}
+	}
+	slices.Sort(refs)
+	return slices.Compact(refs)
+}
+
+// getHistory lists the releases. Viewers may ask, so it shows no value that could be a secret.
+func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
+	s, err := h.Read(r.Context())
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	all, err := Releases(r.Context(), h.Store, s)
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	out := api.History{Deployed: s.Deployed, Releases: []api.Release{}}
+	if s.Deployment != nil {
+		out.Services = versionsOf(s.Deployment.Services)
+	}
+	var before Release
+	for _, one := range all {
+		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services)}
+		if before.Number == one.Number-1 {
+			next.Changes = changesBetween(before.Services, one.Services)
+		}
+		out.Releases, before = append(out.Releases, next), one
+	}
+	return server.Reply(w, out)
+}
+
+// changesBetween returns what a release does to the services before it.
+func changesBetween(before, after []api.Service) (out []api.ServiceChange) {
+	old, now := api.Deployment{Services: before}, api.Deployment{Services: after}
+	for _, name := range differingKeys(versionsOf(before), versionsOf(after)) {
+		switch a, b := old.Service(name), now.Service(name); {
+		case a == nil:
+			out = append(out, api.ServiceChange{Service: name, Action: "adds", Details: []string{"image: " + b.Outline().Image}})
+		case b == nil:
+			out = append(out, api.ServiceChange{Service: name, Action: "removes"})
+		default:
+			out = append(out, api.ServiceChange{Service: name, Action: "changes", Details: differences(*a, *b)})
+		}
+	}
+	return out
+}
+
+// differences names the settings in which two versions of a service differ. Viewers read them, and even a command or a label may
+// contain a password. So only the settings that are listed here show their values.
+func differences(a, b api.Service) (out []string) {
+	for _, field := range differingKeys(fieldsOf(a), fieldsOf(b)) {
+		switch field {
+		case "origin", "control", "archive": // no Compose file has them
+		case "image":
+			if from, to := a.Outline().Image, b.Outline().Image; from != to {
+				out = append(out, fmt.Sprintf("image: %s → %s", from, to))
+			} else {
+				out = append(out, "image: another version of "+to)
+			}
+		case "instances":
+			out = append(out, fmt.Sprintf("instances: %d → %d", a.Instances, b.Instances))
+		case "environment":
+			out = append(out, "environment: "+strings.Join(differingKeys(a.Environment, b.Environment), ", "))
+		default:
+			out = append(out, field)
+		}
+	}
+	return out
+}
+
+// fieldsOf returns the JSON of each field of a service, by its name.
+func fieldsOf(s api.Service) map[string]string {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal([]byte(state.Encode(s)), &fields) // it is an object
+	out := map[string]string{}
+	for name, value := range fields {
+		out[name] = string(value)
+	}
+	return out
+}
+
+// differingKeys returns the keys that have another value in each map, or that only one has, sorted.
+func differingKeys(a, b map[string]string) (out []string) {
+	for key, value := range a {
+		if other, found := b[key]; !found || other != value {
+			out = append(out, key)
+		}
+	}
+	for key := range b {
+		if _, found := a[key]; !found {
+			out = append(out, key)
+		}
+	}
+	slices.Sort(out)
+	return out
+}

@@ -1,0 +1,240 @@
+package nodeauth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/controller/state"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/plan"
+)
+
+// ensureNodeUser ensures that etcd knows the user of a node and allows it exactly what the node's role and its
+// assignments need. Main nodes have no assignments, so the age of their agents does not matter.
+func (reg *Registry) ensureNodeUser(ctx context.Context, user string, role api.Role, agent age, assignments ...api.Assignment) error {
+	node := state.NodeOf(user)
+	want, err := reg.grantsByAge(ctx, node, role, agent, assignments)
+	if err != nil {
+		return err
+	}
+	return reg.ensureUser(ctx, user, roleOf(node), want)
+}
+
+// roleOf returns the name of the etcd role of a node's user.
+func roleOf(node string) string { return "node-" + node }
+
+// grant is a permission on one key, or on all keys from key up to end.
+type grant struct {
+	key, end string
+	write    bool
+}
+
+func prefix(p string) grant { return grant{key: p, end: clientv3.GetPrefixRangeEnd(p)} }
+
+// grants returns what a node may do in etcd. In a prefix, the node's name ends in a slash, because data-1 must not
+// match data-10.
+func grants(name string, role api.Role, assignments []api.Assignment) []grant {
+	out := []grant{
+		{key: discovery.NodeKey(name), write: true},
+		prefix(discovery.AssignmentsOf(name)),
+		prefix(discovery.SSHKeysKey),
+	}
+	if role != api.RoleMain {
+		out = append(out, prefix(discovery.SharedPrefix))
+	}
+	for _, r := range kinds.Rights(name, role, assignments) {
+		g := grant{key: r.Key, write: r.Write}
+		if r.Prefix {
+			g.end = prefix(r.Key).end
+		}
+		if !slices.Contains(out, g) {
+			out = append(out, g)
+		}
+	}
+	return out
+}
+
+// Grant gives workers and data nodes the rights for the units that they are about to get. It also lets agents of the first
+// release report such units. KeepUsers revokes old grants.
+func (reg *Registry) Grant(ctx context.Context, s *state.State, due []plan.Operation) error {
+	ctx, cancel := context.WithTimeout(ctx, authTimeout)
+	defer cancel()
+	coming := byNode(plan.Apply(nil, due))
+	for _, node := range slices.Sorted(maps.Keys(coming)) {
+		name := NodeUser.FindStringSubmatch(node) // a record may have a false role
+		if name == nil {
+			continue
+		}
+		role := api.Role(name[1])
+		if ageOf(*s, node) != firstRelease && slices.Equal(grants(node, role, coming[node]), grants(node, role, nil)) {
+			continue
+		}
+		want, err := reg.grantsByAge(ctx, node, role, ageOf(*s, node), slices.Concat(s.Assignments, coming[node]))
+		if err != nil {
+			return err
+		}
+		if err := reg.ensureRole(ctx, roleOf(node), want); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func byNode(all []api.Assignment) map[string][]api.Assignment {
+	out := map[string][]api.Assignment{}
+	for _, a := range all {
+		out[a.Node] = append(out[a.Node], a)
+	}
+	return out
+}
+
+// ensureUser ensures that the user exists and has the role, and that the role has exactly these grants. It changes only
+// what is wrong, because every change makes etcd reject other requests that are in progress.
+func (reg *Registry) ensureUser(ctx context.Context, user, role string, want []grant) error {
+	if err := reg.ensureRole(ctx, role, want); err != nil {
+		return err
+	}
+	got, err := reg.Etcd.UserGet(ctx, user)
+	switch {
+	case errors.Is(err, rpctypes.ErrUserNotFound):
+		// The user has no password, so only a certificate can authenticate it.
+		_, err := reg.Etcd.UserAddWithOptions(ctx, user, "", &clientv3.UserAddOptions{NoPassword: true})
+		if err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
+			return fmt.Errorf("add etcd user %q: %w", user, err)
+		}
+	case err != nil:
+		return fmt.Errorf("ask for etcd user %q: %w", user, err)
+	case slices.Contains(got.Roles, role):
+		return nil
+	}
+	if _, err := reg.Etcd.UserGrantRole(ctx, user, role); err != nil {
+		return fmt.Errorf("grant etcd user %q role %q: %w", user, role, err)
+	}
+	return nil
+}
+
+// grantsOf returns what a role may do now.
+func (reg *Registry) grantsOf(ctx context.Context, role string) (have []grant, err error) {
+	got, err := reg.Etcd.RoleGet(ctx, role)
+	if err != nil {
+		return nil, fmt.Errorf("ask for etcd role %q: %w", role, err)
+	}
+	for _, p := range got.Perm {
+		have = append(have, grant{string(p.Key), string(p.RangeEnd), p.PermType != authpb.READ})
+	}
+	return have, nil
+}
+
+func (reg *Registry) ensureRole(ctx context.Context, role string, want []grant) error {
+	have, err := reg.grantsOf(ctx, role)
+	switch {
+	case errors.Is(err, rpctypes.ErrRoleNotFound):
+		if _, err := reg.Etcd.RoleAdd(ctx, role); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
+			return fmt.Errorf("add etcd role %q: %w", role, err)
+		}
+	case err != nil:
+		return err
+	case role == RootUser:
+		return nil // etcd itself defines what root may do
+	}
+	for _, g := range want {
+		if slices.Contains(have, g) {
+			continue
+		}
+		kind := clientv3.PermissionType(clientv3.PermRead)
+		if g.write {
+			kind = clientv3.PermissionType(clientv3.PermReadWrite)
+		}
+		if _, err := reg.Etcd.RoleGrantPermission(ctx, role, g.key, g.end, kind); err != nil {
+			return fmt.Errorf("grant etcd role %q %s: %w", role, g.key, err)
+		}
+	}
+	for _, h := range have {
+		keep := slices.ContainsFunc(want, func(g grant) bool { return g.key == h.key && g.end == h.end })
+		if keep {
+			continue
+		}
+		if _, err := reg.Etcd.RoleRevokePermission(ctx, role, h.key, h.end); err != nil {
+			return fmt.Errorf("revoke %s from etcd role %q: %w", h.key, role, err)
+		}
+	}
+	return nil
+}
+
+// maxObserved is how many keys below observedOf a node may write. Any node can claim to be old, and must not fill etcd that way.
+// A node of the first release has a unit for each shard, and a few more.
+const maxObserved = api.MaxShards + 8
+
+// observedOf returns the prefix below which an agent of the first release writes a key for each assigned unit. The controllers do
+// not read them. But they are in one transaction with the node's record, so its heartbeat fails without them.
+func observedOf(node string) string { return api.KeyRoot + "observed/" + node + "/" }
+
+// age is what a controller knows about the release of a node's agent.
+type age int
+
+const (
+	unknownAge   age = iota // the node is silent, and its role in etcd shows what it was
+	firstRelease            // or it may be: the second release joins with the same version
+	laterRelease
+)
+
+// ageOf returns what a node's record says about its agent.
+func ageOf(s state.State, node string) age {
+	switch record, live := s.Node(node); {
+	case !live:
+		return unknownAge
+	case record.OfFirstRelease():
+		return firstRelease
+	}
+	return laterRelease
+}
+
+// grantsByAge returns the result of grants, and what an agent of the first release needs in addition.
+func (reg *Registry) grantsByAge(ctx context.Context, node string, role api.Role, agent age, assignments []api.Assignment) ([]grant, error) {
+	want := grants(node, role, assignments)
+	if agent == laterRelease {
+		return want, nil
+	}
+	have, err := reg.grantsOf(ctx, roleOf(node))
+	if err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
+		return nil, err
+	}
+	observed := observedOf(node)
+	if agent == unknownAge && !slices.ContainsFunc(have, func(g grant) bool { return strings.HasPrefix(g.key, observed) }) {
+		return want, nil
+	}
+	// In the endpoint's election, such a worker writes a key with a random name. It keeps this right, but no node gains it.
+	election := prefix(discovery.EndpointPrefix)
+	if at := slices.Index(want, election); at >= 0 {
+		election.write = true
+		want[at].write = slices.Contains(have, election)
+	}
+	// The agent deletes the key of a unit some time after its assignment is gone.
+	written, err := reg.Etcd.Get(ctx, observed, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithLimit(maxObserved))
+	if err != nil {
+		return nil, fmt.Errorf("read which units %s reports: %w", node, err)
+	}
+	var keys []string
+	for _, kv := range written.Kvs {
+		keys = append(keys, string(kv.Key))
+	}
+	for _, a := range assignments {
+		if a.Node == node && len(keys) < maxObserved && !slices.Contains(keys, observed+a.Unit) {
+			keys = append(keys, observed+a.Unit)
+		}
+	}
+	for _, key := range keys {
+		want = append(want, grant{key: key, write: true})
+	}
+	return want, nil
+}

@@ -1,0 +1,130 @@
+// Package relay passes requests on to the agents of nodes: logs, commands, connections, usage and metrics.
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/store"
+	"devctl/internal/kinds/kind"
+)
+
+// Agents reaches the agents of all nodes.
+type Agents struct {
+	server.Backend
+	Transport http.RoundTripper
+}
+
+// Routes returns its part of the controllers' API.
+func (h Agents) Routes() []kind.Route {
+	return []kind.Route{
+		{Method: http.MethodGet, Path: api.PathUsage, Role: api.Viewer, Handle: h.getUsage},
+		{Method: http.MethodGet, Path: api.PathJournal, Role: api.Viewer, Handle: h.getJournal},
+		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: h.getLogs},
+		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: h.getForward},
+		{Method: http.MethodPost, Path: api.PathExec, Role: api.Operator, Handle: h.postExec},
+		{Method: http.MethodGet, Path: api.PathMetricTargets, Role: api.Viewer, Foreign: true, Scraped: true, Handle: h.getTargets},
+	}
+}
+
+// AgentAt returns the host and port of the agent with this address.
+func AgentAt(address string) string { return net.JoinHostPort(address, strconv.Itoa(api.AgentPort)) }
+
+// relayTimeout leaves time to send the error.
+const relayTimeout = server.RequestTimeout - store.Timeout
+
+// get sends a request to the agent with this address.
+func (h Agents) get(ctx context.Context, address, uri string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+AgentAt(address)+uri, nil)
+	if err != nil {
+		return nil, err
+	}
+	return h.Transport.RoundTrip(req)
+}
+
+// proxy passes a request on to an agent with this query, and returns the answer to the client if check accepts it.
+func (h Agents) proxy(w http.ResponseWriter, r *http.Request, address, query string, check func(*http.Response) error) (failed error) {
+	proxy := &httputil.ReverseProxy{
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery = "https", AgentAt(address), query
+		},
+		ModifyResponse: check,
+		Transport:      h.Transport,
+		FlushInterval:  -1, // send every line at once
+		ErrorHandler:   func(_ http.ResponseWriter, _ *http.Request, err error) { failed = err },
+	}
+	proxy.ServeHTTP(w, r)
+	return failed
+}
+
+// refusal returns why an agent has refused a request.
+func refusal(resp *http.Response) error {
+	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // a part is enough
+	return errors.Join(errors.New(strings.TrimSpace(string(text))), err)
+}
+
+const (
+	usageTimeout = 5 * time.Second // for all agents together
+	maxUsage     = 1 << 20         // bytes of one answer
+)
+
+// getUsage returns the counters of the nodes.
+func (h Agents) getUsage(w http.ResponseWriter, r *http.Request) error {
+	s, err := h.Look(r.Context())
+	if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	return server.Reply(w, h.Usage(r.Context(), s.Nodes))
+}
+
+// Usage asks agents for their counters. It leaves out those that do not answer, or are too old for the question.
+func (h Agents) Usage(ctx context.Context, nodes []api.NodeRecord) map[string]api.NodeUsage {
+	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
+	defer cancel()
+	out := map[string]api.NodeUsage{}
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for _, n := range nodes {
+		all.Go(func() {
+			u, err := h.usageOf(ctx, n.Address)
+			if err != nil {
+				h.Log.Debug("cannot read the use of a node", "node", n.Name, "error", err)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			out[n.Name] = u
+		})
+	}
+	all.Wait()
+	return out
+}
+
+func (h Agents) usageOf(ctx context.Context, address string) (u api.NodeUsage, err error) {
+	resp, err := h.get(ctx, address, api.PathUsage)
+	if err != nil {
+		return u, err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxUsage)) // to its end, so that the connection stays
+	if err != nil {
+		return u, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return u, fmt.Errorf("%s: %.200s", resp.Status, text)
+	}
+	err = json.Unmarshal(text, &u)
+	return u, err
+}

@@ -1,0 +1,217 @@
+// Package rollout judges new versions of services, and returns to the last ones that worked if they keep failing.
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/controller/history"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/units"
+)
+
+// probation is how long a service without a health check must run until it counts as working.
+const probation = 5 * time.Second
+
+// firstHealth is how long an instance may at least take to open its port, or to pass its first health check after its start period.
+const firstHealth = 2 * time.Minute
+
+// Judge watches new versions of services during one term.
+type Judge struct {
+	*store.Term
+	// Since when their instances have failed at times, have not been healthy, and have run without a check.
+	failing, starting, running timers
+}
+
+// without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
+func without(w state.Worked, failed string) state.Worked {
+	is := func(s api.Service) bool { return s.Name == failed }
+	out := state.Worked{Services: slices.Clone(w.Services), Fallbacks: slices.DeleteFunc(slices.Clone(w.Fallbacks), is)}
+	if at := slices.IndexFunc(out.Services, is); at >= 0 {
+		out.Services[at] = w.Proven()[failed]
+		out.Services[at].DependsOn = w.Services[at].DependsOn // those of a fallback may be gone
+	}
+	return out
+}
+
+// Pass remembers the services once all of them work. If a new version of one keeps failing, it deploys the
+// remembered ones again. These are all services, because some may only work together.
+func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
+	if s.Worked != nil && len(s.Worked.Fallbacks) == 0 && reflect.DeepEqual(s.Worked.Services, s.Deployment.Services) {
+		j.failing, j.starting = nil, nil
+		return nil, nil
+	}
+	ops := s.Operations()
+	now, awaited := j.Observed(*s), s.Awaited(ops)
+	switch {
+	case s.Worked == nil && !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }):
+		return nil, j.remember(ctx, s, state.Worked{}) // the stack has none yet
+	case works(*s, ops, now):
+		return nil, j.remember(ctx, s, working(*s, ops, now))
+	}
+	for _, service := range s.Deployment.Services {
+		last := s.Runs.Last[service.Name]
+		if service.Trigger.Once() && last.Error != "" && state.IsVersion(service, last.Version) && slices.Contains(now.Changed, service.Name) {
+			unit := units.RunName(service.Name, strconv.FormatInt(last.Number, 10))
+			return j.rollBack(ctx, s, service.Name, api.Rollback{Deployed: s.Deployed, Unit: unit, Node: last.Node, Log: last.Error})
+		}
+	}
+	if u, a, failed := j.failed(*s, ops, now); failed {
+		return j.rollBack(ctx, s, a.Service, api.Rollback{Deployed: s.Deployed, Unit: u.Name, Node: a.Node, Log: u.Message})
+	}
+	return nil, nil
+}
+
+// works reports whether the services of the deployment run. An unchanged one need not, and nothing that waits for a lost
+// node, because that may take days. But a new one must run somewhere.
+func works(s state.State, ops []plan.Operation, now plan.Observed) bool {
+	possible, _ := plan.Split(ops, s.Assignments, now)
+	awaited, proven := s.Awaited(possible), cmp.Or(s.Worked, &state.Worked{}).Proven()
+	counts := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
+	unproven := func(a api.Assignment) bool {
+		return counts(a) && !now.Done(a) && !now.OnLost(a) && (s.Worked == nil || slices.Contains(now.Changed, a.Service))
+	}
+	unfinished := func(service api.Service) bool {
+		if service.Trigger.Once() {
+			return !slices.Contains(now.Ended, service.Name)
+		}
+		_, known := proven[service.Name]
+		return !known && untried(s, service.Name, ops, now)
+	}
+	return !slices.ContainsFunc(s.Assignments, unproven) && !slices.ContainsFunc(s.Deployment.Services, unfinished) &&
+		!slices.ContainsFunc(possible, func(op plan.Operation) bool { return counts(op.Assignment) })
+}
+
+// untried reports whether lost nodes keep all instances of a service from running in its current version.
+func untried(s state.State, service string, ops []plan.Operation, now plan.Observed) bool {
+	if len(now.Lost) == 0 {
+		return false
+	}
+	wanted := false
+	for _, a := range plan.Apply(s.Assignments, ops) {
+		if a.Service != service || a.Once() {
+			continue
+		}
+		if now.Done(a) {
+			return false
+		}
+		wanted = true
+	}
+	return wanted
+}
+
+// working returns what to remember about a deployment that works.
+func working(s state.State, ops []plan.Operation, now plan.Observed) state.Worked {
+	out := state.Worked{Services: s.Deployment.Services}
+	if s.Worked == nil {
+		return out
+	}
+	if reflect.DeepEqual(s.Worked.Services, out.Services) {
+		out.Undone = s.Worked.Undone
+	}
+	proven := s.Worked.Proven()
+	for _, name := range now.Changed {
+		if untried(s, name, ops, now) {
+			out.Fallbacks = append(out.Fallbacks, proven[name])
+		}
+	}
+	return out
+}
+
+// failed returns an instance on trial that has been failing for as long as it may. It may have run for moments in between.
+func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, of api.Assignment, found bool) {
+	failing, starting := timers{}, timers{}
+	for _, a := range s.OnTrial(ops, now) {
+		u, service := s.Units[a.Node][a.Unit], s.Deployment.Service(a.Service)
+		patience := time.Duration(service.Patience) * time.Second
+		if (u.Failed() || j.failing.runs(a)) && failing.continued(j.failing, a) > patience && u.Failed() {
+			unit, of, found = u, a, true
+		}
+		checking := u.Sub == "start-post"
+		if u.Ready() || !checking && !j.starting.runs(a) { // its predecessor may take long to stop
+			continue
+		}
+		// An instance that waits for its port or for its first health check may never fail.
+		limit, why := max(patience, firstHealth), "It has not opened a port within %s, unlike another instance. If it need not, give it a healthcheck."
+		if h := service.Health; h != nil {
+			limit, why = h.StartPeriod+max(limit, time.Duration(h.Retries)*h.Interval), "Its health check has not passed within %s."
+		}
+		if starting.continued(j.starting, a) > limit && checking {
+			u.Message = strings.TrimSpace(u.Message + "\n" + fmt.Sprintf(why, limit))
+			unit, of, found = u, a, true
+		}
+	}
+	j.failing, j.starting = failing, starting
+	return unit, of, found
+}
+
+// Observed returns what the state shows, and which instances are on probation.
+func (j *Judge) Observed(s state.State) plan.Observed {
+	now, running := s.Observed(), timers{}
+	now.Unproven = map[[2]string]bool{}
+	for _, a := range s.OnTrial(s.Operations(), now) {
+		service := s.Deployment.Service(a.Service)
+		if service.Health == nil && service.Check == nil && now.Done(a) && running.continued(j.running, a) < probation {
+			now.Unproven[[2]string{a.Node, a.Unit}] = true
+		}
+	}
+	j.running = running
+	return now
+}
+
+// timers says since when something is true of versions of units. Each pass has new ones, so a timer stops if it is not continued.
+type timers map[[3]string]time.Time
+
+func (c timers) runs(a api.Assignment) bool { return !c[[3]string{a.Node, a.Unit, a.Hash}].IsZero() }
+
+// continued starts a unit's timer, or takes it over from the last pass. It returns how long it has run.
+func (c timers) continued(last timers, a api.Assignment) time.Duration {
+	key := [3]string{a.Node, a.Unit, a.Hash}
+	c[key] = cmp.Or(last[key], time.Now())
+	return time.Since(c[key])
+}
+
+// remember stores which services worked.
+func (j *Judge) remember(ctx context.Context, s *state.State, w state.Worked) error {
+	if s.Worked != nil && state.Encode(w) == state.Encode(s.Worked) {
+		return nil
+	}
+	if err := history.Add(ctx, j.Term, *s, w.Services); err != nil {
+		return err
+	}
+	if err := j.Write(ctx, clientv3.OpPut(discovery.ServicesKey, state.Encode(w))); err != nil {
+		return fmt.Errorf("store the services that worked: %w", err)
+	}
+	s.Worked = &w
+	return nil
+}
+
+// rollBack deploys the services that worked last, with everything else as it is now. It does nothing if there is a newer
+// deployment.
+func (j *Judge) rollBack(ctx context.Context, s *state.State, failed string, why api.Rollback) ([]api.Event, error) {
+	back, w := *s.Deployment, without(*s.Worked, failed)
+	back.Services = plan.OnEachWorker(kinds.RollBack(w.Services, back.Services), back.Nodes) // the workers stay as they are
+	w.Services, w.Undone = back.Services, &why
+	done, err := j.Commit(ctx, []clientv3.Cmp{store.SameDeployment(*s)},
+		clientv3.OpPut(discovery.DeploymentKey, state.Encode(back)), clientv3.OpPut(discovery.ServicesKey, state.Encode(w)))
+	if !done {
+		return nil, err
+	}
+	s.Deployment, s.Deployed, s.Worked = &back, state.RevisionOf([]byte(state.Encode(back))), &w
+	return []api.Event{{Level: kind.Error, Node: why.Node, Unit: why.Unit, Message: status.Undone(why)}}, nil
+}

@@ -1,0 +1,81 @@
+package controller
+
+import (
+	"context"
+	"crypto/tls"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/console"
+	"devctl/internal/controller/deploy"
+	"devctl/internal/controller/events"
+	"devctl/internal/controller/history"
+	"devctl/internal/controller/imagerelay"
+	"devctl/internal/controller/listeners"
+	"devctl/internal/controller/runs"
+	"devctl/internal/controller/scaling"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/snapshots"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/status"
+	"devctl/internal/controller/volumes"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/web/login"
+	"devctl/internal/pki"
+	"devctl/internal/proxy/signin"
+)
+
+// routes returns the whole API.
+func (c *controller) routes() []kind.Route {
+	b, public := c.Backend, pki.Pair{Cert: c.authority.Cert}
+	images := imagerelay.Relay{Controller: c.forKeepers(), Open: c.config.Images, RoleOf: server.RoleOf}
+	all := slices.Concat(
+		c.nodes.Routes(), c.users.Routes(), c.agents.Routes(), images.Routes(),
+		deploy.API{Backend: b, Images: images, HasFleet: c.config.Fleet != nil}.Routes(),
+		status.API{Backend: b, Authority: public, NodeMetrics: c.agents.SendMetrics, SnapshotEvery: snapshots.Every}.Routes(),
+		scaling.API{Backend: b, Workers: c.config.Workers}.Routes(),
+		events.API{Backend: b}.Routes(), history.API{Backend: b}.Routes(), runs.API{Backend: b}.Routes(),
+		snapshots.API{Backend: b}.Routes(), volumes.API{Backend: b}.Routes(),
+	)
+	for _, k := range c.Keepers {
+		all = append(all, k.Routes...)
+	}
+	return all
+}
+
+// pages returns what a controller serves to the workers' proxies, by port: all pages, and those with TLS.
+func (c *controller) pages(router *server.Router) (all, secure map[int]http.Handler) {
+	all, secure = map[int]http.Handler{}, map[int]http.Handler{api.ConsolePort: c.consolePage(router)}
+	for _, k := range c.Keepers {
+		maps.Copy(all, k.Pages)
+		maps.Copy(secure, k.SecurePages)
+	}
+	maps.Copy(all, secure)
+	return all, secure
+}
+
+// secure adds TLS to the listener of a page. It accepts plain text until all proxies of an upgraded stack use TLS.
+func (c *controller) secure(ctx context.Context, l net.Listener, config *tls.Config) net.Listener {
+	config = config.Clone()
+	config.ClientAuth = tls.NoClientCert // pages only trust a user's cookie
+	return listeners.OptionalTLS(l, config, func() bool {
+		s, err := c.Look(ctx)
+		return err == nil && s.Deployment != nil && kind.Complete(api.Deployment{}, s.Values).Transport != api.TransportTLS
+	})
+}
+
+// consolePage serves the console to the workers' proxies. Its requests pass the same checks as those with a user's certificate.
+func (c *controller) consolePage(router *server.Router) http.Handler {
+	return console.Handler(func(r *http.Request) (console.Session, http.Handler, error) {
+		name, role, err := c.visitor(r)
+		state.Plain(&name)
+		return console.Session{Stack: c.Self.Stack, User: name, Role: role, Logout: signin.LogoutPath}, router.ForVisitor(name), err
+	})
+}
+
+func (c *controller) visitor(r *http.Request) (string, api.AccessRole, error) {
+	return login.ConsoleUser(r.Context(), c.forKeepers(), r)
+}

@@ -1,0 +1,5 @@
+package runs
+
+const MaxDue, MaxPlanned = maxDue, maxPlanned
+
+var Add = add

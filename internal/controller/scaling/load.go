@@ -1,0 +1,137 @@
+package scaling
+
+import (
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/controller/autoscale"
+	"devctl/internal/controller/state"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/capacity"
+	"devctl/internal/kinds/plan"
+	"devctl/units"
+)
+
+// measured is a state with the load of its workers. It translates both for package autoscale.
+type measured struct {
+	state.State
+	readings map[string]api.NodeUsage
+	loads    map[string]api.Load
+}
+
+// byService returns how many processors each ready instance keeps busy.
+func (m measured) byService() map[string][]float64 {
+	out := map[string][]float64{}
+	for _, a := range m.Assignments {
+		if cpu, known := m.loads[a.Node].Units[a.Unit]; known && a.Instance != nil && !a.Once() && m.Units[a.Node][a.Unit].Ready() {
+			out[a.Service] = append(out[a.Service], cpu)
+		}
+	}
+	return out
+}
+
+// stack describes the workers. machines and wanted are those of their group.
+func (m measured) stack(machines []string, wanted int) autoscale.Stack {
+	d, current := plan.Sorted(m.Target(), m.Assignments)
+	leaving, workers := m.Scaling.Progress.Leaving, m.workers(d, current)
+	out := autoscale.Stack{
+		Limits: m.WorkerLimits(), Wanted: wanted, Moving: moving(m.State), Settled: m.Told.Settled == m.Deployed,
+		Updating: len(m.Changed()) > 0 || len(m.Missing()) > 0 || rolling(m.State),
+	}
+	for _, id := range d.ServiceWorkers() {
+		n, live := m.Node(id.Name)
+		if !live {
+			continue
+		}
+		out.Running++
+		_, known := m.loads[n.Name]
+		switch w := workers[n.Name]; {
+		case n.Name == leaving:
+			out.Kept, out.Vacated = w.Needed, known && !w.Task && !hasInstances(m.State, n.Name) && !stopping(m.State, n)
+		case !known || n.Leaving || w.Memory <= 0 || slices.Contains(d.Drained, n.Name) || !slices.Contains(machines, n.ID):
+			out.Updating = true
+		default:
+			out.Workers = append(out.Workers, *w)
+		}
+	}
+	out.Updating = out.Updating || len(machines) != out.Running
+	return out
+}
+
+// workers returns the workers by name, with the instances that they have once all moves are done.
+func (m measured) workers(d api.Deployment, current []api.Assignment) map[string]*autoscale.Worker {
+	out, needed := map[string]*autoscale.Worker{}, capacity.NeededSpares(d, current, m.Spares)
+	for _, n := range d.ServiceWorkers() {
+		w := &autoscale.Worker{
+			Name: n.Name, Processors: float64(m.readings[n.Name].Processors), Memory: d.Sizes[n.Name], CPU: m.loads[n.Name].Node,
+			Task: m.readings[n.Name].Commands > 0 || slices.ContainsFunc(m.Runs.Due, func(r api.Run) bool { return r.Node == n.Name }),
+		}
+		if d.Workers == nil {
+			w.Processors = 1 // each local worker sees all processors of the host, but shares them
+			w.Needed = !d.IsSpare(n.Name) || slices.Contains(needed, n.Name)
+		}
+		out[n.Name] = w
+	}
+	used := map[string]float64{} // by unit
+	for _, a := range current {
+		w, cpu := out[a.Node], m.loads[a.Node].Units[a.Unit]
+		switch {
+		case w == nil:
+		case a.Once():
+			w.Task = true
+		case kinds.Balances(a):
+			w.Needed = true
+		case a.Instance != nil:
+			w.CPU, used[a.Unit] = w.CPU-cpu, used[a.Unit]+cpu
+		}
+	}
+	for _, i := range capacity.Schedule(d, current).Instances {
+		w := out[i.Node.Name]
+		if w == nil {
+			continue
+		}
+		cpu := used[i.Unit()]
+		w.CPU, w.Reserved = w.CPU+cpu, w.Reserved+i.Reserved()
+		switch {
+		case len(i.Service.Stored()) > 0:
+			w.Needed = true
+		case i.Service.Global:
+			w.Global, w.GlobalMemory = w.Global+cpu, w.GlobalMemory+i.Reserved()
+		default:
+			w.Instances = append(w.Instances, autoscale.Instance{Name: i.Name(), Service: i.Service.Name, CPU: cpu, Memory: i.Reserved()})
+		}
+	}
+	return out
+}
+
+// hasInstances reports whether a node has an instance that does not run on every worker.
+func hasInstances(s state.State, node string) bool {
+	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+		if a.Node != node || a.Instance == nil {
+			return false
+		}
+		service := s.Deployment.Service(a.Service)
+		return service == nil || !service.Global
+	})
+}
+
+// moving reports whether instances from Compose files start or stop.
+func moving(s state.State) bool {
+	counts := func(a api.Assignment) bool { return a.Instance != nil && !a.Once() && units.IsFromCompose(a.Unit) }
+	starts := func(a api.Assignment) bool {
+		reported, live := s.Units[a.Node]
+		return counts(a) && live && !reported[a.Unit].Ready() && !s.Fails(a)
+	}
+	return slices.ContainsFunc(s.Assignments, starts) || slices.ContainsFunc(s.Operations(), func(op plan.Operation) bool { return counts(op.Assignment) })
+}
+
+// rolling reports whether some workers have another configuration than others.
+func rolling(s state.State) bool {
+	configs := map[string]bool{}
+	for _, n := range s.Nodes {
+		if n.Role == api.RoleWorker {
+			configs[n.Config] = true
+		}
+	}
+	return len(configs) > 1
+}

@@ -1,0 +1,197 @@
+package scaling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/capacity"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+)
+
+// Spares starts and stops the machines of spare nodes. Their volumes always stay.
+type Spares interface {
+	// Set starts the spares that are true and stops those that are false. It leaves others as they are, and does not wait.
+	Set(ctx context.Context, on map[string]bool) error
+}
+
+const (
+	// A spare stops when it was not needed for this long. A cloud takes minutes to start it again.
+	localSpareIdle, cloudSpareIdle = 30 * time.Second, 10 * time.Minute
+	// spareGrace is how long a new leader stops no spare. After a restore of etcd, it may not know yet what they run.
+	spareGrace = 30 * time.Second
+	// sparesResync is how often the leader repeats its decision. `up` or a former leader may have changed a group.
+	sparesResync = time.Minute
+	sparesRetry  = 10 * time.Second // after a failure
+)
+
+// nextSpares returns the names of the spares that should be on. needed contains when each was last needed, and is updated.
+func nextSpares(s state.State, needed map[string]time.Time, now time.Time) []string {
+	if len(s.Deployment.Spares) == 0 {
+		return nil
+	}
+	d, current := plan.Sorted(s.Target(), s.Assignments)
+	idle := localSpareIdle
+	if d.Endpoint.Platform.Cloud() {
+		idle = cloudSpareIdle
+	}
+	needs := capacity.NeededSpares(d, current, s.Spares)
+	var out []string
+	for _, n := range d.Spares {
+		_, live := s.Node(n.Name)
+		if capacity.SparesFollowLoad(&d) {
+			// Only the scaler stops it, after a drain. A worker with instances becomes a spare when the minimum is lowered.
+			if delete(needed, n.Name); slices.Contains(s.Spares, n.Name) || live && hasInstances(s, n.Name) {
+				out = append(out, n.Name)
+				continue
+			}
+		}
+		if live && !slices.Contains(d.Nodes, n) {
+			continue // its machine is about to stop, so it must not get a server
+		}
+		if slices.Contains(needs, n.Name) || slices.Contains(s.Spares, n.Name) && needed[n.Name].IsZero() {
+			needed[n.Name] = now
+		}
+		if now.Sub(needed[n.Name]) < idle {
+			out = append(out, n.Name)
+		}
+	}
+	return out
+}
+
+// spareMachines returns the argument of Spares.Set. A machine only stops after its last assignment is gone.
+func spareMachines(s state.State, mayStop bool) map[string]bool {
+	out := map[string]bool{}
+	for _, n := range s.Deployment.Spares {
+		on := slices.Contains(s.Spares, n.Name)
+		if on || mayStop && !slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Node == n.Name }) {
+			out[n.Name] = on
+		}
+	}
+	return out
+}
+
+// SpareKeeper decides during one term which spares are on.
+type SpareKeeper struct {
+	*store.Term
+	since    time.Time            // of the election
+	needed   map[string]time.Time // when each spare was last needed
+	switches chan map[string]bool // from Pass to Run
+}
+
+// NewSpareKeeper returns the keeper for a term that starts now.
+func NewSpareKeeper(term *store.Term) *SpareKeeper {
+	return &SpareKeeper{term, time.Now(), map[string]time.Time{}, make(chan map[string]bool)}
+}
+
+// Pass stores which spares should be on, updates s, and passes the decision to Run.
+func (k *SpareKeeper) Pass(ctx context.Context, s *state.State) (news []api.Event, err error) {
+	if next := nextSpares(*s, k.needed, time.Now()); !slices.Equal(next, s.Spares) {
+		if err := storeSpares(ctx, k.Term, *s, next); err != nil {
+			return nil, err
+		}
+		for _, n := range s.Deployment.Spares {
+			switch was, is := slices.Contains(s.Spares, n.Name), slices.Contains(next, n.Name); {
+			case is && !was && !hasInstances(*s, n.Name):
+				news = append(news, api.Event{Level: kind.Info, Node: n.Name, Message: n.Name + " starts: " + capacity.SpareReason})
+			case was && !is:
+				news = append(news, api.Event{Level: kind.Info, Node: n.Name, Message: n.Name + " stops: it is empty, and other nodes have enough room"})
+			}
+		}
+		s.Spares = next
+	}
+	select {
+	case k.switches <- spareMachines(*s, time.Since(k.since) > spareGrace):
+	default: // Run is busy, and gets the decision of a later pass
+	}
+	return news, nil
+}
+
+// storeSpares stores which spares should be on, unless that has changed since s.
+func storeSpares(ctx context.Context, term *store.Term, s state.State, on []string) error {
+	err := store.Update(ctx, term, discovery.SparesKey, func(stored *[]string) error {
+		if !slices.Equal(*stored, s.Spares) {
+			return errors.New("they have just changed")
+		}
+		*stored = on
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("store which spare nodes run: %w", err)
+	}
+	return nil
+}
+
+// spareWorkers are the Workers of a local stack, as of a state. Their number changes with the spares that are on.
+type spareWorkers struct {
+	term *store.Term
+	s    state.State
+}
+
+func (g spareWorkers) Machines(context.Context) (ids []string, wanted int, err error) {
+	workers := new(g.s.Deployment.WithSpares(g.s.Spares)).ServiceWorkers()
+	for _, w := range workers {
+		if n, live := g.s.Node(w.Name); live {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids, len(workers), nil
+}
+
+// Resize only adds spares. It skips those whose machines are about to stop.
+func (g spareWorkers) Resize(ctx context.Context, count int) error {
+	on, regular := slices.Clone(g.s.Spares), len(g.s.Deployment.ServiceWorkers())
+	for _, n := range g.s.Deployment.Spares {
+		if _, live := g.s.Node(n.Name); !live && !slices.Contains(on, n.Name) && regular+len(on) < count {
+			on = append(on, n.Name)
+		}
+	}
+	return storeSpares(ctx, g.term, g.s, on)
+}
+
+func (g spareWorkers) End(ctx context.Context, id string) error {
+	return storeSpares(ctx, g.term, g.s, slices.DeleteFunc(slices.Clone(g.s.Spares), func(name string) bool {
+		n, live := g.s.Node(name)
+		return live && n.ID == id
+	}))
+}
+
+// Run starts and stops machines until ctx ends. It runs on its own, because a slow cloud must not delay failovers.
+func (k *SpareKeeper) Run(ctx context.Context, spares Spares) error {
+	var last map[string]bool
+	var done time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case on := <-k.switches:
+			if maps.Equal(on, last) && time.Since(done) < sparesResync {
+				continue
+			}
+			last, done = on, time.Now()
+			if err := k.setSpares(ctx, spares, on); err != nil && ctx.Err() == nil {
+				k.Log.Warn("cannot start or stop spare nodes, retrying", "error", err)
+				done = time.Time{}
+				_ = backoff.Sleep(ctx, sparesRetry) // the loop notices the end of ctx
+			}
+		}
+	}
+}
+
+func (k *SpareKeeper) setSpares(ctx context.Context, spares Spares, on map[string]bool) error {
+	ctx, cancel := context.WithTimeout(ctx, sparesResync)
+	defer cancel()
+	if err := k.Confirm(ctx); err != nil {
+		return err
+	}
+	return spares.Set(ctx, on)
+}

@@ -1,0 +1,118 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/api/httpbody"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+)
+
+// These are organisations in client certificates. They decide what the holder may do.
+const (
+	OrgAdmin     = "devctl:admin"
+	OrgBootstrap = "devctl:bootstrap"
+	OrgUser      = "devctl:user" // see package access
+)
+
+// visitorKey is the key of a user's name in the context of a request that the console has admitted. A client cannot set it.
+type visitorKey struct{}
+
+// VisitorOf returns the user who has sent a request through the console's host.
+func VisitorOf(r *http.Request) (name string, found bool) {
+	name, found = r.Context().Value(visitorKey{}).(string)
+	return name, found
+}
+
+// CertificateOf returns the verified certificate of a request's sender. Visitors have none.
+func CertificateOf(r *http.Request) *x509.Certificate {
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+		return nil
+	}
+	return r.TLS.VerifiedChains[0][0]
+}
+
+// HolderOf returns who the client is, according to its certificate or to its session in the console.
+func HolderOf(r *http.Request) (commonName, organization string) {
+	if name, visits := VisitorOf(r); visits {
+		return api.UserPrefix + name, OrgUser
+	}
+	certificate := CertificateOf(r)
+	if certificate == nil {
+		return "", ""
+	}
+	subject := certificate.Subject
+	return subject.CommonName, strings.Join(subject.Organization, ",")
+}
+
+type roleKey struct{}
+
+// RoleOf returns the role with which the router has admitted a user. It is empty for machines.
+func RoleOf(r *http.Request) api.AccessRole {
+	role, _ := r.Context().Value(roleKey{}).(api.AccessRole)
+	return role
+}
+
+// ForVisitor returns the API for the requests of a visitor.
+func (m *Router) ForVisitor(visitor string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r = r.Clone(context.WithValue(r.Context(), visitorKey{}, visitor))
+		api.SetVersion(r.Header)
+		r.Header.Set(api.CallerHeader, "console at "+r.Host)
+		m.ServeHTTP(w, r)
+	})
+}
+
+// Backend is what all handlers use.
+type Backend struct {
+	*store.Store
+	Leading *atomic.Bool // whether this controller leads
+}
+
+// Reply sends a successful response. Its result is that of the handler.
+func Reply(w http.ResponseWriter, body any) error {
+	httpbody.WriteJSON(w, http.StatusOK, body)
+	return nil
+}
+
+// Request decodes the body of a request into v, and returns the state to which it applies.
+func (b Backend) Request(r *http.Request, v any) (state.State, error) {
+	if err := httpbody.ReadJSON(r, v); err != nil {
+		return state.State{}, err
+	}
+	s, err := b.Read(r.Context())
+	if err != nil {
+		return state.State{}, b.Unavailable(r.Context(), err)
+	}
+	return s, nil
+}
+
+// maxCaller limits what a client can say about itself.
+const maxCaller = 200
+
+// Record tells users who has changed something. The leader writes an event about it.
+func (b Backend) Record(r *http.Request, format string, args ...any) {
+	name, _ := HolderOf(r)
+	caller := r.Header.Get(api.CallerHeader)
+	state.Plain(&caller)
+	change := fmt.Sprintf(format, args...) + " by " + strings.TrimPrefix(name, api.UserPrefix)
+	if caller != "" {
+		change += " (" + caller[:min(len(caller), maxCaller)] + ")"
+	}
+	b.Log.Info(change)
+	key := fmt.Sprintf("%s%020d-%s", discovery.ChangesPrefix, time.Now().UnixNano(), rand.Text()[:8])
+	if _, err := b.Commit(context.WithoutCancel(r.Context()), nil, clientv3.OpPut(key, change)); err != nil {
+		b.Log.Warn("cannot write an event about this change", "error", err)
+	}
+}

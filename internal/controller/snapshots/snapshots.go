@@ -1,0 +1,159 @@
+// Package snapshots takes snapshots of etcd, and stores the latest values of some keys next to them.
+package snapshots
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/base/backoff"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/kind"
+	"devctl/units"
+)
+
+const (
+	// clocksKnown is the time after its election in which a leader receives two heartbeats from every node.
+	clocksKnown = 7 * time.Second
+
+	Every           = 15 * time.Minute // between two snapshots if nothing changes
+	snapshotPause   = 10 * time.Second // minimum time between two snapshots
+	snapshotLook    = 2 * time.Second  // between two checks whether one is due
+	snapshotTimeout = 2 * time.Minute  // for one snapshot
+)
+
+// Taker takes the snapshots of one term.
+type Taker struct {
+	*store.Term
+	Places  Places
+	Settled atomic.Bool // the leader's last pass has found no change in progress
+
+	saved  map[string]string              // what SaveLatest has last seen
+	wanted atomic.Pointer[api.Deployment] // likewise
+	outbox outbox
+}
+
+// Run takes a snapshot whenever one is due, until ctx ends.
+func (t *Taker) Run(ctx context.Context) error {
+	if t.Places.Snapshots == nil && t.Places.Bucket == nil {
+		return nil // no place outlives this machine
+	}
+	// Snapshots are named by time, and the latest one counts. So first find out whether this clock is right.
+	if err := backoff.Sleep(ctx, clocksKnown); err != nil {
+		return err
+	}
+	var taken int64    // revision of this leader's last snapshot
+	last := time.Now() // time of the last snapshot, or at first of the election
+	var failure string // the last error, so that a lasting one is logged once
+	noted := false     // whether the status has the last result, and not an older one
+	for range backoff.Ticks(ctx, snapshotLook) {
+		revision, err := t.snapshotIfDue(ctx, taken, last)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil && err.Error() != failure:
+			failure, noted = err.Error(), false
+			t.Log.Warn("cannot take an etcd snapshot, retrying", "error", err)
+		case err == nil && revision > 0:
+			taken, last, failure, noted = revision, time.Now(), "", false
+		case err == nil && failure != "":
+			failure, noted = "", false // the check whether one is due had failed; it works again, and none is due
+		}
+		if !noted {
+			// If etcd does not take it, the next check tries again.
+			noted = kind.Backups.Update(ctx, t.Keys(), func(b *api.BackupStatus) error {
+				if b.SnapshotProblem = failure; taken > 0 {
+					b.Snapshot = last
+				}
+				return nil
+			}) == nil
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// snapshotIfDue takes a snapshot if one is due. It returns its revision, or 0 if it took none. taken is the revision of
+// the last one, or 0.
+func (t *Taker) snapshotIfDue(ctx context.Context, taken int64, last time.Time) (int64, error) {
+	_, place := t.Places.Of(t.wanted.Load())
+	if place == nil {
+		return 0, nil
+	}
+	if err := t.outbox.send(ctx, place); err != nil { // first: a restore prefers these keys to those in a snapshot
+		return 0, err
+	}
+	changed, urgent, err := changedAt(ctx, t.Store, taken)
+	if err != nil || changed == 0 {
+		return 0, err // before the first deployment there is nothing to lose
+	}
+	if !snapshotDue(time.Since(last), taken > 0, urgent > taken || changed > taken && t.Settled.Load()) {
+		return 0, nil
+	}
+	if t.Places.Bucket != nil { // without its key in the snapshot, a restored stack would create another one
+		if _, err := t.Places.backupKey(ctx); err != nil {
+			return 0, err
+		}
+	}
+	begun := t.Now()
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	defer cancel()
+	var at int64
+	err = take(ctx, t.Store, func(revision int64, r io.Reader) error {
+		info, err := place.Add(ctx, begun, revision, r)
+		if err == nil {
+			at = revision
+			t.Log.Info("took a snapshot of etcd", "name", info.Name, "revision", revision, "bytes", info.Size)
+		}
+		return err
+	})
+	return at, err
+}
+
+// snapshotDue reports whether it is time for another snapshot. The age is the time since the last one, or since the
+// election if there is none. The flag changed means that something has changed since, and that the change is complete.
+// A snapshot during a change would restore a state that was only temporary.
+func snapshotDue(age time.Duration, taken, changed bool) bool {
+	return age >= Every || changed && (!taken || age >= snapshotPause)
+}
+
+// changedAt returns the revision of the last change of the deployment or an assignment, and that of the last change of somebody's
+// access or of a volume's place. Both are 0 if there is no deployment. It only looks at assignments that have changed after the
+// revision since, and not at those of runs: a task may run every minute.
+func changedAt(ctx context.Context, db *store.Store, since int64) (changed, urgent int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	newer := []clientv3.OpOption{clientv3.WithMinModRev(since + 1), clientv3.WithPrefix(), clientv3.WithKeysOnly()}
+	resp, err := db.Etcd.Txn(ctx).Then(
+		clientv3.OpGet(discovery.DeploymentKey, clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.AssignmentsPrefix, newer...),
+		clientv3.OpGet(discovery.AccessKey, clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.RevokedKey, clientv3.WithKeysOnly()),
+		clientv3.OpGet(discovery.VolumesPrefix, newer...),
+	).Commit()
+	if err != nil {
+		return 0, 0, fmt.Errorf("ask for the last change: %w", err)
+	}
+	if len(resp.Responses[0].GetResponseRange().Kvs) == 0 {
+		return 0, 0, nil
+	}
+	for _, r := range resp.Responses {
+		for _, kv := range r.GetResponseRange().Kvs {
+			key := string(kv.Key)
+			switch unit := path.Base(key); {
+			case key != discovery.DeploymentKey && !strings.HasPrefix(key, discovery.AssignmentsPrefix):
+				urgent = max(urgent, kv.ModRevision)
+			case !units.IsRun(unit) && !units.IsImage(unit):
+				changed = max(changed, kv.ModRevision)
+			}
+		}
+	}
+	return changed, urgent, nil
+}

@@ -1,0 +1,111 @@
+package state
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/plan"
+)
+
+// itself returns a service without what a change of other services changes. One without instances, for example, leaves the
+// dependencies of all others. That makes no new version of these.
+func itself(s api.Service) api.Service {
+	s.DependsOn, s.Aliases = nil, nil
+	s.Origin = nil // it only describes the image
+	return s
+}
+
+// VersionOf returns a text that differs for different versions of a service.
+func VersionOf(s api.Service) string { return HashOf(itself(s)) }
+
+// IsVersion reports whether a stored version is that of the service. Those of devctl 0.1 also cover its dependencies.
+func IsVersion(s api.Service, stored string) bool {
+	return stored == VersionOf(s) || stored == HashOf(s)
+}
+
+func HashOf(s api.Service) string {
+	s.Archive, s.Copies.Archive, s.Origin = "", "", nil // where the image is does not matter
+
+	text, _ := json.Marshal(s) // it is plain data
+	return RevisionOf(text)
+}
+
+// Changed returns the services that are new or different since all of them worked. It returns none if it does not know
+// which ones worked.
+func (s State) Changed() []string {
+	if s.Worked == nil {
+		return nil
+	}
+	worked := s.Worked.Proven()
+	var out []string
+	for _, now := range s.Deployment.OwnServices() {
+		if !reflect.DeepEqual(itself(worked[now.Name]), itself(now)) {
+			out = append(out, now.Name)
+		}
+	}
+	return out
+}
+
+// Fails reports whether the current version of a unit has failed, and has not worked since.
+func (s State) Fails(a api.Assignment) bool {
+	return s.Told.Units[a.Node+"/"+a.Unit] == ToldUnit{Hash: a.Hash}
+}
+
+// Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for Redis servers on
+// request, for environments, or for a service that fails although the deployment does not change it. ops are what is left to do.
+func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
+	changed, broken := s.Changed(), map[string]bool{}
+	for _, a := range s.Assignments {
+		if a.Instance != nil && s.Worked != nil && s.Fails(a) && !slices.Contains(changed, a.Service) {
+			broken[a.Service] = true
+		}
+	}
+	for _, op := range ops { // after a rollback, for example
+		broken[op.Assignment.Service] = false
+	}
+	return func(a api.Assignment) bool {
+		return !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.Environments().Has(a.Service)
+	}
+}
+
+// OnTrial returns the instances of new and changed services that their nodes have installed. An instance that one of ops replaces does
+// not count, because the new version may be its repair.
+func (s State) OnTrial(ops []plan.Operation, now plan.Observed) (out []api.Assignment) {
+	changed, outdated := map[string]bool{}, map[string]bool{}
+	for _, service := range now.Changed {
+		changed[service] = true
+	}
+	for _, op := range ops {
+		outdated[op.Assignment.Node+"/"+op.Assignment.Unit] = true
+	}
+	for _, a := range s.Assignments {
+		if changed[a.Service] && s.Units[a.Node][a.Unit].Hash == a.Hash && !a.Once() && !outdated[a.Node+"/"+a.Unit] {
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// Ended returns the services that run once, and whose current version has ended with success.
+func (s State) Ended() []string {
+	var out []string
+	if s.Deployment == nil {
+		return nil
+	}
+	for _, service := range s.WithEnvironments().Deployment.Services {
+		if service.Trigger != nil && s.Succeeded(s.Runs, service) {
+			out = append(out, service.Name)
+		}
+	}
+	return out
+}
+
+// Succeeded reports whether this version of a service has ended with success. A rollback does not repeat the version that worked
+// last: an old migration may fail on the data of a newer one.
+func (s State) Succeeded(r Runs, service api.Service) bool {
+	worked := func(old api.Service) bool { return old.Name == service.Name && VersionOf(old) == VersionOf(service) }
+	return IsVersion(service, r.Succeeded[service.Name]) || service.Trigger.Once() && s.Worked != nil && slices.ContainsFunc(s.Worked.Services, worked)
+}

@@ -1,0 +1,138 @@
+// Package state is what a controller knows at one revision of etcd, and what follows from it. It is pure.
+package state
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+	"unicode"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"devctl/api"
+	"devctl/internal/controller/passwords"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/environments"
+	"devctl/internal/pki"
+)
+
+// State is everything the controller knows, read at one revision.
+type State struct {
+	Revision    int64           // etcd's, when all of this was read
+	Deployment  *api.Deployment // nil before the first deployment
+	Deployed    string          // revision of the deployment
+	Stored      int64           // etcd's revision of the deployment
+	Worked      *Worked         // nil if unknown
+	Runs        Runs
+	Nodes       []api.NodeRecord
+	Elsewhere   map[string]string // by node: the address in its record, if the deployment has another one
+	Placement   api.Placement
+	Assignments []api.Assignment
+	Units       map[string]map[string]api.UnitStatus // by node, then unit
+	Shared      map[string]bool                      // the keys of shared files
+	Told        Told
+	ToldParts   ToldParts
+	Leading     bool                      // this controller leads, and decides what is left to do
+	Floods      []string                  // nodes that write too much to etcd; only the leader knows
+	Clocks      map[string]time.Duration  // how wrong the nodes' clocks are; only the leader knows
+	Volumes     map[string]string         // as in a deployment
+	Values      kind.Values               // of the keepers
+	Secrets     map[string]string         // likewise
+	Drains      map[string]string         // IDs of drained machines by node
+	Spares      []string                  // names of those that should be on
+	Planned     *atomic.Pointer[LastPlan] // the controller's; may be nil
+	Scaling     Scaling
+	Passwords   passwords.Changes
+	Replacing   int64 // etcd's revision of the passwords that are being replaced
+	Revoked     Revocations
+	SSHKeys     string             // as published
+	Joined      map[string]string  // by elastic worker: the address from which it has joined
+	Endpoint    pki.Pair           // certificate of the load balancers for clients; empty if there is none yet
+	Changes     []*mvccpb.KeyValue // by users, without an event yet
+}
+
+// RevisionOf returns the revision of a deployment: the first 12 hex digits of the SHA-256 of its JSON as stored.
+// Another version of devctl could write the same deployment differently.
+func RevisionOf(text []byte) string {
+	return api.HashOf(string(text))[:12]
+}
+
+// Encode returns the JSON of a value that the controllers have made, or have stored before.
+func Encode(value any) string {
+	text, err := json.Marshal(value)
+	if err != nil {
+		panic("controller: stored values are plain data: " + err.Error())
+	}
+	return string(text)
+}
+
+// Node returns the record of a live node.
+func (s State) Node(name string) (api.NodeRecord, bool) { return kind.Nodes(s.Nodes).Node(name) }
+
+// Records returns the records of the live nodes by name, for callers that need many.
+func (s State) Records() map[string]*api.NodeRecord {
+	out := make(map[string]*api.NodeRecord, len(s.Nodes))
+	for i := range s.Nodes {
+		out[s.Nodes[i].Name] = &s.Nodes[i]
+	}
+	return out
+}
+
+// Now converts t, a time on the given node's clock, to the time on most clocks.
+func (s State) Now(node string, t time.Time) time.Time { return t.Add(-s.Told.Clocks[node]) }
+
+// Apply updates the state with operations that were written to etcd. It keeps etcd's order, so that the next pass reuses the plan.
+func (s *State) Apply(ops ...plan.Operation) {
+	s.Assignments = plan.Apply(s.Assignments, ops)
+	slices.SortFunc(s.Assignments, func(a, b api.Assignment) int {
+		return cmp.Or(strings.Compare(a.Node, b.Node), strings.Compare(a.Unit, b.Unit))
+	})
+}
+
+func (s State) Environments() environments.List { return environments.Key.In(s.Values) }
+
+// WithEnvironments returns the state with the services of all environments in its deployment. What stores a deployment,
+// or judges one, must not use it.
+func (s State) WithEnvironments() State {
+	s.Deployment = api.Assigned{Deployment: s.Deployment, Environments: s.Environments()}.WithEnvironments().Deployment
+	return s
+}
+
+// ForKeepers returns what keepers know of the state. It shares its maps with s, so the leader sees what they change.
+func (s State) ForKeepers(now time.Time) kind.State {
+	return kind.State{
+		Time: now, Deployment: s.WithEnvironments().Deployment, Nodes: s.Nodes, Assignments: s.Assignments, Units: s.Units, Volumes: s.Volumes,
+		Spares: s.Spares, Values: s.Values, Secrets: s.Secrets, Target: s.Target,
+		Sorted: func() (api.Deployment, []api.Assignment) { return plan.Sorted(s.Target(), s.Assignments) },
+		Pending: func() (out []api.Assignment) {
+			for _, op := range s.Operations() {
+				out = append(out, op.Assignment)
+			}
+			return out
+		},
+	}
+}
+
+// Plain removes control characters except newlines from the texts. They could change what a terminal shows.
+func Plain(texts ...*string) {
+	for _, text := range texts {
+		*text = strings.Map(func(r rune) rune {
+			if unicode.IsControl(r) && r != '\n' {
+				return -1
+			}
+			return r
+		}, *text)
+	}
+}
+
+// Because turns a message of several lines into the end of a sentence.
+func Because(message string) string {
+	if message = strings.TrimSpace(message); message == "" {
+		return ""
+	}
+	return ": " + strings.Join(strings.Split(message, "\n"), "; ")
+}

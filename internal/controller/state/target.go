@@ -1,0 +1,200 @@
+package state
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"devctl/api"
+	"devctl/internal/kinds"
+	"devctl/internal/kinds/capacity"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/watch/alarms"
+)
+
+// Target returns what should run, with every expected node. The stored deployment does not name elastic workers.
+func (s State) Target() api.Deployment {
+	live, silent := s.Around()
+	d := s.Deployment.WithSpares(s.ExpectedSpares())
+	d.Scaled = s.Scaled()
+	d = kind.Complete(plan.Expected(d, live, silent, s.Assignments), s.Values).WithEnvironments()
+	d.Volumes, d.Runs, d.Passwords = s.Volumes, s.Runs.Due, s.Passwords.Valid()
+	d.Sizes, d.Drained = map[string]int64{}, s.Drained()
+	records := s.Records()
+	for _, n := range d.Nodes {
+		record, responds := records[n.Name]
+		switch {
+		case n.Role != api.RoleWorker && d.Disks[n.Name].ID == "":
+		case !responds:
+			d.Silent = append(d.Silent, n.Name)
+		case record.Memory > 0:
+			d.Sizes[n.Name] = s.memoryForServices(*record)
+		}
+	}
+	d.Lost = s.lost()
+	s.estimateSpares(d)
+	return d
+}
+
+// memoryForServices returns how many bytes services may reserve on a node. A data node keeps half of its memory free, because
+// Redis may hold its data twice while it saves it.
+func (s State) memoryForServices(n api.NodeRecord) int64 {
+	if n.Role != api.RoleData {
+		return int64(n.Memory)
+	}
+	size := int64(n.Memory) / 2
+	for _, a := range s.Assignments {
+		if a.Node == n.Name {
+			size -= kinds.Reserves(s.Deployment, a)
+		}
+	}
+	return max(1, size) // 0 would mean that it is unknown
+}
+
+// ExpectedSpares returns the names of the spares that are part of the stack. An empty one only counts while it responds, so a
+// machine that does not start holds up nothing else.
+func (s State) ExpectedSpares() []string {
+	if s.Deployment == nil {
+		return nil
+	}
+	out := capacity.UsedSpares(s.Deployment.Spares, s.Volumes, s.Assignments)
+	for _, name := range s.Spares {
+		if _, live := s.Node(name); live && !slices.Contains(out, name) {
+			out = append(out, name)
+		}
+	}
+	return out
+}
+
+// estimateSpares adds the sizes of the spares that are not in d.Nodes. They have the machine type of their role.
+func (s State) estimateSpares(d api.Deployment) {
+	for _, spare := range d.Spares {
+		var sizes []int64
+		for _, n := range s.Nodes {
+			if n.Role == spare.Role && n.Memory > 0 {
+				sizes = append(sizes, s.memoryForServices(api.NodeRecord{Identity: spare, Memory: n.Memory}))
+			}
+		}
+		if len(sizes) > 0 && !slices.Contains(d.Nodes, spare) {
+			d.Sizes[spare.Name] = slices.Min(sizes)
+		}
+	}
+}
+
+// Scaled returns the decisions in the form that the planner needs.
+func (s State) Scaled() api.Scaled {
+	out := api.Scaled{Moves: s.Scaling.Progress.Moves, Grown: alarms.Key.In(s.Values).Grown}
+	if len(s.Scaling.Services) > 0 {
+		out.Instances = map[string]int{}
+	}
+	for name, d := range s.Scaling.Services {
+		out.Instances[name] = d.Count
+	}
+	return out
+}
+
+// LastPlan is a plan with its inputs.
+type LastPlan struct {
+	target  api.Deployment
+	current []api.Assignment
+	ops     []plan.Operation
+}
+
+// Operations returns what is left to do. Most passes and requests have the inputs of the last one, so it reuses that plan.
+func (s State) Operations() []plan.Operation {
+	if s.Planned == nil {
+		return plan.Assignments(s.Target(), s.Assignments)
+	}
+	last, target := s.Planned.Load(), s.Target()
+	if last == nil || !reflect.DeepEqual(last.target, target) || !slices.EqualFunc(last.current, s.Assignments, sameVersion) {
+		target.Volumes = maps.Clone(target.Volumes) // the leader changes them
+		last = &LastPlan{target, slices.Clone(s.Assignments), plan.Assignments(target, s.Assignments)}
+		s.Planned.Store(last)
+	}
+	return slices.Clone(last.ops)
+}
+
+// sameVersion reports whether two assignments lead to the same plan. It compares their hashes, and what can change without these.
+func sameVersion(a, b api.Assignment) bool {
+	i, j := a.Instance, b.Instance
+	return a.Node == b.Node && a.Unit == b.Unit && a.Hash == b.Hash &&
+		(i == j || i != nil && j != nil && i.Address == j.Address && slices.Equal(i.Listens, j.Listens))
+}
+
+// Observed returns the state in the form that the planner needs.
+func (s State) Observed() plan.Observed {
+	judged := s.Judge()
+	o := plan.Observed{Live: map[string]bool{}, Records: s.Nodes, Units: s.Units, Lagging: judged.Lagging, Emptied: judged.Emptied, Changed: s.Changed(), Ended: s.Ended()}
+	for _, n := range s.Nodes {
+		o.Live[n.Name] = true
+	}
+	o.Lost = s.lost()
+	if holders := s.Holders(); len(holders) == 1 {
+		o.Holder = holders[0]
+	}
+	return o
+}
+
+// Judge returns how the services are, apart from their units.
+func (s State) Judge() kind.Status {
+	var out kind.Status
+	if s.Deployment == nil {
+		return out
+	}
+	out = s.judgeScaling()
+	v := kind.View{Nodes: s.Nodes, Holders: s.Holders(), Values: s.Values}
+	v.Deployment, v.Assignments = plan.Sorted(*s.WithEnvironments().Deployment, s.Assignments)
+	out.Merge(kinds.Status(v))
+	return out
+}
+
+// judgeScaling returns the last decisions, which become events, and the problem.
+func (s State) judgeScaling() (out kind.Status) {
+	add := func(service string, last Decision) {
+		if last.Message != "" {
+			out.Lines = append(out.Lines, kind.Line{About: "scaling/" + service, Event: api.Event{Level: kind.Info, Message: last.Message}})
+		}
+	}
+	add("", s.Scaling.Workers)
+	for _, service := range s.Deployment.Services {
+		add(service.Name, s.Scaling.Services[service.Name])
+	}
+	if s.Scaling.Problem != "" {
+		out.Warnings = []string{s.Scaling.Problem}
+	}
+	return out
+}
+
+// Scales reports whether something follows the load, or has left decisions behind.
+func (s State) Scales() bool {
+	return s.Deployment != nil && (s.Deployment.Autoscale != nil || !reflect.DeepEqual(s.Scaling, Scaling{}) ||
+		slices.ContainsFunc(s.Deployment.Services, func(service api.Service) bool { return service.Autoscale != nil }))
+}
+
+// WorkerLimits returns the deployment's limits, with the floor as their minimum.
+func (s State) WorkerLimits() api.Autoscale {
+	limits := *s.Deployment.Autoscale
+	limits.Min = limits.Clamp(s.Scaling.Floor)
+	return limits
+}
+
+// ScalingStatus returns the numbers that follow the load.
+func (s State) ScalingStatus() (out []api.Scaling) {
+	if !s.Scales() {
+		return nil
+	}
+	add := func(service string, count int, limits api.Autoscale, last Decision) {
+		out = append(out, api.Scaling{Service: service, Count: count, Min: limits.Min, Max: limits.Max, Last: last.Message, Time: last.Time})
+	}
+	d := s.Target()
+	if d.Autoscale != nil {
+		add("", len(d.ServiceWorkers()), s.WorkerLimits(), s.Scaling.Workers)
+	}
+	for _, service := range d.Services {
+		if service.Autoscale != nil {
+			add(service.Name, service.Instances, *service.Autoscale, s.Scaling.Services[service.Name])
+		}
+	}
+	return out
+}

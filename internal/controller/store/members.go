@@ -1,0 +1,132 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
+
+	"devctl/api"
+	"devctl/internal/base/version"
+	"devctl/internal/kinds/kind"
+)
+
+// Member is what one etcd member reports about itself.
+type Member struct {
+	ID      uint64
+	Name    string
+	URL     string // where clients reach it
+	Learner bool
+	Answers bool
+	Healthy bool // it answers, votes, and knows a leader
+	Leader  bool
+	Full    bool // etcd rejects writes, because a member's database has reached its maximum size
+	// These are sizes of its database in bytes: of the file, of the part in use, and the maximum.
+	Size, Used, Quota int64
+}
+
+// probeTimeout is the time limit for one request to one etcd member.
+const probeTimeout = time.Second
+
+// Members asks each etcd member separately whether it serves. This needs no quorum, so it works even if etcd does not.
+func (db *Store) Members(ctx context.Context) ([]Member, error) {
+	listCtx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	list, err := db.Etcd.MemberList(listCtx, clientv3.WithSerializable())
+	if err != nil {
+		return nil, fmt.Errorf("list etcd members: %w", err)
+	}
+	out := make([]Member, len(list.Members))
+	var g errgroup.Group
+	for i, m := range list.Members {
+		out[i] = Member{ID: m.ID, Name: m.Name, Learner: m.IsLearner}
+		if out[i].Name == "" && len(m.PeerURLs) > 0 { // added, but not started yet
+			out[i].Name = db.mainAt(m.PeerURLs[0])
+		}
+		if len(m.ClientURLs) == 0 {
+			continue
+		}
+		out[i].URL = m.ClientURLs[0]
+		g.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+			defer cancel()
+			st, err := db.probes.Status(ctx, db.Etcd, out[i].URL)
+			if err == nil {
+				out[i].Answers = true
+				out[i].Healthy = !m.IsLearner && st.Leader != 0 && len(st.Errors) == 0
+				out[i].Leader = st.Leader == m.ID
+				out[i].Full = slices.ContainsFunc(st.Errors, func(e string) bool { return strings.Contains(e, pb.AlarmType_NOSPACE.String()) })
+				out[i].Size, out[i].Used, out[i].Quota = st.DbSize, st.DbSizeInUse, st.DbSizeQuota
+			}
+			return nil
+		})
+	}
+	return out, g.Wait()
+}
+
+// mainAt returns the name of the main node that a URL belongs to, or the URL itself.
+func (db *Store) mainAt(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return address
+	}
+	for _, m := range db.Mains {
+		if m.Address == u.Hostname() {
+			return m.Name
+		}
+	}
+	return address
+}
+
+// Votes returns how many members have a vote, and how many of them are healthy.
+func Votes(members []Member) (voters, healthy int) {
+	for _, m := range members {
+		voters, healthy = voters+kind.Bit(!m.Learner), healthy+kind.Bit(m.Healthy)
+	}
+	return voters, healthy
+}
+
+// Unavailable returns the error for requests while etcd does not respond. It says which members do.
+func (db *Store) Unavailable(ctx context.Context, cause error) error {
+	if newer, ok := errors.AsType[*version.NewerError](cause); ok { // another controller may be new enough
+		return &api.Error{Status: http.StatusServiceUnavailable, Message: db.Self.Name + " is too old: " + newer.Error()}
+	}
+	out := &api.Error{Status: http.StatusServiceUnavailable, Hint: "Running services continue, but nothing can be changed. Start the missing main nodes, or check `devctl logs etcd`."}
+	members, err := db.Members(ctx)
+	if err != nil {
+		out.Message = fmt.Sprintf("no etcd member answers %s: %v", db.Self.Name, cause)
+		return out
+	}
+	var up, down []string
+	for _, m := range members {
+		if m.Answers {
+			up = append(up, m.Name)
+		} else {
+			down = append(down, m.Name)
+		}
+	}
+	if voters, healthy := Votes(members); healthy > voters/2 {
+		out.Message = fmt.Sprintf("etcd did not answer %s: %v", db.Self.Name, cause)
+		out.Hint = "Try again."
+		return out
+	}
+	out.Message = fmt.Sprintf("etcd has no quorum; members that respond: %s; members that do not: %s", Listed(up), Listed(down))
+	return out
+}
+
+// Listed sorts names, and joins them for a message.
+func Listed(names []string) string {
+	if len(names) == 0 {
+		return "none"
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,177 @@
+// Package volumes lets users create, forget and move the locations of volumes. It never touches their data.
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/api"
+	"devctl/internal/controller/server"
+	"devctl/internal/controller/state"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
+)
+
+// API changes where volumes are.
+type API struct{ server.Backend }
+
+// Routes returns its part of the controllers' API.
+func (h API) Routes() []kind.Route {
+	return []kind.Route{
+		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Handle: h.putVolume},
+		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Handle: h.putMove},
+	}
+}
+
+// putVolume stores that a node has a volume, or that no node has it any longer.
+func (h API) putVolume(w http.ResponseWriter, r *http.Request) error {
+	var req api.VolumeRequest
+	s, err := h.Request(r, &req)
+	if err != nil {
+		return err
+	}
+	if node, _ := api.SplitLocation(s.Volumes[req.Name]); node != "" && node == req.Node { // the answer to an earlier attempt was lost
+		return server.Reply(w, struct{}{})
+	}
+	if err := checkVolume(s, req); err != nil {
+		return err
+	}
+	if err := h.storeVolume(r.Context(), s, req); err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+	h.Record(r, "volume %s changed", req.Name)
+	return server.Reply(w, struct{}{})
+}
+
+// checkVolume refuses to forget a volume in use, and to create one that exists.
+func checkVolume(s state.State, req api.VolumeRequest) error {
+	where := s.Volumes[req.Name]
+	switch {
+	case !containers.VolumeName.MatchString(req.Name):
+		return kind.Refuse(http.StatusBadRequest, "", "invalid name of a volume %q", req.Name)
+	case s.Deployment == nil:
+		return kind.Refuse(http.StatusConflict, "", "nothing is deployed yet")
+	case req.Node == "" && where == "":
+		return kind.Refuse(http.StatusNotFound, "", "there is no volume %s", req.Name)
+	case req.Node == "" && replicates(s, req.Name):
+		return kind.Refuse(http.StatusConflict, "", "volume %s is replicated: deploy without it, and wait until its other copies are gone", req.Name)
+	case req.Node == "":
+		for _, a := range s.Assignments {
+			if a.Instance != nil && slices.Contains(a.Instance.Volumes, req.Name) {
+				return kind.Refuse(http.StatusConflict, "", "volume %s is in use by %s", req.Name, a.Service)
+			}
+		}
+		for _, service := range api.VolumeUsers(s.WithEnvironments().Deployment.Services) {
+			if slices.ContainsFunc(service.Volumes, func(v api.Volume) bool { return v.Name == req.Name }) {
+				return kind.Refuse(http.StatusConflict, "", "volume %s is in use by %s", req.Name, service.Name)
+			}
+		}
+	case where != "":
+		return kind.Refuse(http.StatusConflict, "", "volume %s already exists on %s", req.Name, where)
+	case !slices.ContainsFunc(s.Deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.Node }):
+		return kind.Refuse(http.StatusBadRequest, "", "%s has no disk for volumes", req.Node)
+	}
+	return nil
+}
+
+// replicates reports whether a volume has copies on other nodes, or is about to get them.
+func replicates(s state.State, name string) bool {
+	return s.Target().Folders.Named(name).Name != "" || slices.Contains(api.FolderNames(s.Deployment.Services...), name)
+}
+
+// storeVolume writes what checkVolume has allowed. It fails if there is another deployment or another volume by now.
+func (h API) storeVolume(ctx context.Context, s state.State, req api.VolumeRequest) error {
+	key := discovery.VolumeKey(req.Name)
+	same := []clientv3.Cmp{store.SameDeployment(s)}
+	change := clientv3.OpPut(key, api.Location(req.Node, s.Deployment.Disks[req.Node].ID))
+	if req.Node == "" {
+		change = clientv3.OpDelete(key)
+	} else {
+		same = append(same, clientv3.Compare(clientv3.CreateRevision(key), "=", 0))
+	}
+	done, err := h.Commit(ctx, same, change)
+	if err == nil && !done {
+		err = errors.New("there is another deployment by now")
+	}
+	return err
+}
+
+// putMove stores that volumes were copied to another node.
+func (h API) putMove(w http.ResponseWriter, r *http.Request) error {
+	var req api.MoveRequest
+	s, err := h.Request(r, &req)
+	if err != nil {
+		return err
+	}
+	if !allOn(s, req.Names, req.To) { // or the answer to an earlier attempt was lost
+		if err := checkMove(s, req); err != nil {
+			return &api.Error{Status: http.StatusConflict, Message: err.Error()}
+		}
+		if !req.Check {
+			if err := h.storeMove(r.Context(), s, req); err != nil {
+				return h.Unavailable(r.Context(), err)
+			}
+			h.Record(r, "volume %s moved to %s", strings.Join(req.Names, ", "), req.To)
+		}
+	}
+	return server.Reply(w, struct{}{})
+}
+
+func allOn(s state.State, volumes []string, node string) bool {
+	return !slices.ContainsFunc(volumes, func(name string) bool {
+		now, _ := api.SplitLocation(s.Volumes[name])
+		return now == "" || now != node
+	})
+}
+
+func checkMove(s state.State, req api.MoveRequest) error {
+	switch {
+	case s.Deployment == nil || s.Deployed != req.Deployed || !allOn(s, req.Names, req.From):
+		return errors.New("the deployment or the volumes have changed meanwhile")
+	case slices.ContainsFunc(s.Target().Postgres, func(p api.PostgresServer) bool { return slices.ContainsFunc(req.Names, p.Owns) }):
+		return errors.New("a copy of a PostgreSQL server does not move: `devctl postgres update NAME --replicas N` adds and removes copies")
+	case slices.ContainsFunc(req.Names, func(name string) bool { return replicates(s, name) }):
+		return fmt.Errorf("volume %s is replicated, so each %s has a copy and nothing has to move", req.Names[0], s.Deployment.VolumeHost())
+	case !slices.ContainsFunc(s.Deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.To }):
+		return fmt.Errorf("%s is not a %s with a disk for volumes", req.To, s.Deployment.VolumeHost())
+	}
+	after := s.Target()
+	after.Volumes = maps.Clone(s.Volumes)
+	for _, name := range req.Names {
+		after.Volumes[name] = api.Location(req.To, after.Disks[req.To].ID)
+		for _, a := range s.Assignments {
+			if a.Instance != nil && slices.Contains(a.Instance.Volumes, name) && after.Service(a.Service) == nil {
+				return fmt.Errorf("volume %s belongs to %s, which is not in your Compose files", name, a.Service)
+			}
+		}
+	}
+	if obstacles := plan.Obstacles(after, s.Assignments); len(obstacles) > 0 {
+		return errors.New(strings.Join(obstacles, "; "))
+	}
+	return nil
+}
+
+func (h API) storeMove(ctx context.Context, s state.State, req api.MoveRequest) error {
+	same := []clientv3.Cmp{store.SameDeployment(s)}
+	var puts []clientv3.Op
+	for _, name := range req.Names {
+		key := discovery.VolumeKey(name)
+		same = append(same, clientv3.Compare(clientv3.Value(key), "=", s.Volumes[name]))
+		puts = append(puts, clientv3.OpPut(key, api.Location(req.To, s.Deployment.Disks[req.To].ID)))
+	}
+	done, err := h.Commit(ctx, same, puts...)
+	if err == nil && !done {
+		err = errors.New("the stack has changed meanwhile")
+	}
+	return err
+}
