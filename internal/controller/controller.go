@@ -91,7 +91,7 @@ func connect(config Config, db *store.Store, authority pki.Pair) *controller {
 	b := server.Backend{Store: db, Leading: new(atomic.Bool)}
 	c := &controller{Backend: b, config: config, authority: authority}
 	c.nodes = &nodeauth.Registry{Backend: b, Authority: authority, Lifetime: config.Lifetime}
-	c.users = access.API{Backend: b, Authority: authority, Nodes: c.nodes, Visitor: c.visitor}
+	c.users = access.API{Backend: b, Authority: authority, Nodes: c.nodes}
 	c.places = snapshots.Places{Store: db, Snapshots: config.Snapshots, Backups: config.Backups, Bucket: config.Bucket}
 	c.agents = relay.Agents{Backend: b, Transport: &http.Transport{
 		TLSClientConfig: db.TLS, ResponseHeaderTimeout: server.RequestTimeout, IdleConnTimeout: time.Minute,

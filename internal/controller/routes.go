@@ -23,9 +23,7 @@ import (
 	"devctl/internal/controller/status"
 	"devctl/internal/controller/volumes"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/web/login"
 	"devctl/internal/pki"
-	"devctl/internal/proxy/signin"
 )
 
 // routes returns the whole API.
@@ -70,12 +68,9 @@ func (c *controller) secure(ctx context.Context, l net.Listener, config *tls.Con
 // consolePage serves the console to the workers' proxies. Its requests pass the same checks as those with a user's certificate.
 func (c *controller) consolePage(router *server.Router) http.Handler {
 	return console.Handler(func(r *http.Request) (console.Session, http.Handler, error) {
-		name, role, err := c.visitor(r)
-		state.Plain(&name)
-		return console.Session{Stack: c.Self.Stack, User: name, Role: role, Logout: signin.LogoutPath}, router.ForVisitor(name), err
+		v, err := c.users.Visitor(r)
+		state.Plain(&v.Name)
+		session := console.Session{Stack: c.Self.Stack, User: v.Name, Role: v.Role, Logout: v.Logout}
+		return session, router.ForVisitor(v.Name), err
 	})
-}
-
-func (c *controller) visitor(r *http.Request) (string, api.AccessRole, error) {
-	return login.ConsoleUser(r.Context(), c.forKeepers(), r)
 }

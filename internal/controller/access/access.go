@@ -30,7 +30,6 @@ type API struct {
 	server.Backend
 	Authority pki.Pair
 	Nodes     *nodeauth.Registry
-	Visitor   func(*http.Request) (name string, role api.AccessRole, err error) // checks a session in the console
 }
 
 // Routes returns its part of the controllers' API.
@@ -56,11 +55,17 @@ const (
 	longestAccess  = 365 * 24 * time.Hour
 )
 
+// Visitor checks the session of a request to the console.
+func (h API) Visitor(r *http.Request) (kind.Visitor, error) {
+	at := slices.IndexFunc(h.Keepers, func(k kind.Keeper) bool { return k.Visitor != nil })
+	return h.Keepers[at].Visitor(r)
+}
+
 // RoleOf returns the role of the user who sends a request.
 func (h API) RoleOf(r *http.Request) (api.AccessRole, error) {
 	if _, visits := server.VisitorOf(r); visits {
-		_, role, err := h.Visitor(r)
-		return role, err
+		v, err := h.Visitor(r)
+		return v.Role, err
 	}
 	certificate := server.CertificateOf(r)
 	name := strings.TrimPrefix(certificate.Subject.CommonName, api.UserPrefix)

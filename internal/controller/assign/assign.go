@@ -16,8 +16,8 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/web/balancer"
 )
 
 const (
@@ -138,7 +138,7 @@ func forgetShared(ctx context.Context, term *store.Term, s state.State) error {
 	return nil
 }
 
-// placed returns where Redis and the load balancers are.
+// placed returns where the replicas of data and the load balancers are.
 func placed(s state.State) api.Placement {
 	addresses := s.Placement.Addresses()
 	for _, n := range s.Nodes {
@@ -148,11 +148,11 @@ func placed(s state.State) api.Placement {
 		addresses[n.Name] = n.Address
 	}
 	_, sorted := plan.Sorted(*s.Deployment, s.Assignments)
-	return balancer.Placement(sorted, addresses)
+	return kinds.Placement(sorted, addresses)
 }
 
-// PublishPlacement stores where Redis and the load balancers are, if that has changed. Load balancers send clients to no
-// other address. The list has all members of each shard, so a failover does not change it, and needs no controller.
+// PublishPlacement stores where the replicas of data and the load balancers are, if that has changed. Load balancers send clients to no
+// other address. The list has all replicas, so a failover does not change it, and needs no controller.
 func PublishPlacement(ctx context.Context, term *store.Term, s state.State) error {
 	p := placed(s)
 	if reflect.DeepEqual(p, s.Placement) {

@@ -27,7 +27,7 @@ func (h API) getAssignments(w http.ResponseWriter, r *http.Request) error {
 	return sendAssigned(w, r, out)
 }
 
-// getServices returns what GetAssignments does, but nothing about Redis' passwords: users may have chosen weak ones, and a hash
+// getServices returns what getAssignments does, but nothing about passwords: users may have chosen weak ones, and a hash
 // helps to guess them.
 func (h API) getServices(w http.ResponseWriter, r *http.Request) error {
 	out, err := h.assigned(r.Context())
@@ -50,15 +50,15 @@ func (h API) assigned(ctx context.Context) (api.Assigned, error) {
 	live, silent := s.Around()
 	out := api.Assigned{
 		Deployed: s.Deployed, Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
-		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes, Servers: kind.Complete(api.Deployment{}, s.Values).Servers,
+		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes,
 		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(),
 	}
+	target := kind.Complete(api.Deployment{}, s.Values)
 	if s.Deployment != nil {
-		target := s.Target()
-		out.Sizes, out.Drained, out.ShardData = target.Sizes, s.Drained(), s.Deployment.LargestShard(s.Nodes)
-		out.ShardUses, out.Folders, out.Postgres = api.ShardUses(s.Nodes), target.Folders, target.Postgres
-		out.Lost = target.Lost
+		target = s.Target()
+		out.Sizes, out.Drained, out.Lost = target.Sizes, target.Drained, target.Lost
 	}
+	kinds.Describe(&out, target, s.Nodes)
 	if s.Worked != nil {
 		out.Worked = s.Worked.Services
 	}

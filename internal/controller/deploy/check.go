@@ -12,7 +12,6 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/services/containers"
 )
 
 func checkDeployment(stack string, req api.DeployRequest) error {
@@ -77,7 +76,7 @@ func checkSize(before *api.Deployment, after api.Deployment) error {
 	if _, had := countNodes(before); nodes > max(api.MaxNodes, had) {
 		return fmt.Errorf("the deployment has %d nodes, must have at most %d", nodes, api.MaxNodes)
 	}
-	return containers.CheckCounts(before, after)
+	return kinds.CheckCounts(before, after)
 }
 
 // checkBase refuses to change a part of the deployment if there is none, or if the request does not name it.
@@ -105,7 +104,7 @@ func checkRecovery(req api.DeployRequest, now *api.Deployment) error {
 	return kind.CheckRecovered(now)
 }
 
-// checkCertificates refuses certificates that HAProxy would refuse. All services share it. before is the current deployment, or nil:
+// checkCertificates refuses certificates that the proxy would refuse. All services share it. before is the current deployment, or nil:
 // its secrets are stored, so a request need not repeat them.
 func checkCertificates(req api.DeployRequest, before *api.Deployment) error {
 	for _, s := range req.Deployment.Services {

@@ -86,8 +86,8 @@ func (h API) deploy(w http.ResponseWriter, r *http.Request, s state.State, req a
 	req.Deployment = kind.Complete(req.Deployment, s.Values)
 	req.Deployment.Volumes = s.Volumes
 	if s.Deployment != nil {
-		req.Deployment.Sizes, req.Deployment.ShardData = s.Target().Sizes, s.Deployment.LargestShard(s.Nodes)
-		req.Deployment.ShardUses = api.ShardUses(s.Nodes)
+		req.Deployment.Sizes = s.Target().Sizes
+		kinds.AddUsage(&req.Deployment, *s.Deployment, s.Nodes)
 	}
 	if obstacles := plan.Obstacles(req.Deployment.WithEnvironments(), s.Assignments); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + strings.Join(obstacles, "; "),

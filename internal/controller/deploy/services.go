@@ -18,7 +18,6 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/containers"
 )
 
 // errNotDeployed refuses what needs a deployment by an admin.
@@ -54,7 +53,7 @@ func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) 
 	s = s.WithEnvironments()
 	problems := kinds.Refusals(*s.Deployment, req.Services)
 	for name := range req.Secrets {
-		if !containers.SecretName.MatchString(name) {
+		if !kinds.IsServiceSecret(name) {
 			problems = append(problems, fmt.Sprintf("%q is not a secret of a service", name))
 		} else if archiveSecret.MatchString(name) {
 			problems = append(problems, fmt.Sprintf("%q is named like the URL of an image: use a name that does not end in \"image\" or \"files\"", name))
@@ -107,7 +106,7 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
 	for _, name := range req.Services {
 		at := slices.IndexFunc(d.Services, func(s api.Service) bool { return s.Name == name })
 		switch {
-		case s.Environments().Has(name):
+		case s.InEnvironment(name):
 			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot %s service %s, which belongs to an environment", req.Action, name),
 				Hint: "`devctl deploy --as NAME` changes an environment, and `devctl env rm NAME` removes it."}
 		case at < 0:

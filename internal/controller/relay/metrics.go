@@ -14,7 +14,7 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// scrapeTarget is an entry of Prometheus' HTTP service discovery.
+// scrapeTarget is an entry of a scraper's HTTP service discovery.
 type scrapeTarget struct {
 	Addresses [1]string    `json:"targets"`
 	Labels    targetLabels `json:"labels"`
@@ -32,11 +32,11 @@ type targetLabels struct {
 	UnitParam string   `json:"__param_unit,omitempty"`
 }
 
-// getTargets lists the nodes and instances with metrics. The stack's own Prometheus reaches their agents. Any other one asks all
+// getTargets lists the nodes and instances with metrics. The stack's own scraper reaches their agents. Any other one asks all
 // controllers, and only the leader offers to relay, so that each target is scraped once.
 func (h Agents) getTargets(w http.ResponseWriter, r *http.Request) error {
 	s, err := h.Look(r.Context())
-	if err != nil { // Prometheus keeps its last list
+	if err != nil { // the scraper keeps its last list
 		return h.Unavailable(r.Context(), err)
 	}
 	out := []scrapeTarget{}

@@ -13,9 +13,8 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/services/containers"
-	"devctl/internal/kinds/watch/alarms"
 	"devctl/units"
 )
 
@@ -141,7 +140,7 @@ func addScheduled(r *state.Runs, s state.State, now time.Time) {
 		if service.Trigger == nil || service.Trigger.Schedule == "" {
 			continue
 		}
-		times, err := containers.ParseSchedule(service.Trigger.Schedule)
+		times, err := kinds.Times(*service.Trigger)
 		if err != nil { // devctl has checked it
 			continue
 		}
@@ -165,7 +164,7 @@ func addScheduled(r *state.Runs, s state.State, now time.Time) {
 // addCalled adds the runs for alarms that have started or ended.
 func addCalled(r *state.Runs, s state.State, now time.Time) {
 	var due []api.Run
-	r.Calls, due = alarms.NextCalls(r.Calls, *s.Deployment, alarms.Key.In(s.Values).Firing, len(r.Due), now)
+	r.Calls, due = kinds.NextCalls(r.Calls, *s.Deployment, s.Values, len(r.Due), now)
 	for _, run := range due {
 		add(r, s, run)
 	}

@@ -54,7 +54,7 @@ func (s State) Fails(a api.Assignment) bool {
 	return s.Told.Units[a.Node+"/"+a.Unit] == ToldUnit{Hash: a.Hash}
 }
 
-// Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for Redis servers on
+// Awaited returns a function that reports whether a deployment waits for a unit. It does not wait for runs, for servers on
 // request, for environments, or for a service that fails although the deployment does not change it. ops are what is left to do.
 func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 	changed, broken := s.Changed(), map[string]bool{}
@@ -67,7 +67,7 @@ func (s State) Awaited(ops []plan.Operation) func(api.Assignment) bool {
 		broken[op.Assignment.Service] = false
 	}
 	return func(a api.Assignment) bool {
-		return !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.Environments().Has(a.Service)
+		return !a.Once() && !kinds.Independent(a.Service) && !broken[a.Service] && !s.InEnvironment(a.Service)
 	}
 }
 

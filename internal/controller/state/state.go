@@ -14,9 +14,9 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/passwords"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/environments"
 	"devctl/internal/pki"
 )
 
@@ -93,7 +93,13 @@ func (s *State) Apply(ops ...plan.Operation) {
 	})
 }
 
-func (s State) Environments() environments.List { return environments.Key.In(s.Values) }
+// Environments returns all environments, the oldest first.
+func (s State) Environments() []api.Environment { return kinds.Environments(s.Values) }
+
+// InEnvironment reports whether a service belongs to one.
+func (s State) InEnvironment(service string) bool {
+	return slices.ContainsFunc(s.Environments(), func(e api.Environment) bool { return e.Has(service) })
+}
 
 // WithEnvironments returns the state with the services of all environments in its deployment. What stores a deployment,
 // or judges one, must not use it.

@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/controller/autoscale"
-	"devctl/internal/kinds/watch/alarms"
+	"devctl/internal/kinds/kind"
 )
 
 // Told is what events have reported so far. It is stored in the same transaction as the events, so that the next leader
@@ -64,7 +64,7 @@ type Runs struct {
 	Marks     map[string]string        `json:"marks,omitempty"`     // by service: the state that its watchers get
 	Last      map[string]api.RunResult `json:"last,omitempty"`      // by service
 	Succeeded map[string]string        `json:"succeeded,omitempty"` // by service: the version of the last run that did
-	Calls     []alarms.Call            `json:"calls,omitempty"`
+	Calls     []kind.TaskCall          `json:"calls,omitempty"`
 }
 
 // Tick is the time until which a schedule was obeyed.

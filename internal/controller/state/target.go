@@ -10,7 +10,6 @@ import (
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/watch/alarms"
 )
 
 // Target returns what should run, with every expected node. The stored deployment does not name elastic workers.
@@ -38,7 +37,7 @@ func (s State) Target() api.Deployment {
 }
 
 // memoryForServices returns how many bytes services may reserve on a node. A data node keeps half of its memory free, because
-// Redis may hold its data twice while it saves it.
+// a server may hold its data twice while it saves it.
 func (s State) memoryForServices(n api.NodeRecord) int64 {
 	if n.Role != api.RoleData {
 		return int64(n.Memory)
@@ -84,7 +83,7 @@ func (s State) estimateSpares(d api.Deployment) {
 
 // Scaled returns the decisions in the form that the planner needs.
 func (s State) Scaled() api.Scaled {
-	out := api.Scaled{Moves: s.Scaling.Progress.Moves, Grown: alarms.Key.In(s.Values).Grown}
+	out := kind.Complete(api.Scaled{Moves: s.Scaling.Progress.Moves}, s.Values)
 	if len(s.Scaling.Services) > 0 {
 		out.Instances = map[string]int{}
 	}

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// metricsPatience is how long metrics wait for etcd. Prometheus waits 8 s, and must learn in time that there is no quorum.
+// metricsPatience is how long metrics wait for etcd. The scraper waits 8 s, and must learn in time that there is no quorum.
 const metricsPatience = 3 * time.Second
 
 // getMetrics sends the metrics of the stack, or of a node. Without a quorum, the stack only has those of etcd.

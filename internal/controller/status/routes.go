@@ -13,6 +13,7 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
@@ -113,7 +114,8 @@ func inventory(s state.State) api.Inventory {
 	slices.SortStableFunc(out.Instances, func(a, b api.InstanceStatus) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Number, b.Number))
 	})
-	assigned := api.Assigned{Deployment: s.Deployment, Assignments: s.Assignments, Volumes: s.Volumes, Folders: s.Target().Folders}
+	assigned := api.Assigned{Deployment: s.Deployment, Assignments: s.Assignments, Volumes: s.Volumes}
+	kinds.Describe(&assigned, s.Target(), s.Nodes)
 	for _, name := range slices.Sorted(maps.Keys(s.Volumes)) {
 		out.Volumes = append(out.Volumes, assigned.Volume(name))
 	}

@@ -17,9 +17,9 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/containers"
 )
 
 // API changes where volumes are.
@@ -57,13 +57,13 @@ func (h API) putVolume(w http.ResponseWriter, r *http.Request) error {
 func checkVolume(s state.State, req api.VolumeRequest) error {
 	where := s.Volumes[req.Name]
 	switch {
-	case !containers.VolumeName.MatchString(req.Name):
+	case !kinds.IsVolumeName(req.Name):
 		return kind.Refuse(http.StatusBadRequest, "", "invalid name of a volume %q", req.Name)
 	case s.Deployment == nil:
 		return kind.Refuse(http.StatusConflict, "", "nothing is deployed yet")
 	case req.Node == "" && where == "":
 		return kind.Refuse(http.StatusNotFound, "", "there is no volume %s", req.Name)
-	case req.Node == "" && replicates(s, req.Name):
+	case req.Node == "" && kinds.Replicated(s.Target(), req.Name):
 		return kind.Refuse(http.StatusConflict, "", "volume %s is replicated: deploy without it, and wait until its other copies are gone", req.Name)
 	case req.Node == "":
 		for _, a := range s.Assignments {
@@ -82,11 +82,6 @@ func checkVolume(s state.State, req api.VolumeRequest) error {
 		return kind.Refuse(http.StatusBadRequest, "", "%s has no disk for volumes", req.Node)
 	}
 	return nil
-}
-
-// replicates reports whether a volume has copies on other nodes, or is about to get them.
-func replicates(s state.State, name string) bool {
-	return s.Target().Folders.Named(name).Name != "" || slices.Contains(api.FolderNames(s.Deployment.Services...), name)
 }
 
 // storeVolume writes what checkVolume has allowed. It fails if there is another deployment or another volume by now.
@@ -135,17 +130,16 @@ func allOn(s state.State, volumes []string, node string) bool {
 }
 
 func checkMove(s state.State, req api.MoveRequest) error {
-	switch {
-	case s.Deployment == nil || s.Deployed != req.Deployed || !allOn(s, req.Names, req.From):
+	if s.Deployment == nil || s.Deployed != req.Deployed || !allOn(s, req.Names, req.From) {
 		return errors.New("the deployment or the volumes have changed meanwhile")
-	case slices.ContainsFunc(s.Target().Postgres, func(p api.PostgresServer) bool { return slices.ContainsFunc(req.Names, p.Owns) }):
-		return errors.New("a copy of a PostgreSQL server does not move: `devctl postgres update NAME --replicas N` adds and removes copies")
-	case slices.ContainsFunc(req.Names, func(name string) bool { return replicates(s, name) }):
-		return fmt.Errorf("volume %s is replicated, so each %s has a copy and nothing has to move", req.Names[0], s.Deployment.VolumeHost())
-	case !slices.ContainsFunc(s.Deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.To }):
-		return fmt.Errorf("%s is not a %s with a disk for volumes", req.To, s.Deployment.VolumeHost())
 	}
 	after := s.Target()
+	if err := kinds.CheckMove(after, req.Names); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(s.Deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.To }) {
+		return fmt.Errorf("%s is not a %s with a disk for volumes", req.To, s.Deployment.VolumeHost())
+	}
 	after.Volumes = maps.Clone(s.Volumes)
 	for _, name := range req.Names {
 		after.Volumes[name] = api.Location(req.To, after.Disks[req.To].ID)

@@ -27,6 +27,8 @@ type Keeper struct {
 	Pages map[int]http.Handler
 	// SecurePages are like Pages, with TLS and the controller's certificate. Clients need none.
 	SecurePages map[int]http.Handler
+	// Visitor returns who has sent a request to the console. Exactly one keeper has it.
+	Visitor func(*http.Request) (Visitor, error)
 	// Pass runs at the start of each pass of the leader, if something is deployed. It sets the values that it stores in s.
 	Pass func(ctx context.Context, l Leader, s State) ([]api.Event, error)
 	// Work does what takes too long for a pass. It runs on the leader until ctx ends, and returns the cause.
@@ -35,6 +37,13 @@ type Keeper struct {
 	Warnings func(s State) []string
 	// Latest is set if users change the state through Routes, so that no file describes it.
 	Latest *Latest
+}
+
+// Visitor is a user with a session in the console.
+type Visitor struct {
+	Name   string
+	Role   api.AccessRole
+	Logout string // the path that ends the session
 }
 
 // Latest selects volumes and units by regular expressions for their names. A restore of etcd uses their latest keys instead of the
@@ -144,4 +153,11 @@ type State struct {
 	Sorted func() (api.Deployment, []api.Assignment)
 	// Pending returns the assignments that the leader has yet to write or delete. It needs a deployment too.
 	Pending func() []api.Assignment
+}
+
+// TaskCall says that a task has run for an alarm. The controllers store calls together with the runs, so each runs once.
+type TaskCall struct {
+	Task string `json:"task"`
+	api.AlarmChange
+	Time time.Time `json:"time"`
 }

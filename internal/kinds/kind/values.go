@@ -14,6 +14,9 @@ type Key[T any] string
 // Backups contains the status of backups, and of the controllers' snapshots of etcd.
 const Backups Key[api.BackupStatus] = api.KeyRoot + "backups"
 
+// EnvironmentsKey contains the environments. Controllers write it together with the secrets of their services.
+const EnvironmentsKey = api.KeyRoot + "environments"
+
 // Decoder is a Key of any type.
 type Decoder interface {
 	fmt.Stringer
@@ -83,7 +86,7 @@ func (k Key[T]) parse(text []byte) (value T, err error) {
 // Values are the decoded values of the keepers' keys.
 type Values map[string]any
 
-// Part is a value that belongs into a larger one. The controllers look for parts of api.Deployment and api.Status.
+// Part is a value that belongs into a larger one. Controllers complete api.Deployment, api.Scaled and api.Status.
 type Part[Whole any] interface{ AddTo(*Whole) }
 
 // Complete returns whole with its parts among the values.

@@ -18,18 +18,13 @@ import (
 var Kind = kind.Kind{Units: discards, Keeper: newKeeper, Admission: kind.Admission{Obstacles: obstacles}}
 
 // Key contains the environments.
-const Key kind.Key[List] = api.KeyRoot + "environments"
+const Key kind.Key[List] = kind.EnvironmentsKey
 
 // List contains all environments, the oldest first.
 type List []api.Environment
 
 // AddTo implements kind.Part.
 func (all List) AddTo(d *api.Deployment) { d.Environments = all }
-
-// Has reports whether a service belongs to an environment.
-func (all List) Has(service string) bool {
-	return slices.ContainsFunc(all, func(e api.Environment) bool { return e.Has(service) })
-}
 
 func (all List) index(name string) int {
 	return slices.IndexFunc(all, func(e api.Environment) bool { return e.Name == name })

@@ -25,6 +25,9 @@ type Record struct {
 	Work   time.Time           `json:"work,omitzero"` // when planned work last started
 }
 
+// AddTo implements kind.Part.
+func (r Record) AddTo(s *api.Scaled) { s.Grown = r.Grown }
+
 // hearing is the latest answer of the Alertmanagers.
 type hearing struct {
 	firing []api.Alarm

@@ -163,7 +163,7 @@ func TestTasks(t *testing.T) {
 	on := &api.AlarmTrigger{Names: []string{"NodeDown"}, Resolved: true, Cooldown: 60}
 	d := api.Deployment{Services: []api.Service{{Name: "page", Trigger: &api.Trigger{Alarm: on}}}}
 	a, b := api.Alarm{ID: "a", Name: "NodeDown"}, api.Alarm{ID: "b", Name: "NodeDown"}
-	var calls []Call
+	var calls []kind.TaskCall
 	for _, step := range []struct {
 		second, waiting int
 		firing          []api.Alarm

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/kinds/kind"
 )
 
 // tasksOf returns the services that alarms run.
@@ -18,18 +19,11 @@ func tasksOf(d api.Deployment) (out []api.Service) {
 	return out
 }
 
-// Call says that a task has run for an alarm. The controllers store calls together with the runs, so each runs once.
-type Call struct {
-	Task string `json:"task"`
-	api.AlarmChange
-	Time time.Time `json:"time"`
-}
-
 // maxWaiting is the number of waiting runs at which those of alarms are delayed.
 const maxWaiting = 50
 
 // NextCalls returns the calls after these alarms, and the runs that are due for them. waiting is the number of runs that have not ended.
-func NextCalls(before []Call, d api.Deployment, firing []api.Alarm, waiting int, now time.Time) (calls []Call, due []api.Run) {
+func NextCalls(before []kind.TaskCall, d api.Deployment, firing []api.Alarm, waiting int, now time.Time) (calls []kind.TaskCall, due []api.Run) {
 	room := func() bool { return waiting+len(due) < maxWaiting }
 	for _, c := range before {
 		task := d.Service(c.Task)
@@ -39,7 +33,7 @@ func NextCalls(before []Call, d api.Deployment, firing []api.Alarm, waiting int,
 		on := task.Trigger.Alarm
 		if !c.Resolved && indexOf(firing, c.ID) < 0 && room() {
 			if c.Resolved = true; on.Resolved {
-				due = append(due, c.run(now))
+				due = append(due, runOf(c, now))
 			}
 		}
 		if !c.Resolved || now.Sub(c.Time).Seconds() < float64(on.Cooldown) {
@@ -48,17 +42,17 @@ func NextCalls(before []Call, d api.Deployment, firing []api.Alarm, waiting int,
 	}
 	for _, task := range tasksOf(d) {
 		for _, a := range firing {
-			called := slices.ContainsFunc(calls, func(c Call) bool { return c.Task == task.Name && c.ID == a.ID })
+			called := slices.ContainsFunc(calls, func(c kind.TaskCall) bool { return c.Task == task.Name && c.ID == a.ID })
 			if !called && !a.Silenced && slices.Contains(task.Trigger.Alarm.Names, a.Name) && room() && len(calls) < maxFiring {
-				c := Call{Task: task.Name, AlarmChange: api.AlarmChange{Alarm: a}, Time: now}
-				calls, due = append(calls, c), append(due, c.run(now))
+				c := kind.TaskCall{Task: task.Name, AlarmChange: api.AlarmChange{Alarm: a}, Time: now}
+				calls, due = append(calls, c), append(due, runOf(c, now))
 			}
 		}
 	}
 	return calls, due
 }
 
-func (c Call) run(now time.Time) api.Run {
+func runOf(c kind.TaskCall, now time.Time) api.Run {
 	reason := fmt.Sprintf("alarm %s is %s: %s", c.Name, c.State(), c.Summary)
 	return api.Run{Service: c.Task, Time: now, Reason: reason, Zone: c.Labels["zone"], Alarm: &c.AlarmChange}
 }

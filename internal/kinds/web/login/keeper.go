@@ -23,6 +23,10 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	return kind.Keeper{
 		Key: Key, Secrets: []string{signin.SecretKey, signin.SecretSessions, api.SecretLoginClient}, Wakes: true, Pass: pass, Work: recheck,
 		SecurePages: map[int]http.Handler{api.LoginPort: signin.Handler(k, c.Log)},
+		Visitor: func(r *http.Request) (kind.Visitor, error) {
+			name, role, err := ConsoleUser(r.Context(), c, r)
+			return kind.Visitor{Name: name, Role: role, Logout: signin.LogoutPath}, err
+		},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathLoginLink, Role: api.Viewer, Handle: k.postLink},
 			{Method: http.MethodPost, Path: api.PathLogout, Role: api.Admin, Handle: k.postLogout},
