@@ -7,6 +7,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -102,23 +103,22 @@ func connect(config Config, db *store.Store, authority pki.Pair) *controller {
 // Run serves the API and takes part in the election until ctx ends, then returns nil. It returns an error only if it
 // cannot start, for example because a certificate is missing or the address is in use.
 func Run(ctx context.Context, c Config) error {
-	listen := c.Listen
-	if listen == "" {
-		listen = net.JoinHostPort(c.Identity.Address, strconv.Itoa(api.ControllerPort))
-	}
-	l, err := net.Listen("tcp", listen)
+	at := func(port int) string { return net.JoinHostPort(c.Identity.Address, strconv.Itoa(port)) }
+	l, err := net.Listen("tcp", cmp.Or(c.Listen, at(api.ControllerPort)))
 	if err != nil {
 		return fmt.Errorf("listen for the controller API: %w", err)
 	}
-	return run(ctx, c, l, func(port int) (net.Listener, error) {
-		return net.Listen("tcp", net.JoinHostPort(c.Identity.Address, strconv.Itoa(port)))
-	}, kinds.Keepers)
+	return run(ctx, c, l, func(port int) (net.Listener, error) { return net.Listen("tcp", at(port)) }, kinds.Keepers)
 }
 
 // run serves the API on l. listen opens the ports of the keepers' pages.
 func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (net.Listener, error), keepers func(kind.Controller) []kind.Keeper) error {
 	defer l.Close()
 	authority, err := pki.Load(c.CADir, "ca")
+	if err != nil {
+		return err
+	}
+	caExpires, err := authority.Expires()
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func run(ctx context.Context, c Config, l net.Listener, listen func(port int) (n
 	defer db.Close()
 	con := connect(c, db, authority)
 	db.Keepers = keepers(con.forKeepers())
-	router := &server.Router{Routes: con.routes(), Access: con.users.RoleOf, Log: c.Log}
+	router := &server.Router{Routes: con.routes(caExpires), Access: con.users.RoleOf, Log: c.Log}
 	pages := map[net.Listener]http.Handler{}
 	all, secure := con.pages(router)
 	for port, page := range all {

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/api"
 	"devctl/internal/base/backoff"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/fleet"
@@ -14,10 +16,12 @@ import (
 	"devctl/internal/controller/rollout"
 	"devctl/internal/controller/scaling"
 	"devctl/internal/controller/snapshots"
+	"devctl/internal/controller/status"
 	"devctl/internal/controller/store"
 	"devctl/internal/controller/upkeep"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 )
 
 // leader is a controller while it is elected.
@@ -103,4 +107,44 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 		g.Go(func() error { return fleet.ReportHung(t, c.config.Machines).Run(ctx, c.Log) })
 	}
 	return g.Wait()
+}
+
+// forKeepers returns what keepers can use of the controller.
+func (c *controller) forKeepers() kind.Controller {
+	return kind.Controller{
+		Log: c.Log, Store: c.Keys(), Secret: c.Secret, CreateSecret: c.CreateSecret, Backups: c.places.ForBackups,
+		Record: c.Record, Unavailable: c.Unavailable, Archives: kinds.Archives, Nodes: c.agents.Transport,
+		Users: c.users.Users, Needs: kinds.Needs,
+		Status: func(ctx context.Context) (api.Status, error) {
+			_, st, err := status.Latest(ctx, c.Store)
+			return st, err
+		},
+		List: func(ctx context.Context, prefix string) (map[string][]byte, error) {
+			found, err := discovery.List(ctx, c.Etcd, prefix)
+			return found.Values, err
+		},
+		Look: func(ctx context.Context) (kind.State, error) {
+			s, err := c.Look(ctx)
+			return s.ForKeepers(s.Now(c.Self.Name, time.Now())), err
+		},
+	}
+}
+
+// forKeepers returns what keepers can use of the leader.
+func (l *leader) forKeepers() kind.Leader {
+	c := l.con.forKeepers()
+	c.Store = l.Keys()
+	return kind.Leader{
+		Controller: c, Authority: l.con.authority, Now: l.Now, Confirm: l.Confirm, Publish: l.Publish,
+		Hurry: func() { l.hurried = time.Now() },
+		PlaceVolume: func(ctx context.Context, name, location string) error {
+			return l.Write(ctx, clientv3.OpPut(discovery.VolumeKey(name), location))
+		},
+		Forget: func(ctx context.Context, prefix string) error {
+			return l.Write(ctx, clientv3.OpDelete(prefix, clientv3.WithPrefix()))
+		},
+		ForgetVolume: func(ctx context.Context, name string) error {
+			return l.Write(ctx, clientv3.OpDelete(discovery.VolumeKey(name)))
+		},
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/console"
@@ -23,17 +24,16 @@ import (
 	"devctl/internal/controller/status"
 	"devctl/internal/controller/volumes"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/pki"
 )
 
 // routes returns the whole API.
-func (c *controller) routes() []kind.Route {
-	b, public := c.Backend, pki.Pair{Cert: c.authority.Cert}
+func (c *controller) routes(caExpires time.Time) []kind.Route {
+	b := c.Backend
 	images := imagerelay.Relay{Controller: c.forKeepers(), Open: c.config.Images, RoleOf: server.RoleOf}
 	all := slices.Concat(
 		c.nodes.Routes(), c.users.Routes(), c.agents.Routes(), images.Routes(),
 		deploy.API{Backend: b, Images: images, HasFleet: c.config.Fleet != nil}.Routes(),
-		status.API{Backend: b, Authority: public, NodeMetrics: c.agents.SendMetrics, SnapshotEvery: snapshots.Every}.Routes(),
+		status.API{Backend: b, CAExpires: caExpires, NodeMetrics: c.agents.SendMetrics, SnapshotEvery: snapshots.Every}.Routes(),
 		scaling.API{Backend: b, Workers: c.config.Workers}.Routes(),
 		events.API{Backend: b}.Routes(), history.API{Backend: b}.Routes(), runs.API{Backend: b}.Routes(),
 		snapshots.API{Backend: b}.Routes(), volumes.API{Backend: b}.Routes(),

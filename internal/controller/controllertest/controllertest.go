@@ -2,17 +2,28 @@
 package controllertest
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
+	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
+	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery/etcdtest"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/redis/rediscluster"
+	"devctl/test/poll"
 )
 
 const Stack = "test"
@@ -39,11 +50,13 @@ func Deployment(workers, data int) api.Deployment {
 	return d
 }
 
+// Node returns the nth node of a role; base is the start of their addresses.
 func Node(role api.Role, n, base int) api.Identity {
 	return api.Identity{Stack: Stack, Role: role, Name: fmt.Sprintf("%s-%d", role, n),
 		Zone: string(rune('a' + (n-1)%3)), Address: fmt.Sprintf("127.0.0.%d", base+n)}
 }
 
+// ElasticDeployment returns a deployment with elastic workers.
 func ElasticDeployment() api.Deployment {
 	d := Deployment(2, 3)
 	d.Nodes = slices.DeleteFunc(d.Nodes, func(id api.Identity) bool { return id.Role == api.RoleWorker })
@@ -87,6 +100,7 @@ func See(s *state.State, st api.RedisStatus) {
 	rediscluster.Key.Set(s.Values, rediscluster.Sighting{RedisStatus: st, Machines: rediscluster.Key.In(s.Values).Machines})
 }
 
+// Record returns the record of a live node.
 func Record(s *state.State, name string) *api.NodeRecord {
 	for i := range s.Nodes {
 		if s.Nodes[i].Name == name {
@@ -96,6 +110,7 @@ func Record(s *state.State, name string) *api.NodeRecord {
 	return nil
 }
 
+// Lose makes a node silent.
 func Lose(s *state.State, name string) {
 	var left []api.NodeRecord
 	for _, n := range s.Nodes {
@@ -105,4 +120,62 @@ func Lose(s *state.State, name string) {
 	}
 	s.Nodes = left
 	delete(s.Units, name)
+}
+
+// Lead returns the term of a leader that stays elected. Without members, it starts a real etcd.
+func Lead(t *testing.T, members ...*etcdtest.Member) *store.Term {
+	t.Helper()
+	if len(members) == 0 {
+		members = append(members, etcdtest.Start(t))
+	}
+	db := &store.Store{Etcd: etcdtest.Dial(t, members...), Log: slog.New(slog.DiscardHandler)}
+	t.Cleanup(db.Close)
+	for _, m := range members {
+		m.WaitHealthy()
+		db.Mains = append(db.Mains, api.Peer{Name: m.Name, Address: "127.0.0.1"})
+	}
+	return &store.Term{Store: db, Elected: clientv3.Compare(clientv3.Version("none"), "=", 0)}
+}
+
+// ReadState returns the state, or ends the test.
+func ReadState(t *testing.T, l *store.Term) state.State {
+	t.Helper()
+	s, err := l.Read(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// PutJSON stores a value.
+func PutJSON(t *testing.T, cli *clientv3.Client, key string, value any) {
+	t.Helper()
+	text, err := json.Marshal(value)
+	if err == nil {
+		_, err = cli.Put(t.Context(), key, string(text))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Get returns the value of a key, or "".
+func Get(t *testing.T, cli *clientv3.Client, key string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+	defer cancel()
+	resp, err := cli.Get(ctx, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(resp.Kvs) == 0 {
+		return ""
+	}
+	return string(resp.Kvs[0].Value)
+}
+
+// Refused reports whether the API has refused a request in this way.
+func Refused(err error, status int, message string) bool {
+	refusal := &api.Error{}
+	return errors.As(err, &refusal) && refusal.Status == status && strings.Contains(refusal.Message, message)
 }

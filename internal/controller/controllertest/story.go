@@ -20,6 +20,7 @@ type Story struct {
 	Now   time.Time
 }
 
+// NewStory starts with two workers.
 func NewStory(t *testing.T, services ...api.Service) *Story {
 	t.Helper()
 	s := &Story{t: t, Now: time.Date(2026, 3, 1, 2, 59, 0, 0, time.UTC)}

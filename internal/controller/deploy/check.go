@@ -9,15 +9,14 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
 
 func checkDeployment(stack string, req api.DeployRequest) error {
-	bad := func(format string, args ...any) error {
-		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
-	}
+	bad := server.Refusals(http.StatusBadRequest)
 	if err := kinds.CheckSettings(req.Deployment); err != nil { // first, as for unknown fields
 		return bad("%v", err)
 	}

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -33,10 +34,7 @@ var archiveSecret = regexp.MustCompile(`-(image|files)-[0-9a-f]{12}$`)
 func (h API) putServices(w http.ResponseWriter, r *http.Request) error {
 	var req api.ServicesRequest
 	s, err := h.Request(r, &req)
-	if err == nil {
-		err = checkBase(s, req.Base)
-	}
-	if err != nil {
+	if err := cmp.Or(err, checkBase(s, req.Base)); err != nil {
 		return err
 	}
 	secrets, err := h.admit(r.Context(), s, req)
@@ -92,10 +90,7 @@ func (h API) postHash(w http.ResponseWriter, r *http.Request) error {
 func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
 	var req api.ControlRequest
 	s, err := h.Request(r, &req)
-	if err == nil {
-		err = checkBase(s, req.Base)
-	}
-	if err != nil {
+	if err := cmp.Or(err, checkBase(s, req.Base)); err != nil {
 		return err
 	}
 	if !slices.Contains([]api.Action{api.Restart, api.Stop, api.Start}, req.Action) {
@@ -125,10 +120,7 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
 func (h API) postRollback(w http.ResponseWriter, r *http.Request) error {
 	var req api.RollbackRequest
 	s, err := h.Request(r, &req)
-	if err == nil {
-		err = checkBase(s, req.Base)
-	}
-	if err != nil {
+	if err := cmp.Or(err, checkBase(s, req.Base)); err != nil {
 		return err
 	}
 	all, err := history.Releases(r.Context(), h.Store, s)

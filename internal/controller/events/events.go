@@ -136,13 +136,12 @@ func (h API) getEvents(w http.ResponseWriter, r *http.Request) error {
 		send(kv.Value)
 	}
 	send(nil)
-	beat := time.NewTicker(api.EventHeartbeat)
-	defer beat.Stop()
+	beat := time.Tick(api.EventHeartbeat)
 	for err == nil {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-beat.C:
+		case <-beat:
 			send(nil)
 		case resp, ok := <-news:
 			if !ok || resp.Err() != nil {

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -89,11 +90,7 @@ func (b *boots) next(running, live []string, since map[string]time.Time, now tim
 	slices.Sort(joined)
 	b.Joined = joined
 	hung := ""
-	for id := range since {
-		if !slices.Contains(missing, id) {
-			delete(since, id)
-		}
-	}
+	maps.DeleteFunc(since, func(id string, _ time.Time) bool { return !slices.Contains(missing, id) })
 	for _, id := range missing {
 		if since[id].IsZero() {
 			since[id] = now

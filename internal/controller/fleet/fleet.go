@@ -51,8 +51,8 @@ type Fleet interface {
 // Open returns the fleet as the last update has described it. It gets the values of facts.FleetToken and facts.FleetSecret.
 type Open func(ctx context.Context, token, secret string) (Fleet, error)
 
-// ErrNoFleet means that the user has not given the controllers a token for machines.
-var ErrNoFleet error = &api.Error{Status: http.StatusConflict, Message: "the controllers have no token with which they can change machines",
+// errNoFleet means that the user has not given the controllers a token for machines.
+var errNoFleet error = &api.Error{Status: http.StatusConflict, Message: "the controllers have no token with which they can change machines",
 	Hint: "Change nodes.worker in the spec, then `devctl up`."}
 
 const (
@@ -64,7 +64,7 @@ const (
 	slowGrace = 15 * time.Minute
 )
 
-// current returns the fleet with the latest token, or ErrNoFleet.
+// current returns the fleet with the latest token, or errNoFleet.
 func (open Open) current(ctx context.Context, db *store.Store) (Fleet, error) {
 	var values []string
 	for _, name := range []string{facts.FleetToken, facts.FleetSecret} {
@@ -73,7 +73,7 @@ func (open Open) current(ctx context.Context, db *store.Store) (Fleet, error) {
 			return nil, fmt.Errorf("read the secret %s: %w", name, err)
 		}
 		if len(resp.Kvs) == 0 || len(resp.Kvs[0].Value) == 0 {
-			return nil, ErrNoFleet
+			return nil, errNoFleet
 		}
 		values = append(values, string(resp.Kvs[0].Value))
 	}
@@ -157,7 +157,7 @@ func (r *repair) check(ctx context.Context, now time.Time) error {
 		return err
 	}
 	f, err := r.open.current(ctx, r.Store)
-	if errors.Is(err, ErrNoFleet) {
+	if errors.Is(err, errNoFleet) {
 		return nil
 	} else if err != nil {
 		return err

@@ -160,8 +160,7 @@ func (reg *Registry) ensureRole(ctx context.Context, role string, want []grant) 
 		}
 	}
 	for _, h := range have {
-		keep := slices.ContainsFunc(want, func(g grant) bool { return g.key == h.key && g.end == h.end })
-		if keep {
+		if slices.ContainsFunc(want, func(g grant) bool { return g.key == h.key && g.end == h.end }) {
 			continue
 		}
 		if _, err := reg.Etcd.RoleRevokePermission(ctx, role, h.key, h.end); err != nil {

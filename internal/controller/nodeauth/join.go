@@ -118,9 +118,7 @@ func (reg *Registry) noteAddress(ctx context.Context, name, address string) erro
 // checkJoin checks a request without looking at other nodes. It checks the certificate's role, the form of the name,
 // and whether the node really has its address.
 func checkJoin(self api.Identity, bootstrap, peer string, id api.Identity) error {
-	refuse := func(format string, args ...any) error {
-		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf(format, args...)}
-	}
+	refuse := server.Refusals(http.StatusForbidden)
 	if id.Stack != self.Stack {
 		return refuse("%q is a node of stack %q, but this is stack %q", id.Name, id.Stack, self.Stack)
 	}
@@ -146,9 +144,7 @@ func checkJoin(self api.Identity, bootstrap, peer string, id api.Identity) error
 // checkPlace checks a node against the others. If the deployment contains the node, they must agree. No other node may
 // have its name or address.
 func checkPlace(s state.State, id api.Identity) error {
-	conflict := func(format string, args ...any) error {
-		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf(format, args...)}
-	}
+	conflict := server.Refusals(http.StatusConflict)
 	if name := s.Revoked.LockedOut(id); name != "" {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the access of %s was revoked", name),
 			Hint: fmt.Sprintf("Replace its machine. Then `devctl access revoke %s --renew` lets the new one join.", name)}

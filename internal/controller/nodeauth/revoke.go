@@ -48,10 +48,8 @@ func (reg *Registry) Revoke(w http.ResponseWriter, r *http.Request, name string)
 		return reg.Unavailable(r.Context(), err)
 	}
 	address := cmp.Or(s.Joined[name], s.Revoked[name].Address)
-	for _, n := range s.Nodes {
-		if n.Name == name {
-			address = n.Address
-		}
+	if n, live := s.Node(name); live {
+		address = n.Address
 	}
 	if s.Deployment != nil {
 		for _, n := range s.Deployment.AllNodes() {

@@ -150,14 +150,10 @@ func absent(s state.State, users []string) []string {
 	if s.Deployment == nil {
 		return nil // before the first deployment, every node that joins is expected
 	}
-	known := map[string]bool{}
-	for _, n := range s.Nodes {
-		known[n.Name] = true
-	}
-	for _, n := range s.Target().Nodes {
-		known[n.Name] = true
-	}
-	return slices.DeleteFunc(slices.Clone(users), func(name string) bool { return known[state.NodeOf(name)] || !NodeUser.MatchString(name) })
+	live, expects := s.Records(), s.Expected()
+	return slices.DeleteFunc(slices.Clone(users), func(user string) bool {
+		return live[state.NodeOf(user)] != nil || expects(state.NodeOf(user)) || !NodeUser.MatchString(user)
+	})
 }
 
 // removeNodeUser removes what ensureNodeUser has created. It removes the user last, so that the next check finds it if

@@ -4,6 +4,7 @@ package periodic
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -32,11 +33,7 @@ func (j Job) Run(ctx context.Context, log *slog.Logger) error {
 
 // LongGone records one check. It returns what was absent in at least as many checks in a row as its grace says.
 func LongGone[T comparable](absent []T, absences map[T]int, grace func(T) int) []T {
-	for known := range absences {
-		if !slices.Contains(absent, known) {
-			delete(absences, known)
-		}
-	}
+	maps.DeleteFunc(absences, func(known T, _ int) bool { return !slices.Contains(absent, known) })
 	var gone []T
 	for _, a := range absent {
 		if absences[a]++; absences[a] >= grace(a) {

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds/kind"
 )
 
 // These are organisations in client certificates. They decide what the holder may do.
@@ -84,6 +85,11 @@ type Backend struct {
 func Reply(w http.ResponseWriter, body any) error {
 	httpbody.WriteJSON(w, http.StatusOK, body)
 	return nil
+}
+
+// Refusals returns a function that creates errors with this status, and without a hint.
+func Refusals(status int) func(format string, args ...any) error {
+	return func(format string, args ...any) error { return kind.Refuse(status, "", format, args...) }
 }
 
 // Request decodes the body of a request into v, and returns the state to which it applies.

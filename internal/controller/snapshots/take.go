@@ -32,7 +32,11 @@ func (h API) Routes() []kind.Route {
 // machine. It first sends the member a request that the member can answer only when it has caught up.
 func take(ctx context.Context, db *store.Store, use func(revision int64, r io.Reader) error) error {
 	endpoints := slices.Clone(db.Etcd.Endpoints())
-	slices.SortStableFunc(endpoints, func(a, b string) int { return distance(db, a) - distance(db, b) })
+	remote := func(endpoint string) int {
+		u, err := url.Parse(endpoint)
+		return kind.Bit(err != nil || u.Hostname() != db.Self.Address)
+	}
+	slices.SortStableFunc(endpoints, func(a, b string) int { return remote(a) - remote(b) })
 	var errs []error
 	for _, endpoint := range endpoints {
 		used, err := takeAt(ctx, db, endpoint, use)
@@ -42,14 +46,6 @@ func take(ctx context.Context, db *store.Store, use func(revision int64, r io.Re
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
-}
-
-// distance returns 0 for a URL on this machine, and 1 for any other.
-func distance(db *store.Store, endpoint string) int {
-	if u, err := url.Parse(endpoint); err == nil && u.Hostname() == db.Self.Address {
-		return 0
-	}
-	return 1
 }
 
 func takeAt(ctx context.Context, db *store.Store, endpoint string, use func(revision int64, r io.Reader) error) (used bool, err error) {

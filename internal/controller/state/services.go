@@ -1,7 +1,6 @@
 package state
 
 import (
-	"encoding/json"
 	"reflect"
 	"slices"
 
@@ -26,11 +25,11 @@ func IsVersion(s api.Service, stored string) bool {
 	return stored == VersionOf(s) || stored == HashOf(s)
 }
 
+// HashOf is like VersionOf, and also covers the dependencies.
 func HashOf(s api.Service) string {
 	s.Archive, s.Copies.Archive, s.Origin = "", "", nil // where the image is does not matter
 
-	text, _ := json.Marshal(s) // it is plain data
-	return RevisionOf(text)
+	return RevisionOf([]byte(Encode(s)))
 }
 
 // Changed returns the services that are new or different since all of them worked. It returns none if it does not know

@@ -119,6 +119,7 @@ type Scaling struct {
 	Problem  string              `json:"problem,omitempty"` // why the load is not followed
 }
 
+// Decision is the last change of a number of instances or workers.
 type Decision struct {
 	Count   int       `json:"count,omitempty"`
 	Message string    `json:"message,omitempty"`

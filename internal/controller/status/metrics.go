@@ -22,10 +22,6 @@ func (h API) getMetrics(w http.ResponseWriter, r *http.Request) error {
 	if node, unit := r.URL.Query().Get("node"), r.URL.Query().Get("unit"); node != "" || unit != "" {
 		return h.NodeMetrics(r.Context(), w, node, unit)
 	}
-	authority, err := h.Authority.Expires()
-	if err != nil {
-		return err
-	}
 	members, s := h.survey(r.Context())
 	var set metric.Set
 	to := set.Subject()
@@ -36,7 +32,7 @@ func (h API) getMetrics(w http.ResponseWriter, r *http.Request) error {
 		st := Of(*s, h.Self.Stack, now)
 		st.Healthy = st.Healthy && !slices.ContainsFunc(members, func(m store.Member) bool { return !m.Healthy })
 		addStatus(to, st)
-		h.addDeadlines(*s, to, authority)
+		h.addDeadlines(*s, to)
 		kinds.AddMetrics(s.ForKeepers(now), st, to)
 	}
 	set.Send(w)
@@ -99,12 +95,12 @@ func addStatus(to metric.Subject, st api.Status) {
 	}
 }
 
-// addDeadlines adds the ages of backups and the ends of certificates. authority is that of the stack's CA.
-func (h API) addDeadlines(s state.State, to metric.Subject, authority time.Time) {
+// addDeadlines adds the ages of backups and the ends of certificates.
+func (h API) addDeadlines(s state.State, to metric.Subject) {
 	b := kind.Backups.In(s.Values)
 	kind.AddBackup(kind.Of(to, "stack", ""), b.Checked, s.Deployment.Backups.Every(), b.BackupProblem)
 	kind.AddBackup(kind.Of(to, "etcd", ""), b.Snapshot, h.SnapshotEvery, b.SnapshotProblem)
-	for _, c := range certificates(s, authority, nil) {
+	for _, c := range certificates(s, h.CAExpires, nil) {
 		kind.AddExpiry(kind.Of(to, "stack", c.Owner), c.Expires)
 	}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,9 +125,6 @@ func (db *Store) Unavailable(ctx context.Context, cause error) error {
 
 // Listed sorts names, and joins them for a message.
 func Listed(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
 	slices.Sort(names)
-	return strings.Join(names, ", ")
+	return cmp.Or(strings.Join(names, ", "), "none")
 }
