@@ -255,7 +255,8 @@ func TestCompose(t *testing.T) {
 		fields := []string{"COLOUR=green", "COLOUR=blue", "TOKEN=", "app-private-1", "published: 8081", home(t, s.complete(t), "app-site-1.service").Name}
 		says(t, "preview -o markdown", 0, append(fields, "```diff")...)
 		s.env = append(s.env, "DOCKER_HOST=unix:///missing")
-		says(t, "preview --offline", 0, append(fields, "Docker was not asked")...)
+		says(t, "preview --offline", 0, "environment.COLOUR green → blue", "environment.TOKEN changed")
+		says(t, "preview --offline --verbose", 0, append(fields, "Docker was not asked")...)
 		s.env = s.env[:len(s.env)-1]
 	})
 
@@ -284,7 +285,7 @@ func TestCompose(t *testing.T) {
 		if now := s.status(t).Deployed; now != before {
 			t.Errorf("deployment %s became %s", before, now)
 		}
-		says(t, "preview --pull", 0, "app-private-1")
+		says(t, "preview --pull --verbose", 0, "private: new image", "app-private-1")
 		says(t, "deploy --pull", 0, "1 sent to the workers")
 		waitForPage(t, private+"/note", "second")
 	})
