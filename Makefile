@@ -172,6 +172,7 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	go mod tidy -diff
 	cd tools && go mod tidy -diff
 	cd examples/pulumi && go vet . && $(abspath $(BIN))/staticcheck . && go mod tidy -diff
+	cd examples/shop && go vet . && $(abspath $(BIN))/staticcheck . && go mod tidy -diff
 
 bench: ## Measure speed and memory, and write docs/reference/benchmarks.md
 	@scripts/prerequisites bench

@@ -1,4 +1,4 @@
-# Round-robin DNS: a name has an A record for each worker on which `web` is healthy. docs/guides/dns.md has the steps.
+# Round-robin DNS: a name has an A record for each worker on which `web` is healthy. docs/guides/other-tools.md has the steps.
 services:
   web: # stands for your own service
     build: &image {context: ., args: {BASE: "${DEBIAN_IMAGE:-debian:bookworm-slim}"}}

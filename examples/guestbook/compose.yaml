@@ -1,4 +1,9 @@
-# A guestbook: a web app with its database, a nightly task, and alerts. The README of devctl explains how to run it.
+# A guestbook: a web app with its database, a nightly task, and alerts.
+#
+#   CGO_ENABLED=0 GOOS=linux go build && cp -r . ~/guestbook && cd ~/guestbook
+#   devctl init && devctl up
+#
+# Without a registry, first run: export REDIS_IMAGE=$(docker images -q localhost/devctl/redis | head -n 1)
 services:
   web:
     build: .
