@@ -22,6 +22,9 @@ func TestConsole(t *testing.T) {
 		"{host: c.test}" + provider: "admits no user",
 		"{host: c.test, admins: [alice]}" + provider:  "items like alice@example.com",
 		"{host: c.test, admins: [alice@example.com]}": "names users, which needs devctl:login",
+
+		"{host: c.test}\n  devctl:login: {host: c.test}":    "hosts [c.test]",
+		"{host: c.test}\n  devctl:login: {host: wiki.test}": "devctl:login.host: would let that service read",
 	} {
 		spec, err := Parse("spec", []byte("config:\n  devctl:provider: local\n  devctl:console: "+value), "team")
 		got := fmt.Sprint(err)

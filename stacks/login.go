@@ -37,9 +37,20 @@ func (s *Spec) loginEgress() []api.Destination {
 	return []api.Destination{{Ports: api.PortRange{First: port, Last: port}, To: anywhere}}
 }
 
+// loginHasOnlyHost reports whether the spec says where links lead, and nothing about a provider.
+func (l *loader) loginHasOnlyHost() bool {
+	for _, name := range l.children(login.Setting) {
+		path := child(login.Setting, name)
+		if l.spec.source.has(path) != (path == login.SettingHost) {
+			return false
+		}
+	}
+	return true
+}
+
 func (l *loader) validateLogin() {
 	l.validateConsole()
-	if !l.spec.source.has(login.Setting) {
+	if !l.spec.source.has(login.Setting) || l.loginHasOnlyHost() {
 		return
 	}
 	for _, k := range kindKeys() {

@@ -23,6 +23,8 @@ func TestLogin(t *testing.T) {
 		{ProviderLocal, "{issuer: 'https://id.test', scopes: [roles], trustedDomains: [a.test]" + rest, "https://id.test true"},
 		{ProviderLocal, "{issuer: 'https://id.test', scopes: [a b]" + rest, "scopes"},
 		{ProviderLocal, "{issuer: 'https://gitlab.com', trustedDomains: [a.test]" + rest, "must be your own provider"},
+		{ProviderLocal, "{host: wiki.test}", " false"},
+		{ProviderLocal, "{}", "devctl:login.issuer: is missing"},
 		{ProviderLocal, "{clientId: a, host: wiki.test}", "devctl:login.issuer: is missing"},
 	} {
 		text := "config:\n  devctl:provider: " + c.provider + "\n"

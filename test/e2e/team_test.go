@@ -126,7 +126,7 @@ func debian13(t *testing.T) string {
 // signIn returns a new browser in which alice has opened her link.
 func (e *teamStack) signIn(t *testing.T) *browser.Tab {
 	t.Helper()
-	link := strings.TrimSpace(e.must(t, "access", "link", "alice", "--host", "wiki.team.test").stdout)
+	link := strings.TrimSpace(e.must(t, "access", "link", "alice").stdout)
 	tab := browser.Start(t, e.endpoint(), browser.AnyCertificate).Open(t, "about:blank", 1280)
 	visit(t, tab, link, "alice")
 	tab.Click("button[type=submit]")

@@ -91,7 +91,7 @@ func writeServer(d *session.Session, format output.Format, v serverView) error {
 			g.Row("setting", name+"="+v.Settings[name])
 		}
 		for _, c := range v.Copies {
-			g.Row(fmt.Sprint("copy ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
+			g.Row(fmt.Sprint("member ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
 		}
 		if v.Backups != nil {
 			g.Row("backups", v.Backups.Summary(d.Now()))

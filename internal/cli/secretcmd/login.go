@@ -19,7 +19,7 @@ func newAccessLinkCommand(d *session.Session) *cobra.Command {
 		Long: `Prints a link that signs a browser in to the services with x-devctl.auth. It works once, and for one hour. The
 browser then stays signed in until the user's access ends. Send the link over a safe channel.
 
-With --access, users print their own link. A stack with a provider (devctl:login) has no links.`,
+With --access, users print their own link. A stack with a provider (devctl:login.issuer) has no links.`,
 		Example: `  devctl access link alice
   devctl access link alice --host wiki.example.com
   devctl --access local-alice.json access link`,
@@ -47,7 +47,7 @@ With --access, users print their own link. A stack with a provider (devctl:login
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&host, "host", "", "host to which the link leads; by default one that the user may use")
+	cmd.Flags().StringVar(&host, "host", "", "host to which the link leads; by default devctl:login.host, or the first one")
 	return cmd
 }
 

@@ -10,7 +10,6 @@ import (
 func NewImagesCommand(d *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:     "images",
-		Hidden:  true,
 		Short:   "Build the images of local nodes",
 		Long:    `Builds the images of local nodes that are missing. "up" does this too.`,
 		Example: "  devctl images",

@@ -17,6 +17,8 @@ type Site struct {
 	Guards []Guard
 	// Host is where users sign in. If it is empty, one of the guards' hosts is used.
 	Host string
+	// Landing is the host that links open, if it admits their user.
+	Landing string
 	// Provider has no issuer if users sign in with links.
 	Provider Provider
 }
@@ -121,12 +123,15 @@ func (s Site) Home(before string) string {
 	}
 }
 
-// OpenTo returns the hosts that have a service for a user.
+// OpenTo returns the hosts that have a service for a user. The landing comes first.
 func (s Site) OpenTo(p Person) (hosts []string) {
 	for _, g := range s.Guards {
 		if g.Admits(p) {
 			hosts = append(hosts, g.Hosts...)
 		}
+	}
+	if at := slices.Index(hosts, s.Landing); at > 0 {
+		hosts[0], hosts[at] = hosts[at], hosts[0]
 	}
 	return hosts
 }

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -90,7 +91,10 @@ func ConsoleMistakes(d api.Deployment) (out []Mistake) {
 	case provider && !named:
 		out = append(out, Mistake{SettingConsole, "admits no user of " + Setting + ": add viewers, operators or admins"})
 	case named && !provider:
-		out = append(out, Mistake{SettingConsole, "names users, which needs " + Setting + ": without it, `devctl access grant` gives roles"})
+		out = append(out, Mistake{SettingConsole, "names users, which needs " + SettingIssuer + ": without it, `devctl access grant` gives roles"})
+	case !provider && cmp.Or(kind.Value[string](d, SettingHost), host) != host:
+		const why = "would let that service read the links that open the console: remove it, or use the console's host"
+		out = append(out, Mistake{SettingHost, why})
 	}
 	return out
 }

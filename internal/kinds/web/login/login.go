@@ -40,7 +40,8 @@ var settings = []kind.Setting{
 	{Key: SettingClientID, Default: "", Example: "devctl", Pattern: `^[A-Za-z0-9._~:@/+=-]{1,255}$`, Want: "up to 255 letters, digits and . _ ~ : @ / + = -",
 		Doc: "ID of the stack's client at the provider. Its secret is " + api.SecretLoginClient + "."},
 	{Key: SettingHost, Default: "", Example: "wiki.example.com", Pattern: `^[a-z0-9][a-z0-9.-]{0,252}$`, Want: "a host of a service in lower case, for example wiki.example.com",
-		Doc: "Host of one of your services, or of the console. The provider must accept the redirect URI https://HOST/.devctl/callback."},
+		Doc: "Host of one of your services, or of the console. A provider must accept the redirect URI https://HOST/.devctl/callback. " +
+			"As the only key, it is the host to which links lead."},
 	{Key: settingGroups, Default: "groups", Pattern: `^[A-Za-z0-9._:/-]{1,255}$`, Want: "the name of a claim, for example groups",
 		Doc: "Claim that lists the groups of a user. Default: groups."},
 	{Key: settingScopes, Default: []string{}, Optional: true, Example: "profile", Pattern: `^[A-Za-z0-9._~:@/+=-]+$`,
@@ -54,7 +55,7 @@ var settings = []kind.Setting{
 // SiteOf returns what a deployment puts behind the login. The provider lacks its secret.
 func SiteOf(d api.Deployment) signin.Site {
 	text := func(key string) string { return kind.Value[string](d, key) }
-	site := signin.Site{Host: text(SettingHost), Provider: signin.Provider{
+	site := signin.Site{Host: text(SettingHost), Landing: text(SettingHost), Provider: signin.Provider{
 		Issuer: text(SettingIssuer), ClientID: text(SettingClientID), GroupsClaim: text(settingGroups),
 		Scopes: kind.Value[[]string](d, settingScopes), TrustedDomains: kind.Value[[]string](d, SettingTrusted),
 	}}

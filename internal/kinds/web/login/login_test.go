@@ -37,6 +37,22 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
+func TestLinksLeadToTheHostOfTheSpec(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ host, group, want string }{
+		{"", "staff", "api.test"},
+		{"wiki.test", "staff", "wiki.test"},
+		{"wiki.test", "guests", "api.test"},
+	} {
+		d := deployment("", c.host, api.Service{Sites: wiki, Auth: &api.Auth{Groups: []string{"staff"}}})
+		first := api.Service{Name: "api", Sites: []api.Site{{Host: "api.test"}}, Auth: &api.Auth{}}
+		d.Services = append([]api.Service{first}, d.Services...)
+		if got := SiteOf(d).OpenTo(signin.Person{Groups: []string{c.group}})[0]; got != c.want {
+			t.Errorf("%+v: the link leads to %s", c, got)
+		}
+	}
+}
+
 func TestKeepAuth(t *testing.T) {
 	t.Parallel()
 	ports, staff := []api.ServicePort{{Target: 80, Published: 8000}, {Target: 22, Published: 1022}}, &api.Auth{Groups: []string{"staff"}}
