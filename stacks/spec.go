@@ -7,13 +7,13 @@ package stacks
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"time"
 
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
 	"devctl/images"
+	"devctl/internal/base/bytesize"
 )
 
 // The providers that a spec can name.
@@ -244,16 +244,14 @@ var sizePattern = regexp.MustCompile(patternSize)
 
 // UnmarshalText reads a size such as 64MiB. The maximum is one PiB.
 func (s *Size) UnmarshalText(text []byte) error {
-	parts := sizePattern.FindSubmatch(text)
-	if parts == nil {
+	if !sizePattern.Match(text) {
 		return fmt.Errorf("size %q is not a whole number of KiB, MiB or GiB", text)
 	}
-	number, err := strconv.ParseInt(string(parts[1]), 10, 64)
-	unit := map[string]Size{"KiB": KiB, "MiB": MiB, "GiB": GiB}[string(parts[2])]
-	if err != nil || number > int64(1<<20*GiB/unit) {
+	bytes, valid := bytesize.Parse(string(text))
+	if !valid || Size(bytes) > 1<<20*GiB {
 		return fmt.Errorf("size %q is more than %d GiB", text, 1<<20)
 	}
-	*s = Size(number) * unit
+	*s = Size(bytes)
 	return nil
 }
 
@@ -261,14 +259,10 @@ func (s *Size) UnmarshalText(text []byte) error {
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 func (s Size) String() string {
-	switch {
-	case s >= GiB && s%GiB == 0:
-		return fmt.Sprintf("%dGiB", s/GiB)
-	case s >= MiB && s%MiB == 0:
-		return fmt.Sprintf("%dMiB", s/MiB)
-	default:
+	if s <= 0 || s%KiB != 0 { // a spec has no smaller unit
 		return fmt.Sprintf("%dKiB", s/KiB)
 	}
+	return bytesize.Exact(int64(s))
 }
 
 // Duration is a length of time, written as a whole number of seconds, minutes or hours.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // PartKind is a sort of data in a backup. Metrics have it as their label "kind".
@@ -51,10 +52,7 @@ func (p Part) String() string {
 
 // JoinParts lists parts in one line.
 func JoinParts(parts []Part) string {
-	var names []string
-	for _, p := range parts {
-		names = append(names, p.String())
-	}
+	names := lists.Map(parts, Part.String)
 	return strings.Join(names, ", ")
 }
 

@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strconv"
 
 	"golang.org/x/sync/errgroup"
@@ -15,7 +13,6 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
-	"devctl/internal/pki"
 )
 
 // gateEtcd accepts the connections of etcd's clients where all nodes expect this member, and passes them on to it.
@@ -33,11 +30,7 @@ func gateEtcd(ctx context.Context, get getter, log *slog.Logger) error {
 		}
 		gate.Mains = append(gate.Mains, address)
 	}
-	authority, err := os.ReadFile(filepath.Join(api.PKIDir, "ca.crt"))
-	if err != nil {
-		return fmt.Errorf("read the stack's authority: %w", err)
-	}
-	tls, err := pki.StoredClientTLS(string(authority), api.NodePKIDir, "controller")
+	tls, err := clientTLS(api.NodePKIDir, "controller")
 	if err != nil {
 		return err
 	}

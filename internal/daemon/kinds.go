@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/agent/execd"
 	"devctl/internal/agent/sshd"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
@@ -37,12 +38,9 @@ func usageOfKinds() (text string) {
 
 // commandOfKinds returns the one that the first argument names.
 func commandOfKinds(args []string) (kind.Command, bool) {
-	for _, c := range unitCommands() {
-		if len(args) > 0 && args[0] == strings.Fields(c.Use)[0] {
-			return c, true
-		}
-	}
-	return kind.Command{}, false
+	return lists.Find(unitCommands(), func(c kind.Command) bool {
+		return len(args) > 0 && args[0] == strings.Fields(c.Use)[0]
+	})
 }
 
 func newCall(args []string, get getter, log *slog.Logger) kind.Call {

@@ -12,6 +12,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/diag/colors"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
+
+	"devctl/internal/base/lists"
 )
 
 // unknownPlaceholder is the engine's placeholder for a value that is not known before the update.
@@ -199,11 +201,9 @@ func (t *translator) diagnostic(d apitype.DiagnosticEvent) (Event, bool) {
 
 // unsaid returns errors of resources without a failed operation, for example from a check or a diff.
 func (t *translator) unsaid() []Failure {
-	var failures []Failure
-	for _, urn := range slices.Sorted(maps.Keys(t.reasons)) {
-		failures = append(failures, Failure{URN: urn, Type: string(resource.URN(urn).Type()), Name: urnName(urn), Op: "check", Message: t.reasons[urn]})
-	}
-	return failures
+	return lists.Map(slices.Sorted(maps.Keys(t.reasons)), func(urn string) Failure {
+		return Failure{URN: urn, Type: string(resource.URN(urn).Type()), Name: urnName(urn), Op: "check", Message: t.reasons[urn]}
+	})
 }
 
 func join(a, b string) string {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"devctl/internal/base/lists"
 )
 
 // Session is a connection of the superuser to one copy.
@@ -55,10 +57,7 @@ func (s Session) query(ctx context.Context, sql string) (rows [][]string, err er
 		return nil, err
 	}
 	for _, values := range results[len(results)-1].Rows {
-		var row []string
-		for _, value := range values {
-			row = append(row, string(value))
-		}
+		row := lists.Map(values, func(value []byte) string { return string(value) })
 		rows = append(rows, row)
 	}
 	return rows, nil

@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // If a primary fails and a replica was in sync with it, Redis elects a new primary by itself. In other cases it elects
@@ -257,12 +259,7 @@ func (p *picture) relief(shard int, of primary) (Member, bool) {
 	if !p.canElect() {
 		return Member{}, false
 	}
-	for _, m := range p.shard(shard) {
-		if p.inSync(m, of) && p.seen[m.Address].stuck == "" {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return lists.Find(p.shard(shard), func(m Member) bool { return p.inSync(m, of) && p.seen[m.Address].stuck == "" })
 }
 
 // balance moves one primary if a node or zone holds so many that the others could not elect new ones after its loss.

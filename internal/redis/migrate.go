@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 //go:embed migrate.lua
@@ -128,11 +129,8 @@ func (r slotRange) all() (slots []int) {
 }
 
 // each returns a command for each slot.
-func each(slots []int, of func(slot int) command) (commands []command) {
-	for _, slot := range slots {
-		commands = append(commands, of(slot))
-	}
-	return commands
+func each(slots []int, of func(slot int) command) []command {
+	return lists.Map(slots, of)
 }
 
 // equip gives a new shard the functions of the source. Any target gets the spec's memory, because members only restart after the change.

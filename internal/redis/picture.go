@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Member is a Redis instance that should be part of the cluster.
@@ -106,13 +107,7 @@ func (p *picture) answers(m Member) (observation, bool) {
 }
 
 func (p *picture) shard(shard int) []Member {
-	var out []Member
-	for _, m := range p.members {
-		if m.Shard == shard {
-			out = append(out, m)
-		}
-	}
-	return out
+	return lists.Filter(p.members, func(m Member) bool { return m.Shard == shard })
 }
 
 // shards returns how many shards the spec or the members have. The higher number counts.

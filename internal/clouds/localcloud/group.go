@@ -20,6 +20,7 @@ import (
 	"devctl/api"
 	"devctl/ignition"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 )
 
 // Group is the desired state of the machines of one role. The supervisor gets it as JSON.
@@ -206,10 +207,7 @@ func (c *Cloud) applyTogether(ctx context.Context, g Group, steps []step, formed
 // nil if there are none.
 func interrupted(left, unready []step) error {
 	names := func(what string, steps []step) string {
-		var names []string
-		for _, s := range steps {
-			names = append(names, s.node.Name)
-		}
+		names := lists.Map(steps, func(s step) string { return s.node.Name })
 		if slices.Sort(names); len(names) == 0 {
 			return ""
 		}

@@ -3,7 +3,6 @@ package provider
 import (
 	"context"
 
-	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
 
@@ -54,18 +53,12 @@ func (b imageBundle) Create(ctx context.Context, req infer.CreateRequest[bundleA
 // Diff replaces a changed bundle. A bundle's content belongs to its name, and machines that boot in the meantime need
 // the old one.
 func (b imageBundle) Diff(_ context.Context, req infer.DiffRequest[bundleArgs, bundleState]) (infer.DiffResponse, error) {
-	differences := map[string]p.PropertyDiff{}
-	for name, same := range map[string]bool{
-		"region": req.Inputs.Region == req.State.Region,
-		"bucket": req.Inputs.Bucket == req.State.Bucket,
-		"key":    req.Inputs.Key == req.State.Key,
-		"image":  req.Inputs.Image == req.State.Image,
-	} {
-		if !same {
-			differences[name] = replaced()
-		}
-	}
-	return infer.DiffResponse{HasChanges: len(differences) > 0, DetailedDiff: differences}, nil
+	diff := differences{}
+	diff.note("region", req.Inputs.Region != req.State.Region, replaced())
+	diff.note("bucket", req.Inputs.Bucket != req.State.Bucket, replaced())
+	diff.note("key", req.Inputs.Key != req.State.Key, replaced())
+	diff.note("image", req.Inputs.Image != req.State.Image, replaced())
+	return infer.DiffResponse{HasChanges: len(diff) > 0, DetailedDiff: diff}, nil
 }
 
 func (b imageBundle) Read(ctx context.Context, req infer.ReadRequest[bundleArgs, bundleState]) (infer.ReadResponse[bundleArgs, bundleState], error) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
 
 	"devctl/images"
@@ -52,17 +51,11 @@ func (i image) ensure(ctx context.Context, args imageArgs) error {
 }
 
 func (i image) Diff(_ context.Context, req infer.DiffRequest[imageArgs, imageState]) (infer.DiffResponse, error) {
-	differences := map[string]p.PropertyDiff{}
-	if req.Inputs.NodeImage != req.State.NodeImage {
-		differences["nodeImage"] = changed()
-	}
-	if !slices.Equal(req.Inputs.Services, req.State.Services) {
-		differences["services"] = changed()
-	}
-	if req.Inputs.Store != req.State.Store {
-		differences["store"] = changed()
-	}
-	return infer.DiffResponse{HasChanges: len(differences) > 0, DetailedDiff: differences}, nil
+	diff := differences{}
+	diff.note("nodeImage", req.Inputs.NodeImage != req.State.NodeImage, changed())
+	diff.note("services", !slices.Equal(req.Inputs.Services, req.State.Services), changed())
+	diff.note("store", req.Inputs.Store != req.State.Store, changed())
+	return infer.DiffResponse{HasChanges: len(diff) > 0, DetailedDiff: diff}, nil
 }
 
 func (i image) Read(ctx context.Context, req infer.ReadRequest[imageArgs, imageState]) (infer.ReadResponse[imageArgs, imageState], error) {

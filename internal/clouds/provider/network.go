@@ -3,7 +3,6 @@ package provider
 import (
 	"context"
 
-	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi-go-provider/infer"
 
 	"devctl/internal/clouds/localcloud"
@@ -45,14 +44,10 @@ func (n network) Read(ctx context.Context, req infer.ReadRequest[networkArgs, ne
 // Diff replaces the network if its addresses change. The old network must be deleted first, because the new one has the
 // same name.
 func (n network) Diff(_ context.Context, req infer.DiffRequest[networkArgs, networkState]) (infer.DiffResponse, error) {
-	differences := map[string]p.PropertyDiff{}
-	if req.Inputs.Stack != req.State.Stack {
-		differences["stack"] = replaced()
-	}
-	if req.Inputs.CIDR != req.State.CIDR {
-		differences["cidr"] = replaced()
-	}
-	return infer.DiffResponse{HasChanges: len(differences) > 0, DeleteBeforeReplace: true, DetailedDiff: differences}, nil
+	diff := differences{}
+	diff.note("stack", req.Inputs.Stack != req.State.Stack, replaced())
+	diff.note("cidr", req.Inputs.CIDR != req.State.CIDR, replaced())
+	return infer.DiffResponse{HasChanges: len(diff) > 0, DeleteBeforeReplace: true, DetailedDiff: diff}, nil
 }
 
 func (n network) Delete(ctx context.Context, req infer.DeleteRequest[networkState]) (infer.DeleteResponse, error) {

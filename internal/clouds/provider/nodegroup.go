@@ -118,22 +118,17 @@ func (n nodeGroup) Diff(_ context.Context, req infer.DiffRequest[nodeGroupArgs, 
 }
 
 func diffNodeGroup(want nodeGroupArgs, have nodeGroupState) infer.DiffResponse {
-	differences := map[string]p.PropertyDiff{}
-	note := func(property string, differs bool, difference p.PropertyDiff) {
-		if differs {
-			differences[property] = difference
-		}
-	}
-	note("stack", want.Stack != have.Stack, replaced())
-	note("role", want.Role != have.Role, replaced())
-	note("network", want.Network != have.Network, replaced())
-	note("nodes", !slices.Equal(want.Nodes, have.Nodes), changed())
-	note("spares", !slices.Equal(want.Spares, have.Spares), changed())
-	note("image", want.Image != have.Image, changed())
-	note("store", want.Store != have.Store, changed())
-	note("config", want.Config != have.Config, changed())
-	note("secrets", want.Secrets != have.Secrets, changed())
-	note("units", !slices.Equal(want.Units, have.Units), changed())
+	diff := differences{}
+	diff.note("stack", want.Stack != have.Stack, replaced())
+	diff.note("role", want.Role != have.Role, replaced())
+	diff.note("network", want.Network != have.Network, replaced())
+	diff.note("nodes", !slices.Equal(want.Nodes, have.Nodes), changed())
+	diff.note("spares", !slices.Equal(want.Spares, have.Spares), changed())
+	diff.note("image", want.Image != have.Image, changed())
+	diff.note("store", want.Store != have.Store, changed())
+	diff.note("config", want.Config != have.Config, changed())
+	diff.note("secrets", want.Secrets != have.Secrets, changed())
+	diff.note("units", !slices.Equal(want.Units, have.Units), changed())
 
 	group, surplus := want.group(), len(have.Machines)
 	for _, node := range group.Nodes {
@@ -141,10 +136,10 @@ func diffNodeGroup(want nodeGroupArgs, have nodeGroupState) infer.DiffResponse {
 		if exists {
 			surplus--
 		}
-		note("machines", !exists || fingerprint != group.Fingerprint(node), p.PropertyDiff{Kind: p.Update})
+		diff.note("machines", !exists || fingerprint != group.Fingerprint(node), p.PropertyDiff{Kind: p.Update})
 	}
-	note("machines", surplus > 0, p.PropertyDiff{Kind: p.Update})
-	return infer.DiffResponse{HasChanges: len(differences) > 0, DeleteBeforeReplace: true, DetailedDiff: differences}
+	diff.note("machines", surplus > 0, p.PropertyDiff{Kind: p.Update})
+	return infer.DiffResponse{HasChanges: len(diff) > 0, DeleteBeforeReplace: true, DetailedDiff: diff}
 }
 
 func (n nodeGroup) Read(ctx context.Context, req infer.ReadRequest[nodeGroupArgs, nodeGroupState]) (infer.ReadResponse[nodeGroupArgs, nodeGroupState], error) {

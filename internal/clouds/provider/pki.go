@@ -81,19 +81,15 @@ func issue(args authorityArgs, ca pki.Pair, now time.Time) (authorityState, erro
 // Diff requests an update for a rotation, and when the authority has reached half of its lifetime. Older versions of devctl
 // created authorities that last only ten years. They change together with the machines, which a new version replaces anyway.
 func (authority) Diff(_ context.Context, req infer.DiffRequest[authorityArgs, authorityState]) (infer.DiffResponse, error) {
-	differences := map[string]p.PropertyDiff{}
-	if req.Inputs.Stack != req.State.Stack {
-		differences["stack"] = replaced()
-	}
+	diff := differences{}
+	diff.note("stack", req.Inputs.Stack != req.State.Stack, replaced())
 	expires, err := pki.Pair{Cert: req.State.CACert}.Expires()
 	if err != nil {
 		return infer.DiffResponse{}, fmt.Errorf("read the stack's authority: %w", err)
 	}
 	aged := time.Until(expires) < pki.AuthorityValidity/2 && pki.Bundle(req.State.CACert).Phase() == pki.Single
-	if aged || req.Inputs.advances(req.State) {
-		differences["caCert"] = p.PropertyDiff{Kind: p.Update}
-	}
-	return infer.DiffResponse{HasChanges: len(differences) > 0, DetailedDiff: differences}, nil
+	diff.note("caCert", aged || req.Inputs.advances(req.State), p.PropertyDiff{Kind: p.Update})
+	return infer.DiffResponse{HasChanges: len(diff) > 0, DetailedDiff: diff}, nil
 }
 
 // Update advances or extends the authority. A preview keeps the old one: new keys would differ between a saved plan and its check.
@@ -175,12 +171,10 @@ func (password) Update(_ context.Context, req infer.UpdateRequest[passwordArgs, 
 // Diff compares the desired value with the current password, not with the previous input. If a machine has no imported
 // password, it therefore changes nothing.
 func (password) Diff(_ context.Context, req infer.DiffRequest[passwordArgs, passwordState]) (infer.DiffResponse, error) {
-	differences := map[string]p.PropertyDiff{}
-	if req.Inputs.Length != req.State.Length {
-		differences["length"] = replaced()
-	}
+	diff := differences{}
+	diff.note("length", req.Inputs.Length != req.State.Length, replaced())
 	if wanted := req.Inputs.Value; wanted != nil && *wanted != req.State.Result {
-		differences["value"] = changed()
+		diff["value"] = changed()
 	}
-	return infer.DiffResponse{HasChanges: len(differences) > 0, DetailedDiff: differences}, nil
+	return infer.DiffResponse{HasChanges: len(diff) > 0, DetailedDiff: diff}, nil
 }

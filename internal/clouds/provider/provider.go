@@ -85,3 +85,12 @@ func changed() p.PropertyDiff { return p.PropertyDiff{Kind: p.Update, InputDiff:
 
 // replaced returns the difference of an input that requires a new resource.
 func replaced() p.PropertyDiff { return p.PropertyDiff{Kind: p.UpdateReplace, InputDiff: true} }
+
+// differences are those of one resource, by property.
+type differences map[string]p.PropertyDiff
+
+func (d differences) note(property string, differs bool, difference p.PropertyDiff) {
+	if differs {
+		d[property] = difference
+	}
+}

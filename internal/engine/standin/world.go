@@ -8,6 +8,8 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
+
+	"devctl/internal/base/lists"
 )
 
 // World is a simulated cloud in memory. Like a real one, it does not know stacks or states. It finds resources by ID,
@@ -145,10 +147,7 @@ func (w *World) Change(token, name, changed string, value property.Value) bool {
 func (w *World) Things() []Thing {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var all []Thing
-	for _, t := range w.things {
-		all = append(all, *t)
-	}
+	all := lists.Map(w.things, func(t *Thing) Thing { return *t })
 	slices.SortFunc(all, func(a, b Thing) int { return strings.Compare(a.Type+" "+a.Name, b.Type+" "+b.Name) })
 	return all
 }

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/image/layers"
 )
 
@@ -253,20 +254,18 @@ func (l Loader) fetch(ctx context.Context, url, file string) (err error) {
 // progress logs after each quarter how much has arrived. size is -1 if it is unknown. moved is called whenever data
 // arrives.
 func (l Loader) progress(size int64, moved func()) io.Writer {
-	l.Log.Info("fetching", "of", mebibytes(size))
+	l.Log.Info("fetching", "of", bytesize.Rounded(size))
 	var done, told int64
 	return writer(func(p []byte) (int, error) {
 		moved()
 		done += int64(len(p))
 		if quarter := done * 4 / max(size, 1); size > 0 && quarter > told && done < size {
 			told = quarter
-			l.Log.Info("fetching", "done", mebibytes(done), "of", mebibytes(size))
+			l.Log.Info("fetching", "done", bytesize.Rounded(done), "of", bytesize.Rounded(size))
 		}
 		return len(p), nil
 	})
 }
-
-func mebibytes(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
 
 type writer func(p []byte) (int, error)
 

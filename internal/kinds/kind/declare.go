@@ -10,6 +10,7 @@ import (
 	"regexp"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Setting is a key of the spec. One without a Default is a mapping, which turns on the keys below it.
@@ -99,11 +100,8 @@ type Right struct {
 }
 
 // ReadSecrets returns the rights to read these secrets.
-func ReadSecrets(names ...string) (out []Right) {
-	for _, name := range names {
-		out = append(out, Right{Key: api.SecretsPrefix + name})
-	}
-	return out
+func ReadSecrets(names ...string) []Right {
+	return lists.Map(names, func(name string) Right { return Right{Key: api.SecretsPrefix + name} })
 }
 
 // SecretsIn returns the secrets in the files of a unit. The first group of the pattern matches a name.

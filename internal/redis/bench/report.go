@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // Command is what a measurement sends.
@@ -52,13 +54,8 @@ type Latency struct {
 }
 
 // of returns the results of one command.
-func (r Report) of(command Command) (out []Result) {
-	for _, result := range r.Results {
-		if result.Command == command {
-			out = append(out, result)
-		}
-	}
-	return out
+func (r Report) of(command Command) []Result {
+	return lists.Filter(r.Results, func(result Result) bool { return result.Command == command })
 }
 
 // Header names the columns of Rows.
@@ -80,9 +77,6 @@ func (r Report) Rows() (rows [][]string) {
 
 // SkippedText says which sizes were skipped, and why.
 func (r Report) SkippedText() string {
-	var sizes []string
-	for _, s := range r.Skipped {
-		sizes = append(sizes, s.String())
-	}
+	sizes := lists.Map(r.Skipped, Size.String)
 	return fmt.Sprintf("Skipped %s: %s.", strings.Join(sizes, ", "), ErrNoRoom)
 }

@@ -2,8 +2,8 @@ package bench
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
+
+	"devctl/internal/base/bytesize"
 )
 
 // Size is the number of bytes of a value.
@@ -22,22 +22,11 @@ func DefaultSizes() (all []Size) {
 
 // ParseSize reads a size such as 100, 100B, 4KiB or 1MiB.
 func ParseSize(text string) (Size, error) {
-	digits := strings.TrimRight(text, "KMiB")
-	unit := map[string]Size{"": 1, "B": 1, "KiB": 1 << 10, "MiB": 1 << 20}[text[len(digits):]]
-	n, err := strconv.Atoi(digits)
-	if err != nil || unit == 0 || n < 1 || Size(n) > MaxSize/unit {
+	n, valid := bytesize.Parse(text)
+	if !valid || n > int64(MaxSize) {
 		return 0, fmt.Errorf("use a whole number of B, KiB or MiB, from 1B to %s", MaxSize)
 	}
-	return Size(n) * unit, nil
+	return Size(n), nil
 }
 
-func (s Size) String() string {
-	switch {
-	case s%(1<<20) == 0:
-		return fmt.Sprintf("%dMiB", s>>20)
-	case s%(1<<10) == 0:
-		return fmt.Sprintf("%dKiB", s>>10)
-	default:
-		return fmt.Sprintf("%dB", s)
-	}
-}
+func (s Size) String() string { return bytesize.Exact(int64(s)) }

@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/components"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
@@ -49,10 +50,7 @@ func (s slots) Machine(ctx context.Context, node api.Identity) (id, state string
 	case 1:
 		return group.Instances[0].ID, group.Instances[0].State, nil
 	}
-	var all []string
-	for _, i := range group.Instances {
-		all = append(all, i.ID+" ("+i.State+")")
-	}
+	all := lists.Map(group.Instances, func(i aws.Instance) string { return i.ID + " (" + i.State + ")" })
 	return "", "", fmt.Errorf("autoscaling group %s has more than one instance: %s", name, strings.Join(all, ", "))
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/base/lists"
+	"devctl/internal/clouds/aws"
 )
 
 func (b Backups) entry(name string) string { return b.Folder + "/" + backup.LogDir + "/" + name }
@@ -32,10 +34,7 @@ func (b Backups) Entries(ctx context.Context, server string) ([]wal.Entry, error
 		return nil, err
 	}
 	objects, err := client.List(ctx, b.entry(wal.Prefix(server)))
-	var names []string
-	for _, o := range objects {
-		names = append(names, path.Base(o.Key))
-	}
+	names := lists.Map(objects, func(o aws.Object) string { return path.Base(o.Key) })
 	return wal.Select(names, server), err
 }
 

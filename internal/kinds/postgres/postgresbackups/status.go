@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/postgres/postgresservers"
@@ -32,12 +33,7 @@ func running(s kind.State) []postgresservers.Server {
 
 // find returns one of them.
 func find(s kind.State, name string) (_ postgresservers.Server, found bool) {
-	for _, one := range running(s) {
-		if one.Name == name {
-			return one, true
-		}
-	}
-	return postgresservers.Server{}, false
+	return lists.Find(running(s), func(one postgresservers.Server) bool { return one.Name == name })
 }
 
 func stateOf(s kind.State, server string) api.PostgresBackups {

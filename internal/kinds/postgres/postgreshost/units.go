@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 	"devctl/units"
@@ -56,10 +57,7 @@ func runsOlderArchive(s api.PostgresServer, current []api.Assignment) bool {
 
 // shared returns what all copies on a node need, each unit after the one that it waits for.
 func shared(d api.Deployment, n api.Identity) []kind.Unit {
-	var mains []string
-	for _, main := range kind.Group(d.Nodes, api.RoleMain) {
-		mains = append(mains, main.Address)
-	}
+	mains := lists.Map(kind.Group(d.Nodes, api.RoleMain), func(main api.Identity) string { return main.Address })
 	unit := postgres.Bridge(mains)
 	bridge := api.Assignment{
 		Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: postgres.BridgeFiles(n.Name, d.Transport),

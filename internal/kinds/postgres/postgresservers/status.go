@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
@@ -22,10 +23,7 @@ func status(v kind.View) (st kind.Status) {
 			continue
 		}
 		subject := "PostgreSQL server " + s.Name
-		var copies []string
-		for _, c := range s.Copies {
-			copies = append(copies, c.State+" on "+c.Node)
-		}
+		copies := lists.Map(s.Copies, func(c api.PostgresCopy) string { return c.State + " on " + c.Node })
 		st.Rows = append(st.Rows, api.KindStatus{Name: "postgres", Text: fmt.Sprintf("%s at port %d: %s", s.Name, s.Port, strings.Join(copies, ", "))})
 		if problem := s.Problem(); problem != "" {
 			st.Warnings = append(st.Warnings, fmt.Sprintf("%s: %s; see why: devctl logs %s", subject, problem, s.Service()))

@@ -96,7 +96,8 @@ func (k keeper) beginKeys(ctx context.Context, name string, total int64, primari
 	err = kind.Backups.Update(ctx, k.Store, func(b *api.BackupStatus) error {
 		before := b.Restore
 		if before.Running() {
-			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.", "backup %s is being restored", before.Backup)
+			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.",
+				"backup %s is being restored", before.Backup)
 		}
 		if halfRestored(before) && before.Backup == name {
 			return nil

@@ -49,7 +49,8 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 	err = kind.Backups.Update(r.Context(), k.Store, func(b *api.BackupStatus) error {
 		before := b.Restore
 		if before.Running() && before.Backup != info.Name {
-			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.", "backup %s is being restored", before.Backup)
+			return kind.Refuse(http.StatusConflict, "`devctl status` shows how far it is.",
+				"backup %s is being restored", before.Backup)
 		}
 		if halfRestored(before) && before.Backup != info.Name && !empty {
 			return onlyPart(before, "no other one can be restored")

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/kinds/redis/redisservers"
@@ -97,11 +98,7 @@ func onlyPart(restored *api.BackupTask, so string) error {
 
 // primaries returns the addresses of the shards' primaries.
 func primaries(shards []api.ShardStatus) []string {
-	var out []string
-	for _, s := range shards {
-		out = append(out, s.Primary.Address)
-	}
-	return out
+	return lists.Map(shards, func(s api.ShardStatus) string { return s.Primary.Address })
 }
 
 // countKeys counts the keys of a Redis Cluster that serves all slots.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/redis"
 	"devctl/internal/redis/mrredis"
 )
@@ -37,11 +38,7 @@ func (i instances) On(ctx context.Context) (bool, error) {
 
 // instance returns the server that a client knows by this name, unless it is deleted.
 func (all List) instance(name string) (server, bool) {
-	i := slices.IndexFunc(all.All, func(one server) bool { return one.Instance == name && !one.Deleted })
-	if i < 0 {
-		return server{}, false
-	}
-	return all.All[i], true
+	return lists.Find(all.All, func(one server) bool { return one.Instance == name && !one.Deleted })
 }
 
 // resolve returns the name of the server that a user means: its own, or else the one that a client of mr-redis gave it.

@@ -103,6 +103,7 @@ func (s state) sentinels() (out []string) {
 // the copies that leave from replacing a failed primary.
 func (s state) hasSuccessor(one api.RedisServer) bool {
 	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
-		return a.Service == one.Service() && !a.Once() && a.Instance.Number <= 1+one.Replicas && s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready()
+		return a.Service == one.Service() && !a.Once() && a.Instance.Number <= 1+one.Replicas &&
+			s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready()
 	})
 }

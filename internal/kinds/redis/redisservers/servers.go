@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
@@ -46,11 +47,7 @@ const (
 
 // Requested returns the Redis servers without their passwords.
 func (all List) Requested() []api.RedisServer {
-	var out []api.RedisServer
-	for _, one := range all.All {
-		out = append(out, one.RedisServer)
-	}
-	return out
+	return lists.Map(all.All, func(one server) api.RedisServer { return one.RedisServer })
 }
 
 // AddTo implements kind.Part.
@@ -219,11 +216,10 @@ func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
 
 // find returns the server with the given name, unless it is deleted.
 func (all List) find(name string) (server, error) {
-	i := slices.IndexFunc(all.All, func(one server) bool { return one.Name == name && !one.Deleted })
-	if i < 0 {
-		return server{}, noServer(name)
+	if one, found := lists.Find(all.All, func(one server) bool { return one.Name == name && !one.Deleted }); found {
+		return one, nil
 	}
-	return all.All[i], nil
+	return server{}, noServer(name)
 }
 
 // newServer returns a server with a random password. It has no port yet.
@@ -241,16 +237,19 @@ func (all *List) add(one *server) error {
 	for _, other := range all.All {
 		switch {
 		case other.Name == one.Name && other.Deleted:
-			return kind.Refuse(http.StatusConflict, "Try again in a moment.", "the old Redis server %q is still being deleted", one.Name)
+			return kind.Refuse(http.StatusConflict, "Try again in a moment.",
+				"the old Redis server %q is still being deleted", one.Name)
 		case other.Name == one.Name && other.Request != "" && other.Request == one.Request:
 			*one = other
 			return nil
 		case other.Name == one.Name:
-			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name), "there already is a Redis server %q", one.Name)
+			return kind.Refuse(http.StatusConflict, fmt.Sprintf("`devctl redis show %s` says how to use it.", one.Name),
+				"there already is a Redis server %q", one.Name)
 		}
 	}
 	if one.Port = all.freePort(one.Port); one.Port == 0 {
-		return kind.Refuse(http.StatusConflict, "`devctl redis delete NAME` deletes one.", "the stack already has %d Redis servers", len(all.All))
+		return kind.Refuse(http.StatusConflict, "`devctl redis delete NAME` deletes one.",
+			"the stack already has %d Redis servers", len(all.All))
 	}
 	all.All, all.LastPort = append(all.All, *one), one.Port
 	return nil
@@ -279,15 +278,19 @@ func (s state) checkServer(req api.RedisServer) error {
 	case err != nil:
 		return kind.Refuse(http.StatusBadRequest, "", "%v", err)
 	case req.Memory < minServerMemory:
-		return kind.Refuse(http.StatusBadRequest, "", "%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
+		return kind.Refuse(http.StatusBadRequest, "",
+			"%d bytes are too little memory for a Redis server, must be at least %d MiB", req.Memory, minServerMemory>>20)
 	case req.Replicas < 0 || req.Replicas > maxReplicas:
-		return kind.Refuse(http.StatusBadRequest, "", "a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
+		return kind.Refuse(http.StatusBadRequest, "",
+			"a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
 	case s.Deployment == nil:
 		return kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
 	case s.Deployment.Endpoint.Platform.Cloud() && len(s.Deployment.Disks) == 0:
-		return kind.Refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.", "create Redis server %s: the stack has no disks for its data", req.Name)
+		return kind.Refuse(http.StatusConflict, "Set devctl:nodes.data.disk in the spec, and run `devctl up`.",
+			"create Redis server %s: the stack has no disks for its data", req.Name)
 	case strings.HasPrefix(s.Deployment.Endpoint.Address, "198.19."):
-		return kind.Refuse(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.", "services need the range 198.19.0.0/16, which is the stack's own network")
+		return kind.Refuse(http.StatusConflict, "Create the stack with a network in 198.18.0.0/16.",
+			"services need the range 198.19.0.0/16, which is the stack's own network")
 	}
 	// A volume that no service uses may exist: somebody has restored a backup.
 	if volume := redishost.Borrowed(s.Deployment.Services, req); volume != "" {

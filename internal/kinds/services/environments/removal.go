@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
@@ -105,12 +106,9 @@ func Remains(e api.Environment, now kind.State) string {
 
 // instanceOf finds a unit that may still use the data of an environment.
 func instanceOf(e api.Environment, current []api.Assignment) (api.Assignment, bool) {
-	for _, a := range current {
-		if a.Instance != nil && (e.Has(a.Service) || slices.ContainsFunc(a.Instance.Volumes, e.Owns)) {
-			return a, true
-		}
-	}
-	return api.Assignment{}, false
+	return lists.Find(current, func(a api.Assignment) bool {
+		return a.Instance != nil && (e.Has(a.Service) || slices.ContainsFunc(a.Instance.Volumes, e.Owns))
+	})
 }
 
 // serverOf returns a Redis server of an environment, or "". The servers' keeper deletes it with its volumes, before the

@@ -16,6 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/folders/syncthing"
 	"devctl/units"
@@ -178,9 +179,6 @@ func (k *keeper) write(r api.FolderReport) error {
 	return atomicfile.Write(filepath.Join(k.runDir, units.FolderReportFile), text, 0o600)
 }
 
-func shortDevices(devices []string) (out []string) {
-	for _, device := range devices {
-		out = append(out, api.ShortDevice(device))
-	}
-	return out
+func shortDevices(devices []string) []string {
+	return lists.Map(devices, api.ShortDevice)
 }

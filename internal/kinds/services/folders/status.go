@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"devctl/api"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/kinds/kind"
 )
 
@@ -82,19 +83,11 @@ func row(f api.FolderStatus) string {
 		lags = []string{"no lag"}
 	}
 	return fmt.Sprintf("%s: %d of %d copies complete, %s (%s), %s, %s", f.Name, completeCopies(f), len(f.Copies),
-		count(f.Files, "file"), sizeText(f.Bytes), strings.Join(lags, ", "), count(f.Conflicts, "conflict"))
+		count(f.Files, "file"), bytesize.Rounded(f.Bytes), strings.Join(lags, ", "), count(f.Conflicts, "conflict"))
 }
 
 func lagText(l api.FolderLag) string {
-	return fmt.Sprintf("%s (%s, %d s)", count(l.Changes, "change"), sizeText(l.Bytes), l.Seconds)
-}
-
-// sizeText rounds up, so that a small file is not nothing.
-func sizeText(bytes int64) string {
-	if bytes < 10<<20 {
-		return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
-	}
-	return fmt.Sprintf("%d MiB", bytes>>20)
+	return fmt.Sprintf("%s (%s, %d s)", count(l.Changes, "change"), bytesize.Rounded(l.Bytes), l.Seconds)
 }
 
 func count(n int, noun string) string {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
@@ -87,10 +88,7 @@ func status(v kind.View) (st kind.Status) {
 }
 
 func (r Record) summary(d api.Deployment) string {
-	var names []string
-	for _, a := range r.Firing {
-		names = append(names, a.Name)
-	}
+	names := lists.Map(r.Firing, func(a api.Alarm) string { return a.Name })
 	text := "none firing"
 	if slices.Sort(names); len(names) > 0 {
 		text = fmt.Sprintf("%d firing: %s", len(names), strings.Join(slices.Compact(names), ", "))

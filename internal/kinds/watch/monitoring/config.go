@@ -9,6 +9,7 @@ import (
 	"text/template"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -62,11 +63,8 @@ type scraper struct {
 
 type target struct{ Name, Address string }
 
-func targets(nodes []api.Identity, port int) (out []target) {
-	for _, n := range nodes {
-		out = append(out, target{n.Name, hostPort(n.Address, port)})
-	}
-	return out
+func targets(nodes []api.Identity, port int) []target {
+	return lists.Map(nodes, func(n api.Identity) target { return target{n.Name, hostPort(n.Address, port)} })
 }
 
 func (h host) prometheusConfig() string {

@@ -284,12 +284,9 @@ func other(names []string, self string) string {
 // holdsEndpoint reports whether this node has the endpoint's address. The address is on an interface, or the cloud that
 // moves it has confirmed this node as its holder.
 func holdsEndpoint(assigned []api.Assignment) bool {
-	for _, a := range assigned {
-		if a.Endpoint != "" && (hasAddress(a.Endpoint) || endpoint.Reported(api.EndpointFile) == a.Endpoint) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(assigned, func(a api.Assignment) bool {
+		return a.Endpoint != "" && (hasAddress(a.Endpoint) || endpoint.Reported(api.EndpointFile) == a.Endpoint)
+	})
 }
 
 func hasAddress(address string) bool {

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/signin"
 )
@@ -43,10 +44,7 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	find := func(name string) (api.Access, bool) {
-		if at := slices.IndexFunc(users, func(u api.Access) bool { return u.Name == name }); at >= 0 {
-			return users[at], true
-		}
-		return api.Access{}, false
+		return lists.Find(users, func(u api.Access) bool { return u.Name == name })
 	}
 	if name, isUser := strings.CutPrefix(r.TLS.VerifiedChains[0][0].Subject.CommonName, api.UserPrefix); isUser && name != req.Name {
 		if sender, _ := find(name); sender.Role != api.Admin {

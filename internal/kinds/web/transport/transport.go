@@ -95,13 +95,9 @@ func isOld(n api.NodeRecord) bool {
 }
 
 // upgraded reports whether all nodes are known to speak TLS. A silent one may be old.
-func upgraded(expected []api.Identity, live kind.Nodes) bool {
-	for _, n := range expected {
-		if !live.Live(n.Name) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(live, isOld)
+func upgraded(expected []api.Identity, nodes kind.Nodes) bool {
+	silent := func(n api.Identity) bool { return !nodes.Live(n.Name) }
+	return !slices.ContainsFunc(expected, silent) && !slices.ContainsFunc(nodes, isOld)
 }
 
 // follows reports whether the files of a unit depend on the step.

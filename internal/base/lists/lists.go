@@ -1,0 +1,30 @@
+// Package lists has the three loops that package slices lacks. None changes its input, and an empty result is nil.
+package lists
+
+import "slices"
+
+// Map returns what convert makes of each item.
+func Map[T, U any](items []T, convert func(T) U) (out []U) {
+	for _, item := range items {
+		out = append(out, convert(item))
+	}
+	return out
+}
+
+// Filter returns the items that match.
+func Filter[T any](items []T, matches func(T) bool) (out []T) {
+	for _, item := range items {
+		if matches(item) {
+			out = append(out, item)
+		}
+	}
+	return out
+}
+
+// Find returns the first item that matches.
+func Find[T any](items []T, matches func(T) bool) (item T, found bool) {
+	if i := slices.IndexFunc(items, matches); i >= 0 {
+		return items[i], true
+	}
+	return item, false
+}
