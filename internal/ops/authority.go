@@ -35,7 +35,7 @@ func (r Rotation) Check(trusted pki.Bundle) error {
 	if r.Finish && !trusted.Rotated() {
 		return WithNext(fmt.Errorf("finish the rotation of stack %q: none has begun", r.Spec.Stack), "%s", "ca rotate")
 	}
-	return r.checkCopies()
+	return checkCopies(r.Spec)
 }
 
 // Run begins or continues a rotation, and returns the phase that it has reached. If clients check the certificate of the

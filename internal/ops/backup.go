@@ -18,7 +18,7 @@ func (s Stack) Backup(ctx context.Context, timeout time.Duration) (api.BackupTas
 	if err != nil {
 		return task, err
 	}
-	task, err = s.follow(ctx, "Backing up stack "+s.Name, "Backed up stack "+s.Name, timeout, task, func(b api.BackupStatus) *api.BackupTask { return b.Backup })
+	task, err = s.followBackup(ctx, timeout, task)
 	if err == nil && task.Missing != "" {
 		err = errors.New(task.Missing)
 	}
@@ -62,6 +62,11 @@ func (s Stack) downloadBackup(ctx context.Context, draft *backup.Draft) (backup.
 	}
 	client := kind.BackupClient{BackupAPI: s.API, Assigned: now, Archives: kinds.Archives(*now.Deployment), After: s.After}
 	return kinds.BackupSources.Download(ctx, client, draft)
+}
+
+func (s Stack) followBackup(ctx context.Context, timeout time.Duration, task api.BackupTask) (api.BackupTask, error) {
+	current := func(b api.BackupStatus) *api.BackupTask { return b.Backup }
+	return s.follow(ctx, "Backing up stack "+s.Name, "Backed up stack "+s.Name, timeout, task, current)
 }
 
 // follow waits until a task of the controllers has ended. The function of selects it in their status.

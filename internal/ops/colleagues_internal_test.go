@@ -18,7 +18,7 @@ func TestSameServicesWithoutOrigins(t *testing.T) {
 	}
 }
 
-func previewerOf(t *testing.T, compose string) (_ Previewer, folder string) {
+func previewerOf(t *testing.T, compose string) (_ Services, _ *stacks.Spec, folder string) {
 	t.Helper()
 	folder = t.TempDir()
 	file := filepath.Join(folder, "team.yaml")
@@ -27,26 +27,26 @@ func previewerOf(t *testing.T, compose string) (_ Previewer, folder string) {
 	if err = errors.Join(written, err); err != nil {
 		t.Fatal(err)
 	}
-	return Previewer{Spec: spec, Services: Services{Environ: func() []string { return nil }}}, folder
+	return Services{Environ: func() []string { return nil }}, spec, folder
 }
 
 func TestLoginFromACommandWithoutOutputs(t *testing.T) {
 	t.Parallel()
-	p, _ := previewerOf(t, "services: {web: {image: web, x-devctl: {login: hub}}}\nsecrets: {hub: {external: true, x-devctl: {command: [echo, 'bob:word']}}}")
-	if all, err := p.Services.load(p.Spec, vaultOf(nil)); err != nil || all[0].Login != "bob:word" {
+	own, spec, _ := previewerOf(t, "services: {web: {image: web, x-devctl: {login: hub}}}\nsecrets: {hub: {external: true, x-devctl: {command: [echo, 'bob:word']}}}")
+	if all, err := own.load(spec, vaultOf(nil)); err != nil || all[0].Login != "bob:word" {
 		t.Errorf("the services are %+v: %v", all, err)
 	}
 }
 
 func TestServiceDigestsIgnoreModes(t *testing.T) {
 	t.Parallel()
-	p, folder := previewerOf(t, "services: {web: {image: web, configs: [c], volumes: ['./c:/mounted:ro']}}\nconfigs: {c: {file: ./c}}")
+	own, spec, folder := previewerOf(t, "services: {web: {image: web, configs: [c], volumes: ['./c:/mounted:ro']}}\nconfigs: {c: {file: ./c}}")
 	digest := func(key, text string, mode os.FileMode) string {
 		file := filepath.Join(folder, "c")
 		if err := errors.Join(os.WriteFile(file, []byte(text), mode), os.Chmod(file, mode)); err != nil {
 			t.Fatal(err)
 		}
-		return p.serviceDigests(t.Context(), key)["web"]
+		return own.serviceDigests(t.Context(), spec, key)["web"]
 	}
 	for _, key := range []string{"", "key"} {
 		if private, public := digest(key, "a", 0o600), digest(key, "a", 0o644); private != public || private == "" {

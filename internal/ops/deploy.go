@@ -22,21 +22,39 @@ import (
 
 // Deploy deploys a spec on a stack that is up.
 type Deploy struct {
+	Rollout
+	Spec      *stacks.Spec
+	Outputs   *stacks.Outputs
+	Latest    func(context.Context) (*stacks.Outputs, error) // reads the outputs again
+	Images    *images.Set
+	Services  Services
+	Recovery  Refill        // nil unless the stack was lost
+	previewed *api.Assigned // what ran before an update of the machines, if that is known
+}
+
+// Refill gives a new stack the data of a lost one, before its services start.
+type Refill interface {
+	// Waiting returns the deployment of the stack while it waits for its data.
+	Waiting(req api.DeployRequest) api.DeployRequest
+	// Run restores the data, and returns the request that then starts the services.
+	Run(ctx context.Context, on Rollout, out *stacks.Outputs, req api.DeployRequest) (api.DeployRequest, error)
+}
+
+// Rollout sends changes to the controllers, and follows each until the stack is settled.
+type Rollout struct {
 	Stack    Stack
-	Spec     *stacks.Spec
-	Outputs  *stacks.Outputs
-	Latest   func(context.Context) (*stacks.Outputs, error) // reads the outputs again
-	Images   *images.Set
-	Services Services
+	Provider string // of the stack, if it is known
 	Timeout  time.Duration
-	Rebuild  *Rebuild // nil unless the stack was lost
+	whole    bool // all nodes must be healthy at the end, because machines, shards or passwords change
 
 	Event   func(api.Event)  // shows what happens on the stack
 	Status  func(api.Status) // shows the status while the stack is not settled
 	Started func()           // called, perhaps more than once, when all units run and only waiting is left
+}
 
-	previewed *api.Assigned // what ran before an update of the machines, if that is known
-	whole     bool          // all nodes must be healthy at the end, because machines, shards or passwords change
+// Send deploys a request. It returns the last status, and whether anything had to change.
+func (r Rollout) Send(ctx context.Context, req api.DeployRequest) (last api.Status, changed bool, err error) {
+	return r.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.Deploy(ctx, req) })
 }
 
 // Run waits until the stack is settled. It returns the last status and whether anything had to change.
@@ -80,12 +98,13 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
 		return last, false, err
 	}
-	if d.Rebuild != nil {
-		if req, err = d.rebuild(ctx, req); err != nil {
+	if d.Recovery != nil {
+		d.whole = true
+		if req, err = d.Recovery.Run(ctx, d.Rollout, d.Outputs, req); err != nil {
 			return last, false, err
 		}
 	}
-	last, changed, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, req) })
+	last, changed, err = d.Send(ctx, req)
 	if err != nil {
 		return last, changed, err
 	}
@@ -109,10 +128,7 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 	if err := d.Services.CheckRebuilt(d.Spec.Stack); err != nil {
 		return last, false, err
 	}
-	if err := d.checkReceivers(); err != nil {
-		return last, false, err
-	}
-	if err := d.checkLogin(ctx); err != nil {
+	if err := d.checkSettings(ctx); err != nil {
 		return last, false, err
 	}
 	now, err := d.running(ctx, d.Stack.API.Assignments)
@@ -123,23 +139,8 @@ func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, er
 		d.Outputs = withAddresses(*d.Outputs, now.Deployment)
 	}
 	if now.Deployment != nil && len(d.Services.Only) == 0 {
-		want, known := d.Spec.Deployment(d.Images.Deployed(), d.Outputs), slices.Concat(now.Deployment.Nodes, now.Live)
-		if want.Images != now.Deployment.Images {
-			return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl or the stack's packages have changed, so the nodes need new images", d.Spec.Stack),
-				"%s sends them", "up")
-		}
-		if err := checkShardPorts(want, now); err != nil {
+		if err := d.checkMachines(now); err != nil {
 			return last, false, err
-		}
-		if !clouds.Driver(d.Spec.Provider).OpenPorts && !reflect.DeepEqual(want.Egress, now.Deployment.Egress) {
-			return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl:egress has changed, so the cloud's firewall needs other rules", d.Spec.Stack),
-				"%s changes them", "up")
-		}
-		for _, n := range want.Nodes {
-			if !slices.ContainsFunc(known, func(k api.Identity) bool { return k.Name == n.Name && k.Address == n.Address }) {
-				return last, false, WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: the spec has %s at %s, but no such machine runs", d.Spec.Stack, n.Name, n.Address),
-					"%s also changes the machines", "up")
-			}
 		}
 	}
 	return d.Run(ctx)
@@ -159,10 +160,7 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	vault := remoteVault(ctx, d.Stack)
 	services, _, err := d.provide(ctx, d.Stack.API.Services, vault, func(services []api.Service) error {
 		keepArchives(now, services)
-		if refusals := refusals(now, services); len(refusals) > 0 {
-			return fmt.Errorf("an operator cannot deploy this on stack %q:\n  %s", d.Spec.Stack, strings.Join(refusals, "\n  "))
-		}
-		return nil
+		return d.checkOperator(now, services)
 	})
 	if err == nil {
 		services, err = d.Services.withOthers(services, now.Deployment, vault)
@@ -179,12 +177,12 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 }
 
 // running asks what runs before the deployment.
-func (d Deploy) running(ctx context.Context, question func(context.Context) (api.Assigned, error)) (api.Assigned, error) {
-	limited, cancel := context.WithTimeout(ctx, d.Timeout)
+func (r Rollout) running(ctx context.Context, question func(context.Context) (api.Assigned, error)) (api.Assigned, error) {
+	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	now, err := question(limited)
 	if err != nil && ctx.Err() == nil {
-		err = WithNext(fmt.Errorf("find out what runs on stack %q: %w", d.Spec.Stack, err), "%s shows more", "status")
+		err = WithNext(fmt.Errorf("find out what runs on stack %q: %w", r.Stack.Name, err), "%s shows more", "status")
 	}
 	return now, err
 }
@@ -203,15 +201,15 @@ func (d Deploy) Passwords(ctx context.Context, keep time.Duration) error {
 	d.whole = true // a lost node would still accept only the old ones
 	seconds := int(keep / time.Second)
 	req := api.DeployRequest{Deployment: *now.Deployment, Secrets: d.Outputs.Secrets, Keep: &seconds, Base: now.Deployed}
-	_, _, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, req) })
+	_, _, err = d.Send(ctx, req)
 	return err
 }
 
-// settle sends a deployment and waits until the stack is settled. For the results see Run.
-func (d Deploy) settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
-	s := settling{Deploy: d, wake: make(chan struct{}, 1)}
+// settle is Send for any request that starts a deployment.
+func (r Rollout) settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
+	s := settling{Rollout: r, wake: make(chan struct{}, 1)}
 	for again := true; again; again = s.advanced && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		limited, cancel := context.WithTimeout(ctx, d.Timeout)
+		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		s.advanced = false
 		changed, err = s.run(limited, send)
 		cancel()
@@ -222,15 +220,15 @@ func (d Deploy) settle(ctx context.Context, send func(context.Context) (api.Depl
 	case err != nil:
 		return s.last, changed, s.failure(err)
 	case changed:
-		d.Stack.Show.Done("Deployed on stack " + d.Spec.Stack)
+		r.Stack.Show.Done("Deployed on stack " + r.Stack.Name)
 	}
-	d.Stack.warnOfFaults(s.last)
+	r.Stack.warnOfFaults(s.last)
 	return s.last, changed, nil
 }
 
 // settling waits until the deployment runs.
 type settling struct {
-	Deploy
+	Rollout
 	last api.Status // the last one seen
 	// waited is set if the stack was not settled at first. Events alone do not show this, because they may be about the
 	// past.
@@ -325,10 +323,10 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 
 // finished reports whether a deployment has got as far as it must. It does not wait for the repair of faults that it
 // has not caused.
-func (d Deploy) finished(st api.Status, sent api.DeployResponse) bool {
+func (r Rollout) finished(st api.Status, sent api.DeployResponse) bool {
 	lost := len(st.Lost())
 	switch {
-	case d.whole, d.Rebuild != nil:
+	case r.whole:
 		return st.Settled && st.Healthy
 	case sent.Degraded:
 		return st.Applied
@@ -341,23 +339,23 @@ func (d Deploy) finished(st api.Status, sent api.DeployResponse) bool {
 // failure returns the error of a deployment that did not settle, with the cluster's own explanation.
 func (s *settling) failure(err error) error {
 	if undone, ok := errors.AsType[undoneError](err); ok {
-		return WithNext(fmt.Errorf("deploy on stack %q: %w, so all of your services run as before:\n    %s", s.Spec.Stack, err,
+		return WithNext(fmt.Errorf("deploy on stack %q: %w, so all of your services run as before:\n    %s", s.Stack.Name, err,
 			strings.ReplaceAll(undone.Log, "\n", "\n    ")), "correct the service and run %s again", "deploy")
 	}
 	if errors.Is(err, errReplaced) {
-		return WithNext(fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, err), "%s shows how it differs from yours", "deploy --preview")
+		return WithNext(fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, err), "%s shows how it differs from yours", "deploy --preview")
 	}
 	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Status == http.StatusConflict || refusal.Status == http.StatusForbidden) { // it says what to do
-		return fmt.Errorf("deploy on stack %q: %w", s.Spec.Stack, refusal)
+		return fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, refusal)
 	}
 	if field := api.RefusedField(err); field != "" {
-		return fmt.Errorf("deploy: %w", tooOld(s.Spec, field))
+		return fmt.Errorf("deploy: %w", tooOld(s.Stack.Name, s.Provider, field))
 	}
 	var b strings.Builder
 	if errors.Is(err, context.DeadlineExceeded) {
-		fmt.Fprintf(&b, "deploy on stack %q: not ready after %s", s.Spec.Stack, s.Timeout)
+		fmt.Fprintf(&b, "deploy on stack %q: not ready after %s", s.Stack.Name, s.Timeout)
 	} else {
-		fmt.Fprintf(&b, "deploy on stack %q: %s", s.Spec.Stack, err)
+		fmt.Fprintf(&b, "deploy on stack %q: %s", s.Stack.Name, err)
 	}
 	if s.last.Stack == "" {
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -388,4 +386,50 @@ func (s *settling) failure(err error) error {
 	}
 	b.WriteString(units.String())
 	return &NextError{Err: errors.New(b.String()), Next: "%s shows more; then %s tries again", Commands: []string{more, "deploy"}}
+}
+
+// checkOperator returns the refusals as an error.
+func (d Deploy) checkOperator(now api.Assigned, services []api.Service) error {
+	if all := refusals(now, services); len(all) > 0 {
+		return fmt.Errorf("an operator cannot deploy this on stack %q:\n  %s", d.Spec.Stack, strings.Join(all, "\n  "))
+	}
+	return nil
+}
+
+// refusal returns the error of a check before the deployment.
+func (d Deploy) refusal(format string, args ...any) error {
+	return fmt.Errorf("deploy on stack %q, nothing was changed: %s", d.Spec.Stack, fmt.Sprintf(format, args...))
+}
+
+// checkSecret refuses a key of the spec whose secret no update has stored yet.
+func (d Deploy) checkSecret(key, name string) error {
+	if d.Outputs.Secrets[name] != "" {
+		return nil
+	}
+	err := d.refusal("%s needs the secret %s, which is not in the stack's state yet", key, name)
+	return WithNext(err, "%s, and then %s", "secrets set "+name, "up")
+}
+
+// checkMachines refuses a spec that needs other machines, images or firewall rules than the running deployment.
+func (d Deploy) checkMachines(now api.Assigned) error {
+	want := d.Spec.Deployment(d.Images.Deployed(), d.Outputs)
+	if want.Images != now.Deployment.Images {
+		err := d.refusal("devctl or the stack's packages have changed, so the nodes need new images")
+		return WithNext(err, "%s sends them", "up")
+	}
+	if err := checkShardPorts(want, now); err != nil {
+		return err
+	}
+	if !clouds.Driver(d.Spec.Provider).OpenPorts && !reflect.DeepEqual(want.Egress, now.Deployment.Egress) {
+		err := d.refusal("devctl:egress has changed, so the cloud's firewall needs other rules")
+		return WithNext(err, "%s changes them", "up")
+	}
+	known := slices.Concat(now.Deployment.Nodes, now.Live)
+	for _, n := range want.Nodes {
+		if !slices.ContainsFunc(known, func(k api.Identity) bool { return k.Name == n.Name && k.Address == n.Address }) {
+			err := d.refusal("the spec has %s at %s, but no such machine runs", n.Name, n.Address)
+			return WithNext(err, "%s also changes the machines", "up")
+		}
+	}
+	return nil
 }

@@ -87,7 +87,10 @@ func TestRunServices(t *testing.T) {
 			t.Fatal(err)
 		}
 		work := ops.Deploy{
-			Stack: stack, Spec: spec, Timeout: time.Minute, Event: func(api.Event) {}, Status: func(api.Status) {}, Started: func() {},
+			Spec: spec,
+			Rollout: ops.Rollout{
+				Stack: stack, Timeout: time.Minute, Event: func(api.Event) {}, Status: func(api.Status) {}, Started: func() {},
+			},
 			Services: ops.Services{Environ: func() []string { return nil }, Images: func(string) (ops.ImageStore, error) { return s, nil }},
 		}
 		_, _, err := work.RunServices(t.Context())

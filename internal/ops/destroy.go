@@ -16,10 +16,10 @@ import (
 
 // Destroy removes a stack.
 type Destroy struct {
-	Stack    string
-	Services Services
-	Host     *driver.Host // nil unless the stack is or may be on this machine
-	Say      func(format string, args ...any)
+	Stack  string
+	Forget func(stack string) error // deletes this machine's record of the last deployment
+	Host   *driver.Host             // nil unless the stack is or may be on this machine
+	Say    func(format string, args ...any)
 }
 
 // Destroyable is a stack whose resources can be destroyed, see engine.Stack.
@@ -75,7 +75,7 @@ func (x Destroy) Run(ctx context.Context, state Destroyable, left Leftovers, ope
 			return done, WithNext(err, "%s tries again", "destroy")
 		}
 	}
-	if err := x.Services.forget(x.Stack); err != nil || x.Host == nil {
+	if err := x.Forget(x.Stack); err != nil || x.Host == nil {
 		return done, err
 	}
 	done.Backups, err = x.Host.Backups.List(ctx, x.Stack)

@@ -42,7 +42,7 @@ func (s state) Destroy(context.Context, func(engine.Event)) (engine.Summary, err
 
 // destroy runs x on the state.
 func destroy(t *testing.T, x ops.Destroy, s state) (ops.Destroyed, error) {
-	x.Services.Record = func(string) (string, error) { return filepath.Join(t.TempDir(), "record"), nil }
+	x.Forget = ops.Services{Record: func(string) (string, error) { return filepath.Join(t.TempDir(), "record"), nil }}.Forget
 	return x.Run(t.Context(), s, ops.Leftovers{State: s}, func(ctx context.Context, op ops.Operation, _, _ string) (engine.Summary, error) {
 		return op(ctx, nil)
 	})

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,11 +24,9 @@ func (s Stack) DrainWorker(ctx context.Context, node string, timeout time.Durati
 		if err != nil || len(left.Moving) == 0 {
 			return left.Staying, err
 		}
-		select {
-		case <-limited.Done():
+		if !s.Pause(limited, healPoll) {
 			err := fmt.Errorf("drain %s: instances of %s have not moved yet: %w", node, strings.Join(left.Moving, ", "), limited.Err())
 			return nil, WithNext(err, "the controllers continue: %s shows what they wait for", "status")
-		case <-s.After(healPoll):
 		}
 	}
 }
@@ -92,25 +89,11 @@ func (s Stack) checkRoom(ctx context.Context, st api.Status, node api.Identity) 
 }
 
 // deployWithout removes nodes from the current deployment. It returns the new revision, or "" if nothing was ever deployed.
-// If another user deploys at the same moment, it starts again from that deployment.
 func (s Stack) deployWithout(ctx context.Context, nodes ...string) (revision string, err error) {
 	goes := func(n api.Identity) bool { return slices.Contains(nodes, n.Name) }
-	var refused error
-	for base := ""; ; {
-		now, err := s.API.Assignments(ctx)
-		if err != nil || now.Deployment == nil {
-			return "", cmp.Or(refused, err)
-		}
-		if refused != nil && now.Deployed == base { // the conflict has another reason
-			return "", refused
-		}
-		d := *now.Deployment
-		d.Nodes, d.Spares = slices.DeleteFunc(slices.Clone(d.Nodes), goes), slices.DeleteFunc(slices.Clone(d.Spares), goes)
+	return s.Amend(ctx, func(d *api.Deployment) bool {
+		d.Nodes, d.Spares = slices.DeleteFunc(d.Nodes, goes), slices.DeleteFunc(d.Spares, goes)
 		d.Services = plan.OnEachWorker(d.Services, d.Nodes)
-		deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: d, Base: now.Deployed})
-		if refusal, ok := errors.AsType[*api.Error](err); !ok || refusal.Status != http.StatusConflict {
-			return deployed.Revision, err
-		}
-		base, refused = now.Deployed, err
-	}
+		return true
+	})
 }

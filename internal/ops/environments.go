@@ -15,13 +15,6 @@ import (
 	"devctl/internal/kinds/services/environments"
 )
 
-// EnvironmentAPI is the part of the controllers' API for environments.
-type EnvironmentAPI interface {
-	Environments(ctx context.Context) ([]api.EnvironmentStatus, error)
-	DeployEnvironment(ctx context.Context, req api.EnvironmentRequest) error
-	RemoveEnvironment(ctx context.Context, name string) error
-}
-
 // environmentVariable has the name of the environment while its Compose files are read.
 const environmentVariable = "DEVCTL_ENVIRONMENT"
 
@@ -34,36 +27,43 @@ const (
 // Environments lists the stack's environments.
 func (s Stack) Environments(ctx context.Context) ([]api.EnvironmentStatus, error) {
 	all, err := s.API.Environments(ctx)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusNotFound {
+	if Refused(err, http.StatusNotFound) {
 		err = fmt.Errorf("a main node of stack %q runs an older devctl, which has no environments", s.Name)
 		return nil, WithNext(err, "%s upgrades the stack, or says how", "up")
 	}
 	return all, err
 }
 
-// RunAs runs the spec's services once more, as an environment that lasts for the given time. It waits until they are
-// ready. An operator needs no secrets in the outputs.
-func (d Deploy) RunAs(ctx context.Context, name string, life time.Duration, operator bool) (api.EnvironmentStatus, error) {
-	d.Stack.Show.Start(fmt.Sprintf("Deploying environment %s on stack %s", name, d.Spec.Stack))
-	st, err := d.awaitEnvironment(ctx, name, notRemoving)
+// RunEnvironment deploys an environment that lasts for the given time, and waits until its services are ready.
+// provide returns them with their secrets, once an earlier environment with the name is gone.
+func (r Rollout) RunEnvironment(ctx context.Context, name string, life time.Duration,
+	provide func() ([]api.Service, map[string]string, error)) (api.EnvironmentStatus, error) {
+	r.Stack.Show.Start(fmt.Sprintf("Deploying environment %s on stack %s", name, r.Stack.Name))
+	st, err := r.awaitEnvironment(ctx, name, notRemoving)
 	if err != nil {
 		return st, err
 	}
 	req := api.EnvironmentRequest{Name: name, Seconds: int(life / time.Second)}
-	if req.Services, req.Secrets, err = d.provideAs(ctx, name, operator); err != nil {
+	if req.Services, req.Secrets, err = provide(); err != nil {
 		return st, err
 	}
-	limited, cancel := context.WithTimeout(ctx, d.Timeout)
+	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	if err := d.Stack.API.DeployEnvironment(limited, req); err != nil {
+	if err := r.Stack.API.DeployEnvironment(limited, req); err != nil {
 		return st, err
 	}
 	trial := newEnvironmentTrial(req.Services)
-	st, err = d.awaitEnvironment(ctx, name, func(st api.EnvironmentStatus) (bool, error) { return trial.judge(st, time.Now()) })
+	st, err = r.awaitEnvironment(ctx, name, func(st api.EnvironmentStatus) (bool, error) { return trial.judge(st, time.Now()) })
 	if err == nil {
-		d.Stack.Show.Done(fmt.Sprintf("Deployed environment %s on stack %s", name, d.Spec.Stack))
+		r.Stack.Show.Done(fmt.Sprintf("Deployed environment %s on stack %s", name, r.Stack.Name))
 	}
 	return st, err
+}
+
+// RunAs runs the spec's services once more, as an environment. An operator needs no secrets in the outputs.
+func (d Deploy) RunAs(ctx context.Context, name string, life time.Duration, operator bool) (api.EnvironmentStatus, error) {
+	provide := func() ([]api.Service, map[string]string, error) { return d.provideAs(ctx, name, operator) }
+	return d.RunEnvironment(ctx, name, life, provide)
 }
 
 // provideAs gives the nodes the images of an environment, and returns its services and their secrets. Tags mean the same
@@ -86,10 +86,7 @@ func (d Deploy) provideAs(ctx context.Context, name string, operator bool) ([]ap
 			return errors.Join(checkPorts(d.Spec, environments.Reduce(services), d.Outputs), sign(services, d.Spec, d.Outputs, vault))
 		}
 		keepArchives(now, services)
-		if refusals := refusals(now, environments.Reduce(services)); len(refusals) > 0 {
-			return fmt.Errorf("an operator cannot deploy this on stack %q:\n  %s", d.Spec.Stack, strings.Join(refusals, "\n  "))
-		}
-		return nil
+		return d.checkOperator(now, environments.Reduce(services))
 	})
 	return services, vault.Values, err
 }
@@ -110,18 +107,18 @@ func tagForEnvironment(services []api.Service, sources []images.Service, own []a
 	}
 }
 
-// RemoveEnvironment removes an environment, and waits until its data is gone. Of the spec, it only needs the stack's name.
-func (d Deploy) RemoveEnvironment(ctx context.Context, name string) error {
-	d.Stack.Show.Start("Removing environment " + name)
-	limited, cancel := context.WithTimeout(ctx, d.Timeout)
+// RemoveEnvironment removes an environment, and waits until its data is gone.
+func (r Rollout) RemoveEnvironment(ctx context.Context, name string) error {
+	r.Stack.Show.Start("Removing environment " + name)
+	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	if err := d.Stack.API.RemoveEnvironment(limited, name); err != nil {
+	if err := r.Stack.API.RemoveEnvironment(limited, name); err != nil {
 		return err
 	}
-	if _, err := d.awaitEnvironment(ctx, name, notRemoving); err != nil {
+	if _, err := r.awaitEnvironment(ctx, name, notRemoving); err != nil {
 		return err
 	}
-	d.Stack.Show.Done("Removed environment " + name)
+	r.Stack.Show.Done("Removed environment " + name)
 	return nil
 }
 
@@ -130,14 +127,14 @@ func notRemoving(st api.EnvironmentStatus) (bool, error) {
 }
 
 // awaitEnvironment polls until done reports true or an error. An environment that does not exist has no state.
-func (d Deploy) awaitEnvironment(ctx context.Context, name string, done func(api.EnvironmentStatus) (bool, error)) (api.EnvironmentStatus, error) {
-	limited, cancel := context.WithTimeout(ctx, d.Timeout)
+func (r Rollout) awaitEnvironment(ctx context.Context, name string, done func(api.EnvironmentStatus) (bool, error)) (api.EnvironmentStatus, error) {
+	limited, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	var st api.EnvironmentStatus
 	for {
-		all, err := d.Stack.Environments(limited)
+		all, err := r.Stack.Environments(limited)
 		if limited.Err() != nil && ctx.Err() == nil && st.Waiting != "" {
-			err = fmt.Errorf("environment %s still waits for %s after %s; the controllers continue", name, st.Waiting, d.Timeout)
+			err = fmt.Errorf("environment %s still waits for %s after %s; the controllers continue", name, st.Waiting, r.Timeout)
 			return st, WithNext(err, "%s shows more", "status")
 		}
 		if err != nil {
@@ -151,12 +148,9 @@ func (d Deploy) awaitEnvironment(ctx context.Context, name string, done func(api
 			return st, err
 		}
 		if st.Waiting != "" {
-			d.Stack.Show.Wait(st.Waiting)
+			r.Stack.Show.Wait(st.Waiting)
 		}
-		select {
-		case <-limited.Done():
-		case <-d.Stack.After(environmentPoll):
-		}
+		r.Stack.Pause(limited, environmentPoll)
 	}
 }
 

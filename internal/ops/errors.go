@@ -3,6 +3,8 @@ package ops
 import (
 	"errors"
 	"fmt"
+
+	"devctl/api"
 )
 
 // NextError is an error that says what to do next.
@@ -43,6 +45,7 @@ type InputError struct{ Err error }
 func (e *InputError) Error() string { return e.Err.Error() }
 func (e *InputError) Unwrap() error { return e.Err }
 
+// inputf formats an InputError.
 func inputf(format string, args ...any) error { return &InputError{fmt.Errorf(format, args...)} }
 
 // Count formats a number of things: 1 node, 3 nodes.
@@ -51,4 +54,10 @@ func Count(n int, one, many string) string {
 		return "1 " + one
 	}
 	return fmt.Sprintf("%d %s", n, many)
+}
+
+// Refused reports whether the controllers have answered with this HTTP status.
+func Refused(err error, status int) bool {
+	refusal, ok := errors.AsType[*api.Error](err)
+	return ok && refusal.Status == status
 }

@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -71,7 +70,7 @@ func (s Stack) Route(ctx context.Context, out *stacks.Outputs, node string) (to,
 // visible returns the assignments that the user's role may see.
 func (s Stack) visible(ctx context.Context) (api.Assigned, error) {
 	now, err := s.API.Assignments(ctx)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusForbidden {
+	if Refused(err, http.StatusForbidden) {
 		return s.API.Services(ctx)
 	}
 	return now, err

@@ -21,7 +21,7 @@ func TestWhatADeploymentWaitsFor(t *testing.T) {
 		"a problem of its own":      {st: api.Status{Applied: true}},
 		"an earlier problem":        {st: api.Status{Applied: true}, degraded: true, want: true},
 	} {
-		if got := (Deploy{whole: tc.whole}).finished(tc.st, api.DeployResponse{Degraded: tc.degraded}); got != tc.want {
+		if got := (Rollout{whole: tc.whole}).finished(tc.st, api.DeployResponse{Degraded: tc.degraded}); got != tc.want {
 			t.Errorf("%s: finished is %v", name, got)
 		}
 	}

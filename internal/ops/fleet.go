@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -19,10 +18,10 @@ import (
 
 // withAccount calls use if the stack has resources in a cloud account that is a T.
 func withAccount[T any](ctx context.Context, l Leftovers, use func(account T, saved []driver.Resource) error) error {
-	if l.Spec == nil || clouds.Driver(l.Spec.Provider).Account == nil || !l.State.Exists() {
+	if !l.inAccount() {
 		return nil
 	}
-	state, err := l.read(ctx)
+	state, err := readSaved(ctx, l.State)
 	if err != nil || state.id == "" {
 		return err
 	}

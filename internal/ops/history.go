@@ -13,17 +13,10 @@ import (
 	"devctl/internal/base/suggest"
 )
 
-// Controls is the part of the controllers' API that changes services without their Compose files.
-type Controls interface {
-	Control(ctx context.Context, req api.ControlRequest) (api.DeployResponse, error)
-	Releases(ctx context.Context) (api.History, error)
-	RollBack(ctx context.Context, req api.RollbackRequest) (api.DeployResponse, error)
-}
-
 // History returns the releases of the stack's own services.
 func (s Stack) History(ctx context.Context) (api.History, error) {
 	h, err := ask(ctx, s.API.Releases)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusNotFound {
+	if Refused(err, http.StatusNotFound) {
 		err = WithNext(fmt.Errorf("a main node of stack %q runs an older devctl, which does not know this command", s.Name), "%s upgrades the stack, or says how", "up")
 	}
 	return h, err
@@ -43,27 +36,27 @@ func ChooseRelease(h api.History, number int) (api.Release, error) {
 	return api.Release{}, WithNext(err, "%s lists the releases", "history")
 }
 
-// RollBack deploys a release again, and waits until it runs. Of the spec, it only needs the stack's name.
-func (d Deploy) RollBack(ctx context.Context, req api.RollbackRequest) error {
-	d.Stack.Show.Start(fmt.Sprintf("Returning to release %d", req.Number))
-	_, _, err := d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.RollBack(ctx, req) })
+// RollBack deploys a release again, and waits until it runs.
+func (r Rollout) RollBack(ctx context.Context, req api.RollbackRequest) error {
+	r.Stack.Show.Start(fmt.Sprintf("Returning to release %d", req.Number))
+	_, _, err := r.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.RollBack(ctx, req) })
 	return err
 }
 
-// Control restarts, stops or starts services, and waits for the result. Of the spec, it only needs the stack's name.
-func (d Deploy) Control(ctx context.Context, action api.Action, names []string) (api.Status, error) {
-	now, err := d.Stack.History(ctx)
+// Control restarts, stops or starts services, and waits for the result.
+func (r Rollout) Control(ctx context.Context, action api.Action, names []string) (api.Status, error) {
+	now, err := r.Stack.History(ctx)
 	if err != nil {
 		return api.Status{}, err
 	}
 	for _, name := range names {
 		if now.Services[name] == "" {
 			hint := suggest.Hint(name, slices.Sorted(maps.Keys(now.Services)))
-			return api.Status{}, WithNext(fmt.Errorf("stack %q has no service %q%s", d.Stack.Name, name, hint), "%s shows the services", "service list")
+			return api.Status{}, WithNext(fmt.Errorf("stack %q has no service %q%s", r.Stack.Name, name, hint), "%s shows the services", "service list")
 		}
 	}
-	d.Stack.Show.Start(fmt.Sprintf("Waiting for %s to %s", strings.Join(names, ", "), action))
+	r.Stack.Show.Start(fmt.Sprintf("Waiting for %s to %s", strings.Join(names, ", "), action))
 	req := api.ControlRequest{Action: action, Services: names, Base: now.Deployed}
-	last, _, err := d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Control(ctx, req) })
+	last, _, err := r.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.Control(ctx, req) })
 	return last, err
 }

@@ -11,26 +11,26 @@ import (
 // checkReader returns the HEALTHCHECK of an image, and whether this machine has the image.
 type checkReader func(images.Service) (check *api.HealthCheck, known bool, err error)
 
-// storedChecks reads the images on this machine. If fetch is not nil, it first gets a missing image.
-func storedChecks(ctx context.Context, store ImageStore, fetch func(images.Service) error) checkReader {
+// storedChecks reads the images on this machine. If it may, it first builds a missing one.
+func (v imageVolumes) storedChecks(ctx context.Context) checkReader {
 	return func(image images.Service) (*api.HealthCheck, bool, error) {
-		id, err := store.ImageID(ctx, image.Ref)
+		if v.store == nil {
+			return nil, false, nil
+		}
+		id, err := v.store.ImageID(ctx, image.Ref)
 		if err == nil && id == "" {
-			if fetch == nil {
+			if v.build == nil {
 				return nil, false, nil
 			}
-			err = fetch(image)
+			err = v.build(image)
 		}
 		if err != nil {
 			return nil, false, err
 		}
-		check, err := store.ImageCheck(ctx, image.Ref)
+		check, err := v.store.ImageCheck(ctx, image.Ref)
 		return check, err == nil, err
 	}
 }
-
-// unknownChecks is the reader for a preview without Docker.
-func unknownChecks(images.Service) (*api.HealthCheck, bool, error) { return nil, false, nil }
 
 // inheritChecks gives services without a check that of their image. An unknown image is assumed to have the check of the running one.
 // An image that an older devctl has deployed without its check stays so, because an upgrade restarts nothing.

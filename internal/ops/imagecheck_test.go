@@ -22,7 +22,7 @@ func TestInheritChecks(t *testing.T) {
 	}{
 		{"deployed by an older devctl", "one", images.CheckUse{}, read, "<nil>"},
 		{"a new image", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
-		{"a machine without the image", "two", images.CheckUse{Retries: 2}, unknownChecks, "&{[check] 30s 30s 2 0s}"},
+		{"a machine without the image", "two", images.CheckUse{Retries: 2}, imageVolumes{}.storedChecks(t.Context()), "&{[check] 30s 30s 2 0s}"},
 		{"turned off", "two", images.CheckUse{Off: true}, read, "<nil>"},
 		{"turned on again", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
 	} {

@@ -9,32 +9,38 @@ import (
 	"devctl/images"
 )
 
-// usesImagePorts reports whether a service from a Compose file gets the ports that its image exposes.
-func usesImagePorts(s api.Service) bool { return s.Trigger == nil && len(s.Ports) == 0 }
-
-// expose gives services without ports those of their images. It calls missing for an image that is not on this machine, which
-// reports whether the image is there now.
-func expose(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, missing func(*api.Service, images.Service) (bool, error)) error {
+// expose gives services without ports those of their images. It returns the services whose ports it has guessed.
+func (v imageVolumes) expose(ctx context.Context, services []api.Service, sources []images.Service) (guessed []string, _ error) {
 	for i, source := range sources {
 		s := &services[i]
-		if !usesImagePorts(*s) {
+		if s.Trigger != nil || len(s.Ports) > 0 {
 			continue
 		}
-		ports, known, err := imagePorts(ctx, store, *s)
-		if err == nil && !known {
-			if known, err = missing(s, source); err == nil && known {
-				ports, err = store.ImagePorts(ctx, s.Image)
+		if v.store == nil {
+			keepPorts(s, v.running)
+			continue
+		}
+		ports, known, err := imagePorts(ctx, v.store, *s)
+		switch {
+		case err != nil, known:
+		case v.build != nil:
+			if err = v.build(source); err == nil {
+				ports, err = v.store.ImagePorts(ctx, s.Image)
+			} else if keepPorts(s, v.running) { // only the stack has the image
+				err = ctx.Err()
 			}
+		case !keepPorts(s, v.running):
+			guessed = append(guessed, s.Name)
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, port := range ports {
 			s.Ports = append(s.Ports, api.ServicePort{Target: port})
 		}
 		s.AddSitePorts()
 	}
-	return nil
+	return guessed, nil
 }
 
 // imagePorts returns the ports that a service's image exposes, and whether its pin or this machine knows them.

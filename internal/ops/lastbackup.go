@@ -87,8 +87,7 @@ func (b LastBackup) Take(ctx context.Context, s Stack, timeout time.Duration) er
 func (s Stack) takeLastBackup(ctx context.Context, timeout time.Duration) error {
 	task, err := ask(ctx, s.API.Backup)
 	if err == nil && task.Running() {
-		current := func(b api.BackupStatus) *api.BackupTask { return b.Backup }
-		task, err = s.follow(ctx, "Backing up stack "+s.Name, "Backed up stack "+s.Name, timeout, task, current)
+		task, err = s.followBackup(ctx, timeout, task)
 	}
 	switch {
 	case errors.Is(err, errLate):

@@ -43,6 +43,11 @@ type Leftovers struct {
 	Say     func(format string, args ...any)
 }
 
+// inAccount reports whether the stack may have resources in a cloud account.
+func (l Leftovers) inAccount() bool {
+	return l.Spec != nil && clouds.Driver(l.Spec.Provider).Account != nil && l.State.Exists()
+}
+
 // saved is what the state says about a stack's cloud.
 type saved struct {
 	id        string            // of the stack; empty if the program has not used the cloud yet
@@ -68,11 +73,13 @@ func resourceOf(r engine.BasisResource) driver.Resource {
 	return driver.Resource{Type: r.Type, Name: r.Name, ID: id, Properties: properties}
 }
 
-func (l Leftovers) read(ctx context.Context) (saved, error) {
-	basis, err := l.State.Basis(ctx, KeyOutput)
+// readSaved reads what a state says about the cloud.
+func readSaved(ctx context.Context, state State) (saved, error) {
+	basis, err := state.Basis(ctx, KeyOutput)
 	return savedIn(basis), err
 }
 
+// savedIn is ReadCloud for a state that was read already.
 func savedIn(basis engine.Basis) saved {
 	s := saved{secrets: basis.Secrets}
 	for _, r := range basis.Resources {
@@ -92,10 +99,10 @@ func savedIn(basis engine.Basis) saved {
 //
 // Set all before the stack is destroyed. It then also names a second address, see driver.Account.
 func (l Leftovers) Adopt(ctx context.Context, all bool) (unmarked []string, err error) {
-	if l.Spec == nil || clouds.Driver(l.Spec.Provider).Account == nil || !l.State.Exists() {
+	if !l.inAccount() {
 		return nil, nil
 	}
-	state, err := l.read(ctx)
+	state, err := readSaved(ctx, l.State)
 	if err != nil || state.id == "" {
 		return nil, err
 	}
@@ -144,16 +151,16 @@ func (l Leftovers) unsearchable(ctx context.Context) bool {
 	if l.Spec != nil {
 		return false
 	}
-	state, _ := l.read(ctx) // the engine reports a state that it cannot read
+	state, _ := readSaved(ctx, l.State) // the engine reports a state that it cannot read
 	return slices.ContainsFunc(facts.Names(), state.uses)
 }
 
 // extrasFirst returns an operation that deletes the extras in the state, and then runs op. See engine.Extra.
 func (l Leftovers) extrasFirst(ctx context.Context, op Operation) (Operation, error) {
-	if l.Spec == nil || clouds.Driver(l.Spec.Provider).Account == nil || !l.State.Exists() {
+	if !l.inAccount() {
 		return op, nil
 	}
-	state, err := l.read(ctx)
+	state, err := readSaved(ctx, l.State)
 	if err != nil || !slices.ContainsFunc(state.resources, func(r driver.Resource) bool { return engine.IsExtra(r.Name) }) {
 		return op, err
 	}
@@ -183,7 +190,7 @@ func (l Leftovers) Tags(ctx context.Context) (t Tags) {
 		if clouds.Driver(c.Name).Sweeper == nil || l.Spec != nil && l.Spec.Provider != c.Name {
 			continue
 		}
-		state, _ := l.read(ctx) // the engine reports a state that it cannot read
+		state, _ := readSaved(ctx, l.State) // the engine reports a state that it cannot read
 		if token := state.token(c.Name); l.Spec != nil || token != "" {
 			t.cloud = l.Sweeper(c.Name, cmp.Or(token, l.Token))
 		} else if !state.uses(c.Name) {

@@ -23,10 +23,15 @@ func checkLoginProvider(ctx context.Context, spec *stacks.Spec) error {
 	return nil
 }
 
-// checkLogin is checkLoginProvider for a deployment of the whole spec. It also needs the client secret, which only an update stores.
-func (d Deploy) checkLogin(ctx context.Context) error {
+// checkSettings refuses a deployment of the whole spec whose alarms or login need an update first.
+func (d Deploy) checkSettings(ctx context.Context) error {
 	if len(d.Services.Only) > 0 {
 		return nil
+	}
+	for _, name := range d.Spec.AlarmSecrets() {
+		if err := d.checkSecret("devctl:alarms", name); err != nil {
+			return err
+		}
 	}
 	if err := d.checkIssuerPort(ctx); err != nil {
 		return err
@@ -36,12 +41,11 @@ func (d Deploy) checkLogin(ctx context.Context) error {
 	}
 	host := d.Spec.ConsoleHost()
 	if _, known := d.Outputs.Records[host]; host != "" && !known && api.Platform(d.Spec.Provider).Cloud() {
-		return WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: %s is new", d.Spec.Stack, api.SettingConsoleHost),
+		return WithNext(d.refusal("%s is new", api.SettingConsoleHost),
 			"%s opens the firewall for it, and looks after its DNS record", "up")
 	}
-	if d.Spec.LoginIssuer() != "" && d.Outputs.Secrets[api.SecretLoginClient] == "" {
-		return WithNext(fmt.Errorf("deploy on stack %q, nothing was changed: devctl:login needs the secret %s, which is not in the stack's state yet", d.Spec.Stack, api.SecretLoginClient),
-			"%s, and then %s", "secrets set "+api.SecretLoginClient, "up")
+	if d.Spec.LoginIssuer() != "" {
+		return d.checkSecret("devctl:login", api.SecretLoginClient)
 	}
 	return nil
 }
@@ -56,6 +60,6 @@ func (d Deploy) checkIssuerPort(ctx context.Context) error {
 	if err != nil || now.Deployment == nil || port == login.IssuerPort(login.SiteOf(*now.Deployment).Provider.Issuer) {
 		return err
 	}
-	err = fmt.Errorf("deploy on stack %q, nothing was changed: %s has a new port", d.Spec.Stack, login.SettingIssuer)
+	err = d.refusal("%s has a new port", login.SettingIssuer)
 	return WithNext(err, "%s opens the firewall for it", "up")
 }

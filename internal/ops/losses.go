@@ -308,17 +308,17 @@ func (s Stack) checkNoVolumes(ctx context.Context, spec *stacks.Spec) error {
 
 // checkDisksUnused refuses to lose a disk that has volumes. No other node has their data.
 func (s Stack) checkDisksUnused(ctx context.Context, losses []Loss) error {
-	for _, l := range losses {
-		node, isDisk := strings.CutPrefix(l.Name, api.DiskPrefix)
-		if !isDisk {
-			continue
-		}
-		volumes, err := s.Volumes(ctx, nil)
+	disks := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return !strings.HasPrefix(l.Name, api.DiskPrefix) })
+	var nodes []string
+	for _, l := range disks {
+		nodes = append(nodes, strings.TrimPrefix(l.Name, api.DiskPrefix))
+	}
+	for i, l := range disks {
+		all, err := s.Volumes(ctx, nil)
 		if err != nil {
 			return fmt.Errorf("%s %s, nothing was changed: %w", l.Action, l.Name, err)
 		}
-		if i := slices.IndexFunc(volumes.All, func(v Volume) bool { return v.Node == node && !v.survives(losses) && !volumes.clonable(v, losses) }); i >= 0 {
-			name := volumes.All[i].Name
+		if name := all.LostOn(nodes[i], nodes); name != "" {
 			return WithNext(fmt.Errorf("%s %s, nothing was changed: it contains volume %s", l.Action, l.Name, name),
 				"%s saves it, and %s deletes it", "volume backup "+name+" FILE", "volume rm "+name)
 		}

@@ -30,7 +30,7 @@ func nameCopies(ctx context.Context, s *compose.Service) error {
 	return nil
 }
 
-// imageVolumes gives services a volume for each VOLUME of their images.
+// imageVolumes gives services what their images declare: ports, a health check and volumes.
 type imageVolumes struct {
 	spec    *stacks.Spec
 	running *api.Deployment            // may be nil
@@ -38,7 +38,7 @@ type imageVolumes struct {
 	build   func(images.Service) error // nil: no image is built
 }
 
-// add changes the services. It returns what the user should know, one sentence each.
+// add gives services a volume for each VOLUME of their images. It returns what the user should know, one sentence each.
 func (v imageVolumes) add(ctx context.Context, services []api.Service, sources []images.Service) (notes []string, _ error) {
 	for i := range services {
 		s := &services[i]
@@ -124,4 +124,20 @@ func mountsAt(s api.Service, folder string) bool {
 	}
 	return slices.ContainsFunc(s.Tmpfs, is) || slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return is(v.Target) }) ||
 		slices.ContainsFunc(s.Files, func(f api.File) bool { return is(f.Path) })
+}
+
+// Apply changes the services. It returns what the user should know, one sentence each.
+func (v imageVolumes) Apply(ctx context.Context, services []api.Service, sources []images.Service) ([]string, error) {
+	guessed, err := v.expose(ctx, services, sources)
+	if err != nil {
+		return nil, err
+	}
+	if err := inheritChecks(services, sources, v.running, v.storedChecks(ctx)); err != nil {
+		return nil, err
+	}
+	notes, err := v.add(ctx, services, sources)
+	if len(guessed) > 0 {
+		notes = append(notes, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
+	}
+	return notes, err
 }

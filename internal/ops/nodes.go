@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -32,13 +31,11 @@ func Outdated(nodes []api.NodeStatus) []string {
 
 // OutdatedText says which nodes are outdated.
 func OutdatedText(names []string) string {
-	nodes := "1 node runs"
-	if len(names) > 1 {
-		nodes = fmt.Sprintf("%d nodes run", len(names))
-	}
+	nodes := Count(len(names), "node runs", "nodes run")
 	return nodes + " an older machine configuration than the stack's: " + strings.Join(names, ", ")
 }
 
+// namesOf returns the names of the nodes that fit.
 func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 	var names []string
 	for _, n := range nodes {

@@ -196,7 +196,7 @@ func (u Updates) coreOS(ctx context.Context) (value string, p images.Package, er
 }
 
 // Newer returns the images of the running services that a deployment with Pull would replace, and what it cannot compare.
-func (own Services) Newer(ctx context.Context, spec *stacks.Spec, controllers Controllers) (newer []pins.Newer, unknowns []string, _ error) {
+func (own Services) Newer(ctx context.Context, spec *stacks.Spec, controllers Observer) (newer []pins.Newer, unknowns []string, _ error) {
 	now, err := ask(ctx, controllers.Services)
 	if err != nil || now.Deployment == nil {
 		return nil, nil, err

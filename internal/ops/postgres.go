@@ -44,12 +44,12 @@ func (own Services) ForImages(spec *stacks.Spec) *stacks.Spec {
 }
 
 // clonable reports whether a volume is a copy of a PostgreSQL server whose other copies are all in sync, and keep their disks.
-func (all Volumes) clonable(v Volume, losses []Loss) bool {
+func clonable(now api.Assigned, volume, node string, leaving []string) bool {
 	atRisk := func(c api.PostgresCopy) bool {
-		return c.Node != v.Node && (!c.InSync() || slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == api.DiskPrefix+c.Node }))
+		return c.Node != node && (!c.InSync() || slices.Contains(leaving, c.Node))
 	}
-	return slices.ContainsFunc(all.now.Postgres, func(s api.PostgresServer) bool {
-		return s.Owns(v.Name) && len(s.Copies) > 1 && !slices.ContainsFunc(s.Copies, atRisk)
+	return slices.ContainsFunc(now.Postgres, func(s api.PostgresServer) bool {
+		return s.Owns(volume) && len(s.Copies) > 1 && !slices.ContainsFunc(s.Copies, atRisk)
 	})
 }
 
@@ -66,11 +66,9 @@ func (s Stack) awaitPostgres(ctx context.Context, name, until string, timeout ti
 			last = problem
 		}
 		s.Show.Wait(name + " (" + last + ")")
-		select {
-		case <-limited.Done():
+		if !s.Pause(limited, pollEvery) {
 			err := errors.Join(ctx.Err(), fmt.Errorf("wait until PostgreSQL server %s %s: %s", name, until, last))
 			return WithNext(err, "the stack continues by itself: %s shows the state, and %s why", "status", "logs "+api.PostgresServer{Name: name}.Service())
-		case <-s.After(pollEvery):
 		}
 	}
 }

@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,14 +16,6 @@ import (
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/stacks"
 )
-
-// PostgresArchives is the part of the controllers' API for the backups of PostgreSQL.
-type PostgresArchives interface {
-	PostgresRanges(ctx context.Context, server string) ([]api.PostgresRange, error)
-	MarkPostgres(ctx context.Context, server string) (time.Time, error)
-	PostgresBase(ctx context.Context, server string) (io.ReadCloser, error)
-	RestorePostgres(ctx context.Context, open func() (io.ReadCloser, error)) error
-}
 
 // RunsPostgres reports whether the spec or the services ask for PostgreSQL.
 func (own Services) RunsPostgres(spec *stacks.Spec) bool {
@@ -200,7 +191,7 @@ func (s Stack) ReplacePostgres(ctx context.Context, from Stored, keys BackupKeys
 func (s Stack) fillPostgres(ctx context.Context, from Stored, keys BackupKeys) error {
 	for _, p := range from.Postgres {
 		err := s.RestorePostgres(ctx, from.postgresRestore(p), keys)
-		if refusal, refused := errors.AsType[*api.Error](err); refused && refusal.Status == http.StatusPreconditionFailed {
+		if Refused(err, http.StatusPreconditionFailed) {
 			err = s.awaitRestored(ctx, p.Server)
 		}
 		if err != nil && slices.Contains(from.caughtUp, p) {

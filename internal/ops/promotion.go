@@ -25,7 +25,7 @@ type Promotion struct {
 }
 
 // NewPromotion asks the stack of the spec from which images it runs. buckets has the credentials of that stack.
-func NewPromotion(ctx context.Context, from, to *stacks.Spec, controllers Controllers, buckets Buckets) (*Promotion, error) {
+func NewPromotion(ctx context.Context, from, to *stacks.Spec, controllers Observer, buckets Buckets) (*Promotion, error) {
 	if theirs, ours := Architecture(from.Provider), Architecture(to.Provider); theirs != ours {
 		return nil, fmt.Errorf("its images are for %s, and stack %q needs %s", theirs, to.Stack, ours)
 	}
@@ -79,11 +79,12 @@ type promotingStore struct {
 	from, to stackImages
 }
 
-func (own Services) promoting(spec *stacks.Spec, store ImageStore) promotingStore {
+// Into returns the store for a deployment on the stack of a spec. buckets has the credentials of that stack.
+func (p *Promotion) Into(spec *stacks.Spec, store ImageStore, buckets Buckets) promotingStore {
 	return promotingStore{
 		ImageStore: store,
-		from:       stackImages{own.From.spec, store, bundle.Store{Buckets: own.From.buckets}},
-		to:         stackImages{spec, store, bundle.Store{Buckets: own.Buckets}},
+		from:       stackImages{p.spec, store, bundle.Store{Buckets: p.buckets}},
+		to:         stackImages{spec, store, bundle.Store{Buckets: buckets}},
 	}
 }
 

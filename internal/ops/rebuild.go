@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
+	"devctl/stacks"
 )
 
 // Rebuild brings a lost stack back from a backup. It is a part of a Deploy: the new stack gets its data before its services.
@@ -23,11 +24,8 @@ type Rebuild struct {
 	Timeout time.Duration     // for the data
 }
 
-// waiting returns the deployment of the stack while it waits for its data. r may be nil.
-func (r *Rebuild) waiting(req api.DeployRequest) api.DeployRequest {
-	if r == nil {
-		return req
-	}
+// Waiting implements deploy.Recovery.
+func (r *Rebuild) Waiting(req api.DeployRequest) api.DeployRequest {
 	req.Deployment.Services, req.Deployment.Backups.Recovering = nil, r.From.Name
 	req.Secrets, req.Keep = maps.Clone(req.Secrets), new(0)
 	for _, name := range []string{api.SecretBackupKey, api.SecretSavedServers} { // the state has the others
@@ -39,35 +37,34 @@ func (r *Rebuild) waiting(req api.DeployRequest) api.DeployRequest {
 	return req
 }
 
-// rebuild gives a stack its data, unless it has that already. It returns the request that then starts the services.
-func (d Deploy) rebuild(ctx context.Context, req api.DeployRequest) (api.DeployRequest, error) {
-	now, err := d.running(ctx, d.Stack.API.Assignments)
+// Run gives a stack its data, unless it has that already. It returns the request that then starts the services.
+func (r *Rebuild) Run(ctx context.Context, on Rollout, out *stacks.Outputs, req api.DeployRequest) (api.DeployRequest, error) {
+	now, err := on.running(ctx, on.Stack.API.Assignments)
 	if err != nil {
 		return req, err
 	}
 	if now.Deployment != nil && now.Deployment.Backups.Recovering == "" {
-		d.Stack.Say("Stack %s already runs its services, so its data stays as it is.", d.Spec.Stack)
+		on.Stack.Say("Stack %s already runs its services, so its data stays as it is.", on.Stack.Name)
 		return req, nil
 	}
-	if key := d.Rebuild.Secrets[api.SecretServiceKey]; key != "" && key != d.Outputs.VaultKey() {
-		return req, WithNext(fmt.Errorf("the state of stack %q has other generated secrets than backup %s", d.Spec.Stack, d.Rebuild.From.Name),
+	if key := r.Secrets[api.SecretServiceKey]; key != "" && key != out.VaultKey() {
+		return req, WithNext(fmt.Errorf("the state of stack %q has other generated secrets than backup %s", on.Stack.Name, r.From.Name),
 			"%s removes the empty stack; then run this command again", "destroy")
 	}
 	req.Base = "" // the controllers accept no other deployment meanwhile
-	waiting := d.Rebuild.waiting(req)
-	send := func(ctx context.Context) (api.DeployResponse, error) { return d.Stack.API.Deploy(ctx, waiting) }
-	if _, _, err := d.settle(ctx, send); err != nil {
+	waiting := r.Waiting(req)
+	if _, _, err := on.Send(ctx, waiting); err != nil {
 		return req, err
 	}
-	if err := d.Rebuild.fill(ctx, d.Stack, req.Deployment); err != nil {
+	if err := r.fill(ctx, on.Stack, req.Deployment); err != nil {
 		return req, &NextError{Err: err, Next: "no service has started: run the same command again to continue"}
 	}
-	d.Stack.Show.Start("Letting clients into stack " + d.Spec.Stack)
+	on.Stack.Show.Start("Letting clients into stack " + on.Stack.Name)
 	letClientsIn(&waiting, req) // before the services start, because they are clients too
-	if _, _, err = d.settle(ctx, send); err != nil {
+	if _, _, err = on.Send(ctx, waiting); err != nil {
 		return req, err
 	}
-	d.Stack.Show.Start("Starting the services of stack " + d.Spec.Stack)
+	on.Stack.Show.Start("Starting the services of stack " + on.Stack.Name)
 	req.Recovered = true
 	return req, nil
 }

@@ -76,8 +76,8 @@ func (own Services) OtherProject(stack string) string {
 	return last.Project
 }
 
-// forget deletes the record of a stack's last deployment, if there is one.
-func (own Services) forget(stack string) error {
+// Forget deletes the record of a stack's last deployment, if there is one.
+func (own Services) Forget(stack string) error {
 	file, err := own.Record(stack)
 	if err != nil {
 		return err
@@ -102,15 +102,10 @@ func (own Services) RedeployRecorded(ctx context.Context, spec *stacks.Spec, ref
 	vault.Offline, vault.Deployed = true, last.Secrets
 	services, sources, unreadable := own.render(ctx, spec, own.chooser(spec, nil, last.Deployment), vault)
 	for i := range services {
-		s := &services[i]
-		s.Image = cmp.Or(last.Images[s.Image], s.Image)
-		if usesImagePorts(*s) {
-			keepPorts(s, last.Deployment)
-		}
+		services[i].Image = cmp.Or(last.Images[services[i].Image], services[i].Image)
 	}
-	_ = inheritChecks(services, sources, last.Deployment, unknownChecks) // only its reader could fail
 	if unreadable == nil {
-		_, unreadable = imageVolumes{spec: spec, running: last.Deployment}.add(ctx, services, sources)
+		_, unreadable = imageVolumes{spec: spec, running: last.Deployment}.Apply(ctx, services, sources)
 	}
 	_ = sign(services, spec, out, vault) // without an access key, up creates it
 	if unreadable != nil && last.Deployment != nil {

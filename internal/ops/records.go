@@ -92,7 +92,7 @@ func (z zone) changed() (found []engine.Existing) {
 // ChooseRecords decides which hosts get a DNS record from the stack, and notes it in the spec. These are the hosts in its zone for
 // which nobody else has one. Call it if the spec HasHostsAndZone.
 func (l Leftovers) ChooseRecords(ctx context.Context) error {
-	state, err := l.read(ctx)
+	state, err := readSaved(ctx, l.State)
 	if err != nil {
 		return err
 	}
@@ -139,6 +139,7 @@ func MissingRecords(out *stacks.Outputs) (lines []string) {
 	return lines
 }
 
+// recordOf returns the DNS record of a host, as a line of a zone file.
 func recordOf(host string, out *stacks.Outputs) string { return host + ". A " + out.Endpoint.Address }
 
 // warnOfNewHosts names the hosts that are not among those with a known record. Only up creates records.

@@ -126,7 +126,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 	now, err := ask(ctx, stack.API.Assignments)
 	refusal := &api.Error{}
 	switch {
-	case errors.As(err, &refusal) && refusal.Status == http.StatusNotFound:
+	case Refused(err, http.StatusNotFound):
 		return Redeployment{Unknown: "the controllers run an older devctl"}
 	case errors.As(err, &refusal) && refusal.Status == http.StatusUpgradeRequired:
 		return Redeployment{Unknown: refusal.Message, Incompatible: fmt.Errorf("nothing was changed: %w", refusal)}
@@ -144,16 +144,16 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 		asked, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
 		if field := stack.API.UnknownField(asked, want); field != "" {
-			r.Incompatible = fmt.Errorf("nothing was changed: %w", tooOld(spec, field))
+			r.Incompatible = fmt.Errorf("nothing was changed: %w", tooOld(spec.Stack, spec.Provider, field))
 		}
 	}
 	return r
 }
 
 // tooOld refuses a deployment with a field that a controller does not know.
-func tooOld(spec *stacks.Spec, field string) error {
-	err := fmt.Errorf("a main node of stack %q runs an older devctl, which does not know the setting %q", spec.Stack, field)
-	if clouds.Driver(spec.Provider).Rolls {
+func tooOld(stack, provider, field string) error {
+	err := fmt.Errorf("a main node of stack %q runs an older devctl, which does not know the setting %q", stack, field)
+	if clouds.Driver(provider).Rolls {
 		return WithNext(err, "%s replaces the main nodes first", "up")
 	}
 	return WithNext(err, "remove the setting and run %s, which says how to replace the main nodes. Then add the setting again", "up")

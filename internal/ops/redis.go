@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -16,19 +15,6 @@ import (
 	"devctl/internal/redis"
 	"devctl/stacks"
 )
-
-// Servers is the part of the controllers' API for Redis servers on request.
-type Servers interface {
-	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)
-	ServersNeeding(ctx context.Context, node string) ([]api.RedisServerStatus, error)
-	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
-	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
-	Archive(ctx context.Context, name string) (io.ReadCloser, error)
-	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
-	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
-	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
-	DeleteRedis(ctx context.Context, name string) error
-}
 
 // ServerUser is the user of every Redis server, so that clients can log in with the password alone.
 const ServerUser = "default"
@@ -68,8 +54,7 @@ func (s Stack) ApplyServer(ctx context.Context, action string, change ServerChan
 			waiting += " (" + now.Problem + ")"
 		}
 		s.Show.Wait(waiting)
-		select {
-		case <-limited.Done():
+		if !s.Pause(limited, pollEvery) {
 			err := fmt.Errorf("wait for Redis server %s: it does not answer yet: %s", wanted.Name, cmp.Or(now.Problem, "it starts"))
 			if ctx.Err() != nil {
 				err = errors.Join(ctx.Err(), err)
@@ -78,7 +63,6 @@ func (s Stack) ApplyServer(ctx context.Context, action string, change ServerChan
 				return now, WithNext(err, "it runs, but only addresses in devctl:endpoint.clientCidrs reach it, or those in portCidrs.redisServers if it is set: %s prints its URL", "redis show "+wanted.Name+" --show-secrets")
 			}
 			return now, WithNext(err, "it starts as soon as it can: %s", "redis show "+wanted.Name)
-		case <-s.After(pollEvery):
 		}
 	}
 }
@@ -105,11 +89,9 @@ func (s Stack) DeleteServer(ctx context.Context, server api.RedisServer, timeout
 			return nil
 		}
 		s.Show.Wait("its nodes to delete the data")
-		select {
-		case <-limited.Done():
+		if !s.Pause(limited, pollEvery) {
 			err := errors.Join(ctx.Err(), fmt.Errorf("wait for Redis server %s: its data is not deleted yet", server.Name))
 			return WithNext(err, "the deletion continues, and %s shows nodes that do not respond", "status")
-		case <-s.After(pollEvery):
 		}
 	}
 }
@@ -177,10 +159,7 @@ func (u Update) removeShards(ctx context.Context, d Deploy) error {
 		fewer.Redis.Shards, fewer.Redis.MaxMemory = want.Shards, int64(want.MaxMemory)
 		fewer.Balancer.Shards = min(fewer.Balancer.Shards, want.Shards)
 		s.Show.Start(fmt.Sprintf("Changing Redis from %d to %d shards", api.AssignedShards(u.ran.Assignments), want.Shards))
-		_, _, err = d.settle(ctx, func(ctx context.Context) (api.DeployResponse, error) {
-			return s.API.Deploy(ctx, api.DeployRequest{Deployment: fewer, Base: now.Deployed})
-		})
-		if err != nil {
+		if _, _, err := d.Send(ctx, api.DeployRequest{Deployment: fewer, Base: now.Deployed}); err != nil {
 			return fmt.Errorf("remove Redis shards, no machine was changed: %w", err)
 		}
 		return nil
@@ -205,9 +184,9 @@ func slotsMoved(before, after api.Status) bool {
 }
 
 // checkCopies refuses a rotation that would lose the data of the Redis Cluster.
-func (r Rotation) checkCopies() error {
-	if r.Spec.Redis.Shards > 0 && r.Spec.Redis.Replicas == 0 {
-		return WithNext(fmt.Errorf("replace the CA of stack %q: this replaces all machines, and Redis has no replicas to keep its data", r.Spec.Stack),
+func checkCopies(spec *stacks.Spec) error {
+	if spec.Redis.Shards > 0 && spec.Redis.Replicas == 0 {
+		return WithNext(fmt.Errorf("replace the CA of stack %q: this replaces all machines, and Redis has no replicas to keep its data", spec.Stack),
 			"set devctl:redis.replicas above 0, then run %s again", "ca rotate")
 	}
 	return nil

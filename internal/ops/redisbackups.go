@@ -71,8 +71,7 @@ func (r *restoring) sendShards(ctx context.Context, open backup.Opener) error {
 		s.Show.Wait(api.BackupTask{Keys: req.Before, Of: req.Keys}.Progress())
 		req.Last = shard == len(info.Shards)-1
 		if err := s.API.Keys(ctx, req, func() (io.ReadCloser, error) { return open(shard) }); err != nil {
-			refusal, refused := errors.AsType[*api.Error](err)
-			return r.afterShards(err, !refused || refusal.Status != http.StatusConflict)
+			return r.afterShards(err, !Refused(err, http.StatusConflict))
 		}
 		req.Before += file.Keys
 	}
@@ -99,12 +98,12 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 		if err == nil {
 			err = r.stack.API.RestoreServer(ctx, r.From.Name, one.SavedServer, open)
 		}
-		switch refusal, refused := errors.AsType[*api.Error](err); {
+		switch {
 		case err == nil:
 			r.stack.Show.Done("Restored " + part.String())
 			r.done.Keys += one.Keys
 			r.done.Servers++
-		case !r.Named && refused && refusal.Status == http.StatusPreconditionFailed:
+		case !r.Named && Refused(err, http.StatusPreconditionFailed):
 			r.stack.Show.Done("Skipped " + part.String() + ", which is not empty")
 		default:
 			errs, failed = append(errs, err), append(failed, part)

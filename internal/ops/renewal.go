@@ -98,26 +98,12 @@ func checkOnlyMachines(planned []engine.Event, last *stacks.Outputs) error {
 
 // deployAddresses changes only the addresses of nodes in the running deployment. New machines cannot join before that.
 func (s Stack) deployAddresses(ctx context.Context, addresses map[string]string) error {
-	var refused error
-	for base := ""; ; {
-		now, err := s.API.Assignments(ctx)
-		if err != nil || now.Deployment == nil {
-			return err
-		}
-		if refused != nil && now.Deployed == base { // no other deployment has come between
-			return refused
-		}
-		d := *now.Deployment
-		d.Nodes = slices.Clone(d.Nodes)
-		for i, n := range d.Nodes {
+	_, err := s.Amend(ctx, func(d *api.Deployment) bool {
+		before := slices.Clone(d.Nodes)
+		for i, n := range before {
 			d.Nodes[i].Address = cmp.Or(addresses[n.Name], n.Address)
 		}
-		if slices.Equal(d.Nodes, now.Deployment.Nodes) {
-			return nil
-		}
-		base = now.Deployed
-		if _, refused = s.API.Deploy(ctx, api.DeployRequest{Deployment: d, Base: base}); refused == nil {
-			return nil
-		}
-	}
+		return !slices.Equal(d.Nodes, before)
+	})
+	return err
 }

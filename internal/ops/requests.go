@@ -44,10 +44,7 @@ func (s Stack) Scale(ctx context.Context, cloud facts.Cloud, count int, timeout 
 	if err != nil {
 		return err
 	}
-	workers := fmt.Sprintf("%d workers", count)
-	if count == 1 {
-		workers = "1 worker"
-	}
+	workers := Count(count, "worker", "workers")
 	if answer.Minimum {
 		workers = "at least " + workers
 		s.Say("The workers follow the load, so this number is their minimum until you scale again.")
@@ -106,10 +103,7 @@ func (s Stack) hold(ctx context.Context, name string) (api.Assignment, error) {
 		if polls == healTell {
 			s.Say("%s waits for its image, the services that it depends on, or an earlier command", name)
 		}
-		select {
-		case <-ctx.Done(): // the next request fails
-		case <-s.After(pollEvery):
-		}
+		s.Pause(ctx, pollEvery) // if ctx ends, the next request fails
 	}
 }
 
@@ -137,10 +131,8 @@ func (s Stack) Run(ctx context.Context, name string) error {
 				s.Show.Wait(cmp.Or(now.Running.Node, "a worker"))
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !s.Pause(ctx, pollEvery) {
 			return WithNext(ctx.Err(), name+" continues: %s shows its output", "logs "+name+" -f")
-		case <-s.After(pollEvery):
 		}
 	}
 }

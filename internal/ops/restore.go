@@ -20,12 +20,11 @@ import (
 	"devctl/internal/etcd/snapshot/amend"
 )
 
-const (
-	saveTimeout = 5 * time.Minute // for the transfer of a snapshot to this machine
-	// recoverTimeout is how long all nodes have to report again.
-	recoverTimeout = 5 * time.Minute
-	pollEvery      = 100 * time.Millisecond
-)
+// saveTimeout limits the transfer of a snapshot to this machine.
+const saveTimeout = 5 * time.Minute
+
+// recoverTimeout is how long all nodes have to report again.
+const recoverTimeout = 5 * time.Minute
 
 // CheckRestore refuses a restore that cannot work. force is the stack whose running main nodes may be deleted, or empty.
 func (s Snapshots) CheckRestore(force string) error {
@@ -264,14 +263,12 @@ func (s Stack) waitRecovered(ctx context.Context, mains int, seen func(api.Statu
 			}
 			seen(st)
 		}
-		select {
-		case <-limited.Done():
+		if !s.Pause(limited, pollEvery) {
 			if ctx.Err() != nil {
 				return last, WithNext(ctx.Err(), "the main nodes are back: %s shows the progress of the other nodes", "status --watch")
 			}
 			return last, WithNext(fmt.Errorf("the main nodes are back, but after %s stack %q is not healthy:%s", recoverTimeout, s.Name, problems(last)),
 				"%s shows more", "status")
-		case <-s.After(pollEvery):
 		}
 	}
 }

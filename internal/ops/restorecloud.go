@@ -204,7 +204,7 @@ func MachineInSlot(slots driver.Slots) func(context.Context, api.Identity) (stri
 
 // MachineInState is CloudMains.Machine on a cloud whose machines are resources with the names of their nodes.
 func MachineInState(ctx context.Context, state State) (func(context.Context, api.Identity) (string, error), error) {
-	known, err := Leftovers{State: state}.read(ctx)
+	known, err := readSaved(ctx, state)
 	return func(_ context.Context, node api.Identity) (string, error) {
 		at := slices.IndexFunc(known.resources, func(r driver.Resource) bool { return r.Name == node.Name })
 		if at < 0 {

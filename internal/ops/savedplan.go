@@ -57,7 +57,7 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 	f := planfile.File{
 		Project: p.Project, Stack: p.Spec.Stack, Created: p.Now().UTC(), Source: planfile.Live,
 		Spec: values, Program: programBasis(p.Images), Secrets: map[string]string{}, State: map[string]planfile.Resource{},
-		Operations: operations(found.Events, found.Placeholders), Services: p.serviceDigests(ctx, basis.Key),
+		Operations: operations(found.Events, found.Placeholders), Services: p.Services.serviceDigests(ctx, p.Spec, basis.Key),
 		// A new stack has no key yet, so its secrets get other names in each preview.
 		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded,
 	}
@@ -69,7 +69,7 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 	}
 	for name, value := range basis.Secrets {
 		if name, imported := strings.CutPrefix(name, stacks.SecretNamespace+":"); imported {
-			f.Secrets[name] = secretDigest(basis.Key, value)
+			f.Secrets[name] = planfile.SecretDigest(basis.Key, value)
 		}
 	}
 	for _, r := range basis.Resources {
@@ -77,7 +77,7 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 		for name, property := range r.Properties {
 			digests[name] = planfile.Digest(property.Value)
 			if property.Secret {
-				digests[name] = secretDigest(basis.Key, property.Value)
+				digests[name] = planfile.SecretDigest(basis.Key, property.Value)
 			}
 		}
 		f.State[r.URN] = planfile.Resource{Label: resources.Noun(r.Type, r.Name), Properties: digests}
@@ -91,11 +91,11 @@ func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, erro
 
 // serviceDigests returns a digest of each service in the Compose files, or nil if this machine cannot read them. It runs no commands
 // for secrets. Without a key, the digests do not depend on secrets or on the content of files.
-func (p Previewer) serviceDigests(ctx context.Context, key string) map[string]string {
+func (own Services) serviceDigests(ctx context.Context, spec *stacks.Spec, key string) map[string]string {
 	vault := &compose.Vault{Offline: true, HideFiles: true, Hash: func(text string) (string, error) {
-		return api.ServiceHash(nil, secretDigest(key, text)), nil
+		return api.ServiceHash(nil, planfile.SecretDigest(key, text)), nil
 	}}
-	services, err := p.Services.Render(ctx, p.Spec, vault)
+	services, err := own.Render(ctx, spec, vault)
 	if err != nil || len(vault.Missing) > 0 {
 		return nil
 	}
@@ -104,15 +104,6 @@ func (p Previewer) serviceDigests(ctx context.Context, key string) map[string]st
 		digests[s.Name] = planfile.Digest(s)
 	}
 	return digests
-}
-
-// secretDigest returns a digest that only the key's owner can compare. Without a key it only says that there is a
-// value.
-func secretDigest(key string, value any) string {
-	if key == "" {
-		return "set"
-	}
-	return planfile.Keyed([]byte(key), value)
 }
 
 // programBasis returns the versions and images that a plan was computed with.

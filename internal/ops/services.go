@@ -34,7 +34,7 @@ type Services struct {
 	// Record returns the file in which this machine keeps its last deployment of a stack.
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
-	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
+	Buckets Buckets
 	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
 	Pull bool
 	// From is the stack whose images the services get, or nil.
@@ -218,7 +218,7 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 	chooser.Preview = false
 	services, sources, err := own.render(ctx, spec, chooser, vault)
 	if err == nil && own.From != nil {
-		promoting := own.promoting(spec, store)
+		promoting := own.From.Into(spec, store, own.Buckets)
 		store, err = promoting, promoting.rename(ctx, services, sources)
 	}
 	if vault.Environment != "" {
@@ -230,35 +230,33 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 	if err == nil {
 		err = check(services)
 	}
-	log := func(line string) { stack.Say("%s", line) }
-	if err == nil {
-		err = expose(ctx, store, services, sources, func(s *api.Service, image images.Service) (bool, error) {
-			err := store.MakeImage(ctx, image, log)
-			if err != nil && keepPorts(s, before.Deployment) { // only the stack has the image
-				return false, ctx.Err()
-			}
-			return true, err
-		})
-	}
-	if err == nil {
-		fetch := func(image images.Service) error { return store.MakeImage(ctx, image, log) }
-		err = inheritChecks(services, sources, before.Deployment, storedChecks(ctx, store, fetch))
-	}
-	if err == nil {
-		var notes []string
-		build := func(image images.Service) error { return store.MakeImage(ctx, image, log) }
-		notes, err = imageVolumes{spec, before.Deployment, store, build}.add(ctx, services, sources)
-		for _, note := range notes {
-			log(note)
-		}
-	}
-	if err == nil {
-		err = checkWatchers(ctx, store, services, sources, before.Deployment, log)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
-	warnOfServers(ctx, store, services, log)
+	build := func(image images.Service) error { return store.MakeImage(ctx, image, d.log) }
+	inherited := imageVolumes{spec: spec, running: before.Deployment, store: store, build: build}
+	notes, err := inherited.Apply(ctx, services, sources)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, note := range notes {
+		d.log(note)
+	}
+	if err := inherited.checkWatchers(ctx, services, sources); err != nil {
+		return nil, nil, err
+	}
+	warnOfServers(ctx, store, services, d.log)
+	used := func() ([]string, error) { // another user may deploy while images are built
+		now, err := d.running(ctx, running)
+		return imagesOf(now), err
+	}
+	return services, sources, d.ship(ctx, store, sources, used, vault.Hash != nil)
+}
+
+func (d Deploy) log(line string) { d.Stack.Say("%s", line) }
+
+// ship puts images where the nodes get them. used returns those that the stack needs already.
+func (d Deploy) ship(ctx context.Context, store ImageStore, sources []images.Service, used func() ([]string, error), operator bool) error {
 	var wanted []images.Service
 	for _, s := range sources {
 		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
@@ -268,22 +266,18 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 			wanted = append(wanted, *s.Mounted)
 		}
 	}
-	used := func() ([]string, error) { // another user may deploy while images are built
-		now, err := d.running(ctx, running)
-		return imagesOf(now), err
-	}
-	if clouds.Driver(spec.Provider).HostImages {
-		return services, sources, store.ProvideServices(ctx, spec.Stack, d.Images, wanted, used, log)
+	if clouds.Driver(d.Spec.Provider).HostImages {
+		return store.ProvideServices(ctx, d.Spec.Stack, d.Images, wanted, used, d.log)
 	}
 	// An operator may have no rights in the bucket. An admin checks all images: one may be deleted, or have an old signature.
-	if vault.Hash != nil {
+	if operator {
 		refs, err := used()
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
 		wanted = slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(refs, s.Ref) })
 	}
-	return services, sources, d.upload(ctx, store, wanted, log)
+	return d.upload(ctx, store, wanted)
 }
 
 // imagesOf returns the images of the services that run, that will, or that may have to run again.
@@ -304,18 +298,18 @@ func imagesOf(now api.Assigned) (refs []string) {
 }
 
 // checkWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.
-func checkWatchers(ctx context.Context, store ImageStore, services []api.Service, sources []images.Service, running *api.Deployment, log func(string)) error {
+func (v imageVolumes) checkWatchers(ctx context.Context, services []api.Service, sources []images.Service) error {
 	needsEntrypoint := func(s api.Service) bool {
 		return s.Trigger != nil && len(s.Trigger.Watches) > 0 && len(s.Command)+len(s.Entrypoint) == 0
 	}
 	for i, s := range services {
-		if old := running.Service(s.Name); !needsEntrypoint(s) || old != nil && old.Image == s.Image && needsEntrypoint(*old) {
+		if old := v.running.Service(s.Name); !needsEntrypoint(s) || old != nil && old.Image == s.Image && needsEntrypoint(*old) {
 			continue
 		}
-		if err := store.MakeImage(ctx, sources[i], log); err != nil {
+		if err := v.build(sources[i]); err != nil {
 			return err
 		}
-		entrypoint, err := store.ImageEntrypoint(ctx, s.Image)
+		entrypoint, err := v.store.ImageEntrypoint(ctx, s.Image)
 		if err != nil {
 			return err
 		}
@@ -329,17 +323,20 @@ func checkWatchers(ctx context.Context, store ImageStore, services []api.Service
 
 // checkPorts checks that the cloud's firewall lets clients use the published ports. Only up changes the firewall.
 func checkPorts(spec *stacks.Spec, services []api.Service, out *stacks.Outputs) error {
+	if clouds.Driver(spec.Provider).OpenPorts {
+		return nil
+	}
 	for _, s := range services {
-		if !clouds.Driver(spec.Provider).OpenPorts && len(s.Sites) > 0 && len(out.Records) == 0 {
+		if len(s.Sites) > 0 && len(out.Records) == 0 {
 			return WithNext(fmt.Errorf("deploy service %s: the firewall does not let clients reach hosts yet", s.Name), "%s opens their ports", "up")
 		}
 		for _, p := range s.UDP {
-			if !clouds.Driver(spec.Provider).OpenPorts && (!out.UsesUDP || p.Published > 0 && !slices.Contains(out.PublishedUDP, p.Published)) {
+			if !out.UsesUDP || p.Published > 0 && !slices.Contains(out.PublishedUDP, p.Published) {
 				return WithNext(fmt.Errorf("deploy service %s: the firewall still blocks its port %d/udp", s.Name, cmp.Or(p.Published, p.Target)), "%s opens it", "up")
 			}
 		}
 		for _, p := range s.Ports {
-			if !clouds.Driver(spec.Provider).OpenPorts && p.Published > 0 && !slices.Contains(out.Published, p.Published) {
+			if p.Published > 0 && !slices.Contains(out.Published, p.Published) {
 				return WithNext(fmt.Errorf("deploy service %s: the firewall does not let clients use its port %d yet", s.Name, p.Published), "%s opens it", "up")
 			}
 		}
@@ -407,7 +404,7 @@ func sign(services []api.Service, spec *stacks.Spec, out *stacks.Outputs, vault 
 }
 
 // upload uploads the images that are not in the stack's bucket yet. Workers download them from there.
-func (d Deploy) upload(ctx context.Context, store ImageStore, wanted []images.Service, log func(string)) error {
+func (d Deploy) upload(ctx context.Context, store ImageStore, wanted []images.Service) error {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -435,7 +432,7 @@ func (d Deploy) upload(ctx context.Context, store ImageStore, wanted []images.Se
 			},
 			Buckets: own.Buckets, Sign: signer,
 		}
-		if err := upload(&bundles, ctx, bundleOf(spec, image.Ref), image.Ref, log); err != nil {
+		if err := upload(&bundles, ctx, bundleOf(spec, image.Ref), image.Ref, d.log); err != nil {
 			return fmt.Errorf("%w: %w", errUpload, err)
 		}
 	}
@@ -464,31 +461,15 @@ func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compo
 	services, sources, err := own.render(ctx, spec, chooser, vault)
 	vault.AssumeUnchanged(services, chooser.Running)
 	if err == nil && own.From != nil && running != nil {
-		err = own.promoting(spec, store).rename(ctx, services, sources)
+		err = own.From.Into(spec, store, own.Buckets).rename(ctx, services, sources)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := inheritChecks(services, sources, running, storedChecks(ctx, store, nil)); err != nil {
-		return nil, nil, err
-	}
-	notes, err := imageVolumes{spec: spec, running: running, store: store}.add(ctx, services, sources)
+	notes, err := imageVolumes{spec: spec, running: running, store: store}.Apply(ctx, services, sources)
 	if err != nil {
 		return nil, nil, err
 	}
-	unknowns = append(chooser.Warnings, notes...)
-	var guessed []string
-	err = expose(ctx, store, services, sources, func(s *api.Service, _ images.Service) (bool, error) {
-		if !keepPorts(s, running) {
-			guessed = append(guessed, s.Name)
-		}
-		return false, nil
-	})
-	if len(guessed) > 0 {
-		unknowns = append(unknowns, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
-	}
-	if err == nil {
-		services, err = own.withOthers(services, running, vault)
-	}
-	return services, unknowns, err
+	services, err = own.withOthers(services, running, vault)
+	return services, append(chooser.Warnings, notes...), err
 }

@@ -3,53 +3,18 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"devctl/api"
-	"devctl/internal/image/bundle"
 	"devctl/internal/kinds"
 )
-
-// Controllers is the part of the controllers' API that operations use.
-type Controllers interface {
-	Servers
-	Databases
-	PostgresArchives
-	Controls
-	EnvironmentAPI
-	bundle.Controllers
-	Status(ctx context.Context) (api.Status, error)
-	Assignments(ctx context.Context) (api.Assigned, error)
-	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)
-	UnknownField(ctx context.Context, d api.Deployment) string
-	Services(ctx context.Context) (api.Assigned, error)
-	DeployServices(ctx context.Context, req api.ServicesRequest) (api.DeployResponse, error)
-	Hash(ctx context.Context, text string) (string, error)
-	Events(ctx context.Context, after int64, f func(api.Event) error) error
-	Workers(ctx context.Context, req api.WorkersRequest) (api.WorkersResponse, error)
-	Drain(ctx context.Context, req api.DrainRequest) (api.DrainResponse, error)
-	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
-	Volume(ctx context.Context, req api.VolumeRequest) error
-	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
-	MoveVolumes(ctx context.Context, req api.MoveRequest) error
-	BackupSecrets(ctx context.Context) (*api.SealedSecrets, error)
-	BackupKey(ctx context.Context) (string, error)
-	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
-	Backup(ctx context.Context) (api.BackupTask, error)
-	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
-	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
-	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
-	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
-	ChaosPlan(ctx context.Context) (api.ChaosPlan, error)
-	StartFault(ctx context.Context, req api.FaultRequest) (api.Fault, error)
-	Close()
-}
 
 // Progress shows the steps of an operation.
 type Progress interface {
@@ -81,22 +46,22 @@ func (s Stack) Status(ctx context.Context) (api.Status, error) {
 // answerTimeout is how long the controllers have to answer a question that a command can do without, or that it repeats.
 const answerTimeout = 10 * time.Second
 
-// ask asks such a question.
+// ask asks a question within AnswerTimeout.
 func ask[T any](ctx context.Context, question func(context.Context) (T, error)) (T, error) {
 	asked, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	return question(asked)
 }
 
+// The pace of waits.
 const (
-	healTimeout = 5 * time.Minute
+	healTimeout = 5 * time.Minute // for a stack to repair itself
 	healPoll    = time.Second
-	healTell    = 10 // polls before a wait says what is missing
-
-	problemWidth = 160
+	pollEvery   = 100 * time.Millisecond // for changes that take a moment
+	healTell    = 10                     // polls before a wait says what is missing
 )
 
-// wait waits for a condition of the stack.
+// wait is a state of the stack to wait for.
 type wait struct {
 	who     string // who needs it: a node, or a task
 	until   string // the condition, in words
@@ -143,15 +108,13 @@ func (s Stack) wait(ctx context.Context, w wait) (last api.Status, err error) {
 		default:
 			return last, err
 		}
-		select {
-		case <-limited.Done():
-		case <-s.After(healPoll):
-		}
+		s.Pause(limited, healPoll)
 	}
 }
 
 // problems lists the problems of a stack, one per line and without their logs.
 func problems(st api.Status) string {
+	const problemWidth = 160
 	var b strings.Builder
 	for _, problem := range st.Problems {
 		line := []rune(strings.ReplaceAll(problem, "\n", " "))
@@ -245,4 +208,39 @@ func nodeOf(st api.Status, name string) (api.NodeStatus, bool) {
 		return api.NodeStatus{}, false
 	}
 	return st.Nodes[i], true
+}
+
+// Pause waits between two polls. It reports whether the time has passed before ctx ended.
+func (s Stack) Pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-s.After(d):
+		return true
+	}
+}
+
+// Amend deploys the running deployment with a change, which reports whether it has changed anything. If another user
+// deploys at the same moment, it starts again from that deployment. It returns the new revision, or "" if it sent none.
+func (s Stack) Amend(ctx context.Context, change func(*api.Deployment) bool) (revision string, err error) {
+	var refused error
+	for base := ""; ; {
+		now, err := s.API.Assignments(ctx)
+		if err != nil || now.Deployment == nil {
+			return "", cmp.Or(refused, err)
+		}
+		if refused != nil && now.Deployed == base { // the conflict has another reason
+			return "", refused
+		}
+		d := *now.Deployment
+		d.Nodes, d.Spares = slices.Clone(d.Nodes), slices.Clone(d.Spares)
+		if !change(&d) {
+			return "", nil
+		}
+		deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: d, Base: now.Deployed})
+		if !Refused(err, http.StatusConflict) {
+			return deployed.Revision, err
+		}
+		base, refused = now.Deployed, err
+	}
 }

@@ -21,7 +21,7 @@ func (l Leftovers) strays(ctx context.Context) (found []driver.Stray, cloud driv
 	if l.Spec == nil || clouds.Driver(l.Spec.Provider).Sweeper == nil || !l.State.Exists() {
 		return nil, nil, nil
 	}
-	state, err := l.read(ctx)
+	state, err := readSaved(ctx, l.State)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -35,6 +35,7 @@ func (u Update) takeOver(ctx context.Context) {
 	}
 }
 
+// takeOver tells the controllers that a command replaces or deletes the machines of these nodes.
 func (s Stack) takeOver(ctx context.Context, nodes []string) error {
 	st, err := ask(ctx, s.API.Status)
 	if ids := machinesOf(st, nodes); err == nil && len(ids) > 0 {

@@ -318,5 +318,9 @@ func (u Update) handOver(ctx context.Context, d Deploy, out *stacks.Outputs) {
 	defer s.API.Close()
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout) // a machine may need minutes to boot
 	defer cancel()
-	_, _ = s.API.Deploy(ctx, d.Rebuild.waiting(api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), out), Secrets: out.Secrets}))
+	req := api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), out), Secrets: out.Secrets}
+	if d.Recovery != nil {
+		req = d.Recovery.Waiting(req)
+	}
+	_, _ = s.API.Deploy(ctx, req)
 }

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +62,11 @@ func (v Volumes) PlanMove(ctx context.Context, volume Volume, to string) (Move, 
 // Run stops the services, copies the volumes through a folder on this machine, and removes the old data when the services have left.
 func (m Move) Run(ctx context.Context, folder string) error {
 	again := "volume move " + m.Names[0] + " " + m.To
-	unwritten, err := m.watchTasks(ctx)
+	all := Volume{Name: m.Names[0]}
+	for _, v := range m.group {
+		all.tasks = append(all.tasks, v.tasks...)
+	}
+	unwritten, err := m.volumes.watchTasks(ctx, all)
 	if err != nil {
 		return err
 	}
@@ -91,21 +94,6 @@ func (m Move) Run(ctx context.Context, folder string) error {
 		return WithNext(fmt.Errorf("the volumes have moved, but %s still has their old data: %w", m.From, err), "%s shows the services", "status")
 	}
 	return nil
-}
-
-// watchTasks returns a check that no task with one of the volumes has run since now. A move cannot stop tasks.
-func (m Move) watchTasks(ctx context.Context) (func(context.Context) error, error) {
-	all := Volume{Name: m.Names[0]}
-	for _, v := range m.group {
-		all.tasks = append(all.tasks, v.tasks...)
-	}
-	before, err := m.volumes.lastRun(ctx, all)
-	return func(ctx context.Context) error {
-		if after, err := m.volumes.lastRun(ctx, all); err != nil || after != before {
-			return cmp.Or(err, all.errWritten())
-		}
-		return nil
-	}, err
 }
 
 // each runs a script for each volume.

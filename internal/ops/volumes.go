@@ -116,7 +116,7 @@ func (v Volumes) run(ctx context.Context, node, script string, in io.Reader, out
 
 // Copy copies a volume to a file, which only appears when it is complete.
 func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
-	before, err := v.lastRun(ctx, volume)
+	unwritten, err := v.watchTasks(ctx, volume)
 	if err != nil {
 		return err
 	}
@@ -127,11 +127,19 @@ func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
 		if err := v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, f, append([]string{volume.Name}, volume.units...)...); err != nil {
 			return WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
 		}
+		return unwritten(ctx)
+	})
+}
+
+// watchTasks returns a check that no task of the volume has run since now. A copy cannot pause tasks.
+func (v Volumes) watchTasks(ctx context.Context, volume Volume) (func(context.Context) error, error) {
+	before, err := v.lastRun(ctx, volume)
+	return func(ctx context.Context) error {
 		if after, err := v.lastRun(ctx, volume); err != nil || after != before {
 			return cmp.Or(err, volume.errWritten())
 		}
 		return nil
-	})
+	}, err
 }
 
 // lastRun returns the number of the last run of the volume's tasks. It fails while one of them runs.
@@ -220,11 +228,19 @@ func wholeArchive(f io.ReadSeeker) (size int64, err error) {
 	return size + int64(len(end)), err
 }
 
-// survives reports whether the volume has a complete copy on a disk that is not among the losses.
-func (v Volume) survives(losses []Loss) bool {
-	return slices.ContainsFunc(v.Copies, func(node string) bool {
-		return !slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == api.DiskPrefix+node })
-	})
+// LostOn returns a volume on a node whose data is gone with the disks of the leaving nodes, or "".
+func (v Volumes) LostOn(node string, leaving []string) string {
+	for _, one := range v.All {
+		if one.Node == node && !one.survives(leaving) && !clonable(v.now, one.Name, node, leaving) {
+			return one.Name
+		}
+	}
+	return ""
+}
+
+// survives reports whether the volume has a complete copy on a node that is not leaving.
+func (v Volume) survives(leaving []string) bool {
+	return slices.ContainsFunc(v.Copies, func(node string) bool { return !slices.Contains(leaving, node) })
 }
 
 // CheckUnused refuses to delete a volume that a service uses.

@@ -99,10 +99,8 @@ func (r *WorkerRoll) replace(ctx context.Context) (api.Status, error) {
 			return c.status, fmt.Errorf("not ready after %s:%s", r.Timeout, problems(api.Status{Problems: lacks}))
 		}
 		r.Stack.Show.Wait("the workers: " + lacks[0])
-		select {
-		case <-ctx.Done():
+		if !r.Stack.Pause(ctx, workerPoll) {
 			return c.status, ctx.Err()
-		case <-r.Stack.After(workerPoll):
 		}
 	}
 }
@@ -141,7 +139,7 @@ func (r *WorkerRoll) drain(ctx context.Context, w worker, on bool) (moving []str
 	ctx, cancel := context.WithTimeout(ctx, healTimeout)
 	defer cancel()
 	left, err := r.Stack.API.Drain(ctx, api.DrainRequest{Node: w.Name, Undo: !on})
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusNotFound {
+	if Refused(err, http.StatusNotFound) {
 		return nil, nil // it is silent, or the controllers are of the first release, which has no instances
 	}
 	return left.Moving, err
@@ -202,10 +200,8 @@ func (r *WorkerRoll) lookPatiently(ctx context.Context) (crew, error) {
 		if waited == 0 {
 			r.Stack.Say("Waiting up to %s for old workers that the controllers do not know.", joinGrace)
 		}
-		select {
-		case <-ctx.Done():
+		if !r.Stack.Pause(ctx, workerPoll) {
 			return c, ctx.Err()
-		case <-r.Stack.After(workerPoll):
 		}
 	}
 }

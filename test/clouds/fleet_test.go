@@ -142,7 +142,7 @@ func (s *sea) destroysAtOnce(v setting) {
 	s.t.Helper()
 	s.options.Refresh = false
 	s.world.Fail("delete", typePool, 1, "unexpected state 'deleting'")
-	x := ops.Destroy{Stack: s.options.Stack, Services: ops.Services{Record: func(string) (string, error) { return s.t.TempDir(), nil }}, Say: s.t.Logf}
+	x := ops.Destroy{Stack: s.options.Stack, Forget: func(string) error { return nil }, Say: s.t.Logf}
 	s.must(x.Run(s.t.Context(), s.open(v), s.left(v), func(ctx context.Context, op ops.Operation, _, _ string) (engine.Summary, error) {
 		s.mu.Lock()
 		if len(s.workers) > 0 {

@@ -9,7 +9,6 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
-	"devctl/stacks"
 )
 
 // NewControlCommands returns `restart`, `stop` and `start` for `devctl service`. They are deployments.
@@ -36,7 +35,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 		ValidArgsFunction: session.CompleteServices(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var st api.Status
-			err := withoutFiles(cmd.Context(), d, timeout, func(work ops.Deploy) (err error) {
+			err := withoutFiles(cmd.Context(), d, timeout, func(work ops.Rollout) (err error) {
 				st, err = work.Control(cmd.Context(), action, args)
 				return err
 			})
@@ -51,7 +50,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 }
 
 // withoutFiles runs a deployment that needs only the controllers. It takes no lock, because they refuse one that would undo another.
-func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(ops.Deploy) error) error {
+func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(ops.Rollout) error) error {
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
@@ -59,8 +58,8 @@ func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration
 	defer c.Close()
 	show := d.Display()
 	defer show.Close()
-	return run(ops.Deploy{
-		Stack: d.Stack(c), Spec: &stacks.Spec{Stack: d.Global.Stack}, Timeout: timeout,
+	return run(ops.Rollout{
+		Stack: d.Stack(c), Timeout: timeout,
 		Event: func(e api.Event) { show.Detail(eventLine(e)) }, Status: func(api.Status) {}, Started: func() {},
 	})
 }

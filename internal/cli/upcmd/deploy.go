@@ -180,10 +180,13 @@ func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, t
 	load func() (*images.Set, error)) (ops.Deploy, error) {
 	set, err := load()
 	return ops.Deploy{
-		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Timeout: timeout,
-		Event:   func(e api.Event) { show.Detail(eventLine(e)) },
-		Status:  func(st api.Status) { view.ShowNodes(d, show, spec, st) },
-		Started: func() {},
+		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(),
+		Rollout: ops.Rollout{
+			Provider: spec.Provider, Timeout: timeout,
+			Event:   func(e api.Event) { show.Detail(eventLine(e)) },
+			Status:  func(st api.Status) { view.ShowNodes(d, show, spec, st) },
+			Started: func() {},
+		},
 	}, err
 }
 

@@ -54,7 +54,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
-	work := ops.Destroy{Stack: stack, Services: d.Services(), Host: d.Host, Say: d.Say}
+	work := ops.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
 	if spec != nil {
 		work.Host = d.Driver(spec.Provider).Host
 	}

@@ -202,5 +202,5 @@ func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout 
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, timeout, func(work ops.Deploy) error { return work.RemoveEnvironment(ctx, name) })
+	return withoutFiles(ctx, d, timeout, func(work ops.Rollout) error { return work.RemoveEnvironment(ctx, name) })
 }

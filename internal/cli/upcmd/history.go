@@ -139,7 +139,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, timeout ti
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Return stack %s to release %d?", d.Global.Stack, to.Number)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, timeout, func(work ops.Deploy) error {
+	return withoutFiles(ctx, d, timeout, func(work ops.Rollout) error {
 		return work.RollBack(ctx, api.RollbackRequest{Number: to.Number, Base: h.Deployed})
 	})
 }

@@ -210,8 +210,9 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if err != nil {
 		return now, err
 	}
-	if work.Rebuild = opts.rebuild; work.Rebuild != nil {
-		if err := work.Services.NoteRebuild(spec.Stack, work.Rebuild.From.Name); err != nil {
+	if opts.rebuild != nil {
+		work.Recovery = opts.rebuild
+		if err := work.Services.NoteRebuild(spec.Stack, opts.rebuild.From.Name); err != nil {
 			return now, err
 		}
 	}

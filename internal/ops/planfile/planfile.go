@@ -198,3 +198,12 @@ func parse(data []byte) (File, error) {
 	}
 	return f, nil
 }
+
+// SecretDigest returns a digest that only the key's owner can compare. Without a key it only says that there is a
+// value.
+func SecretDigest(key string, value any) string {
+	if key == "" {
+		return "set"
+	}
+	return Keyed([]byte(key), value)
+}

@@ -1,0 +1,80 @@
+package ops
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/image/bundle"
+)
+
+// Controllers is the controllers' API, as far as operations use it. A function that needs one part takes only that.
+type Controllers interface {
+	Observer
+	Deployer
+	BackupAPI
+	Servers
+	Databases
+	bundle.Controllers
+	Workers(ctx context.Context, req api.WorkersRequest) (api.WorkersResponse, error)
+	Drain(ctx context.Context, req api.DrainRequest) (api.DrainResponse, error)
+	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
+	Volume(ctx context.Context, req api.VolumeRequest) error
+	MoveVolumes(ctx context.Context, req api.MoveRequest) error
+	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
+	ChaosPlan(ctx context.Context) (api.ChaosPlan, error)
+	StartFault(ctx context.Context, req api.FaultRequest) (api.Fault, error)
+	Close()
+}
+
+// Observer is the part of the API that says what should run, and what does.
+type Observer interface {
+	Status(ctx context.Context) (api.Status, error)
+	Assignments(ctx context.Context) (api.Assigned, error)
+	Services(ctx context.Context) (api.Assigned, error)
+}
+
+// Deployer is the part of the API that changes what runs.
+type Deployer interface {
+	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)
+	DeployServices(ctx context.Context, req api.ServicesRequest) (api.DeployResponse, error)
+	UnknownField(ctx context.Context, d api.Deployment) string
+	Hash(ctx context.Context, text string) (string, error)
+	Events(ctx context.Context, after int64, f func(api.Event) error) error
+	Control(ctx context.Context, req api.ControlRequest) (api.DeployResponse, error)
+	Releases(ctx context.Context) (api.History, error)
+	RollBack(ctx context.Context, req api.RollbackRequest) (api.DeployResponse, error)
+	Environments(ctx context.Context) ([]api.EnvironmentStatus, error)
+	DeployEnvironment(ctx context.Context, req api.EnvironmentRequest) error
+	RemoveEnvironment(ctx context.Context, name string) error
+}
+
+// BackupAPI is the part of the API that saves and restores data.
+type BackupAPI interface {
+	Backup(ctx context.Context) (api.BackupTask, error)
+	BackupKey(ctx context.Context) (string, error)
+	BackupSecrets(ctx context.Context) (*api.SealedSecrets, error)
+	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
+	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
+	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
+	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
+	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
+	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
+	Archive(ctx context.Context, name string) (io.ReadCloser, error)
+	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
+	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
+	PostgresRanges(ctx context.Context, server string) ([]api.PostgresRange, error)
+	MarkPostgres(ctx context.Context, server string) (time.Time, error)
+	PostgresBase(ctx context.Context, server string) (io.ReadCloser, error)
+	RestorePostgres(ctx context.Context, open func() (io.ReadCloser, error)) error
+}
+
+// Servers is the part of the API for Redis servers on request.
+type Servers interface {
+	RedisServers(ctx context.Context, name string) ([]api.RedisServerStatus, error)
+	ServersNeeding(ctx context.Context, node string) ([]api.RedisServerStatus, error)
+	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
+	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
+	DeleteRedis(ctx context.Context, name string) error
+}
