@@ -14,7 +14,7 @@ import (
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -29,7 +29,7 @@ func TestStraysWithTheEngine(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	basis, err := s.Basis(t.Context(), ops.KeyOutput)
+	basis, err := s.Basis(t.Context(), stackstate.KeyOutput)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,8 +26,13 @@ import (
 	"devctl/internal/image/registry"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/provision"
 	"devctl/internal/ops/remote"
+	"devctl/internal/ops/serviceimages"
+	"devctl/internal/ops/stackstate"
 	"devctl/internal/ops/updates"
 	"devctl/stacks"
 )
@@ -74,7 +79,7 @@ func realDeps(s session.Streams) *session.Session {
 		}
 		return env, err
 	}
-	d.Revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (session.Environment, error) {
+	d.Revive = func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
 		if data == nil { // on clouds, the names of their machines and files start with the role
 			return openStack(ctx, d, spec.Stack, spec, nil, "**::main* **::"+api.DiskPrefix+"main*", nil)
 		}
@@ -106,18 +111,18 @@ func realDeps(s session.Streams) *session.Session {
 		return err == nil && s.Exists()
 	}
 	registries := &registry.Client{}
-	d.ImageStore = func(provider string) (ops.ImageStore, error) {
+	d.ImageStore = func(provider string) (serviceimages.Store, error) {
 		docker, err := localcloud.Connect()
 		if err != nil {
 			return nil, err
 		}
-		docker.Architecture = ops.Architecture(provider)
+		docker.Architecture = serviceimages.Architecture(provider)
 		return struct {
 			*localcloud.Cloud
 			*registry.Client
 		}{docker, registries}, nil
 	}
-	d.BucketsWith = func(keys driver.Keys) ops.Buckets {
+	d.BucketsWith = func(keys driver.Keys) serviceimages.Buckets {
 		return func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error) {
 			return clouds.Buckets(d.InSession(ctx), cloud, region, keys)
 		}
@@ -179,7 +184,7 @@ const closeGrace = 10 * time.Second
 
 // openStack implements Session.Open, Session.Revive and Session.Rotate. The last two only change the resources that match only, see
 // engine.Options. data is for Session.Revive.
-func openStack(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec, allowed []string, only string, data ops.EtcdData) (_ session.Environment, err error) {
+func openStack(ctx context.Context, d *session.Session, stack string, spec *stacks.Spec, allowed []string, only string, data etcdrestore.EtcdData) (_ session.Environment, err error) {
 	cloud, err := localcloud.Connect()
 	if err != nil {
 		return nil, err
@@ -228,7 +233,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 				return nil, err
 			}
 		}
-		spec.Build = ops.BuildOf(work.Images)
+		spec.Build = provision.BuildOf(work.Images)
 		if only != "" { // the other machines keep their programs
 			last, _ := session.ReadOutputs(ctx, d, stack) // the update reports an unreadable state
 			spec.Build = cmp.Or(last, &stacks.Outputs{}).Build
@@ -241,7 +246,7 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 			}
 			return cloud.SaveService(ctx, work.Images, image, w, log)
 		}
-		if err = ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.Engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
+		if err = stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return d.Engine(ctx, engine.Options{Stack: stack}) }, spec, allowed); err != nil {
 			return nil, err
 		}
 		o.Program = stacks.Program(spec, d.CloudOf(spec, work.Images, allowed), work.Images.Etcd(), func(out *stacks.Outputs) {
@@ -272,10 +277,10 @@ func openStack(ctx context.Context, d *session.Session, stack string, spec *stac
 	if spec != nil && opened.Exists() {
 		// Read the outputs only before a machine is replaced. Most runs replace none, and each read starts a process.
 		before := sync.OnceValues(func() (*stacks.Outputs, error) { return session.ReadOutputs(serving, d, stack) })
-		cloud.Spare = upcmd.Gate(d, before, func(s ops.Stack, ctx context.Context, node api.Identity) (api.Status, error) {
-			return s.Vacate(ctx, spec, node)
+		cloud.Spare = upcmd.Gate(d, before, func(ctx context.Context, s ops.Stack, node api.Identity) (api.Status, error) {
+			return machines.Vacate(ctx, s, spec, node)
 		})
-		cloud.Healthy = upcmd.Gate(d, before, ops.Stack.WaitHealthy)
+		cloud.Healthy = upcmd.Gate(d, before, machines.WaitHealthy)
 	}
 	supervise := func(ctx context.Context) error {
 		supervised := cloud.Supervise(ctx, stack)

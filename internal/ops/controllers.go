@@ -78,3 +78,13 @@ type Servers interface {
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	DeleteRedis(ctx context.Context, name string) error
 }
+
+// Databases is the part of the controllers' API for PostgreSQL servers.
+type Databases interface {
+	Postgres(ctx context.Context, name string) (api.PostgresAccess, error)
+	CreatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
+	UpdatePostgres(ctx context.Context, req api.PostgresRequest) (api.PostgresAccess, error)
+	RotatePostgres(ctx context.Context, name string) (api.PostgresAccess, error)
+	Switchover(ctx context.Context, req api.SwitchoverRequest) error
+	DeletePostgres(ctx context.Context, name string) error
+}

@@ -16,6 +16,7 @@ type NextError struct {
 }
 
 func (e *NextError) Error() string { return e.Err.Error() }
+
 func (e *NextError) Unwrap() error { return e.Err }
 
 // Text returns what to do next. command returns the whole command for its arguments.
@@ -43,10 +44,11 @@ func WithNext(err error, next string, commands ...string) error {
 type InputError struct{ Err error }
 
 func (e *InputError) Error() string { return e.Err.Error() }
+
 func (e *InputError) Unwrap() error { return e.Err }
 
-// inputf formats an InputError.
-func inputf(format string, args ...any) error { return &InputError{fmt.Errorf(format, args...)} }
+// Inputf formats an InputError.
+func Inputf(format string, args ...any) error { return &InputError{fmt.Errorf(format, args...)} }
 
 // Count formats a number of things: 1 node, 3 nodes.
 func Count(n int, one, many string) string {

@@ -1,19 +1,38 @@
 package ops
 
 import (
-	"context"
 	"slices"
 	"strings"
 
 	"devctl/api"
-	"devctl/api/facts"
-	"devctl/components"
-	"devctl/internal/clouds"
-	"devctl/internal/clouds/driver"
-	"devctl/internal/engine"
-	"devctl/internal/pki"
+	"devctl/internal/base/suggest"
 	"devctl/stacks"
 )
+
+// NodeNames returns the names of the nodes in a spec, and those of the workers among the reported ones.
+func NodeNames(spec *stacks.Spec, reported ...api.NodeStatus) (names []string) {
+	for _, id := range spec.AllNodes() {
+		names = append(names, id.Name)
+	}
+	return append(names, NamesOf(reported, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker })...)
+}
+
+// CheckNode refuses a name that is not among the nodes of a stack.
+func CheckNode(stack, name string, nodes []string) error {
+	if slices.Contains(nodes, name) {
+		return nil
+	}
+	return Inputf("stack %q has no node %q%s (nodes: %s)", stack, name, suggest.Hint(name, nodes), strings.Join(nodes, ", "))
+}
+
+// NodeOf returns the node with that name, if it sends heartbeats.
+func NodeOf(st api.Status, name string) (api.NodeStatus, bool) {
+	i := slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
+	if i < 0 {
+		return api.NodeStatus{}, false
+	}
+	return st.Nodes[i], true
+}
 
 // MarkOutdated marks nodes whose configuration differs from the one in the outputs for their role. If one of the two is
 // unknown, it does not mark the node.
@@ -26,7 +45,7 @@ func MarkOutdated(st *api.Status, configs map[api.Role]string) {
 
 // Outdated returns the names of the marked nodes.
 func Outdated(nodes []api.NodeStatus) []string {
-	return namesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated })
+	return NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated })
 }
 
 // OutdatedText says which nodes are outdated.
@@ -35,8 +54,8 @@ func OutdatedText(names []string) string {
 	return nodes + " an older machine configuration than the stack's: " + strings.Join(names, ", ")
 }
 
-// namesOf returns the names of the nodes that fit.
-func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
+// NamesOf returns the names of the nodes that fit.
+func NamesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 	var names []string
 	for _, n := range nodes {
 		if fits(n) {
@@ -44,46 +63,4 @@ func namesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
 		}
 	}
 	return names
-}
-
-// CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, the disk of etcd, and
-// where its zones and nodes are. These stay there, except the allowed nodes. See stacks.Spec.Keep.
-func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
-	if clouds.Driver(spec.Provider).SpecSuffices {
-		return nil
-	}
-	stack, err := open()
-	if err != nil {
-		return err
-	}
-	basis, err := stack.Basis(ctx, "")
-	if err != nil {
-		return err
-	}
-	var current []driver.Resource
-	for _, r := range basis.Resources {
-		switch {
-		case r.Replaced:
-		case r.Type == components.AuthorityType:
-			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
-				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
-			}
-		case r.Name == etcdDisk:
-			spec.KeepEtcdDisk = true
-		default:
-			current = append(current, resourceOf(r))
-		}
-	}
-	if places := clouds.Driver(spec.Provider).Places; places != nil {
-		ranges, addresses := places(current)
-		spec.Keep(ranges, addresses, allowed)
-	}
-	return nil
-}
-
-// Displaced returns the names of the nodes that CompleteSpec keeps in zones that the spec no longer lists.
-func Displaced(spec *stacks.Spec, nodes []api.NodeStatus) []string {
-	return namesOf(nodes, func(n api.NodeStatus) bool {
-		return facts.Of(spec.Provider).Zones && n.Role != api.RoleWorker && !slices.Contains(spec.Network.Zones, n.Zone)
-	})
 }

@@ -13,20 +13,21 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
-	"devctl/internal/ops"
 	"devctl/internal/ops/cloudaccount"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/provision"
 	"devctl/stacks"
 	"devctl/test/clouds/account"
 	"devctl/test/size"
 )
 
 // previewer returns what `preview` and `up` use. Each warning fails the test.
-func (s *stack) previewer(v setting) ops.Previewer {
+func (s *stack) previewer(v setting) provision.Previewer {
 	left := s.leftovers(v)
-	return ops.Previewer{
+	return provision.Previewer{
 		Spec: left.Spec, Engine: s.open(v), Project: s.options.Project, Say: s.t.Errorf,
 		Account:    func(ctx context.Context, _ string) (driver.Account, error) { return left.Account(ctx, left.Spec, "") },
-		Deployment: func(context.Context) ops.Redeployment { return ops.Redeployment{} },
+		Deployment: func(context.Context) deploy.Redeployment { return deploy.Redeployment{} },
 		Step: func(compare func() (engine.Summary, error)) error {
 			_, err := compare()
 			return err
@@ -51,8 +52,8 @@ func (s *stack) says(v setting, words ...string) string {
 func (s *stack) refuses(v setting, words ...string) {
 	s.t.Helper()
 	s.world.Calls()
-	work := ops.Up{Engine: withoutNodes{s.open(v)}, Previewer: s.previewer(v), Leftovers: s.leftovers(v)}
-	_, err := work.Approve(s.t.Context(), ops.Approval{Confirmed: true})
+	work := provision.Up{Engine: withoutNodes{s.open(v)}, Previewer: s.previewer(v), Leftovers: s.leftovers(v)}
+	_, err := work.Approve(s.t.Context(), provision.Approval{Confirmed: true})
 	contains(s.t, fmt.Sprint(err), words...)
 	if calls := s.world.Calls(); len(calls) > 0 {
 		s.t.Errorf("it has changed the account: %v", calls)

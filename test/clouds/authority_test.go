@@ -5,7 +5,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/stackstate"
 	"devctl/internal/pki"
 	"devctl/stacks"
 )
@@ -23,7 +23,7 @@ func (s *stack) rotates(v setting, machines ...string) {
 	s.does("a new authority", up, v, "update Authority authority: caCert")
 	s.options.Only = ""
 	spec := s.spec(v)
-	if err := ops.CompleteSpec(s.t.Context(), func() (*engine.Stack, error) { return s.open(v), nil }, spec, nil); err != nil {
+	if err := stackstate.CompleteSpec(s.t.Context(), func() (*engine.Stack, error) { return s.open(v), nil }, spec, nil); err != nil {
 		s.t.Fatal(err)
 	}
 	v.authority = spec.Authority // the same request again must not start another phase

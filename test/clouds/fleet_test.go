@@ -19,7 +19,9 @@ import (
 	"devctl/internal/clouds/digitalocean/dodriver"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/leftovers"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 	"devctl/test/size"
 )
@@ -94,7 +96,7 @@ func (s *sea) serve(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func (s *sea) left(v setting) ops.Leftovers {
+func (s *sea) left(v setting) leftovers.Finder {
 	left := s.leftovers(v)
 	opened, _ := left.Account(s.t.Context(), left.Spec, "")
 	extended := opened.(dodriver.Account)
@@ -142,8 +144,8 @@ func (s *sea) destroysAtOnce(v setting) {
 	s.t.Helper()
 	s.options.Refresh = false
 	s.world.Fail("delete", typePool, 1, "unexpected state 'deleting'")
-	x := ops.Destroy{Stack: s.options.Stack, Forget: func(string) error { return nil }, Say: s.t.Logf}
-	s.must(x.Run(s.t.Context(), s.open(v), s.left(v), func(ctx context.Context, op ops.Operation, _, _ string) (engine.Summary, error) {
+	x := provision.Destroy{Stack: s.options.Stack, Forget: func(string) error { return nil }, Say: s.t.Logf}
+	s.must(x.Run(s.t.Context(), s.open(v), s.left(v), func(ctx context.Context, op stackstate.Operation, _, _ string) (engine.Summary, error) {
 		s.mu.Lock()
 		if len(s.workers) > 0 {
 			s.t.Errorf("%v still use the network", s.workers)

@@ -25,7 +25,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
 	"devctl/internal/image/bundle"
-	"devctl/internal/ops"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -102,7 +102,7 @@ func newStack(t *testing.T, pkg string, known map[string]string, cloud func(*tes
 		s.served.Wait()
 		<-done
 	})
-	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin, SaveOnce: !*exhaustive, Migration: ops.Migration(pkg),
+	s.options = engine.Options{Project: "test", Stack: pkg, Home: t.TempDir(), BinDir: bin, SaveOnce: !*exhaustive, Migration: stackstate.Migration(pkg),
 		Providers: map[string]int{provider.Name: port, pkg: s.served.Ports[pkg]}}
 	return s
 }

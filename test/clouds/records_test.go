@@ -10,7 +10,7 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
 
 	"devctl/internal/engine/standin"
-	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 	"devctl/test/size"
 )
@@ -97,7 +97,7 @@ func (z zone) followsHosts(v setting) {
 		t.Fatal(err)
 	}
 	out := z.outputs(v)
-	if diff := cmp.Diff(each("%. A "+out.Endpoint.Address, without...), ops.MissingRecords(out)); diff != "" {
+	if diff := cmp.Diff(each("%. A "+out.Endpoint.Address, without...), deploy.MissingRecords(out)); diff != "" {
 		t.Errorf("records for the user (-want +got):\n%s", diff)
 	}
 	for name, want := range z.inputs("wiki", "A", out.Endpoint.Address) {

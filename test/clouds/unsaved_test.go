@@ -25,14 +25,14 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
-	"devctl/internal/ops"
+	"devctl/internal/ops/leftovers"
 	"devctl/stacks"
 	"devctl/test/clouds/account"
 	"devctl/test/size"
 )
 
 // leftovers returns what devctl uses for resources that are in no state.
-func (s *stack) leftovers(v setting) ops.Leftovers {
+func (s *stack) leftovers(v setting) leftovers.Finder {
 	server := httptest.NewServer(account.New(s.world))
 	s.t.Cleanup(server.Close)
 	s3 := amazonapi.Client{
@@ -43,7 +43,7 @@ func (s *stack) leftovers(v setting) ops.Leftovers {
 	}
 	sea := digitalocean.Client{API: server.URL}
 	accounts := map[string]driver.Account{facts.AWS: awsdriver.Account{Client: s3}, facts.DigitalOcean: dodriver.Account{API: sea, Spaces: s3}}
-	return ops.Leftovers{
+	return leftovers.Finder{
 		Stack: s.options.Stack, Spec: s.spec(v), State: checkedState{s.open(v), s}, Say: s.t.Logf,
 		Account: func(_ context.Context, spec *stacks.Spec, _ string) (driver.Account, error) {
 			return accounts[spec.Provider], nil

@@ -17,7 +17,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/etcd/snapshot/amend"
-	"devctl/internal/ops"
+	"devctl/internal/ops/etcdrestore"
 	"devctl/stacks"
 	"devctl/test/program"
 )
@@ -61,7 +61,7 @@ func TestSnapshots(t *testing.T) {
 	eachRelease(t, "", func(t *testing.T, dir string) {
 		spec, err := stacks.Parse("spec", read(t, dir+"/Pulumi.released.yaml"), stack)
 		check(t, err)
-		snapshots := ops.Snapshots{Spec: spec, Home: dir + "/home", Cloud: driver.Driver{Restorer: noVolume{}}}
+		snapshots := etcdrestore.Snapshots{Spec: spec, Home: dir + "/home", Cloud: driver.Driver{Restorer: noVolume{}}}
 		all, err := snapshots.List(t.Context())
 		if err != nil || len(all) != 1 {
 			t.Fatalf("snapshots: %v, %v", all, err)
@@ -71,9 +71,9 @@ func TestSnapshots(t *testing.T) {
 
 		// A restore creates the data of all members before it changes a machine.
 		prepared := errors.New("the data is ready")
-		restore := ops.Recovery{
+		restore := etcdrestore.Recovery{
 			Snapshots: snapshots, Etcdutl: program.Built(t, "etcdutl"),
-			Revive: func(context.Context, ops.EtcdData) (ops.Revived, error) { return nil, prepared },
+			Revive: func(context.Context, etcdrestore.EtcdData) (etcdrestore.Revived, error) { return nil, prepared },
 		}
 		if _, err := restore.Run(t.Context(), all[0]); !errors.Is(err, prepared) {
 			t.Errorf("restore: %v", err)

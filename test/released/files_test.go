@@ -12,7 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/access"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/pki"
 	"devctl/stacks"
@@ -135,7 +135,7 @@ func TestPlans(t *testing.T) {
 func TestAccessFiles(t *testing.T) {
 	eachRelease(t, first, func(t *testing.T, dir string) {
 		file := dir + "/access.json"
-		f, err := ops.ReadAccess(file, time.Time{}) // before it has expired
+		f, err := access.Read(file, time.Time{}) // before it has expired
 		check(t, err)
 		if f.Stack != stack || f.Name != "alice" || f.Role != api.Operator || f.Endpoint != "198.18.164.10" || len(f.Controllers) != 3 {
 			t.Errorf("access: %+v", f)
@@ -143,7 +143,7 @@ func TestAccessFiles(t *testing.T) {
 		_, err = pki.ClientTLS(f.CACert, pki.Pair{Cert: f.Cert, Key: f.Key})
 		check(t, err)
 		appendFields(t, file, `"key": {}, "format": 99`)
-		_, err = ops.ReadAccess(file, time.Time{})
+		_, err = access.Read(file, time.Time{})
 		refused(t, err)
 	})
 }

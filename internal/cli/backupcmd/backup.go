@@ -18,6 +18,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 )
 
@@ -98,27 +99,27 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 }
 
 // backupsOf returns the backups of the selected stack.
-func backupsOf(d *session.Session) (ops.Catalog, error) {
+func backupsOf(d *session.Session) (backups.Catalog, error) {
 	spec, err := d.Spec()
 	if err != nil {
-		return ops.Catalog{}, err
+		return backups.Catalog{}, err
 	}
 	home, err := host.DataDir(d.Getenv)
-	return ops.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
+	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
 }
 
 func runBackupList(ctx context.Context, d *session.Session, format output.Format) error {
-	backups, err := backupsOf(d)
+	catalog, err := backupsOf(d)
 	if err != nil {
 		return err
 	}
-	all, err := backups.List(ctx)
+	all, err := catalog.List(ctx)
 	if err != nil {
 		return err
 	}
 	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
 		if len(all) == 0 {
-			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", backups.Spec.Stack)
+			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", catalog.Spec.Stack)
 			return err
 		}
 		return backupGrid(all, d.Now()).Write(w)
@@ -126,9 +127,9 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 }
 
 // backupGrid only has the column of missing parts if a backup lacks some.
-func backupGrid(all []ops.Stored, now time.Time) *output.Grid {
+func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 	header := []string{"NAME", "AGE", "CONTENTS", "SIZE", "WHERE"}
-	if slices.ContainsFunc(all, func(b ops.Stored) bool { return len(b.Missing) > 0 }) {
+	if slices.ContainsFunc(all, func(b backups.Stored) bool { return len(b.Missing) > 0 }) {
 		header = append(header, "LACKS")
 	}
 	g := output.NewGrid(header...)
@@ -141,11 +142,11 @@ func backupGrid(all []ops.Stored, now time.Time) *output.Grid {
 }
 
 func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	backups, err := backupsOf(d)
+	catalog, err := backupsOf(d)
 	if err != nil {
 		return err
 	}
-	spec := backups.Spec
+	spec := catalog.Spec
 	c, _, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
@@ -155,7 +156,7 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
-	done, err := d.Stack(c).Backup(ctx, timeout)
+	done, err := backups.Create(ctx, d.Stack(c), timeout)
 	if err != nil && done.Missing == "" {
 		return err
 	}
@@ -164,16 +165,16 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 		d.Say("Stack %s has no data, so there is nothing to back up.", spec.Stack)
 		return nil
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.Contents(done.Keys, done.Volumes, done.Postgres), backups.KeptIn())
+	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.Contents(done.Keys, done.Volumes, done.Postgres), catalog.KeptIn())
 	return err
 }
 
 func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	backups, err := backupsOf(d)
+	catalog, err := backupsOf(d)
 	if err != nil {
 		return err
 	}
-	spec, dir := backups.Spec, backups.Dir()
+	spec, dir := catalog.Spec, catalog.Dir()
 	c, _, err := d.Reach(ctx, spec.Stack)
 	if err != nil {
 		return err
@@ -183,7 +184,7 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
-	info, err := d.Stack(c).SaveBackup(ctx, dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
+	info, err := backups.Save(ctx, d.Stack(c), dir, d.Now(), timeout, func(keys int64) { show.Wait(view.KeyCount(keys) + " so far") })
 	if err != nil {
 		return err
 	}
@@ -196,7 +197,7 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 
 // warnOfVolumes names the volumes that backups leave out.
 func warnOfVolumes(ctx context.Context, d *session.Session, s ops.Stack) {
-	if names := s.UnsavedVolumes(ctx); len(names) > 0 {
+	if names := backups.UnsavedVolumes(ctx, s.API); len(names) > 0 {
 		d.Say("%sbackups leave out the volumes of your services: %s. Add `%s: {}` to the spec, and run %s.",
 			d.ErrStyle().Warn("warning: "), strings.Join(names, ", "), volumebackups.Setting, d.Command("up"))
 	}

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backupcheck"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -135,22 +136,22 @@ func (o openOptions) open(ctx context.Context, d *session.Session, name string) 
 			return b, err
 		}
 	}
-	backups, err := source(ctx, d, spec, home, o.from)
+	catalog, err := source(ctx, d, spec, home, o.from)
 	if err != nil {
 		return b, err
 	}
-	stored, err := findBackup(ctx, backups, name)
+	stored, err := findBackup(ctx, catalog, name)
 	if err != nil {
 		return b, err
 	}
-	b = backupcheck.Backup{Info: stored.Info, Scratch: d.Host.Scratch, Packages: backups.Spec.Packages}
-	if names, set := backups.Spec.Settings[postgreshost.SettingExtensions].(*[]string); set {
+	b = backupcheck.Backup{Info: stored.Info, Scratch: d.Host.Scratch, Packages: catalog.Spec.Packages}
+	if names, set := catalog.Spec.Settings[postgreshost.SettingExtensions].(*[]string); set {
 		b.Extensions = *names
 	}
-	if b.Keys, err = o.keys(ops.BackupKeysOf(home, backups.Spec.Stack)); err != nil {
+	if b.Keys, err = o.keys(backups.KeysOf(home, catalog.Spec.Stack)); err != nil {
 		return b, err
 	}
-	b.Files, err = backups.Reader(ctx, stored)
+	b.Files, err = catalog.Reader(ctx, stored)
 	if err == nil && name == "" {
 		err = b.CatchUp(ctx)
 	}
@@ -158,7 +159,7 @@ func (o openOptions) open(ctx context.Context, d *session.Session, name string) 
 }
 
 // keys adds the key of --key to those of this machine, and returns how to find one.
-func (o openOptions) keys(known ops.BackupKeys) (find func(id string) (string, error), err error) {
+func (o openOptions) keys(known backups.Keys) (find func(id string) (string, error), err error) {
 	if o.key != "" {
 		err = known.Import(o.key)
 	}
@@ -172,15 +173,15 @@ func (o openOptions) keys(known ops.BackupKeys) (find func(id string) (string, e
 }
 
 // findBackup also returns a backup that a restore would not choose, because it lacks a part.
-func findBackup(ctx context.Context, backups ops.Catalog, name string) (ops.Stored, error) {
-	all, err := backups.List(ctx)
+func findBackup(ctx context.Context, catalog backups.Catalog, name string) (backups.Stored, error) {
+	all, err := catalog.List(ctx)
 	if err != nil {
-		return ops.Stored{}, err
+		return backups.Stored{}, err
 	}
-	at := slices.IndexFunc(all, func(b ops.Stored) bool { return name == "" || b.Name == name })
+	at := slices.IndexFunc(all, func(b backups.Stored) bool { return name == "" || b.Name == name })
 	if at < 0 {
-		err = fmt.Errorf("there is no %s of stack %q", strings.TrimSpace("backup "+name), backups.Spec.Stack)
-		return ops.Stored{}, ops.WithNext(err, "%s shows the backups, and --from names another place", "backup list")
+		err = fmt.Errorf("there is no %s of stack %q", strings.TrimSpace("backup "+name), catalog.Spec.Stack)
+		return backups.Stored{}, ops.WithNext(err, "%s shows the backups, and --from names another place", "backup list")
 	}
 	return all[at], nil
 }

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/ops"
+	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -76,9 +76,9 @@ It works without a running main node.`,
 }
 
 // snapshotsOf returns the snapshots of a stack.
-func snapshotsOf(d *session.Session, spec *stacks.Spec) (ops.Snapshots, error) {
+func snapshotsOf(d *session.Session, spec *stacks.Spec) (etcdrestore.Snapshots, error) {
 	home, err := host.DataDir(d.Getenv)
-	return ops.Snapshots{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
+	return etcdrestore.Snapshots{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
 }
 
 func runSnapshotList(ctx context.Context, d *session.Session, format output.Format) error {
@@ -121,7 +121,7 @@ func runSnapshotSave(ctx context.Context, d *session.Session, file string) error
 	if err != nil {
 		return err
 	}
-	file, revision, err := d.Stack(c).SaveSnapshot(ctx, snapshots.Dir(), file, d.Now())
+	file, revision, err := etcdrestore.Save(ctx, c, snapshots.Dir(), file, d.Now())
 	if err != nil {
 		return err
 	}

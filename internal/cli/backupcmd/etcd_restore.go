@@ -16,7 +16,9 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -103,19 +105,21 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	}
 	show := d.Display()
 	defer show.Close()
-	recovery := ops.Recovery{
+	recovery := etcdrestore.Recovery{
 		Snapshots: snapshots, Etcdutl: filepath.Join(host.BinDir(d.Getenv), "etcdutl"), Connect: connect,
-		Revive: func(ctx context.Context, data ops.EtcdData) (ops.Revived, error) { return d.Revive(ctx, spec, data) },
-		Operate: func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+		Revive: func(ctx context.Context, data etcdrestore.EtcdData) (etcdrestore.Revived, error) {
+			return d.Revive(ctx, spec, data)
+		},
+		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
 			return session.RunOperation(ctx, d, show, renamed(op, restoreOp, restoreOp+" "+session.Quoted(chosen.Name)), title, done)
 		},
 		Status: func(st api.Status) { view.ShowNodes(d, show, spec, st) },
 	}
 	run := recovery.Run
 	if onCloud {
-		run = ops.CloudRecovery{
+		run = etcdrestore.CloudRecovery{
 			Recovery: recovery, SSH: d.SSH, Forced: opts.force != "", Show: show, After: d.After,
-			Mains: func(ctx context.Context) (mains ops.CloudMains, err error) {
+			Mains: func(ctx context.Context) (mains etcdrestore.CloudMains, err error) {
 				if mains.Machine, err = mainMachines(ctx, d, spec, recovery.Operate); err == nil {
 					out, err = d.Outputs(ctx, spec.Stack) // new machines may have new addresses
 				}
@@ -135,10 +139,10 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 }
 
 // mainMachines returns ops.CloudMains.Machine. It creates the lost main nodes, unless the cloud does.
-func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, operate ops.Operate) (func(context.Context, api.Identity) (string, error), error) {
+func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, operate stackstate.Operate) (func(context.Context, api.Identity) (string, error), error) {
 	if facts.Of(spec.Provider).Slots {
 		slots, err := d.Slots(ctx, spec)
-		return ops.MachineInSlot(slots), err
+		return etcdrestore.MachineInSlot(slots), err
 	}
 	env, err := d.Revive(ctx, spec, nil)
 	if err != nil {
@@ -155,11 +159,11 @@ func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, op
 	if _, err := operate(ctx, env.Up, "Creating the lost main nodes of stack "+spec.Stack, "Created the lost main nodes of stack "+spec.Stack); err != nil {
 		return nil, err
 	}
-	return ops.MachineInState(ctx, env)
+	return etcdrestore.MachineInState(ctx, env)
 }
 
 // renamed gives an operation another name in its error, and another command that continues it.
-func renamed(op ops.Operation, name, command string) ops.Operation {
+func renamed(op stackstate.Operation, name, command string) stackstate.Operation {
 	return func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
 		summary, err := op(ctx, each)
 		summary.Op = command

@@ -21,7 +21,7 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/session"
 	"devctl/internal/etcd/snapshot"
-	"devctl/internal/ops"
+	"devctl/internal/ops/etcdrestore"
 	"devctl/stacks"
 )
 
@@ -82,7 +82,7 @@ mkdir -p "$dir/member" && cp "$3" "$dir/member/db" && echo "$@" >"$dir/args"
 		t.Fatal(err)
 	}
 	handed := map[string]string{}
-	w.Session.Revive = func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (session.Environment, error) {
+	w.Session.Revive = func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
 		w.Env.Calls = append(w.Env.Calls, "revive")
 		w.Env.OnRun = func(ctx context.Context) {
 			for _, m := range spec.Mains() {
@@ -279,7 +279,7 @@ func TestInterruptedRestore(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	revive := w.Session.Revive
-	w.Session.Revive = func(c context.Context, spec *stacks.Spec, data ops.EtcdData) (session.Environment, error) {
+	w.Session.Revive = func(c context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (session.Environment, error) {
 		env, err := revive(c, spec, data)
 		w.Env.OnRun = func(context.Context) { cancel() }
 		return env, err

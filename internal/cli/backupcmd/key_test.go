@@ -7,17 +7,17 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 )
 
-func keysOf(t *testing.T, w *clitest.World) ops.BackupKeys {
+func keysOf(t *testing.T, w *clitest.World) backups.Keys {
 	t.Helper()
 	home, err := host.DataDir(w.Session.Getenv)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ops.BackupKeysOf(home, "local")
+	return backups.KeysOf(home, "local")
 }
 
 // TestDestroyKeepsTheKey uses a stack without backups of volumes. recover needs the key for its secrets.

@@ -10,7 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 )
 
@@ -101,7 +101,7 @@ func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string,
 		return err
 	}
 	defer c.Close()
-	plan, err := d.Stack(c).PlanPostgresRestore(cmd.Context(), name, as, to)
+	plan, err := backups.PlanPostgresRestore(cmd.Context(), d.Stack(c), name, as, to)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
@@ -112,7 +112,7 @@ func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string,
 	defer cancel()
 	show := d.Display()
 	defer show.Close()
-	if err := d.Stack(c).RestorePostgres(ctx, plan, ops.BackupKeysOf(home, d.Global.Stack)); err != nil {
+	if err := backups.RestorePostgres(ctx, d.Stack(c), plan, backups.KeysOf(home, d.Global.Stack)); err != nil {
 		return err
 	}
 	show.Close()
@@ -124,7 +124,7 @@ func runPostgresRestore(cmd *cobra.Command, d *session.Session, name, as string,
 }
 
 // confirmReplace asks before a restore replaces the data of a server.
-func confirmReplace(cmd *cobra.Command, d *session.Session, plan ops.PostgresRestore) error {
+func confirmReplace(cmd *cobra.Command, d *session.Session, plan backups.PostgresRestore) error {
 	if plan.Replace == "" {
 		return nil
 	}

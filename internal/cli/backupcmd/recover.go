@@ -17,6 +17,7 @@ import (
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -96,8 +97,8 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 	return err
 }
 
-func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts recoverOptions) (ops.Lost, error) {
-	lost := ops.Lost{Spec: spec, Services: d.Services(), Last: d.Last(spec.Stack), Partial: opts.partial, NewSecrets: opts.newSecrets}
+func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts recoverOptions) (backups.Lost, error) {
+	lost := backups.Lost{Spec: spec, Services: d.Services(), Last: d.Last(spec.Stack), Partial: opts.partial, NewSecrets: opts.newSecrets}
 	if nodes := d.Driver(spec.Provider).Host; nodes != nil {
 		lost.Leftovers = nodes.Leftovers
 	}
@@ -111,39 +112,39 @@ func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts 
 	if lost.Backups, err = source(ctx, d, spec, home, opts.from); err != nil {
 		return lost, err
 	}
-	if lost.Keys = ops.BackupKeysOf(home, lost.Backups.Spec.Stack); opts.key != "" {
+	if lost.Keys = backups.KeysOf(home, lost.Backups.Spec.Stack); opts.key != "" {
 		err = lost.Keys.Import(opts.key)
 	}
 	return lost, err
 }
 
 // source returns the backups that --from names.
-func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, from string) (ops.Catalog, error) {
+func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, from string) (backups.Catalog, error) {
 	switch cloud, rest, isURL := strings.Cut(from, "://"); {
 	case from == "" || from == spec.Stack:
 	case isURL:
 		region, folder, _ := strings.Cut(strings.TrimSuffix(rest, "/"), "/")
 		open := d.Driver(cloud).Folder
 		if open == nil || region == "" || !strings.Contains(folder, "/") {
-			return ops.Catalog{}, &ops.InputError{Err: fmt.Errorf("--from is %q, must be CLOUD://REGION/BUCKET/STACK (clouds: %s)", from, strings.Join(facts.Names(), ", "))}
+			return backups.Catalog{}, &ops.InputError{Err: fmt.Errorf("--from is %q, must be CLOUD://REGION/BUCKET/STACK (clouds: %s)", from, strings.Join(facts.Names(), ", "))}
 		}
 		kept, _, err := open(ctx, region, "s3://"+folder)
 		if err != nil {
-			return ops.Catalog{}, err
+			return backups.Catalog{}, err
 		}
 		all, err := kept.List(ctx)
-		return ops.CatalogOf(path.Base(folder), from, kept, all), err
+		return backups.CatalogOf(path.Base(folder), from, kept, all), err
 	case strings.ContainsAny(from, "/."):
 		all, err := backup.Dir(from).List()
-		return ops.CatalogOf(filepath.Base(from), from, backup.Dir(from), all), err
+		return backups.CatalogOf(filepath.Base(from), from, backup.Dir(from), all), err
 	default:
 		other := *d
 		other.Global.Stack = from
 		var err error
 		if spec, err = other.Spec(); err != nil {
-			return ops.Catalog{}, err
+			return backups.Catalog{}, err
 		}
 		driver.SessionOf(ctx).Keys = other.AccessKey
 	}
-	return ops.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, nil
+	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 )
 
 func newBackupRestoreCommand(d *session.Session) *cobra.Command {
@@ -85,12 +86,12 @@ func (only selection) parts() (out []backup.Part) {
 
 func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only []backup.Part, timeout time.Duration) error {
 	ctx := cmd.Context()
-	backups, err := backupsOf(d)
+	catalog, err := backupsOf(d)
 	if err != nil {
 		return err
 	}
-	spec, whole := backups.Spec, len(only) == 0
-	from, err := backups.Choose(ctx, name, only)
+	spec, whole := catalog.Spec, len(only) == 0
+	from, err := catalog.Choose(ctx, name, only)
 	if err != nil {
 		return err
 	}
@@ -108,9 +109,9 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 	d.KeepBackupKey(ctx, spec)
 	show := d.Display()
 	defer show.Close()
-	keys := ops.BackupKeysOf(backups.Home, spec.Stack)
-	plan := ops.Restore{From: from, Backups: backups, Keys: keys, Named: !whole, Now: d.Now(), Timeout: timeout}
-	done, err := d.Stack(c).Restore(ctx, plan)
+	keys := backups.KeysOf(catalog.Home, spec.Stack)
+	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Named: !whole, Now: d.Now(), Timeout: timeout}
+	done, err := backups.Run(ctx, d.Stack(c), plan)
 	if err != nil {
 		return err
 	}
@@ -123,19 +124,19 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 }
 
 // warnOfMissing names the parts that a backup lacks, and their last copies.
-func warnOfMissing(d *session.Session, from ops.Stored) {
+func warnOfMissing(d *session.Session, from backups.Stored) {
 	if len(from.Missing) == 0 {
 		return
 	}
 	d.Say("%s%s. That data stays as it is.", d.ErrStyle().Warn("warning: "), from.Lacks())
 	for _, old := range from.LastCopies {
-		command := d.Command(ops.RestoreCommand(old.Name, old.Selected...))
+		command := d.Command(backups.RestoreCommand(old.Name, old.Selected...))
 		d.Say("  %s restores it as it was %s ago.", command, view.Age(d.Now().Sub(old.Time)))
 	}
 }
 
 // confirmRestore asks before a restore replaces volumes or PostgreSQL servers.
-func confirmRestore(cmd *cobra.Command, d *session.Session, from ops.Stored) error {
+func confirmRestore(cmd *cobra.Command, d *session.Session, from backups.Stored) error {
 	replaced := slices.DeleteFunc(slices.Clone(from.Selected), func(p backup.Part) bool {
 		return p.Kind != backup.VolumePart && p.Kind != backup.PostgresPart
 	})
@@ -150,7 +151,7 @@ func confirmRestore(cmd *cobra.Command, d *session.Session, from ops.Stored) err
 	return session.Confirm(cmd.Context(), d, question)
 }
 
-func sayRestored(d *session.Session, name string, done ops.Restored) {
+func sayRestored(d *session.Session, name string, done backups.Restored) {
 	contents := view.Contents(done.Keys, done.Volumes, done.Postgres)
 	d.Say("Restored backup %s into stack %s: %s.", name, d.Global.Stack, contents)
 	for _, volume := range done.Replaced {
@@ -164,18 +165,18 @@ func sayRestored(d *session.Session, name string, done ops.Restored) {
 
 // checkClusterRestored fails if only an older backup has the cluster's keys. Scripts take the success of --latest to
 // mean that these are back.
-func checkClusterRestored(from ops.Stored) error {
+func checkClusterRestored(from backups.Stored) error {
 	for _, old := range from.LastCopies {
 		if slices.Contains(old.Selected, backup.Cluster) {
 			return ops.WithNext(errors.New("the Redis Cluster was not restored, because the latest backup lacks it"),
-				"%s restores its last copy", ops.RestoreCommand(old.Name, backup.Cluster))
+				"%s restores its last copy", backups.RestoreCommand(old.Name, backup.Cluster))
 		}
 	}
 	return nil
 }
 
 // describeRebuild says what a lost stack gets back. empty are the volumes that the backup does not have.
-func describeRebuild(d *session.Session, r ops.Rebuild, empty []string) string {
+func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) string {
 	b, g := r.From, output.NewGrid()
 	if keys := b.Cluster().Keys(); keys > 0 {
 		g.Row("  Redis Cluster", view.KeyCount(keys))

@@ -12,7 +12,7 @@ import (
 	"devctl/internal/image/layers"
 	"devctl/internal/image/registry"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/ops"
+	"devctl/internal/ops/serviceimages"
 )
 
 // DeployFile deploys a Compose file. The cluster then runs it.
@@ -57,7 +57,7 @@ func WithServices(t *testing.T) (*World, *FakeImages) {
 	w.Write("stacks/web/Dockerfile", "FROM scratch\n")
 	w.Session.Environ = func() []string { return []string{"TOKEN=geheim"} }
 	store := &FakeImages{Ids: map[string]string{}}
-	w.Session.ImageStore = func(string) (ops.ImageStore, error) { return store, nil }
+	w.Session.ImageStore = func(string) (serviceimages.Store, error) { return store, nil }
 	return w, store
 }
 

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/workflows"
 )
@@ -77,7 +78,7 @@ func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
 	if err != nil {
 		return session.Usagef(cmd, "%w", err)
 	}
-	steps, err := plan(ctx, d, driver.Setup{Project: project.Name, Spec: spec, BackupDays: ops.RetentionDays(spec), CI: jobs})
+	steps, err := plan(ctx, d, driver.Setup{Project: project.Name, Spec: spec, BackupDays: backups.RetentionDays(spec), CI: jobs})
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}

@@ -13,8 +13,11 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops"
+	"devctl/internal/ops/access"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/instances"
 	"devctl/internal/ops/remote"
+	"devctl/internal/ops/volumes"
 	"devctl/units"
 )
 
@@ -27,7 +30,7 @@ type way struct {
 
 // wayTo returns how a command reaches its node. The machine of a local stack uses Docker, which needs no controller. All
 // others ask the controllers, and use SSH if these cannot reach the node's agent, or are too old.
-func wayTo(ctx context.Context, d *session.Session, command ops.Command) (way, error) {
+func wayTo(ctx context.Context, d *session.Session, command instances.Command) (way, error) {
 	argv, err := units.Exec(command.ExecRequest, command.Service)
 	if err != nil {
 		return way{}, err
@@ -120,7 +123,7 @@ func sessionOn(ctx context.Context, d *session.Session, node string) (s remote.S
 	}
 	defer c.Close()
 	s.KnownHosts = filepath.Join(home, "known_hosts")
-	s.Machine, s.Via, err = d.Stack(c).Route(ctx, out, node)
+	s.Machine, s.Via, err = access.Route(ctx, d.Stack(c), out, node)
 	return s, err
 }
 
@@ -148,7 +151,7 @@ func (w way) attach(ctx context.Context, d *session.Session, node, program strin
 }
 
 // attach is way.attach for a command with arguments.
-func attach(ctx context.Context, d *session.Session, command ops.Command) error {
+func attach(ctx context.Context, d *session.Session, command instances.Command) error {
 	command.Terminal = d.Streams.Terminal()
 	w, err := wayTo(ctx, d, command)
 	if err != nil {
@@ -159,7 +162,7 @@ func attach(ctx context.Context, d *session.Session, command ops.Command) error 
 
 // execute runs a command without a terminal, and returns its exit code.
 func execute(ctx context.Context, d *session.Session, req api.ExecRequest, in io.Reader, out, errs io.Writer) (int, error) {
-	w, err := wayTo(ctx, d, ops.Command{ExecRequest: req})
+	w, err := wayTo(ctx, d, instances.Command{ExecRequest: req})
 	if err != nil {
 		return 0, err
 	}
@@ -172,7 +175,7 @@ func RunOnNode(ctx context.Context, d *session.Session, node string, argv []stri
 		return err
 	}
 	req := api.ExecRequest{Action: api.ExecOnNode, Node: node, Argv: argv, Env: env}
-	return attach(ctx, d, ops.Command{ExecRequest: req})
+	return attach(ctx, d, instances.Command{ExecRequest: req})
 }
 
 // checkNode refuses an unknown node where the spec lists all. Elsewhere, the controllers do.
@@ -188,14 +191,14 @@ func checkNode(d *session.Session, node string) error {
 }
 
 // ExecOn returns how commands without a terminal run on the nodes of the selected stack.
-func ExecOn(d *session.Session) ops.Exec {
+func ExecOn(d *session.Session) volumes.Exec {
 	return func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
 		return execute(ctx, d, api.ExecRequest{Action: api.ExecOnNode, Node: node, Argv: argv}, in, out, errs)
 	}
 }
 
 // ExecDirectly is ExecOn without the controllers' relay. A restore of etcd needs this way.
-func ExecDirectly(d *session.Session) ops.Exec {
+func ExecDirectly(d *session.Session) volumes.Exec {
 	return func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
 		w, err := directly(ctx, d, node, argv)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/access"
 )
 
 // NewForwardCommand returns `devctl forward`.
@@ -68,7 +69,7 @@ func runForward(ctx context.Context, d *session.Session, local string, to api.Fo
 	fmt.Fprintln(d.Streams.Out, l.Addr())
 	d.Say("Forwarding %s to port %d of %s. Press Ctrl-C to stop.", l.Addr(), to.Port, to.Name)
 	var mu sync.Mutex
-	return ops.Forward(ctx, l, connect, func(err error) {
+	return access.Forward(ctx, l, connect, func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		d.Say("warning: %v", err)

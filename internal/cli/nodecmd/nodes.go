@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/instances"
 	"devctl/stacks"
 )
 
@@ -52,7 +53,7 @@ the role admin.`,
 				return err
 			case target.Unit != "":
 				req := api.ExecRequest{Action: api.ExecEnter, Node: target.Node, Unit: target.Unit, User: user, Argv: argv}
-				return attach(cmd.Context(), d, ops.Command{ExecRequest: req})
+				return attach(cmd.Context(), d, instances.Command{ExecRequest: req})
 			case user != "":
 				argv = append([]string{"runuser", "--user=" + user, "--"}, argv...)
 			}
@@ -94,7 +95,7 @@ until it has ended.`,
 				defer c.Close()
 				show := d.Display()
 				defer show.Close()
-				return d.Stack(c).Run(cmd.Context(), args[0])
+				return instances.RunTask(cmd.Context(), d.Stack(c), args[0])
 			}
 			argv := args[1:]
 			if argv[0] == "--" {
@@ -114,9 +115,9 @@ func runOnce(ctx context.Context, d *session.Session, service string, argv []str
 		return err
 	}
 	defer c.Close()
-	return ops.Once{
+	return instances.Once{
 		Stack: d.Stack(c), Hard: d.Hard,
-		Attach: func(ctx context.Context, command ops.Command) error { return attach(ctx, d, command) },
+		Attach: func(ctx context.Context, command instances.Command) error { return attach(ctx, d, command) },
 		Exec: func(ctx context.Context, req api.ExecRequest) (int, error) {
 			return execute(ctx, d, req, nil, io.Discard, io.Discard)
 		},
@@ -181,7 +182,7 @@ func findInstance(ctx context.Context, d *session.Session, name string, others [
 		return api.Assignment{}, err
 	}
 	defer c.Close()
-	found, _, err := d.Stack(c).Instance(ctx, name, others)
+	found, _, err := instances.Find(ctx, d.Stack(c), name, others)
 	return found, err
 }
 

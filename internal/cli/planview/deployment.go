@@ -9,7 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition/diff"
-	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/resources"
 	"devctl/units"
 )
@@ -19,7 +19,7 @@ import (
 //
 // Units and files are compared like those of a machine's configuration. Each difference is listed once, with all nodes
 // that have it. Files may contain ${secret:NAME} placeholders, as in assignments. Only the agents know the values.
-type Deployment ops.Redeployment
+type Deployment deploy.Redeployment
 
 // group returns the deployment as a group of the plan. replicas is the number of Redis replicas per primary. It returns
 // false if nothing changes.
@@ -74,7 +74,7 @@ func asSettings(values map[string]string) diff.Config {
 }
 
 // lockout returns why clients can no longer connect as before, or "" if they can.
-func lockout(before, after ops.Entrance) string {
+func lockout(before, after deploy.Entrance) string {
 	switch {
 	case before.Address != after.Address && before.Address.IsValid() && after.Address.IsValid():
 		return fmt.Sprintf("clients need the endpoint's new address %s: the old address %s no longer responds", after.Address, before.Address)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/internal/ops"
+	"devctl/internal/ops/guard"
 )
 
 // LossText says what the plan would lose and how to allow it. It returns "" if there are no losses.
@@ -19,11 +19,11 @@ func (p Plan) LossText() string {
 			together = append(together, l.Name)
 		}
 	}
-	if ops.MovesBucket(p.Losses) {
+	if guard.MovesBucket(p.Losses) {
 		return strings.Join(what, ", ") + ": up refuses this, because another region or bucket needs another stack"
 	}
 	text := strings.Join(what, ", ") + ": up does this only with --allow-replace "
-	if len(together) > 1 && !slices.Contains(names, ops.LossNetwork) {
+	if len(together) > 1 && !slices.Contains(names, guard.LossNetwork) {
 		return text + together[0] + ", one machine at a time: the others are kept until then"
 	}
 	return text + strings.Join(names, ",")

@@ -19,7 +19,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/price"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/guard"
 	"devctl/internal/ops/resources"
 )
 
@@ -59,7 +59,7 @@ type Plan struct {
 	Packages []images.Package `json:"packages,omitempty"`
 	// Losses are what the plan deletes or replaces although it holds data. `up` only does this if you allow each by
 	// name.
-	Losses []ops.Loss `json:"losses,omitempty"`
+	Losses []guard.Loss `json:"losses,omitempty"`
 	// Changes are all resources that change, in the order of the groups.
 	Changes []Change `json:"changes"`
 
@@ -149,7 +149,7 @@ func New(in Input) Plan {
 		)
 	})
 	b.wait(in.Outdated)
-	p.Losses, p.Risks, p.Uncompared = ops.Losses(in.Events), risksOf(in), in.Deployment.uncompared()
+	p.Losses, p.Risks, p.Uncompared = guard.Losses(in.Events), risksOf(in), in.Deployment.uncompared()
 	p.Services, p.Spec = in.Deployment.serviceChanges(), specChanges(in.Deployment.values())
 	for _, name := range groups {
 		g, changes := b.group(name, p.Changes)

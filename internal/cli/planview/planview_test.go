@@ -19,7 +19,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/resources"
 )
 
@@ -91,7 +91,7 @@ func plans(t *testing.T) map[string]Plan {
 		}}),
 		"port": New(Input{Stack: "local", Provider: "local", Replicas: 1, Deployment: &Deployment{
 			Before: []api.Assignment{assigned("worker-1", "haproxy.service", "1mb")}, After: []api.Assignment{assigned("worker-1", "haproxy.service", "2mb")},
-			EntranceBefore: ops.Entrance{Port: 7010}, EntranceAfter: ops.Entrance{Port: 7011},
+			EntranceBefore: deploy.Entrance{Port: 7010}, EntranceAfter: deploy.Entrance{Port: 7011},
 		}}),
 		"no replicas": New(Input{Stack: "local", Provider: "local", Deployment: &Deployment{
 			Before: []api.Assignment{assigned("data-1", "redis-1.service", "64mb")}, After: []api.Assignment{assigned("data-1", "redis-1.service", "96mb")},
@@ -320,15 +320,15 @@ func TestLockout(t *testing.T) {
 	t.Parallel()
 	one, other := netip.MustParseAddr("198.18.0.10"), netip.MustParseAddr("198.18.0.9")
 	for _, tc := range []struct {
-		before, after ops.Entrance
+		before, after deploy.Entrance
 		want          string
 	}{
-		{ops.Entrance{Address: one}, ops.Entrance{Address: other}, "new address 198.18.0.9"},
-		{ops.Entrance{Address: one}, ops.Entrance{}, ""},
-		{ops.Entrance{}, ops.Entrance{TLS: api.TLSOptional}, ""},
-		{ops.Entrance{TLS: api.TLSOptional}, ops.Entrance{TLS: api.TLSRequired}, "without TLS"},
-		{ops.Entrance{TLS: api.TLSRequired}, ops.Entrance{TLS: api.TLSOptional}, ""},
-		{ops.Entrance{TLS: api.TLSOptional}, ops.Entrance{}, "with TLS"},
+		{deploy.Entrance{Address: one}, deploy.Entrance{Address: other}, "new address 198.18.0.9"},
+		{deploy.Entrance{Address: one}, deploy.Entrance{}, ""},
+		{deploy.Entrance{}, deploy.Entrance{TLS: api.TLSOptional}, ""},
+		{deploy.Entrance{TLS: api.TLSOptional}, deploy.Entrance{TLS: api.TLSRequired}, "without TLS"},
+		{deploy.Entrance{TLS: api.TLSRequired}, deploy.Entrance{TLS: api.TLSOptional}, ""},
+		{deploy.Entrance{TLS: api.TLSOptional}, deploy.Entrance{}, "with TLS"},
 	} {
 		if got := lockout(tc.before, tc.after); !strings.Contains(got, tc.want) || tc.want == "" && got != "" {
 			t.Errorf("from %v to %v: %q, want %q", tc.before, tc.after, got, tc.want)

@@ -16,7 +16,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/planview"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 )
 
@@ -87,15 +87,15 @@ func checkout(t *testing.T, s settings, files ...string) *stacks.Spec {
 }
 
 // compare compares two checkouts on a machine without variables.
-func compare(t *testing.T, base, spec *stacks.Spec) ops.Redeployment {
-	own := ops.Services{Environ: func() []string { return nil }}
+func compare(t *testing.T, base, spec *stacks.Spec) deploy.Redeployment {
+	own := deploy.Services{Environ: func() []string { return nil }}
 	found := own.RedeployOffline(t.Context(), spec, base, api.ServiceImages{}, api.ServiceImages{})
 	found.Obstacles = nil // they are about the images of the nodes, which these tests lack
 	return found
 }
 
 // aboveTheFold returns what a reviewer sees without a click.
-func aboveTheFold(found ops.Redeployment) string {
+func aboveTheFold(found deploy.Redeployment) string {
 	plan := planview.New(planview.Input{Stack: "prod", Provider: "aws", Deployment: (*planview.Deployment)(&found)})
 	head, _, _ := strings.Cut(plan.Markdown("devctl preview"), "<details>")
 	return head
@@ -272,7 +272,7 @@ func TestEveryFieldOfAServiceShows(t *testing.T) {
 		default:
 			must(t, json.Unmarshal([]byte("7"), v.Addr().Interface()))
 		}
-		found := ops.Redeployment{ServicesBefore: []api.Service{old}, ServicesAfter: []api.Service{s}}
+		found := deploy.Redeployment{ServicesBefore: []api.Service{old}, ServicesAfter: []api.Service{s}}
 		if !strings.Contains(aboveTheFold(found), "| **web** |") {
 			t.Errorf("a change of Service%s is not above the fold", path)
 		}
@@ -283,7 +283,7 @@ func TestEveryFieldOfAServiceShows(t *testing.T) {
 
 func TestRefusalIsInTheComment(t *testing.T) {
 	t.Parallel()
-	head := aboveTheFold(ops.Redeployment{Obstacles: []string{"<b>web</b> | needs a disk"}})
+	head := aboveTheFold(deploy.Redeployment{Obstacles: []string{"<b>web</b> | needs a disk"}})
 	wantInOrder(t, head, "[!CAUTION]", `up refuses this: &lt;b&gt;web&lt;/b&gt; \| needs a disk.`)
 }
 
@@ -303,6 +303,6 @@ func TestFewerBackups(t *testing.T) {
 	keeping := func(n int) stacks.Values {
 		return stacks.DeployedValues(api.Deployment{Backups: api.BackupSpec{Keep: n}})
 	}
-	head := aboveTheFold(ops.Redeployment{ValuesBefore: keeping(10), ValuesAfter: keeping(2)})
+	head := aboveTheFold(deploy.Redeployment{ValuesBefore: keeping(10), ValuesAfter: keeping(2)})
 	wantInOrder(t, head, "keeps 2 instead of 10 backups", "| **backups.keep** | 10 → 2 |")
 }

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
+	"devctl/internal/ops/postgresops"
 	"devctl/internal/postgres"
 	"devctl/stacks"
 )
@@ -64,7 +65,7 @@ func (o *settings) apply(ctx context.Context, d *session.Session, action string,
 			return err
 		}
 		s.Show.Start(action + " PostgreSQL server " + req.Name)
-		server, err := s.AwaitPostgres(ctx, req.Name, endpoint, o.timeout)
+		server, err := postgresops.Await(ctx, s, req.Name, endpoint, o.timeout)
 		if err != nil {
 			return err
 		}

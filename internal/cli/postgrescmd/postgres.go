@@ -16,6 +16,8 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
+	"devctl/internal/ops/postgresops"
 	"devctl/internal/postgres"
 	"devctl/stacks"
 )
@@ -198,7 +200,7 @@ clients must reconnect. No commit is lost, also with --async. The old primary be
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
-				server, err := s.Switchover(cmd.Context(), args[0], node, endpoint, timeout)
+				server, err := postgresops.Switchover(cmd.Context(), s, args[0], node, endpoint, timeout)
 				if err != nil {
 					return err
 				}
@@ -251,8 +253,8 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 	}
 	show := d.Display()
 	defer show.Close()
-	d.Stack(c).ArchivePostgres(ctx, name)
-	if err := d.Stack(c).DeletePostgres(ctx, server.PostgresServer, timeout); err != nil {
+	backups.ArchivePostgres(ctx, d.Stack(c), name)
+	if err := postgresops.Delete(ctx, d.Stack(c), server.PostgresServer, timeout); err != nil {
 		return err
 	}
 	gone.State, gone.Problem, gone.Primary, gone.Copies = "deleted", "", "", []api.PostgresCopy{}

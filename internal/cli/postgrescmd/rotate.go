@@ -8,6 +8,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/postgresops"
 )
 
 func newRotateCommand(d *session.Session) *cobra.Command {
@@ -30,7 +31,7 @@ connections stay. Services that name the database then restart with the new URL,
 				return err
 			}
 			return withStack(ctx, d, func(s ops.Stack, endpoint string) error {
-				server, err := s.RotatePostgres(ctx, name, timeout)
+				server, err := postgresops.Rotate(ctx, s, name, timeout)
 				if err != nil {
 					return err
 				}

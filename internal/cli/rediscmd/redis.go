@@ -18,6 +18,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
+	"devctl/internal/ops/redisops"
 	"devctl/internal/redis"
 	"devctl/stacks"
 )
@@ -117,7 +118,7 @@ func runRedisSend(ctx context.Context, d *session.Session, to string, format out
 func redisAt(ctx context.Context, d *session.Session, name string) (address string, credentials redis.Credentials, encryption *tls.Config, err error) {
 	if name != "" {
 		err = withServer(ctx, d, name, func(out *stacks.Outputs, s api.RedisServerStatus) error {
-			address, credentials = view.JoinPort(out.Endpoint.Address, s.Port), redis.Credentials{User: ops.ServerUser, Password: s.Password}
+			address, credentials = view.JoinPort(out.Endpoint.Address, s.Port), redis.Credentials{User: redisops.ServerUser, Password: s.Password}
 			encryption = out.ClientTLS(s.TLS)
 			return nil
 		})

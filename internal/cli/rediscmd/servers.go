@@ -19,6 +19,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
+	"devctl/internal/ops/redisops"
 	"devctl/internal/redis"
 	"devctl/stacks"
 )
@@ -50,7 +51,7 @@ func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
 		Created: s.Created, Instance: s.Instance, Engine: cmp.Or(s.Engine, api.EngineRedis),
 	}
-	v.URL, v.TLSURL = view.LoginURLs(view.JoinPort(endpoint, s.Port), url.UserPassword(ops.ServerUser, s.Password), s.TLS, s.Password != "")
+	v.URL, v.TLSURL = view.LoginURLs(view.JoinPort(endpoint, s.Port), url.UserPassword(redisops.ServerUser, s.Password), s.TLS, s.Password != "")
 	return v
 }
 
@@ -242,11 +243,11 @@ func withServer(ctx context.Context, d *session.Session, name string, use func(o
 }
 
 // applyServer creates or updates a server, waits until it answers, and prints how to use it. secrets shows the password.
-func applyServer(ctx context.Context, d *session.Session, action string, change ops.ServerChange, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
+func applyServer(ctx context.Context, d *session.Session, action string, change redisops.Change, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
 	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
 		show := d.Display()
 		defer show.Close()
-		ready, err := d.Stack(c).ApplyServer(ctx, action, change, req, out, timeout)
+		ready, err := redisops.Apply(ctx, d.Stack(c), action, change, req, out, timeout)
 		if err != nil {
 			return err
 		}
@@ -329,7 +330,7 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, timeou
 		}
 		show := d.Display()
 		defer show.Close()
-		if err := d.Stack(c).DeleteServer(ctx, found[0].RedisServer, timeout); err != nil {
+		if err := redisops.Delete(ctx, d.Stack(c), found[0].RedisServer, timeout); err != nil {
 			return err
 		}
 		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: "deleted", TLS: found[0].TLS}

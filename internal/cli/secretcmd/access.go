@@ -17,6 +17,7 @@ import (
 	"devctl/internal/base/textfile"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops/access"
 )
 
 func NewAccessCommand(d *session.Session) *cobra.Command {
@@ -109,7 +110,7 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 	if file == "" {
 		file = d.Global.Stack + "-" + req.Name + ".json"
 	}
-	granted, err := d.Stack(c).Grant(ctx, req, out, file)
+	granted, err := access.Grant(ctx, d.Stack(c), req, out, file)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"devctl/components"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
-	"devctl/internal/ops"
+	"devctl/internal/ops/provision"
 	"devctl/internal/pki"
 	"devctl/stacks"
 )
@@ -81,7 +81,7 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 		return err
 	}
 	trusted, asking := pki.Bundle(out.CACert), !d.Global.Yes
-	rotation := ops.Rotation{
+	rotation := provision.Rotation{
 		Spec: spec, Finish: opts.finish, Timeout: opts.timeout, Connect: d.Connected,
 		Advance: func(ctx context.Context, from pki.Bundle) error {
 			asking = false // later updates only contain the rotation
@@ -89,7 +89,7 @@ func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error 
 			next.Authority.Advance = from.Fingerprint()
 			return session.UpdateOnly(ctx, d, &next, components.AuthorityType, caSteps[from.Phase()], "Stored the certificates of this step")
 		},
-		Up: func(ctx context.Context, allowed []string) (ops.Running, error) {
+		Up: func(ctx context.Context, allowed []string) (provision.Running, error) {
 			return upcmd.BringUp(ctx, d, spec, nil, upcmd.Options{Timeout: opts.timeout, AllowReplace: allowed, Confirmed: !asking})
 		},
 		Roll: func(ctx context.Context, out *stacks.Outputs, nodes []api.Identity) error {

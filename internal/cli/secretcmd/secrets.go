@@ -15,6 +15,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/secrets"
 	"devctl/stacks"
 )
 
@@ -78,7 +79,7 @@ func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, fo
 				set = v.Set.Local().Format(time.DateTime)
 			}
 			from := v.From
-			if from == ops.FromNowhere {
+			if from == secrets.FromNowhere {
 				from = s.Bad(from)
 			}
 			g.Row(v.Key, from, set, s.Faint(v.Doc))

@@ -12,6 +12,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/ops"
+	"devctl/internal/ops/secrets"
 )
 
 type rotateOptions struct {
@@ -57,11 +58,11 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 	if err != nil {
 		return err
 	}
-	secrets, err := d.SecretsOf(spec).Passwords(opts.keys)
+	passwords, err := d.SecretsOf(spec).Passwords(opts.keys)
 	if err != nil {
 		return err
 	}
-	what := ops.Count(len(secrets), "password", "passwords")
+	what := ops.Count(len(passwords), "password", "passwords")
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s? The old ones end after %s.", what, spec.Stack, opts.keep)); err != nil {
 		return err
 	}
@@ -74,8 +75,8 @@ func runSecretsRotate(ctx context.Context, d *session.Session, opts rotateOption
 	if opts.keep != api.KeepPasswords {
 		d.Running += " --keep " + opts.keep.String()
 	}
-	err = d.SecretsOf(spec).Renew(ctx, secrets, d.Now(), func(ctx context.Context) error {
-		return session.UpdateOnly(ctx, d, spec, ops.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
+	err = d.SecretsOf(spec).Renew(ctx, passwords, d.Now(), func(ctx context.Context) error {
+		return session.UpdateOnly(ctx, d, spec, secrets.PasswordType, "Creating passwords of stack "+spec.Stack, "Created passwords of stack "+spec.Stack)
 	})
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/secrets"
 	"devctl/stacks"
 )
 
@@ -24,8 +24,8 @@ func TestSecretsList(t *testing.T) {
 	w.Environ["TZ"] = "UTC"
 	w.State.Present = true
 	w.State.KnownResources = []engine.Resource{
-		{Type: ops.PasswordType, Name: "redis-admin", Created: clitest.Time.Add(-time.Hour), Modified: clitest.Time},
-		{Type: ops.PasswordType, Name: "redis-check", Created: clitest.Time.Add(-time.Hour), Modified: clitest.Time, Inputs: map[string]any{"value": "[encrypted]"}},
+		{Type: secrets.PasswordType, Name: "redis-admin", Created: clitest.Time.Add(-time.Hour), Modified: clitest.Time},
+		{Type: secrets.PasswordType, Name: "redis-check", Created: clitest.Time.Add(-time.Hour), Modified: clitest.Time, Inputs: map[string]any{"value": "[encrypted]"}},
 		{Type: "devctl:local:Network", Name: "redis-app", Created: clitest.Time},
 	}
 	w.State.KnownSecrets["digitalocean:token"] = clitest.Time
@@ -126,7 +126,7 @@ func TestMissingSecrets(t *testing.T) {
 	w.State.KnownSecrets["digitalocean:spacesAccessId"] = clitest.Time
 	// If someone else has imported it, it is in the shared state.
 	w.State.Present = true
-	w.State.KnownResources = []engine.Resource{{Type: ops.PasswordType, Name: "digitalocean-token", Inputs: map[string]any{"value": "[encrypted]"}}}
+	w.State.KnownResources = []engine.Resource{{Type: secrets.PasswordType, Name: "digitalocean-token", Inputs: map[string]any{"value": "[encrypted]"}}}
 	if err := session.MissingSecrets(t.Context(), w.Session, spec); err != nil {
 		t.Error(err)
 	}

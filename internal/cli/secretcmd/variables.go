@@ -13,6 +13,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/secrets"
 	"devctl/stacks"
 )
 
@@ -155,11 +156,11 @@ func removeVariable(d *session.Session, spec *stacks.Spec, name string) error {
 }
 
 // listVariables describes the secret variables of a stack. It needs no key.
-func listVariables(spec *stacks.Spec) (all []ops.Secret, err error) {
+func listVariables(spec *stacks.Spec) (all []secrets.Secret, err error) {
 	file, err := secretfile.Read(spec.SecretsFile())
 	for _, name := range file.Names() {
 		set := file.Entries[name].Set
-		all = append(all, ops.Secret{Key: name, From: ops.FromImported, Set: &set, Doc: "Variable of your services."})
+		all = append(all, secrets.Secret{Key: name, From: secrets.FromImported, Set: &set, Doc: "Variable of your services."})
 	}
 	return all, err
 }

@@ -22,7 +22,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/layers"
-	"devctl/internal/ops"
+	"devctl/internal/ops/serviceimages"
 )
 
 // emptyDocker only has the archive that it has loaded.
@@ -69,8 +69,8 @@ func TestPromotionBetweenClouds(t *testing.T) {
 	w.Session.Buckets = func(ctx context.Context, _ api.Platform, _ string) (bundle.Client, error) {
 		return clouds.Buckets(ctx, facts.AWS, "eu-central-1", nil) // it is in memory
 	}
-	w.Session.BucketsWith = func(driver.Keys) ops.Buckets { return w.Session.Buckets }
-	w.Session.ImageStore = func(string) (ops.ImageStore, error) { return &emptyDocker{FakeImages: store}, nil }
+	w.Session.BucketsWith = func(driver.Keys) serviceimages.Buckets { return w.Session.Buckets }
+	w.Session.ImageStore = func(string) (serviceimages.Store, error) { return &emptyDocker{FakeImages: store}, nil }
 	w.Env.Outputs["reader"] = engine.Output{Value: map[string]any{"id": "READER", "secret": "geheim"}, Secret: true}
 	promote := []string{"-s", "prod", "deploy", "web", "--images-from", "staging"}
 	w.Run(promote...).Want(t, 1, `stack "staging" has lost the image of web`)

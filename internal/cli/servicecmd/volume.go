@@ -15,6 +15,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/volumes"
 )
 
 func NewVolumeCommand(d *session.Session) *cobra.Command {
@@ -97,26 +98,26 @@ file first and deploy.`,
 }
 
 // withVolumes calls use with the volumes of the stack.
-func withVolumes(ctx context.Context, d *session.Session, use func(volumes ops.Volumes) error) error {
+func withVolumes(ctx context.Context, d *session.Session, use func(known volumes.Volumes) error) error {
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	volumes, err := d.Stack(c).Volumes(ctx, nodecmd.ExecOn(d))
+	known, err := volumes.List(ctx, d.Stack(c), nodecmd.ExecOn(d))
 	if err != nil {
 		return err
 	}
-	return use(volumes)
+	return use(known)
 }
 
 // withVolume calls use with one volume.
-func withVolume(ctx context.Context, d *session.Session, name string, use func(volumes ops.Volumes, v ops.Volume) error) error {
-	return withVolumes(ctx, d, func(volumes ops.Volumes) error {
+func withVolume(ctx context.Context, d *session.Session, name string, use func(known volumes.Volumes, v volumes.Volume) error) error {
+	return withVolumes(ctx, d, func(known volumes.Volumes) error {
 		var names []string
-		for _, v := range volumes.All {
+		for _, v := range known.All {
 			if v.Name == name {
-				return use(volumes, v)
+				return use(known, v)
 			}
 			names = append(names, v.Name)
 		}
@@ -125,14 +126,14 @@ func withVolume(ctx context.Context, d *session.Session, name string, use func(v
 }
 
 func runVolumeList(ctx context.Context, d *session.Session, format output.Format) error {
-	return withVolumes(ctx, d, func(volumes ops.Volumes) error {
-		return output.Write(d.Streams.Out, format, volumes.All, func(w io.Writer) error {
-			if len(volumes.All) == 0 {
+	return withVolumes(ctx, d, func(known volumes.Volumes) error {
+		return output.Write(d.Streams.Out, format, known.All, func(w io.Writer) error {
+			if len(known.All) == 0 {
 				_, err := fmt.Fprintf(w, "Stack %s has no volumes.\n", d.Global.Stack)
 				return err
 			}
 			g := output.NewGrid("NAME", "NODE", "SERVICES")
-			for _, v := range volumes.All {
+			for _, v := range known.All {
 				g.Row(v.Name, cmp.Or(strings.Join(v.Copies, ", "), v.Node), strings.Join(v.Services, ", "))
 			}
 			return g.Write(w)
@@ -141,8 +142,8 @@ func runVolumeList(ctx context.Context, d *session.Session, format output.Format
 }
 
 func runVolumeExport(ctx context.Context, d *session.Session, name, file string) error {
-	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
-		if err := volumes.Copy(ctx, v, file); err != nil {
+	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
+		if err := known.Copy(ctx, v, file); err != nil {
 			return err
 		}
 		d.Say("Copied volume %s to %s.", name, file)
@@ -151,7 +152,7 @@ func runVolumeExport(ctx context.Context, d *session.Session, name, file string)
 }
 
 func runVolumeImport(ctx context.Context, d *session.Session, name, file string) error {
-	return withVolumes(ctx, d, func(volumes ops.Volumes) error {
+	return withVolumes(ctx, d, func(known volumes.Volumes) error {
 		_, spec, err := d.Files()
 		if err != nil {
 			return err
@@ -160,7 +161,7 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string)
 		if err != nil {
 			d.Say("%sthe Compose files cannot be read, so the volume may get another node than the other volumes of its service.", d.ErrStyle().Warn("warning: "))
 		}
-		node, err := volumes.Restore(ctx, spec, services, name, file)
+		node, err := known.Restore(ctx, spec, services, name, file)
 		if err != nil {
 			return err
 		}
@@ -170,14 +171,14 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string)
 }
 
 func runVolumeDelete(ctx context.Context, d *session.Session, name string) error {
-	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
+	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
 		if err := v.CheckUnused(); err != nil {
 			return err
 		}
 		if err := session.Confirm(ctx, d, fmt.Sprintf("Delete volume %s on %s, with all its data?", name, v.Node)); err != nil {
 			return err
 		}
-		if err := volumes.Remove(ctx, v); err != nil {
+		if err := known.Remove(ctx, v); err != nil {
 			return err
 		}
 		d.Say("Deleted volume %s.", name)

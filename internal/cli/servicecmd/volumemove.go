@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/volumes"
 )
 
 func newVolumeMoveCommand(d *session.Session) *cobra.Command {
@@ -36,7 +36,7 @@ func runVolumeMove(ctx context.Context, d *session.Session, name, node string) e
 	if err != nil {
 		return err
 	}
-	return withVolume(ctx, d, name, func(volumes ops.Volumes, v ops.Volume) error {
+	return withVolume(ctx, d, name, func(known volumes.Volumes, v volumes.Volume) error {
 		if v.Node == node {
 			d.Say("Volume %s is already on %s.", name, node)
 			return nil
@@ -46,7 +46,7 @@ func runVolumeMove(ctx context.Context, d *session.Session, name, node string) e
 			return err
 		}
 		defer release()
-		move, err := volumes.PlanMove(ctx, v, node)
+		move, err := known.PlanMove(ctx, v, node)
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/directory"
-	"devctl/internal/ops"
+	"devctl/internal/ops/access"
 )
 
 // accessible are the commands that need nothing but the controllers. "deploy" and "volume import" also need the project.
@@ -28,7 +28,7 @@ func (d *Session) bindAccess(cmd *cobra.Command) error {
 		return Usagef(cmd, "--access does not work with this command, which needs the stack's project and state; it works with: %s", strings.Join(accessible, ", "))
 	}
 	var err error
-	d.Access, err = ops.ReadAccess(d.Global.Access, d.Now())
+	d.Access, err = access.Read(d.Global.Access, d.Now())
 	d.Global.Stack = d.Access.Stack
 	if err == nil {
 		directory.Refresh(cmd.Context(), (*api.AccessFile)(&d.Access))

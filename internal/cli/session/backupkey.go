@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"devctl/api"
-	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -21,13 +21,13 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	var file string
 	home, err := host.DataDir(d.Getenv)
 	if err == nil {
-		file, err = d.Stack(c).KeepBackupKey(ctx, ops.BackupKeysOf(home, spec.Stack))
+		file, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
 	}
 	refusal, _ := errors.AsType[*api.Error](err)
 	switch {
 	case err == nil && file == "":
-	case !ops.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || refusal != nil && refusal.Status == http.StatusNotFound) && // old controllers have no key
-		!d.Services().RunsPostgres(spec) && !d.Stack(c).EncryptsBackups(ctx):
+	case !backups.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || refusal != nil && refusal.Status == http.StatusNotFound) && // old controllers have no key
+		!backups.RunsPostgres(d.Services(), spec) && !backups.Encrypted(ctx, c):
 	case err != nil:
 		d.Say("%sthis machine may lack the key for the backups: %s.", d.ErrStyle().Warn("warning: "), err)
 	default:

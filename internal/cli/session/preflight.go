@@ -8,7 +8,9 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/secrets"
 	"devctl/stacks"
 )
 
@@ -42,7 +44,7 @@ func (d *Session) CheckServices(spec *stacks.Spec) error {
 
 // CheckSize refuses a new stack that is too large. The preview of an existing one compares it with what runs.
 func (d *Session) CheckSize(spec *stacks.Spec, services []compose.Service) error {
-	if err := ops.CheckNewSize(spec, services); err != nil && !d.Exists(spec.Stack) {
+	if err := deploy.CheckNewSize(spec, services); err != nil && !d.Exists(spec.Stack) {
 		return err
 	}
 	return nil
@@ -55,8 +57,8 @@ func Preflight(ctx context.Context, d *Session) (*stacks.Spec, error) {
 }
 
 // SecretsOf returns the secrets of a stack.
-func (d *Session) SecretsOf(spec *stacks.Spec) ops.Secrets {
-	return ops.Secrets{Spec: spec, Getenv: d.Getenv, State: func(ctx context.Context) (ops.SecretStore, error) { return d.State(ctx, spec.Stack, false) }}
+func (d *Session) SecretsOf(spec *stacks.Spec) secrets.Secrets {
+	return secrets.Secrets{Spec: spec, Getenv: d.Getenv, State: func(ctx context.Context) (secrets.Store, error) { return d.State(ctx, spec.Stack, false) }}
 }
 
 // MissingSecrets returns an error that names each secret that is missing but required for changes.

@@ -7,6 +7,7 @@ import (
 
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/provision"
 	"devctl/stacks"
 )
 
@@ -36,7 +37,7 @@ func (d *Session) CheckBuild(ctx context.Context, stack string) error {
 		return err
 	}
 	last, _ := ReadOutputs(ctx, d, stack) // an update continues without complete outputs, and reports other errors
-	return ops.CheckBuild(stack, last, set)
+	return provision.CheckBuild(stack, last, set)
 }
 
 // risks returns what a valid spec may get wrong about its environment.

@@ -14,12 +14,13 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/resources"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
 // RunOperation runs the engine and shows its progress. title and done name the step while it runs and afterwards. The
 // first Ctrl-C (ctx) lets current steps finish, the second (d.hard) stops the engine at once.
-func RunOperation(ctx context.Context, d *Session, show *progress.Display, op ops.Operation, title, done string) (engine.Summary, error) {
+func RunOperation(ctx context.Context, d *Session, show *progress.Display, op stackstate.Operation, title, done string) (engine.Summary, error) {
 	show.Start(title)
 	told := context.AfterFunc(ctx, func() {
 		show.Print(progress.Warn, "Interrupted: finishing the running steps. Ctrl-C again stops at once.")
@@ -45,8 +46,8 @@ func RunOperation(ctx context.Context, d *Session, show *progress.Display, op op
 }
 
 // Operate returns RunOperation for operations of package ops.
-func (d *Session) Operate(show *progress.Display) ops.Operate {
-	return func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+func (d *Session) Operate(show *progress.Display) stackstate.Operate {
+	return func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
 		return RunOperation(ctx, d, show, op, title, done)
 	}
 }

@@ -19,8 +19,14 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
+	"devctl/internal/ops/access"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/outdated"
+	"devctl/internal/ops/provision"
 	"devctl/internal/ops/remote"
+	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
 )
 
@@ -29,14 +35,14 @@ import (
 type Session struct {
 	Streams Streams
 	Global  GlobalOptions
-	Access  ops.AccessFile    // of --access, set by bind
-	Pull    bool              // of --pull
-	From    *ops.Promotion    // of --images-from
-	Only    []string          // the services that deploy names
-	shown   *progress.Display // the last one, or nil
-	Program string            // how devctl was called, for commands to paste
-	Running string            // the command, for example "devctl redis create"
-	Hard    context.Context   // ends when devctl must stop at once, see interruptible
+	Access  access.File              // of --access, set by bind
+	Pull    bool                     // of --pull
+	From    *serviceimages.Promotion // of --images-from
+	Only    []string                 // the services that deploy names
+	shown   *progress.Display        // the last one, or nil
+	Program string                   // how devctl was called, for commands to paste
+	Running string                   // the command, for example "devctl redis create"
+	Hard    context.Context          // ends when devctl must stop at once, see interruptible
 
 	Variables Variables // set by Bind
 
@@ -64,7 +70,7 @@ type Session struct {
 	Renew func(ctx context.Context, spec *stacks.Spec, node string) (Environment, error)
 	// Revive prepares a stack for replacing all of its main nodes, and nothing else. data returns the compressed
 	// archive of a node's etcd folder.
-	Revive func(ctx context.Context, spec *stacks.Spec, data ops.EtcdData) (Environment, error)
+	Revive func(ctx context.Context, spec *stacks.Spec, data etcdrestore.EtcdData) (Environment, error)
 	// Rotate prepares a stack for changes to the resources of one type, and nothing else.
 	Rotate func(ctx context.Context, spec *stacks.Spec, resourceType string) (Environment, error)
 	// Read returns the outputs of a stack: engine.ErrNoStack when there is none, empty when it has no resources.
@@ -76,12 +82,12 @@ type Session struct {
 	Dial       func(*stacks.Outputs) (Cluster, error)
 	Slots      func(ctx context.Context, spec *stacks.Spec) (driver.Slots, error)
 	SSH        func(ctx context.Context, s remote.Session, argv []string) (exit int, err error) // on cloud machines
-	ImageStore func(provider string) (ops.ImageStore, error)                                    // of this machine, with images for the provider's nodes
-	Newest     ops.Releases                                                                     // of what machines run
+	ImageStore func(provider string) (serviceimages.Store, error)                               // of this machine, with images for the provider's nodes
+	Newest     outdated.Releases                                                                // of what machines run
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets func(ctx context.Context, cloud api.Platform, region string) (bundle.Client, error)
 	// BucketsWith returns Buckets for a stack with other access keys.
-	BucketsWith func(driver.Keys) ops.Buckets
+	BucketsWith func(driver.Keys) serviceimages.Buckets
 	// Sweeper returns the driver.Sweeper of a cloud that has one.
 	Sweeper func(cloud, token string) driver.Sweeper
 	// Account opens the account of the stack's cloud.
@@ -98,9 +104,9 @@ type Session struct {
 
 // Environment is one stack as the engine sees it.
 type Environment interface {
-	ops.Previewable
-	ops.Updatable
-	ops.Destroyable
+	provision.Previewable
+	provision.Updatable
+	provision.Destroyable
 	Refresh(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 	Close()
 }
@@ -194,8 +200,8 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 }
 
 // Services returns the stack's own services, for operations on them.
-func (d *Session) Services() ops.Services {
-	return ops.Services{Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record, Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only}
+func (d *Session) Services() deploy.Services {
+	return deploy.Services{Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record, Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only}
 }
 
 // projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.

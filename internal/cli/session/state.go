@@ -10,14 +10,16 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/host"
+	"devctl/internal/ops/secrets"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
 // StateStore is what the engine stores about a stack: its state and imported secrets. Its methods do not change
 // machines.
 type StateStore interface {
-	ops.Saved
-	ops.SecretStore
+	stackstate.Saved
+	secrets.Store
 	Export(ctx context.Context) ([]byte, error)
 	Import(ctx context.Context, data []byte, force bool) error
 	Remove(ctx context.Context) error
@@ -42,7 +44,7 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 	}
 	if spec, err := project.Load(o.Stack); err == nil {
 		o.Backend, o.SecretsProvider = spec.State.Backend, spec.State.Secrets
-		o.Migration = ops.Migration(spec.Provider)
+		o.Migration = stackstate.Migration(spec.Provider)
 		return o, nil
 	}
 	return o.AsBefore()

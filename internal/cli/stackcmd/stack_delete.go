@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -61,7 +61,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, opts 
 	if spec, err := project.Load(stack); err == nil && d.Driver(spec.Provider).Host == nil {
 		leftovers = nil
 	}
-	if err := ops.CheckEmpty(ctx, stack, state, leftovers); err != nil {
+	if err := stackstate.CheckEmpty(ctx, stack, state, leftovers); err != nil {
 		d.Global.Stack = stack // for the commands in the error
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/stackstate"
 )
 
 func newStackExportCommand(d *session.Session) *cobra.Command {
@@ -100,7 +100,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	if err != nil {
 		return err
 	}
-	resources, foreign, err := ops.CheckImport(ctx, stack, state, data, opts.force)
+	resources, foreign, err := stackstate.CheckImport(ctx, stack, state, data, opts.force)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/verify"
 )
@@ -67,7 +68,7 @@ func runVerify(ctx context.Context, d *session.Session, timeout time.Duration) (
 	defer d.Display().Close()
 	cloud := d.Driver(spec.Provider)
 	return verify.Trial{
-		Stack: d.Stack(c), Spec: spec, Outputs: out, Cloud: cloud, Backups: ops.Catalog{Spec: spec, Home: home, Cloud: cloud},
+		Stack: d.Stack(c), Spec: spec, Outputs: out, Cloud: cloud, Backups: backups.Catalog{Spec: spec, Home: home, Cloud: cloud},
 		Exec: nodecmd.ExecDirectly(d), Timeout: timeout, Hard: d.Hard,
 		Logs: func(ctx context.Context, node string) error {
 			return c.Logs(ctx, api.LogsRequest{Node: node, Lines: 1}, io.Discard)

@@ -7,27 +7,28 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 
 // planLastBackup warns if destroy cannot take a backup, so that users know it before they confirm. spec may be nil.
 // It returns nil if there is nothing to save.
-func planLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, opts destroyOptions) *ops.LastBackup {
+func planLastBackup(ctx context.Context, d *session.Session, spec *stacks.Spec, opts destroyOptions) *backups.LastBackup {
 	if spec == nil {
 		warnOfNoBackup(d, errors.New("it needs a valid spec"))
 		return nil
 	}
-	if opts.noBackup && !d.Services().RunsPostgres(spec) {
+	if opts.noBackup && !backups.RunsPostgres(d.Services(), spec) {
 		return nil
 	}
-	var plan *ops.LastBackup
+	var plan *backups.LastBackup
 	err := d.Last(spec.Stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
 		home, err := host.DataDir(d.Getenv)
 		if err != nil {
 			return err
 		}
-		plan = new(s.PlanLastBackup(ctx, ops.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}))
+		plan = new(backups.PlanLastBackup(ctx, s, backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}))
 		if opts.noBackup {
 			plan.Obstacle = errors.New("--no-backup is set")
 			return nil
@@ -54,7 +55,7 @@ func warnAboutBackups(d *session.Session, text string) {
 }
 
 // takeLastBackup returns an error if destroy must stop. After a failure, it asks again.
-func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan ops.LastBackup, opts destroyOptions) error {
+func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan backups.LastBackup, opts destroyOptions) error {
 	show := d.Display()
 	err := d.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
 	show.Close()
@@ -70,7 +71,7 @@ func takeLastBackup(ctx context.Context, d *session.Session, stack string, plan 
 
 // warnOfBucketRule warns if the bucket would delete backups too early. It stops no update, which may be a repair.
 func warnOfBucketRule(ctx context.Context, d *session.Session, spec *stacks.Spec) {
-	_, err := ops.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
+	_, err := backups.Catalog{Spec: spec, Cloud: d.Driver(spec.Provider)}.CheckRetention(ctx)
 	if err != nil && ctx.Err() == nil {
 		warnAboutBackups(d, err.Error())
 	}

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
+	"devctl/internal/ops/rollout"
 )
 
 // NewControlCommands returns `restart`, `stop` and `start` for `devctl service`. They are deployments.
@@ -35,7 +35,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 		ValidArgsFunction: session.CompleteServices(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var st api.Status
-			err := withoutFiles(cmd.Context(), d, timeout, func(work ops.Rollout) (err error) {
+			err := withoutFiles(cmd.Context(), d, timeout, func(work rollout.Rollout) (err error) {
 				st, err = work.Control(cmd.Context(), action, args)
 				return err
 			})
@@ -50,7 +50,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 }
 
 // withoutFiles runs a deployment that needs only the controllers. It takes no lock, because they refuse one that would undo another.
-func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(ops.Rollout) error) error {
+func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(rollout.Rollout) error) error {
 	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration
 	defer c.Close()
 	show := d.Display()
 	defer show.Close()
-	return run(ops.Rollout{
+	return run(rollout.Rollout{
 		Stack: d.Stack(c), Timeout: timeout,
 		Event: func(e api.Event) { show.Detail(eventLine(e)) }, Status: func(api.Status) {}, Started: func() {},
 	})

@@ -15,6 +15,8 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/rollout"
 	"devctl/stacks"
 )
 
@@ -177,11 +179,11 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 
 // deployment returns the deployment of a spec, for ops.Deploy and ops.Up.
 func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration,
-	load func() (*images.Set, error)) (ops.Deploy, error) {
+	load func() (*images.Set, error)) (deploy.Deploy, error) {
 	set, err := load()
-	return ops.Deploy{
+	return deploy.Deploy{
 		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(),
-		Rollout: ops.Rollout{
+		Rollout: rollout.Rollout{
 			Provider: spec.Provider, Timeout: timeout,
 			Event:   func(e api.Event) { show.Detail(eventLine(e)) },
 			Status:  func(st api.Status) { view.ShowNodes(d, show, spec, st) },
@@ -191,7 +193,7 @@ func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, t
 }
 
 // Redeployment is deployment for a stack that is up. Its caller closes the connection to the controllers.
-func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (ops.Deploy, error) {
+func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (deploy.Deploy, error) {
 	work, err := deployment(d, show, spec, timeout, d.DeployImages)
 	if err != nil {
 		return work, err
@@ -222,7 +224,7 @@ func eventLine(e api.Event) (progress.Level, string) {
 }
 
 // unknown returns the error of a comparison with a stack that does not say what runs on it.
-func unknown(d *session.Session, stack string, found ops.Redeployment) error {
+func unknown(d *session.Session, stack string, found deploy.Redeployment) error {
 	if found.Incompatible != nil {
 		return found.Incompatible
 	}

@@ -12,7 +12,10 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -54,7 +57,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
-	work := ops.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
+	work := provision.Destroy{Stack: stack, Forget: d.Services().Forget, Host: d.Host, Say: d.Say}
 	if spec != nil {
 		work.Host = d.Driver(spec.Provider).Host
 	}
@@ -75,7 +78,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if spec != nil { // recover needs it for the secrets in every backup
 		d.KeepBackupKey(ctx, spec)
 	}
-	if spec != nil && len(spec.Services) > 0 && !ops.BacksUpVolumes(spec) {
+	if spec != nil && len(spec.Services) > 0 && !backups.BacksUpVolumes(spec) {
 		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
 	}
 	lastBackup := planLastBackup(ctx, d, spec, opts)
@@ -101,7 +104,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if spec != nil { // an interrupted update may have created records for its hosts
 		spec = compose.WithPorts(*spec, d.Environ())
 	}
-	left, err := work.Run(ctx, env, d.LeftoversOf(stack, spec, env), func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+	left, err := work.Run(ctx, env, d.LeftoversOf(stack, spec, env), func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
 		show := d.Display()
 		defer show.Close()
 		return session.RunOperation(ctx, d, show, op, title, done)

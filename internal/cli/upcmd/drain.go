@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/session"
+	"devctl/internal/ops/machines"
 )
 
 func NewDrainCommand(d *session.Session) *cobra.Command {
@@ -52,7 +53,7 @@ func runDrain(ctx context.Context, d *session.Session, node string, undo bool, t
 	show := d.Display()
 	defer show.Close()
 	show.Start("Draining " + node)
-	staying, err := d.Stack(c).DrainWorker(ctx, node, timeout)
+	staying, err := machines.DrainWorker(ctx, d.Stack(c), node, timeout)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/ops"
+	"devctl/internal/ops/rollout"
 	"devctl/stacks"
 )
 
@@ -147,7 +147,7 @@ func readEnvironments(ctx context.Context, d *session.Session) ([]api.Environmen
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	return d.Stack(c).Environments(ctx)
+	return rollout.Environments(ctx, d.Stack(c))
 }
 
 func writeEnvironments(w io.Writer, d *session.Session, all []api.EnvironmentStatus) error {
@@ -202,5 +202,5 @@ func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout 
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, timeout, func(work ops.Rollout) error { return work.RemoveEnvironment(ctx, name) })
+	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error { return work.RemoveEnvironment(ctx, name) })
 }

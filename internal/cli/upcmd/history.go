@@ -15,7 +15,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
-	"devctl/internal/ops"
+	"devctl/internal/ops/rollout"
 )
 
 // releaseView is one line of `devctl history`.
@@ -48,7 +48,7 @@ func readHistory(ctx context.Context, d *session.Session) (api.History, error) {
 		return api.History{}, err
 	}
 	defer c.Close()
-	return d.Stack(c).History(ctx)
+	return rollout.History(ctx, d.Stack(c))
 }
 
 func runHistory(ctx context.Context, d *session.Session, format output.Format) error {
@@ -125,7 +125,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, timeout ti
 	if err != nil {
 		return err
 	}
-	to, err := ops.ChooseRelease(h, number)
+	to, err := rollout.ChooseRelease(h, number)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func runRollback(ctx context.Context, d *session.Session, number int, timeout ti
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Return stack %s to release %d?", d.Global.Stack, to.Number)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, timeout, func(work ops.Rollout) error {
+	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
 		return work.RollBack(ctx, api.RollbackRequest{Number: to.Number, Base: h.Deployed})
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/provision"
 	"devctl/stacks"
 )
 
@@ -92,7 +93,7 @@ func runStackStart(ctx context.Context, d *session.Session, timeout time.Duratio
 		if err != nil {
 			return ops.WithNext(err, "%s shows more, and %s repairs the stack", "status", "up")
 		}
-		return publishAndWrite(ctx, d, spec, ops.Running{Outputs: out, Status: st, Changed: true})
+		return publishAndWrite(ctx, d, spec, provision.Running{Outputs: out, Status: st, Changed: true})
 	})
 }
 
@@ -151,7 +152,7 @@ func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) 
 }
 
 // publishAndWrite lets this machine's programs reach a stack, and prints its addresses.
-func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now ops.Running) error {
+func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
 	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
 	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
 	if err := writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed); err != nil || unreachable == nil {

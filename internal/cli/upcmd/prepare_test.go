@@ -7,7 +7,7 @@ import (
 	"devctl/internal/base/version"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/engine"
-	"devctl/internal/ops"
+	"devctl/internal/ops/provision"
 )
 
 func TestAnotherBuild(t *testing.T) {
@@ -18,7 +18,7 @@ func TestAnotherBuild(t *testing.T) {
 		code               int
 		says               string
 	}{
-		"same build":    {pin, ops.BuildOf(clitest.Images()), "up", 0, ""},
+		"same build":    {pin, provision.BuildOf(clitest.Images()), "up", 0, ""},
 		"another build": {pin, other, "up", 1, "up --new-build replaces the machines"},
 		"its preview":   {pin, other, "preview", 0, "would replace all machines"},
 		"asked for":     {pin, other, "up --new-build", 0, ""},

@@ -20,7 +20,10 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/guard"
 	"devctl/internal/ops/offline"
+	"devctl/internal/ops/provision"
 	"devctl/stacks"
 )
 
@@ -192,8 +195,8 @@ func OpenOffline(ctx context.Context, d *session.Session, spec, base *stacks.Spe
 }
 
 // showPlan prints the plan and saves it. With --detailed-exitcode it also sets the exit code.
-func showPlan(ctx context.Context, d *session.Session, p ops.Previewer, found ops.Preview, plan planview.Plan, opts previewOptions) error {
-	if err := ops.CheckAllowed(p.Spec, plan.Losses, opts.allowReplace); err != nil {
+func showPlan(ctx context.Context, d *session.Session, p provision.Previewer, found provision.Preview, plan planview.Plan, opts previewOptions) error {
+	if err := guard.CheckAllowed(p.Spec, plan.Losses, opts.allowReplace); err != nil {
 		return err
 	}
 	if err := printPlan(d, opts.format, folded(plan, opts.verbose), "preview --verbose"); err != nil {
@@ -222,7 +225,7 @@ func showPlan(ctx context.Context, d *session.Session, p ops.Previewer, found op
 	return nil
 }
 
-func savePlan(ctx context.Context, d *session.Session, p ops.Previewer, found ops.Preview, opts previewOptions) error {
+func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, found provision.Preview, opts previewOptions) error {
 	err := p.Save(ctx, found, opts.allowReplace, opts.savePlan)
 	if refusal, ok := errors.AsType[*ops.NextError](err); ok {
 		for i, command := range refusal.Commands {
@@ -262,18 +265,18 @@ func printPlan(d *session.Session, f previewFormat, plan planview.Plan, command 
 }
 
 // Previewer returns what compares a stack with its spec, and shows that it works.
-func Previewer(d *session.Session, spec *stacks.Spec, env ops.Previewable) (ops.Previewer, error) {
+func Previewer(d *session.Session, spec *stacks.Spec, env provision.Previewable) (provision.Previewer, error) {
 	project, err := stacks.FindProject(d.Global.Dir)
 	if err != nil {
-		return ops.Previewer{}, err
+		return provision.Previewer{}, err
 	}
 	set, err := d.Images()
-	return ops.Previewer{
+	return provision.Previewer{
 		Spec: spec, Engine: env, Project: project.Name, Images: set, Services: d.Services(), Now: d.Now, Say: d.Say,
 		Account: func(ctx context.Context, token string) (driver.Account, error) {
 			return d.Account(ctx, spec, cmp.Or(token, d.Getenv(d.Driver(spec.Provider).Token.Env)))
 		},
-		Deployment: func(ctx context.Context) ops.Redeployment { return previewDeployment(ctx, d, spec) },
+		Deployment: func(ctx context.Context) deploy.Redeployment { return previewDeployment(ctx, d, spec) },
 		Step: func(compare func() (engine.Summary, error)) error {
 			show := d.Display()
 			defer show.Close()
@@ -293,7 +296,7 @@ func OfflineInput(spec *stacks.Spec, s *offline.Stack) planview.Input {
 }
 
 // PlanOf returns a preview as users see it.
-func PlanOf(in planview.Input, found ops.Preview) planview.Plan {
+func PlanOf(in planview.Input, found provision.Preview) planview.Plan {
 	in.Events, in.Secrets, in.Deployment = found.Events, found.Secrets, (*planview.Deployment)(&found.Deployment)
 	in.Outdated, in.Packages = found.Deployment.Outdated, found.Deployment.Packages
 	in.Price, in.Refusals = found.Price, found.Refusals
@@ -301,22 +304,22 @@ func PlanOf(in planview.Input, found ops.Preview) planview.Plan {
 }
 
 // previewDeployment returns how deploying the spec would change what the nodes run. It never fails.
-func previewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spec) ops.Redeployment {
+func previewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spec) deploy.Redeployment {
 	if d.Global.Access != "" {
 		stack, err := d.Connected(d.Access.Outputs())
 		if err != nil {
-			return ops.Redeployment{Unknown: err.Error()}
+			return deploy.Redeployment{Unknown: err.Error()}
 		}
 		defer stack.API.Close()
 		return d.Services().RedeployServices(ctx, spec, stack)
 	}
 	set, err := d.Images()
 	if err != nil {
-		return ops.Redeployment{Unknown: err.Error()}
+		return deploy.Redeployment{Unknown: err.Error()}
 	}
 	out, err := session.ReadOutputs(ctx, d, spec.Stack)
 	if err != nil {
-		return ops.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
+		return deploy.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
 	}
 	return d.Services().Redeploy(ctx, spec, set.Deployed(), out, d.Connected)
 }

@@ -9,7 +9,8 @@ import (
 
 	"devctl/internal/cli/session"
 	"devctl/internal/image/bundle"
-	"devctl/internal/ops"
+	"devctl/internal/ops/access"
+	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
 )
 
@@ -44,11 +45,11 @@ func addImagesFrom(d *session.Session, cmd *cobra.Command) {
 }
 
 // promotion asks another stack of the project for its images. from is its name, or an access file for it.
-func promotion(ctx context.Context, d *session.Session, project *stacks.Project, from string, to *stacks.Spec) (_ *ops.Promotion, err error) {
+func promotion(ctx context.Context, d *session.Session, project *stacks.Project, from string, to *stacks.Spec) (_ *serviceimages.Promotion, err error) {
 	other := *d
 	other.Global.Stack, other.Global.Access = from, ""
 	if strings.ContainsAny(from, "./") {
-		if other.Access, err = ops.ReadAccess(from, d.Now()); err != nil {
+		if other.Access, err = access.Read(from, d.Now()); err != nil {
 			return nil, err
 		}
 		other.Global.Stack, other.Global.Access = other.Access.Stack, from
@@ -66,5 +67,5 @@ func promotion(ctx context.Context, d *session.Session, project *stacks.Project,
 	if other.Global.Access != "" {
 		buckets = bundle.Through(controllers, buckets) // Close only ends idle connections
 	}
-	return ops.NewPromotion(ctx, spec, to, controllers, buckets)
+	return serviceimages.NewPromotion(ctx, spec, to, controllers, buckets)
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/stacks"
 )
 
 // Recover is up for a lost stack that the caller has locked.
-func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild *ops.Rebuild) error {
+func Recover(ctx context.Context, d *session.Session, spec *stacks.Spec, rebuild *backups.Rebuild) error {
 	now, err := BringUp(ctx, d, spec, nil, Options{Confirmed: d.Global.Yes, brief: true, rebuild: rebuild})
 	if err != nil {
 		return err

@@ -9,6 +9,9 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -20,13 +23,13 @@ func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts
 		return st, nil, err
 	}
 	defer c.Close()
-	if ops.NeedsRenewal(spec) {
+	if machines.NeedsRenewal(spec) {
 		err = prepare(ctx, d, spec, Options{})
 	}
-	if err != nil || len(opts.nodes) == 1 && d.Stack(c).SilentOnlyMain(ctx, out, opts.nodes[0]) {
+	if err != nil || len(opts.nodes) == 1 && machines.SilentOnlyMain(ctx, c, out, opts.nodes[0]) {
 		return st, out, err
 	}
-	if ops.NeedsRenewal(spec) {
+	if machines.NeedsRenewal(spec) {
 		if out, err = renew(ctx, d, spec, "", opts.timeout); err != nil {
 			return st, nil, err
 		}
@@ -35,9 +38,9 @@ func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts
 		}
 		defer c.Close()
 	}
-	st, err = d.Stack(c).StatusToRoll(ctx, spec, opts.timeout)
+	st, err = machines.StatusToRoll(ctx, d.Stack(c), spec, opts.timeout)
 	if err == nil && len(opts.nodes) == 0 {
-		st, err = d.Stack(c).AwaitMissing(ctx, st, opts.timeout)
+		st, err = machines.AwaitMissing(ctx, d.Stack(c), st, opts.timeout)
 	}
 	return st, out, err
 }
@@ -57,13 +60,13 @@ func renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node stri
 	if err != nil {
 		return nil, err
 	}
-	return ops.Renewal{
-		Up:   ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack)},
+	return provision.Renewal{
+		Up:   provision.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack)},
 		Node: node, Timeout: timeout,
 		Ask: func(ctx context.Context) error {
 			return session.Confirm(ctx, d, fmt.Sprintf("Create the missing machines of stack %s first?", spec.Stack))
 		},
-		Operate: func(ctx context.Context, op ops.Operation, title, done string) (engine.Summary, error) {
+		Operate: func(ctx context.Context, op stackstate.Operation, title, done string) (engine.Summary, error) {
 			show := d.Display()
 			defer show.Close()
 			show.HideDetails()

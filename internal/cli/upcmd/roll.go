@@ -21,6 +21,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
 	"devctl/stacks"
 )
 
@@ -104,14 +105,14 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 		return err
 	}
 	ops.MarkOutdated(&st, out.Configs)
-	nodes := ops.ToRoll(spec, st, opts.nodes)
+	nodes := machines.ToRoll(spec, st, opts.nodes)
 	if len(nodes) == 0 {
 		d.Say("No changes: no main or data node of stack %s runs an older machine configuration than the stack's.", spec.Stack)
 		return nil
 	}
-	var machines driver.Slots
-	if !ops.NeedsRenewal(spec) {
-		if machines, err = d.Slots(ctx, spec); err != nil {
+	var slots driver.Slots
+	if !machines.NeedsRenewal(spec) {
+		if slots, err = d.Slots(ctx, spec); err != nil {
 			return err
 		}
 	}
@@ -121,7 +122,7 @@ func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Replace %s of stack %s, one by one?", ops.Count(len(nodes), "node", "nodes"), spec.Stack)); err != nil {
 		return err
 	}
-	return RollNodes(ctx, d, spec, machines, out, nodes, opts.timeout)
+	return RollNodes(ctx, d, spec, slots, out, nodes, opts.timeout)
 }
 
 // rollWorkers replaces the workers that the last update has left outdated.
@@ -150,7 +151,7 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 	}
 	show := d.Display()
 	defer show.Close()
-	roll := ops.WorkerRoll{Stack: d.Stack(c), Spec: spec, Workers: workers, Config: out.Configs[api.RoleWorker], Timeout: timeout}
+	roll := machines.WorkerRoll{Stack: d.Stack(c), Spec: spec, Workers: workers, Config: out.Configs[api.RoleWorker], Timeout: timeout}
 	if err := roll.Prepare(ctx); err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func rollWorkers(ctx context.Context, d *session.Session, spec *stacks.Spec, tim
 }
 
 // RollNodes replaces the machines of nodes, and shows the progress.
-func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, machines driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
+func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, slots driver.Slots, out *stacks.Outputs, nodes []api.Identity, timeout time.Duration) error {
 	show := d.Display()
 	defer func() { show.Close() }()
 	stack, err := d.Connected(out)
@@ -173,10 +174,10 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, machi
 	what := ops.Count(len(nodes), "node", "nodes") + " of stack " + stack.Name
 	show.Start("Rolling " + what)
 	began, first := d.Now(), show // Finishing runs in another goroutine
-	roll := ops.Roll{
+	roll := machines.Roll{
 		Cloud: cmp.Or(facts.Of(spec.Provider).Title, "the supervisor"),
-		Stack: stack, Machines: machines, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
-		Silent: len(nodes) == 1 && stack.SilentOnlyMain(ctx, out, nodes[0].Name),
+		Stack: stack, Machines: slots, Configs: out.Configs, Timeout: timeout, Hard: d.Hard,
+		Silent: len(nodes) == 1 && machines.SilentOnlyMain(ctx, stack.API, out, nodes[0].Name),
 		Renew: func(ctx context.Context, node api.Identity) (ops.Stack, error) {
 			show.Close() // the engine shows its own steps
 			out, err := renew(ctx, d, spec, node.Name, timeout)
@@ -205,7 +206,7 @@ func RollNodes(ctx context.Context, d *session.Session, spec *stacks.Spec, machi
 	}
 	if done, stopped, err := roll.Run(ctx, nodes); err != nil {
 		show.Close()
-		return rollError(d, roll.Cloud, nodes, done, stopped && machines != nil, err)
+		return rollError(d, roll.Cloud, nodes, done, stopped && slots != nil, err)
 	}
 	show.Done("Rolled " + what)
 	return nil
@@ -286,11 +287,11 @@ func names(nodes []api.Identity) string {
 }
 
 // Gate returns a function that waits for a node of a roll.
-func Gate(d *session.Session, outputs func() (*stacks.Outputs, error), wait func(ops.Stack, context.Context, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
+func Gate(d *session.Session, outputs func() (*stacks.Outputs, error), wait func(context.Context, ops.Stack, api.Identity) (api.Status, error)) func(context.Context, api.Identity) error {
 	last := ops.Last{Outputs: func(context.Context) (*stacks.Outputs, error) { return outputs() }, Connect: d.Connected}
 	return func(ctx context.Context, node api.Identity) error {
 		return view.WithCopies(d, last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
-			_, err := wait(s, ctx, node)
+			_, err := wait(ctx, s, node)
 			return err
 		}))
 	}

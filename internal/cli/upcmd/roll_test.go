@@ -14,7 +14,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
-	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
 	"devctl/stacks"
 )
 
@@ -198,14 +198,14 @@ func TestNothingSparesTheOnlyCopy(t *testing.T) {
 	w.Cluster.Statuses = []api.Status{alone}
 	const want = "data-1 has the only copy of the Redis slots 0-5460, so it was not changed: " +
 		`set devctl:redis.replicas above 0, run "devctl deploy", then try again`
-	if err := upcmd.Gate(w.Session, outputs, ops.Stack.WaitReplaceable)(t.Context(), node); err == nil || err.Error() != want {
+	if err := upcmd.Gate(w.Session, outputs, machines.WaitReplaceable)(t.Context(), node); err == nil || err.Error() != want {
 		t.Errorf("error = %v\nwant    %s", err, want)
 	}
 	// While a change is in progress, a copy may still be created.
 	unsettled := alone
 	unsettled.Settled = false
 	w.Cluster.Statuses = []api.Status{unsettled, clitest.Status()}
-	if err := upcmd.Gate(w.Session, outputs, ops.Stack.WaitReplaceable)(t.Context(), node); err != nil {
+	if err := upcmd.Gate(w.Session, outputs, machines.WaitReplaceable)(t.Context(), node); err != nil {
 		t.Error(err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
 	"devctl/stacks"
 )
 
@@ -85,7 +86,7 @@ func runScale(cmd *cobra.Command, d *session.Session, role, asked string, timeou
 	defer c.Close()
 	show := d.Display()
 	defer show.Close()
-	err = d.Stack(c).Scale(ctx, cloud, count, cmp.Or(timeout, scaleTimeout))
+	err = machines.Scale(ctx, d.Stack(c), cloud, count, cmp.Or(timeout, scaleTimeout))
 	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
 		next.Err = &session.CancelledError{What: cmp.Or(cloud.Title, "the stack") + " continues"}
 	}
@@ -131,5 +132,5 @@ func scalable(spec *stacks.Spec, role, asked string) (int, error) {
 	if err != nil && api.Role(role) == api.RoleWorker {
 		return refuse("%q is not a number of workers", asked)
 	}
-	return n, ops.CheckScale(spec, api.Role(role), n)
+	return n, machines.CheckScale(spec, api.Role(role), n)
 }

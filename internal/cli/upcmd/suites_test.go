@@ -7,13 +7,13 @@ import (
 
 	"devctl/images"
 	"devctl/internal/cli/clitest"
-	"devctl/internal/ops"
+	"devctl/internal/ops/outdated"
 	"devctl/stacks"
 )
 
 // twoSuites has another OpenSSL in Debian 13.
 type twoSuites struct {
-	ops.Releases
+	outdated.Releases
 	openssl string
 }
 

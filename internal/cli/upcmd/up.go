@@ -19,20 +19,25 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/guard"
 	"devctl/internal/ops/planfile"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
 type Options struct {
-	Timeout      time.Duration // 0: see limit
-	plan         string        // file of an approved plan
-	AllowReplace []string      // names that may be deleted or replaced although they hold data
-	shrinks      bool          // see ops.Approval
-	Confirmed    bool          // do not ask
-	newBuild     bool          // machines may get another build of their devctl
-	brief        bool          // show steps, but not their events
-	rebuild      *ops.Rebuild  // nil unless the stack was lost
+	Timeout      time.Duration    // 0: see limit
+	plan         string           // file of an approved plan
+	AllowReplace []string         // names that may be deleted or replaced although they hold data
+	shrinks      bool             // see ops.Approval
+	Confirmed    bool             // do not ask
+	newBuild     bool             // machines may get another build of their devctl
+	brief        bool             // show steps, but not their events
+	rebuild      *backups.Rebuild // nil unless the stack was lost
 }
 
 // Limit returns the time limit for the deployment on a provider.
@@ -121,7 +126,7 @@ func completeLosses(d *session.Session) cobra.CompletionFunc {
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return ops.Losable(spec, nil), cobra.ShellCompDirectiveNoFileComp
+		return guard.Losable(spec, nil), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
@@ -163,7 +168,7 @@ func runUp(ctx context.Context, d *session.Session, opts Options) error {
 }
 
 // BringUp updates a stack that the caller has locked. saved is an approved plan, or nil.
-func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *planfile.File, opts Options) (now ops.Running, err error) {
+func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *planfile.File, opts Options) (now provision.Running, err error) {
 	if err := d.Services().CheckRebuilt(spec.Stack); err != nil && opts.rebuild == nil {
 		return now, err
 	}
@@ -173,9 +178,9 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if err := resumeIfParked(ctx, d, spec); err != nil {
 		return now, err
 	}
-	approval := ops.Approval{
+	approval := provision.Approval{
 		Saved: saved, Confirmed: opts.Confirmed, Allowed: opts.AllowReplace, Shrinks: opts.shrinks,
-		Show: func(found ops.Preview) (bool, error) {
+		Show: func(found provision.Preview) (bool, error) {
 			plan := PlanOf(planview.InputOf(spec), found)
 			if plan.Empty() && found.Deployment.Unknown == "" {
 				return false, nil
@@ -195,7 +200,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	if err != nil {
 		return now, err
 	}
-	up := ops.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.Host.WithData}
+	up := provision.Up{Engine: env, Previewer: previewer, Leftovers: d.LeftoversOf(spec.Stack, spec, env), Last: d.Last(spec.Stack), Hard: d.Hard, WorkersWithData: d.Host.WithData}
 	up.WorkerTimeout = cmp.Or(opts.Timeout, RollTimeout)
 	update, err := up.Approve(ctx, approval)
 	if err != nil {
@@ -253,7 +258,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	}
 	lines := append([]string{head + "."}, reach.Lines()...)
 	lines = append(lines, beforeBrowsing(d, spec, out, st)...)
-	if records := ops.MissingRecords(out); len(records) > 0 {
+	if records := deploy.MissingRecords(out); len(records) > 0 {
 		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
 	}
 	if names := ops.Outdated(st.Nodes); len(names) > 0 {
@@ -262,7 +267,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 			lines = append(lines, "  "+line)
 		}
 	}
-	if names := ops.Displaced(spec, st.Nodes); len(names) > 0 {
+	if names := stackstate.Displaced(spec, st.Nodes); len(names) > 0 {
 		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
 			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
 	}

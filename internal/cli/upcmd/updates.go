@@ -15,6 +15,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/image/pins"
 	"devctl/internal/ops"
+	"devctl/internal/ops/outdated"
 	"devctl/stacks"
 )
 
@@ -76,7 +77,7 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 	defer show.Close()
 	show.Start("Looking for newer versions of what stack " + spec.Stack + " runs")
 	show.Wait("Debian")
-	found, err := ops.Updates{Spec: spec, Images: set, Store: d.ImageStore, Newest: d.Newest, Say: d.Say}.Find(ctx, opts.update)
+	found, err := outdated.Updates{Spec: spec, Images: set, Store: d.ImageStore, Newest: d.Newest, Say: d.Say}.Find(ctx, opts.update)
 	if err != nil {
 		return err
 	}
@@ -127,7 +128,7 @@ func newerImages(ctx context.Context, d *session.Session, spec *stacks.Spec) (ne
 		return nil, nil, err
 	}
 	defer controllers.Close()
-	return d.Services().Newer(ctx, spec, controllers)
+	return outdated.ServiceImages(ctx, d.Services(), spec, controllers)
 }
 
 func (v outdatedView) writeTables(w io.Writer) error {

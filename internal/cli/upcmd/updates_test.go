@@ -14,7 +14,7 @@ import (
 	"devctl/images"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/upcmd"
-	"devctl/internal/ops"
+	"devctl/internal/ops/serviceimages"
 	"devctl/internal/ops/updates"
 	"devctl/stacks"
 )
@@ -39,7 +39,7 @@ func withPackages(t *testing.T) (*clitest.World, *clitest.FakeImages) {
 		store.Packages[image.Ref] = "Package: libssl3\nSource: openssl\nVersion: 3.0.17-1\n\nPackage: " + image.Name + "\nVersion: 1.0-1\n"
 	}
 	w.Session.Images = func() (*images.Set, error) { return set, nil }
-	w.Session.ImageStore = func(string) (ops.ImageStore, error) { return store, nil }
+	w.Session.ImageStore = func(string) (serviceimages.Store, error) { return store, nil }
 	w.Session.Newest = fakeReleases{
 		packages: map[string]string{"openssl": "3.0.18-1", "redis": "1.1-1", "haproxy": "1.0-1", "node": "0.9-1"},
 		coreOS:   updates.CoreOS{"aws": {"eu-central-1": "44.20261018.3.0"}, "digitalocean": {"": "44.20261018.3.0"}},

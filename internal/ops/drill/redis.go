@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/internal/ops"
+	"devctl/internal/ops/redisops"
 	"devctl/internal/redis"
 )
 
@@ -51,7 +51,7 @@ func (d Drill) keyProbes(ctx context.Context, st api.Status, name string) (out [
 			return nil, err
 		}
 		for _, s := range found {
-			login := redis.Credentials{User: ops.ServerUser, Password: s.Password}
+			login := redis.Credentials{User: redisops.ServerUser, Password: s.Password}
 			out = append(out, writing("redis server "+s.Name, key{name, d.address(s.Port), login, d.Outputs.ClientTLS(s.TLS)}))
 		}
 	}

@@ -20,8 +20,10 @@ import (
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
 	"devctl/internal/engine/standin"
-	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -39,7 +41,7 @@ type Options struct {
 
 	Engine   engine.Options // of the stack, without a program
 	Images   *images.Set
-	Services ops.Services
+	Services deploy.Services
 	Cloud    func(*stacks.Spec, *images.Set) components.Cloud
 	Outputs  func() (*stacks.Outputs, error) // of the last update
 	Hard     context.Context                 // ends the stand-ins
@@ -57,7 +59,7 @@ type Stack struct {
 	own      bool // the data folder is only for this preview
 	keep     bool // keep the data folder, because it contains a useful log
 	// deployment compares with the other spec's deployment, the last one from this machine, or nothing. No controller is asked.
-	deployment ops.Redeployment
+	deployment deploy.Redeployment
 	stop       func()
 }
 
@@ -112,7 +114,7 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 			return nil, err
 		}
 	}
-	if err := ops.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, in.Allowed); err != nil {
+	if err := stackstate.CompleteSpec(ctx, func() (*engine.Stack, error) { return engine.Open(ctx, o) }, spec, in.Allowed); err != nil {
 		return nil, err
 	}
 	if s.own {
@@ -130,15 +132,15 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 		}
 		spec.Records = answers[bool](outputs["records"])
 		last, _ := outputs["packages"].(string)
-		s.deployment.Packages = ops.ChangedPackages(spec, last)
+		s.deployment.Packages = deploy.ChangedPackages(spec, last)
 	}
 	s.Stack, err = engine.Open(ctx, program(spec, set))
 	return s, err
 }
 
 // Compare runs the preview. The engine of the previewer is this stack.
-func (s *Stack) Compare(ctx context.Context, p ops.Previewer) (ops.Preview, error) {
-	p.Deployment = func(context.Context) ops.Redeployment { return s.deployment }
+func (s *Stack) Compare(ctx context.Context, p provision.Previewer) (provision.Preview, error) {
+	p.Deployment = func(context.Context) deploy.Redeployment { return s.deployment }
 	p.Account = nil
 	found, err := p.Run(ctx)
 	s.keep = err != nil // the error names the log

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
+	"devctl/internal/ops/etcdrestore"
 )
 
 // snapshot downloads a snapshot of etcd, which checks it.
@@ -19,7 +21,7 @@ func (t Trial) snapshot(ctx context.Context) (string, error) {
 		return "", ops.WithNext(err, "set TMPDIR to a writable folder")
 	}
 	defer os.RemoveAll(private)
-	_, _, err = t.Stack.SaveSnapshot(ctx, "", filepath.Join(private, "snapshot"), time.Now())
+	_, _, err = etcdrestore.Save(ctx, t.Stack.API, "", filepath.Join(private, "snapshot"), time.Now())
 	return "downloaded and checked a snapshot of etcd", err
 }
 
@@ -40,7 +42,7 @@ func (t Trial) backups(ctx context.Context) (string, error) {
 func (t Trial) retention(ctx context.Context) (string, error) {
 	days, err := t.Backups.CheckRetention(ctx)
 	switch {
-	case errors.Is(err, ops.ErrRetentionUnknown):
+	case errors.Is(err, backups.ErrRetentionUnknown):
 		return "", skipped(err.Error())
 	case days == 0:
 		return "no rule of the bucket deletes backups", err

@@ -17,6 +17,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/ops"
+	"devctl/internal/ops/redisops"
 	"devctl/internal/redis"
 )
 
@@ -105,7 +106,7 @@ func (t Trial) server(ctx context.Context) (_ string, err error) {
 	}
 	req := api.RedisServerRequest{Name: newName(), Memory: serverMemory}
 	defer func() { err = errors.Join(t.deleteServer(req.Name), err) }()
-	s, err := t.Stack.ApplyServer(ctx, "Creating", ops.Servers.CreateRedis, req, t.Outputs, t.Timeout)
+	s, err := redisops.Apply(ctx, t.Stack, "Creating", ops.Servers.CreateRedis, req, t.Outputs, t.Timeout)
 	switch next, _ := errors.AsType[*ops.NextError](err); {
 	case next != nil && s.State == api.ServerRunning: // its advice is about a server that will be gone
 		return "", ops.WithNext(next.Err, "this machine must be in the ranges for Redis servers under devctl:endpoint")
@@ -124,7 +125,7 @@ func (t Trial) serversClosed(ctx context.Context) bool {
 
 // restoreKey writes a key, takes a backup of the server, deletes the key, and gets it back.
 func (t Trial) restoreKey(ctx context.Context, s api.RedisServerStatus) error {
-	c := t.client(s.Port, ops.ServerUser, s.Password, s.TLS)
+	c := t.client(s.Port, redisops.ServerUser, s.Password, s.TLS)
 	if err := c.put(ctx, s.Name); err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (t Trial) deleteServer(name string) error {
 	defer cancel()
 	all, err := t.Stack.API.RedisServers(ctx, "")
 	if at := slices.IndexFunc(all, func(s api.RedisServerStatus) bool { return s.Name == name }); at >= 0 {
-		err = t.Stack.DeleteServer(ctx, all[at].RedisServer, t.Timeout)
+		err = redisops.Delete(ctx, t.Stack, all[at].RedisServer, t.Timeout)
 	}
 	return ops.WithNext(err, "%s removes the server of this test", "redis delete "+name)
 }

@@ -9,6 +9,8 @@ import (
 	"devctl/api"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
+	"devctl/internal/ops/volumes"
 	"devctl/stacks"
 )
 
@@ -18,8 +20,8 @@ type Trial struct {
 	Spec    *stacks.Spec
 	Outputs *stacks.Outputs
 	Cloud   driver.Driver
-	Backups ops.Catalog
-	Exec    ops.Exec
+	Backups backups.Catalog
+	Exec    volumes.Exec
 	// Logs reads the last line of a node's journal through the controllers.
 	Logs    func(ctx context.Context, node string) error
 	Timeout time.Duration   // of each step

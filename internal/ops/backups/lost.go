@@ -1,0 +1,247 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/engine"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/services/volumebackups"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// Lost is a stack that is to come back from a backup.
+type Lost struct {
+	Spec     *stacks.Spec
+	Services deploy.Services
+	State    stackstate.Saved
+	Last     ops.Last
+	// Leftovers lists the resources of a stack on this machine. It is nil for a stack on a cloud.
+	Leftovers func(ctx context.Context, stack string) ([]string, error)
+	Backups   Catalog // may be of another stack
+	Keys      Keys
+	Show      ops.Progress
+
+	Partial    bool // data that the backup lacks may start empty
+	NewSecrets bool // the stack does not get the secrets in the backup
+}
+
+// Plan chooses a backup, and checks that it is intact and fits the spec. Without a name, it takes the latest one, or that of an
+// unfinished Rebuild. It changes nothing. empty are the volumes of services that the backup does not have.
+func (l Lost) Plan(ctx context.Context, name string) (r Rebuild, empty []string, err error) {
+	begun, err := l.unfinished(ctx)
+	switch {
+	case err != nil:
+		return r, nil, err
+	case begun != "" && name != "" && name != begun:
+		return r, nil, ops.WithNext(fmt.Errorf("stack %q may already have a part of backup %s", l.Spec.Stack, begun), "continue with that one, or run %s first", "destroy")
+	}
+	r.Keys, r.Backups = l.Keys, l.Backups
+	if r.From, err = l.Backups.Choose(ctx, cmp.Or(begun, name), nil); err != nil {
+		return r, nil, &ops.NextError{Err: err, Next: "name a backup that %s shows, or use --from for those of another stack", Commands: []string{"backup list"}}
+	}
+	if name != "" {
+		r.From.LastCopies = nil
+	} else if r.From, err = l.newest(ctx, r.From); err != nil {
+		return r, nil, err
+	}
+	var parts []backup.Part
+	for _, from := range r.sources() {
+		parts = append(parts, from.Selected...)
+		if err := l.checkRoom(*from); err != nil {
+			return r, nil, err
+		}
+	}
+	if empty, err = l.checkWhole(r.From.Info, parts); err != nil {
+		return r, nil, err
+	}
+	if r.Secrets, err = l.unseal(r.From.Info); err != nil {
+		return r, nil, err
+	}
+	for _, from := range r.sources() {
+		if err := l.verify(ctx, from); err != nil {
+			return r, nil, err
+		}
+	}
+	return r, empty, nil
+}
+
+// newest gives a backup the newest data of each part: later commits, and the last copies of what it then still lacks.
+func (l Lost) newest(ctx context.Context, b Stored) (Stored, error) {
+	b, err := l.catchUp(ctx, b)
+	b.Selected, b.LastCopies = b.Parts(), lastCopies(b.Info, b.LastCopies)
+	for _, old := range b.LastCopies {
+		b.Info = b.NotMissing(old.Selected)
+	}
+	return b, err
+}
+
+// verify reads the selected parts of a backup, and notes who reads them for the restore.
+func (l Lost) verify(ctx context.Context, b *Stored) error {
+	if err := l.checkKeys(b.Info); err != nil {
+		return err
+	}
+	files, err := l.Backups.Reader(ctx, *b)
+	if err != nil {
+		return err
+	}
+	l.Show.Start("Checking backup " + b.Name)
+	err = l.verifyPostgres(ctx, files, *b)
+	for _, p := range b.Selected {
+		if err == nil {
+			err = backup.VerifyPart(ctx, files, b.Info, p)
+		}
+	}
+	if err != nil {
+		return ops.WithNext(err, "try again, or name another backup that %s shows", "backup list")
+	}
+	l.Show.Done("Checked backup " + b.Name)
+	b.verified = true
+	if l.Backups.Spec != l.Spec || l.Spec.BackupFolder() == "" { // controllers only read their own bucket
+		b.files = files
+	}
+	return nil
+}
+
+// unfinished returns the backup of a Rebuild that has started, or "". It refuses a stack that may have data of its own.
+func (l Lost) unfinished(ctx context.Context) (name string, err error) {
+	stack := l.Spec.Stack
+	known, err := l.State.Resources(ctx)
+	if err != nil && !errors.Is(err, engine.ErrNoStack) {
+		return "", err
+	}
+	left := len(known) > 0
+	if l.Leftovers != nil {
+		found, err := l.Leftovers(ctx, stack)
+		if err != nil {
+			return "", err
+		}
+		left = slices.ContainsFunc(found, func(what string) bool { return !strings.HasPrefix(what, "network ") || len(known) == 0 })
+	}
+	if !left {
+		return "", nil
+	}
+	if name, err = l.Services.Rebuilding(stack); err != nil || name != "" {
+		return name, err
+	}
+	var now *api.Assigned
+	err = l.Last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		answer, err := ops.Ask(ctx, s.API.Assignments)
+		now = &answer
+		return err
+	})
+	switch {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case err != nil || now == nil:
+		return "", ops.WithNext(fmt.Errorf("stack %q does not answer, but what is left of it may have newer data than its backups", stack),
+			"if only its main nodes are lost, run %s; to keep what is left, recover under another name with --from; "+
+				"if all its machines are gone, run %s, which keeps the backups, and then this command again",
+			"etcd snapshot restore --latest", "destroy")
+	case now.Deployment == nil:
+		return "", nil
+	case now.Deployment.Backups.Recovering == "":
+		return "", ops.WithNext(fmt.Errorf("stack %q runs, so it is not lost", stack), "%s restores data into it", "backup restore")
+	}
+	return now.Deployment.Backups.Recovering, nil
+}
+
+// checkRoom refuses a spec that has no place for a part of the backup.
+func (l Lost) checkRoom(b Stored) error {
+	has := func(kind backup.PartKind) bool { return len(b.SelectedNames(kind)) > 0 }
+	var needs []string
+	if key := clusterSetting(l.Spec, b.Info); key != "" && has(backup.ClusterPart) {
+		needs = append(needs, key)
+	}
+	if (has(backup.VolumePart) || has(backup.ServerPart) || has(backup.PostgresPart)) && !compose.HasDisks(l.Spec) {
+		needs = append(needs, "devctl:nodes.data.disk")
+	}
+	if has(backup.VolumePart) && !BacksUpVolumes(l.Spec) {
+		needs = append(needs, volumebackups.Setting)
+	}
+	if has(backup.PostgresPart) && !RunsPostgres(l.Services, l.Spec) {
+		needs = append(needs, postgreshost.Setting)
+	}
+	if len(needs) == 0 {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("stack %q has no place for some of the data in backup %s", l.Spec.Stack, b.Name), "set "+strings.Join(needs, " and ")+" in the spec")
+}
+
+// checkWhole refuses a backup that lacks data, unless Partial is set. It returns the volumes of services that are not
+// among the parts to restore.
+func (l Lost) checkWhole(b backup.Info, parts []backup.Part) (empty []string, err error) {
+	services, err := l.Services.Load(l.Spec, &compose.Vault{})
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range services {
+		for _, v := range s.Stored() {
+			if !slices.Contains(parts, backup.VolumePart.Named(v.Name)) && !slices.Contains(empty, v.Name) {
+				empty = append(empty, v.Name)
+			}
+		}
+	}
+	hasVolumes := slices.ContainsFunc(parts, func(p backup.Part) bool { return p.Kind == backup.VolumePart })
+	switch {
+	case l.Partial:
+	case len(b.Missing) > 0:
+		err = errors.New(b.Lacks())
+	case !hasVolumes && len(empty) > 0: // with other volumes in the backup, these had no files
+		err = fmt.Errorf("backup %s has no volumes, so services would start without the data of %s", b.Name, strings.Join(empty, ", "))
+	}
+	return empty, ops.WithNext(err, "name another backup that %s shows, or add --partial to start without this data", "backup list")
+}
+
+const giveKey = "give your copy of this file with --key"
+
+// checkKeys checks that this machine has the keys of all parts of a backup.
+func (l Lost) checkKeys(b backup.Info) error {
+	for _, p := range b.Parts() {
+		id := b.KeyOf(p)
+		if _, err := l.Keys.Read(id); id != "" && err != nil {
+			return ops.WithNext(fmt.Errorf("find the key of the %s: %w", p, err), giveKey)
+		}
+	}
+	return nil
+}
+
+// unseal returns the secrets in a backup, with its key.
+func (l Lost) unseal(b backup.Info) (map[string]string, error) {
+	if err := l.checkKeys(b); err != nil { // first, because new secrets would not help then
+		return nil, err
+	}
+	if b.Secrets == nil || l.NewSecrets {
+		return nil, nil
+	}
+	key, err := l.Keys.Read(b.Secrets.KeyID)
+	if err != nil {
+		return nil, ops.WithNext(fmt.Errorf("find the key for the secrets in backup %s: %w", b.Name, err), giveKey+", or add --new-secrets")
+	}
+	secrets, err := backup.Unseal(key, *b.Secrets)
+	if err != nil {
+		return nil, err
+	}
+	secrets[api.SecretBackupKey] = key // so the user's copy also opens the new stack's backups
+	return secrets, nil
+}
+
+// ServiceKey returns the key of the lost stack's secret variables, or "" if the backup does not pass it on.
+func (l Lost) ServiceKey(ctx context.Context, backup string) (string, error) {
+	from, err := l.Backups.Choose(ctx, backup, nil)
+	if err != nil {
+		return "", err
+	}
+	secrets, err := l.unseal(from.Info)
+	return secrets[api.SecretServiceKey], err
+}

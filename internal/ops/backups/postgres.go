@@ -1,0 +1,255 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/kinds/postgres/postgresbackups"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
+	"devctl/stacks"
+)
+
+// RunsPostgres reports whether the spec or the services ask for PostgreSQL.
+func RunsPostgres(own deploy.Services, spec *stacks.Spec) bool {
+	return slices.Contains(own.ForImages(spec).RoleImages()[api.RoleData], postgreshost.Image)
+}
+
+func findPostgres(st api.Status, name string) (api.PostgresServer, bool) {
+	at := slices.IndexFunc(st.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
+	if at < 0 {
+		return api.PostgresServer{}, false
+	}
+	return st.Postgres[at], true
+}
+
+// flushTimeout is how long a command waits until the backups have the last commits of a server.
+const flushTimeout = 2 * time.Minute
+
+func flushPostgres(ctx context.Context, s ops.Stack, server api.PostgresServer) error {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	_, err := postgresbackups.Marker{Mark: s.API.MarkPostgres, State: func(ctx context.Context, server string) (api.PostgresBackups, error) {
+		st, err := s.API.Status(ctx)
+		return st.BackupsOfPostgres(server), err
+	}}.Flush(ctx, server)
+	return err
+}
+
+// isArchived reports whether a server has data, and the stack a place for its backups.
+func isArchived(st api.Status, server api.PostgresServer) bool {
+	return !server.Deleted && server.Archive != postgresbackups.Waiting && !st.BackupsOfPostgres(server.Name).Off
+}
+
+// ArchivePostgres brings the last commits of a server into the backups. It comes before its data is
+// deleted, which must work in a broken stack too, so it only warns.
+func ArchivePostgres(ctx context.Context, s ops.Stack, name string) {
+	st, err := ops.Ask(ctx, s.API.Status)
+	if err != nil && ctx.Err() == nil {
+		s.Say("warning: the backups may lack the last commits of PostgreSQL: %s.", err)
+	}
+	for _, server := range st.Postgres {
+		if !isArchived(st, server) || server.Name != name {
+			continue
+		}
+		if err := flushPostgres(ctx, s, server); err != nil && ctx.Err() == nil {
+			s.Say("warning: the backups may lack the last commits of PostgreSQL server %s: %s.", server.Name, err)
+		}
+	}
+}
+
+// PostgresRestore is the plan to restore one server.
+type PostgresRestore struct {
+	postgresbackups.Restore
+	// Unsaved is why the backups may lack the last commits of the data that the restore replaces.
+	Unsaved error
+
+	files    backup.LogReader // nil if the controllers read them
+	verified bool
+}
+
+// PlanPostgresRestore finds a time in the backups of a server, which may be gone. The zero time stands for the latest one. as names a
+// new server for the data, or is "".
+func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to time.Time) (none PostgresRestore, err error) {
+	st, err := s.Status(ctx)
+	if err != nil {
+		return none, err
+	}
+	r := PostgresRestore{Restore: postgresbackups.Restore{Name: cmp.Or(as, name)}}
+	if target, exists := findPostgres(st, r.Name); exists && target.Archive != postgresbackups.Waiting {
+		if r.Replace = target.Archive; as != "" {
+			return none, ops.WithNext(fmt.Errorf("there already is a PostgreSQL server %s", as), "give --as another name")
+		}
+	}
+	source, runs := findPostgres(st, name)
+	if runs {
+		r.Unsaved = flushPostgres(ctx, s, source) // the time may be after the end of the archive
+	}
+	ranges, err := s.API.PostgresRanges(ctx, name)
+	if err != nil {
+		return none, err
+	}
+	if r.From, err = postgresbackups.Choose(ranges, to); err != nil {
+		return none, fmt.Errorf("cannot restore PostgreSQL server %s: %w", name, err)
+	}
+	if to.IsZero() && r.From.ID == r.Replace && r.Unsaved == nil {
+		return none, fmt.Errorf("PostgreSQL server %s already has its latest commit, so --to needs a time. %s", name, postgresbackups.Describe(ranges))
+	}
+	return r, nil
+}
+
+// RestorePostgres restores a server, and waits until its clients can use it.
+func RestorePostgres(ctx context.Context, s ops.Stack, r PostgresRestore, keys Keys) error {
+	s.Show.Start(fmt.Sprintf("Restoring PostgreSQL server %s to %s", r.Name, api.ExactTime(r.From.Time)))
+	data, err := r.open(ctx, keys)
+	if err == nil {
+		err = s.API.RestorePostgres(ctx, func() (io.ReadCloser, error) { return r.Body(data), nil })
+	}
+	if err != nil {
+		return fmt.Errorf("restore PostgreSQL server %s: %w", r.Name, err)
+	}
+	return awaitRestored(ctx, s, r.Name)
+}
+
+// open completes the request. It returns what writes the data, unless the controllers read it.
+func (r *PostgresRestore) open(ctx context.Context, keys Keys) (data func(io.Writer) error, err error) {
+	key, err := keys.Read(r.From.KeyID)
+	if r.files == nil {
+		if err == nil { // otherwise the controllers may have it
+			r.Key = key
+		}
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find its key: %w", err)
+	}
+	codec, err := postgresbackups.NewCodec(key)
+	if err != nil {
+		return nil, err
+	}
+	contents, data, err := codec.Open(ctx, r.files, r.From)
+	if r.Contents = &contents; err == nil && !r.verified {
+		err = data(io.Discard) // the client would take it for an error of the network, and try again
+	}
+	return data, err
+}
+
+// cloneTimeout limits the wait for a restored server. Its replicas must first copy all data.
+const cloneTimeout = 12 * time.Hour
+
+func awaitRestored(ctx context.Context, s ops.Stack, name string) error {
+	_, err := s.Wait(ctx, ops.Condition{Who: "PostgreSQL server " + name, Until: "it runs with the restored data", Timeout: cloneTimeout, Fits: func(st api.Status) bool {
+		server, _ := findPostgres(st, name)
+		_, leads := server.Primary()
+		return leads && !slices.ContainsFunc(server.Databases, func(db api.PostgresDatabase) bool { return !server.HasDatabase(db.Name) })
+	}})
+	if err != nil {
+		return ops.WithNext(err, "the data is restored: %s shows why the server does not run", "logs "+api.PostgresServer{Name: name}.Service())
+	}
+	s.Show.Done("Restored PostgreSQL server " + name)
+	return nil
+}
+
+func (b Stored) postgresRestore(p wal.Point) PostgresRestore {
+	r := PostgresRestore{Restore: postgresbackups.Restore{Name: p.Server, From: p}, files: b.files, verified: b.verified}
+	if b.archive != nil && slices.Contains(b.caughtUp, p) {
+		r.files = b.archive
+	}
+	return r
+}
+
+// replacePostgres gives the servers of a backup the data of its time. It creates those that are missing.
+func replacePostgres(ctx context.Context, s ops.Stack, from Stored, keys Keys) error {
+	for _, p := range from.Postgres {
+		st, err := s.Status(ctx)
+		if err != nil {
+			return err
+		}
+		r := from.postgresRestore(p)
+		server, exists := findPostgres(st, p.Server)
+		if r.Replace = server.Archive; exists && isArchived(st, server) {
+			if err := flushPostgres(ctx, s, server); err != nil { // the nodes delete replaced data
+				return ops.WithNext(fmt.Errorf("PostgreSQL server %s was not replaced, because the backups may lack its last commits: %w", p.Server, err),
+					"to give these up, run %s, or run %s and this command again", "postgres restore "+p.Server+" --to "+api.ExactTime(p.Time), "postgres delete "+p.Server)
+			}
+		}
+		if err := RestorePostgres(ctx, s, r, keys); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fillPostgres is ReplacePostgres for a Rebuild. Servers with data stay as they are, so it can be repeated.
+func fillPostgres(ctx context.Context, s ops.Stack, from Stored, keys Keys) error {
+	for _, p := range from.Postgres {
+		err := RestorePostgres(ctx, s, from.postgresRestore(p), keys)
+		if ops.Refused(err, http.StatusPreconditionFailed) {
+			err = awaitRestored(ctx, s, p.Server)
+		}
+		if err != nil && slices.Contains(from.caughtUp, p) {
+			return fmt.Errorf("%w; if you name backup %s, you only get what it has", err, from.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// catchUp gives a backup the latest commits of its stack's PostgreSQL servers.
+func (l Lost) catchUp(ctx context.Context, b Stored) (Stored, error) {
+	if len(b.Postgres) == 0 && !RunsPostgres(l.Services, l.Spec) {
+		return b, nil
+	}
+	from := b
+	if l.Backups.only == nil && l.Backups.KeptIn() != "" { // a backup on this machine lacks what the controllers have archived since
+		from.files = nil
+	}
+	archive, err := l.Backups.Reader(ctx, from)
+	if err != nil {
+		return b, err
+	}
+	all, err := archive.Entries(ctx, "")
+	later := postgresbackups.CatchUp(b.Info, all)
+	b.caughtUp = slices.DeleteFunc(slices.Clone(later.Postgres), func(p wal.Point) bool { return slices.Contains(b.Postgres, p) })
+	if b.Info = later; b.files != nil {
+		b.archive = archive
+	}
+	return b, err
+}
+
+// verifyPostgres reads all that the restores of a backup's servers need.
+func (l Lost) verifyPostgres(ctx context.Context, files backup.Reader, b Stored) error {
+	b.files = files
+	for _, p := range b.Postgres {
+		if !slices.Contains(b.Selected, backup.PostgresPart.Named(p.Server)) {
+			continue
+		}
+		r := b.postgresRestore(p)
+		if _, err := r.open(ctx, l.Keys); err != nil {
+			return fmt.Errorf("check PostgreSQL server %s: %w", p.Server, err)
+		}
+	}
+	return nil
+}
+
+func (r *restoring) postgres(ctx context.Context, names []string) error {
+	from := r.From
+	other := func(p wal.Point) bool { return !slices.Contains(names, p.Server) }
+	from.Postgres = slices.DeleteFunc(slices.Clone(from.Postgres), other)
+	r.done.Postgres = len(names)
+	if r.recovering != nil {
+		return fillPostgres(ctx, r.stack, from, r.Keys)
+	}
+	return replacePostgres(ctx, r.stack, from, r.Keys)
+}

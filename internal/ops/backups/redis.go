@@ -1,0 +1,148 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// clusterTimeout is how long a restore waits for a Redis Cluster that lacks a shard. It is enough for a failover.
+const clusterTimeout = 30 * time.Second
+
+// cluster restores the keys of the Redis Cluster. It needs all primaries, and nothing else of the stack.
+func (r *restoring) cluster(ctx context.Context, _ []string) error {
+	s, name := r.stack, r.From.Name
+	if !r.From.HasData(backup.Cluster) {
+		return nil
+	}
+	st, err := s.Wait(ctx, ops.Condition{
+		Who: "Redis Cluster", Until: "the Redis Cluster has all its shards", Timeout: clusterTimeout,
+		Fits: func(st api.Status) bool { // the controllers refuse a stack without a cluster
+			return st.Redis.State == "ok" || st.Endpoint.Port == 0
+		},
+	})
+	if err != nil {
+		return err
+	}
+	last := st.Backups.Restore
+	if r.recovering != nil && last != nil && last.Backup == name && !last.Running() && last.Problem == "" {
+		return nil
+	}
+	open, err := r.check(ctx, backup.Cluster)
+	if err != nil {
+		return ops.WithNext(err, "%s shows other backups", "backup list")
+	}
+	r.done.Keys += r.From.Cluster().Keys()
+	if open == nil {
+		return r.restoreStoredShards(ctx)
+	}
+	return r.sendShards(ctx, open)
+}
+
+const (
+	restoringCluster = "Restoring the Redis Cluster"
+	restoredCluster  = "Restored the Redis Cluster"
+)
+
+// restoreStoredShards lets the controllers restore the shards, and waits until they are complete.
+func (r *restoring) restoreStoredShards(ctx context.Context) error {
+	task, err := r.stack.API.Restore(ctx, api.RestoreRequest{Backup: r.From.Name})
+	if err != nil {
+		return err
+	}
+	of := func(b api.BackupStatus) *api.BackupTask { return b.Restore }
+	task, err = follow(ctx, r.stack, restoringCluster, restoredCluster, r.Timeout, task, of)
+	return r.afterShards(err, task.Writing)
+}
+
+// sendShards restores the shards from files that this machine reads.
+func (r *restoring) sendShards(ctx context.Context, open backup.Opener) error {
+	s, info := r.stack, r.From.Cluster()
+	s.Show.Start(restoringCluster)
+	req := api.KeysRequest{Backup: info.Name, Keys: info.Keys()}
+	for shard, file := range info.Shards {
+		s.Show.Wait(api.BackupTask{Keys: req.Before, Of: req.Keys}.Progress())
+		req.Last = shard == len(info.Shards)-1
+		if err := s.API.Keys(ctx, req, func() (io.ReadCloser, error) { return open(shard) }); err != nil {
+			return r.afterShards(err, !ops.Refused(err, http.StatusConflict))
+		}
+		req.Before += file.Keys
+	}
+	s.Show.Done(restoredCluster)
+	return nil
+}
+
+// afterShards says what to do after a failure. writing is set if the stack may already have some of the keys.
+func (r *restoring) afterShards(err error, writing bool) error {
+	if writing {
+		return ops.WithNext(err, "%s continues", RestoreCommand(r.From.Name, backup.Cluster))
+	}
+	return ops.WithNext(err, "%s and %s empty the stack, %s shows other backups", "destroy --no-backup", "up", "backup list")
+}
+
+// servers restores the Redis servers on request. One that fails does not stop the others.
+func (r *restoring) servers(ctx context.Context, names []string) error {
+	var errs []error
+	var failed []backup.Part
+	for _, one := range r.serverOrder(ctx, names) {
+		part := backup.ServerPart.Named(one.Name)
+		r.stack.Show.Start("Restoring " + part.String())
+		open, err := r.checkFile(ctx, part)
+		if err == nil {
+			err = r.stack.API.RestoreServer(ctx, r.From.Name, one.SavedServer, open)
+		}
+		switch {
+		case err == nil:
+			r.stack.Show.Done("Restored " + part.String())
+			r.done.Keys += one.Keys
+			r.done.Servers++
+		case !r.Named && ops.Refused(err, http.StatusPreconditionFailed):
+			r.stack.Show.Done("Skipped " + part.String() + ", which is not empty")
+		default:
+			errs, failed = append(errs, err), append(failed, part)
+		}
+	}
+	return ops.WithNext(errors.Join(errs...), "%s continues", RestoreCommand(r.From.Name, failed...))
+}
+
+// serverOrder returns the servers. Those whose port is taken come last, because they could get the port of another one.
+func (r *restoring) serverOrder(ctx context.Context, names []string) []backup.Server {
+	now, _ := ops.Ask(ctx, r.stack.API.Assignments) // without an answer, the restore says more
+	var first, last []backup.Server
+	for _, name := range names {
+		one, _ := r.From.Server(name)
+		if slices.ContainsFunc(now.Servers, func(o api.RedisServer) bool { return o.Port == one.Port && o.Name != name }) {
+			last = append(last, one)
+		} else {
+			first = append(first, one)
+		}
+	}
+	return append(first, last...)
+}
+
+// lockClientsOut replaces the clients' password with one that they do not know. Their first write would block the restore.
+func lockClientsOut(req *api.DeployRequest) {
+	req.Secrets[api.SecretRedisApp] = api.HashOf("recovering " + req.Secrets[api.SecretRedisAdmin])
+	req.Deployment.Redis.Open = false
+}
+
+// letClientsIn undoes lockClientsOut.
+func letClientsIn(req *api.DeployRequest, wanted api.DeployRequest) {
+	req.Secrets, req.Deployment.Redis.Open = wanted.Secrets, wanted.Deployment.Redis.Open
+}
+
+// clusterSetting returns the key that a spec needs for the shards of a backup, or "" if it needs none.
+func clusterSetting(spec *stacks.Spec, b backup.Info) string {
+	if spec.Redis.Shards == 0 && b.Cluster().Keys() > 0 {
+		return "devctl:redis.shards"
+	}
+	return ""
+}

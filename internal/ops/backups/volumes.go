@@ -1,0 +1,157 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/backup"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/services/volumebackups"
+	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
+	"devctl/stacks"
+)
+
+// BacksUpVolumes reports whether the backups of a stack have its volumes.
+func BacksUpVolumes(spec *stacks.Spec) bool { return spec.Settings[volumebackups.Setting] != nil }
+
+// UnsavedVolumes returns the volumes of services if backups leave them out. Without an answer it returns none.
+func UnsavedVolumes(ctx context.Context, c ops.Observer) []string {
+	now, err := ops.Ask(ctx, c.Assignments)
+	if err != nil || now.Deployment == nil || volumebackups.On(*now.Deployment) {
+		return nil
+	}
+	return slices.Concat(volumebackups.Groups(now.Deployment.Services, now.Volumes)...)
+}
+
+// replaceVolumes replaces volumes with those of a backup, once all copies are complete. It returns the new volumes with the old data.
+func replaceVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, at time.Time) (replaced []string, err error) {
+	now, err := s.API.Assignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byNode, err := homesOf(from.Volumes, now)
+	if err != nil {
+		return nil, err
+	}
+	nodes := slices.Sorted(maps.Keys(byNode))
+	for _, node := range nodes {
+		for _, v := range byNode[node] {
+			if err := stageVolume(ctx, s, from, keys, node, v); err != nil {
+				return nil, fmt.Errorf("no volume was changed: restore volume %s: %w", v.Name, err)
+			}
+		}
+	}
+	suffix := ".replaced-" + at.UTC().Format("20060102-150405")
+	for _, node := range nodes {
+		s.Show.Start("Replacing the volumes on " + node)
+		for _, v := range byNode[node] { // first, so that an interruption hides no data
+			for _, name := range []string{v.Name, v.Name + suffix} {
+				if err := s.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
+					return nil, err
+				}
+			}
+			replaced = append(replaced, v.Name+suffix)
+		}
+		job := volumebackups.Job{Step: volumebackups.Swap, Node: node, Volumes: byNode[node], Suffix: suffix}
+		if err := volumebackups.Sender(s.API.VolumeJob).Run(ctx, job, nil); err != nil {
+			return nil, err
+		}
+		s.Show.Done("Replaced the volumes on " + node)
+	}
+	return replaced, nil
+}
+
+// homesOf sorts volumes by their nodes. Unknown ones share a node, because a service may need them together.
+func homesOf(volumes []backup.Volume, now api.Assigned) (map[string][]backup.Volume, error) {
+	if now.Deployment == nil || len(now.Deployment.VolumeNodes()) == 0 {
+		return nil, fmt.Errorf("the stack has no disk for volume %s: set devctl:nodes.data.disk in the spec", volumes[0].Name)
+	}
+	out := map[string][]backup.Volume{}
+	for _, v := range volumes {
+		node, _ := api.SplitLocation(schedule.VolumeHome(api.VolumeUsers(now.Deployment.Services), now.Volumes, api.Volume{Name: v.Name}))
+		node = cmp.Or(node, now.Deployment.VolumeNodes()[0].Name)
+		out[node] = append(out[node], v)
+	}
+	return out, nil
+}
+
+func stageVolume(ctx context.Context, s ops.Stack, from Stored, keys Keys, node string, v backup.Volume) error {
+	s.Show.Start("Unpacking volume " + v.Name)
+	key, err := keys.Read(v.KeyID)
+	if err != nil {
+		return fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
+	}
+	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: from.Name, Saved: from.files != nil, Key: key}
+	var data func(io.Writer) error
+	if job.Saved {
+		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, from.files, from.Name, v.Name) }
+	}
+	if job.Saved && !from.verified {
+		if err := data(io.Discard); err != nil { // the client would take it for an error of the network, and try again
+			return err
+		}
+	}
+	if err := volumebackups.Sender(s.API.VolumeJob).Run(ctx, job, data); err != nil {
+		return err
+	}
+	s.Show.Done("Unpacked volume " + v.Name)
+	return nil
+}
+
+// fillVolumes creates the volumes that the stack lacks, on the nodes that the wanted deployment would choose for them.
+func fillVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, want api.Deployment) error {
+	now, err := s.API.Assignments(ctx)
+	if err != nil {
+		return err
+	}
+	planned := api.Assigned{Deployment: &want, Volumes: map[string]string{}}
+	for _, a := range deploy.Compare(want, now).After {
+		if a.Instance != nil && slices.ContainsFunc(want.VolumeNodes(), func(n api.Identity) bool { return n.Name == a.Node }) {
+			for _, name := range a.Instance.Volumes {
+				planned.Volumes[name] = a.Node
+			}
+		}
+	}
+	maps.Copy(planned.Volumes, now.Volumes)
+	byNode, err := homesOf(from.Volumes, planned)
+	if err != nil {
+		return err
+	}
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		for i, v := range byNode[node] {
+			if now.Volumes[v.Name] != "" {
+				continue
+			}
+			err := stageVolume(ctx, s, from, keys, node, v)
+			if err == nil {
+				err = volumebackups.Sender(s.API.VolumeJob).Run(ctx, volumebackups.Job{Step: volumebackups.Fill, Node: node, Volumes: byNode[node][i : i+1]}, nil)
+			}
+			if err == nil { // last, so a volume that the stack knows is complete
+				err = s.API.Volume(ctx, api.VolumeRequest{Name: v.Name, Node: node})
+			}
+			if err != nil {
+				return fmt.Errorf("restore volume %s: %w", v.Name, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *restoring) volumes(ctx context.Context, names []string) (err error) {
+	from := r.From
+	other := func(v backup.Volume) bool { return !slices.Contains(names, v.Name) }
+	from.Volumes = slices.DeleteFunc(slices.Clone(from.Volumes), other)
+	r.done.Volumes = len(names)
+	if r.recovering != nil {
+		return fillVolumes(ctx, r.stack, from, r.Keys, *r.recovering)
+	}
+	r.done.Replaced, err = replaceVolumes(ctx, r.stack, from, r.Keys, r.Now)
+	return err
+}

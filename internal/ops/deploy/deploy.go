@@ -1,0 +1,148 @@
+// Package deploy turns a spec and its Compose files into a deployment. It previews that, or ships its images and rolls
+// it out. It changes no machine.
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/ops"
+	"devctl/internal/ops/rollout"
+	"devctl/stacks"
+)
+
+// Deploy deploys a spec on a stack that is up.
+type Deploy struct {
+	rollout.Rollout
+	Spec      *stacks.Spec
+	Outputs   *stacks.Outputs
+	Latest    func(context.Context) (*stacks.Outputs, error) // reads the outputs again
+	Images    *images.Set
+	Services  Services
+	Recovery  Recovery      // nil unless the stack was lost
+	Previewed *api.Assigned // what ran before an update of the machines, if that is known
+}
+
+// Recovery gives a new stack the data of a lost one, before its services start.
+type Recovery interface {
+	// Waiting returns the deployment of the stack while it waits for its data.
+	Waiting(req api.DeployRequest) api.DeployRequest
+	// Run restores the data, and returns the request that then starts the services.
+	Run(ctx context.Context, on rollout.Rollout, out *stacks.Outputs, req api.DeployRequest) (api.DeployRequest, error)
+}
+
+// Run waits until the stack is settled. It returns the last status and whether anything had to change.
+func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err error) {
+	d.Stack.Show.Start("Deploying on stack " + d.Spec.Stack)
+	req := api.DeployRequest{Deployment: d.Spec.Deployment(d.Images.Deployed(), d.Outputs), Secrets: maps.Clone(d.Outputs.Secrets)}
+	vault := VaultOf(d.Outputs)
+	var sources []images.Service
+	var now api.Assigned
+	if len(d.Spec.Services) > 0 || d.Previewed != nil {
+		if now, err = d.Running(ctx, d.Stack.API.Assignments); err != nil {
+			return last, false, err
+		}
+		req.Base = now.Deployed
+	}
+	if len(d.Spec.Services) > 0 {
+		check := func(services []api.Service) error {
+			if err := checkPorts(d.Spec, services, d.Outputs); err != nil {
+				return err
+			}
+			return sign(services, d.Spec, d.Outputs, vault)
+		}
+		if req.Deployment.Services, sources, err = d.provide(ctx, d.Stack.API.Assignments, vault, check); err != nil {
+			return last, false, err
+		}
+		services, err := d.Services.withOthers(req.Deployment.Services, now.Deployment, vault)
+		if err != nil {
+			return last, false, err
+		}
+		if len(d.Services.Only) > 0 {
+			req.Deployment = *now.Deployment
+		}
+		d.Spec.AddServices(&req.Deployment, services)
+		if err := d.checkPasswords(ctx); err != nil { // images may take minutes
+			return last, false, err
+		}
+		d.warnOfNewHosts(services, slices.Collect(maps.Keys(d.Outputs.Records)))
+		maps.Copy(req.Secrets, vault.Values)
+		req.Secrets[api.SecretServiceKey] = string(vault.Key)
+	}
+	if err := d.checkNotOvertaken(ctx, now, req.Deployment.Services); err != nil {
+		return last, false, err
+	}
+	if d.Recovery != nil {
+		d.Whole = true
+		if req, err = d.Recovery.Run(ctx, d.Rollout, d.Outputs, req); err != nil {
+			return last, false, err
+		}
+	}
+	last, changed, err = d.Send(ctx, req)
+	if err != nil {
+		return last, changed, err
+	}
+	if err := d.saveRecord(ctx, sources, vault); err != nil {
+		d.Stack.Say("Offline previews will not know this deployment: %s", err)
+	}
+	return last, changed, nil
+}
+
+// RunAlone is Run without an update of the machines before it. It refuses a spec that needs other machines, images or egress.
+func (d Deploy) RunAlone(ctx context.Context) (last api.Status, changed bool, err error) {
+	if err := d.Services.CheckRebuilt(d.Spec.Stack); err != nil {
+		return last, false, err
+	}
+	if err := d.checkSettings(ctx); err != nil {
+		return last, false, err
+	}
+	now, err := d.Running(ctx, d.Stack.API.Assignments)
+	if err != nil {
+		return last, false, err
+	}
+	if now.Deployment != nil && d.Spec.ManagesMachines() {
+		d.Outputs = withAddresses(*d.Outputs, now.Deployment)
+	}
+	if now.Deployment != nil && len(d.Services.Only) == 0 {
+		if err := d.checkMachines(now); err != nil {
+			return last, false, err
+		}
+	}
+	return d.Run(ctx)
+}
+
+// Passwords puts the passwords in Outputs into use, and changes nothing else on the stack. The old ones stay valid for the time in
+// keep.
+func (d Deploy) Passwords(ctx context.Context, keep time.Duration) error {
+	d.Stack.Show.Start("Changing passwords on stack " + d.Spec.Stack)
+	now, err := d.Stack.API.Assignments(ctx)
+	if err == nil && now.Deployment == nil {
+		err = errors.New("nothing is deployed yet")
+	}
+	if err != nil {
+		return ops.WithNext(fmt.Errorf("change passwords on stack %q: %w", d.Spec.Stack, err), "%s continues", "up")
+	}
+	d.Whole = true // a lost node would still accept only the old ones
+	seconds := int(keep / time.Second)
+	req := api.DeployRequest{Deployment: *now.Deployment, Secrets: d.Outputs.Secrets, Keep: &seconds, Base: now.Deployed}
+	_, _, err = d.Send(ctx, req)
+	return err
+}
+
+// withAddresses returns the outputs with the addresses that nodes have in the running deployment. The controllers may have replaced
+// machines since the last update.
+func withAddresses(out stacks.Outputs, running *api.Deployment) *stacks.Outputs {
+	out.Nodes = maps.Clone(out.Nodes)
+	for _, n := range running.Nodes {
+		if out.Nodes[n.Name] != "" {
+			out.Nodes[n.Name] = n.Address
+		}
+	}
+	return &out
+}

@@ -1,0 +1,186 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/images"
+	"devctl/internal/clouds"
+	"devctl/internal/image/bundle"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/serviceimages"
+	"devctl/stacks"
+)
+
+// provide gives the images of the services to the stack's nodes, and keeps those that run now. It returns what render does, and the
+// vault gets the secrets. running asks what runs. check refuses services before images are sent.
+func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.Assigned, error), vault *compose.Vault, check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+	own, stack, spec := d.Services, d.Stack, d.Spec
+	store, err := own.Images(spec.Provider)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer store.Close()
+	stack.Show.Wait("the images of the stack's own services")
+	before, err := d.Running(ctx, running)
+	if err != nil {
+		return nil, nil, err
+	}
+	chooser := own.chooser(spec, store, before.Deployment)
+	chooser.Preview = false
+	services, sources, err := own.render(ctx, spec, chooser, vault)
+	if err == nil && own.From != nil {
+		promoting := own.From.Into(spec, store, own.Buckets)
+		store, err = promoting, promoting.Rename(ctx, services, sources)
+	}
+	if vault.Environment != "" {
+		tagForEnvironment(services, sources, chooser.Running)
+	}
+	for _, warning := range chooser.Warnings {
+		stack.Say("warning: %s", warning)
+	}
+	if err == nil {
+		err = check(services)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	build := func(image images.Service) error { return store.MakeImage(ctx, image, d.log) }
+	inherited := serviceimages.Inheritance{Spec: spec, Running: before.Deployment, Store: store, Build: build}
+	notes, err := inherited.Apply(ctx, services, sources)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, note := range notes {
+		d.log(note)
+	}
+	if err := inherited.CheckWatchers(ctx, services, sources); err != nil {
+		return nil, nil, err
+	}
+	serviceimages.WarnOfServers(ctx, store, services, d.log)
+	used := func() ([]string, error) { // another user may deploy while images are built
+		now, err := d.Running(ctx, running)
+		return imagesOf(now), err
+	}
+	return services, sources, d.ship(ctx, store, sources, used, vault.Hash != nil)
+}
+
+func (d Deploy) log(line string) { d.Stack.Say("%s", line) }
+
+// ship puts images where the nodes get them. used returns those that the stack needs already.
+func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []images.Service, used func() ([]string, error), operator bool) error {
+	var wanted []images.Service
+	for _, s := range sources {
+		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
+			wanted = append(wanted, s)
+		}
+		if s.Mounted != nil {
+			wanted = append(wanted, *s.Mounted)
+		}
+	}
+	if clouds.Driver(d.Spec.Provider).HostImages {
+		return store.ProvideServices(ctx, d.Spec.Stack, d.Images, wanted, used, d.log)
+	}
+	// An operator may have no rights in the bucket. An admin checks all images: one may be deleted, or have an old signature.
+	if operator {
+		refs, err := used()
+		if err != nil {
+			return err
+		}
+		wanted = slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(refs, s.Ref) })
+	}
+	return d.upload(ctx, store, wanted)
+}
+
+// imagesOf returns the images of the services that run, that will, or that may have to run again.
+func imagesOf(now api.Assigned) (refs []string) {
+	for _, a := range now.Assignments {
+		for word := range strings.FieldsSeq(a.Text) {
+			if strings.HasPrefix(word, images.ServicesRepository) {
+				refs = append(refs, word)
+			}
+		}
+	}
+	for _, s := range slices.Concat(now.Worked, cmp.Or(now.Deployment, &api.Deployment{}).Services) {
+		if refs = append(refs, s.Image); s.Copies.Image != "" {
+			refs = append(refs, s.Copies.Image)
+		}
+	}
+	return append(refs, now.Kept...)
+}
+
+// errUpload means that an image is not in the stack's bucket.
+var errUpload = errors.New("the workers cannot get a new image")
+
+// sign gives each service the URL of its image, if nodes have no permission to read it in the bucket. The URL is a secret,
+// because anyone who has it can download the image.
+func sign(services []api.Service, spec *stacks.Spec, out *stacks.Outputs, vault *compose.Vault) error {
+	if out == nil || !facts.Of(spec.Provider).Anonymous {
+		return nil
+	}
+	if out.Reader == nil {
+		return ops.WithNext(errors.New("deploy services: the stack has no access key for their images yet"), "%s creates it", "up")
+	}
+	for i := range services {
+		s := &services[i]
+		signed := func(key, image string) string {
+			archive := api.BucketServices + "/" + api.ImageArchive(image)
+			return vault.Hide(s.Name, key, clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), archive, out.Reader.ID, out.Reader.Secret))
+		}
+		if s.Archive = signed("image", s.Image); s.Copies.Image != "" {
+			s.Copies.Archive = signed("files", s.Copies.Image)
+		}
+	}
+	return nil
+}
+
+// upload uploads the images that are not in the stack's bucket yet. Workers download them from there.
+func (d Deploy) upload(ctx context.Context, store serviceimages.Store, wanted []images.Service) error {
+	if len(wanted) == 0 {
+		return nil
+	}
+	own, spec := d.Services, d.Spec
+	var signer func(key string) string
+	if reader := d.Outputs.Reader; reader != nil && facts.Of(spec.Provider).Anonymous {
+		signer = func(key string) string {
+			_, query, _ := strings.Cut(clouds.Driver(spec.Provider).SignedURL(spec.BucketURL(), key, reader.ID, reader.Secret), "?")
+			return query
+		}
+	}
+	upload := (*bundle.Store).Upload
+	if (signer != nil || !facts.Of(spec.Provider).Anonymous) && d.nodesLoadLayers(ctx) {
+		upload = (*bundle.Store).UploadLayers
+	}
+	folder, err := own.Bundles()
+	if err != nil {
+		return err
+	}
+	for _, image := range wanted {
+		bundles := bundle.Store{
+			Dir: folder, Images: []string{image.Ref},
+			Save: func(ctx context.Context, _ string, w io.Writer, log func(string)) error {
+				return store.SaveImage(ctx, image, w, log)
+			},
+			Buckets: own.Buckets, Sign: signer,
+		}
+		if err := upload(&bundles, ctx, serviceimages.BundleOf(spec, image.Ref), image.Ref, d.log); err != nil {
+			return fmt.Errorf("%w: %w", errUpload, err)
+		}
+	}
+	return nil
+}
+
+// nodesLoadLayers reports whether all nodes that can run services are known to download images layer by layer.
+func (d Deploy) nodesLoadLayers(ctx context.Context) bool {
+	st, err := ops.Ask(ctx, d.Stack.API.Status)
+	nodes := slices.DeleteFunc(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) bool { return n.Role == api.RoleMain })
+	return err == nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return !n.Layers })
+}

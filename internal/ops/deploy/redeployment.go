@@ -1,0 +1,254 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/clouds"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/rollout"
+	"devctl/internal/ops/serviceimages"
+	"devctl/stacks"
+)
+
+// Redeployment is how deploying a spec would change what the nodes run.
+type Redeployment struct {
+	Before, After []api.Assignment
+	// Running is the answer of the controllers, or nil without one.
+	Running *api.Assigned
+	// Unknown is a clause that says why Before is unknown: "no controller answers". Nothing is compared then.
+	Unknown string
+	// Incompatible is set if the version of the controllers is the reason, or if they do not know a setting.
+	Incompatible error
+	// Unknowns are details that the comparison cannot know, one sentence each.
+	Unknowns []string
+	// Missing are the variables and files that this machine lacks. Their values are not compared.
+	Missing []string
+	// Unreadable is why the services are not compared, or nil.
+	Unreadable error
+	// ValuesBefore and ValuesAfter are the known keys of the spec. They are nil for the first deployment.
+	ValuesBefore, ValuesAfter stacks.Values
+	// Databases are those that the stack has, as SERVER/DATABASE.
+	Databases []string
+	// Recorded means that Before is the last deployment from this machine, which may be out of date.
+	Recorded bool
+	// ServicesBefore and ServicesAfter are the services from Compose files.
+	ServicesBefore, ServicesAfter []api.Service
+	// EntranceBefore and EntranceAfter are how clients connect. They are empty if unknown.
+	EntranceBefore, EntranceAfter Entrance
+	// SettingsBefore and SettingsAfter are the settings that only the controllers use, by their keys in the spec. They are empty for
+	// the first deployment.
+	SettingsBefore, SettingsAfter map[string]string
+
+	Operations []plan.Operation
+	Obstacles  []string         // why the controllers would refuse the deployment
+	Outdated   []string         // nodes that run an older machine configuration than the stack's, and that up keeps
+	Packages   []images.Package // those in the images that change
+	Secrets    []string         // the stack's passwords, which a service may contain; they must not be shown
+}
+
+// Entrance is what clients must know to connect to the endpoint.
+type Entrance struct {
+	Address netip.Addr // not valid until a cloud has assigned it
+	Port    int
+	TLS     string // as in an api.BalancerSpec
+}
+
+func entranceOf(d api.Deployment) Entrance {
+	address, _ := netip.ParseAddr(d.Endpoint.Address)
+	return Entrance{address, d.Balancer.Port, d.Balancer.TLS}
+}
+
+// Check refuses a deployment that the controllers would refuse, before any machine changes.
+func (r Redeployment) Check() error {
+	if len(r.Obstacles) == 0 {
+		return r.Incompatible
+	}
+	next := "undo the change in the spec, or destroy the stack and create it again"
+	if len(r.Before) == 0 {
+		next = "change the spec"
+	}
+	return ops.WithNext(fmt.Errorf("the controllers would refuse the deployment, nothing was changed: %s", strings.Join(r.Obstacles, "; ")), next)
+}
+
+// Redeploy compares the spec's deployment with the assignments that the controllers report. It never fails. Without
+// outputs, the stack is not up.
+func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.ServiceImages, out *stacks.Outputs, connect func(*stacks.Outputs) (ops.Stack, error)) (r Redeployment) {
+	if out != nil {
+		defer func() {
+			r.Packages, r.Secrets = ChangedPackages(spec, out.Packages), slices.Collect(maps.Values(out.Secrets))
+		}()
+	}
+	want := spec.Deployment(refs, out)
+	compare := func(want api.Deployment, now api.Assigned) Redeployment {
+		vault := VaultOf(out)
+		services, unknowns, err := own.planned(ctx, spec, vault, now.Deployment)
+		if err != nil {
+			return Redeployment{Unknown: err.Error()}
+		}
+		_ = sign(services, spec, out, vault) // without an access key, up creates it
+		if out != nil && now.Deployment != nil && spec.ManagesMachines() {
+			want = spec.Deployment(refs, withAddresses(*out, now.Deployment))
+		}
+		if len(own.Only) > 0 && now.Deployment != nil {
+			want = *now.Deployment
+		}
+		spec.AddServices(&want, services)
+		return withinLimits(spec, want, now, unknowns).lacking(vault, nil)
+	}
+	if out == nil {
+		return compare(withUnnamed(want), api.Assigned{})
+	}
+	stack, err := connect(out)
+	if err != nil {
+		return Redeployment{Unknown: err.Error()}
+	}
+	defer stack.API.Close()
+	now, err := ops.Ask(ctx, stack.API.Assignments)
+	refusal := &api.Error{}
+	switch {
+	case ops.Refused(err, http.StatusNotFound):
+		return Redeployment{Unknown: "the controllers run an older devctl"}
+	case errors.As(err, &refusal) && refusal.Status == http.StatusUpgradeRequired:
+		return Redeployment{Unknown: refusal.Message, Incompatible: fmt.Errorf("nothing was changed: %w", refusal)}
+	case err != nil:
+		return Redeployment{Unknown: "the controllers do not respond"}
+	}
+	r = compare(want, now)
+	r.Running = &now
+	if !clouds.Driver(spec.Provider).Rolls { // there, up replaces outdated nodes
+		if st, err := ops.Ask(ctx, stack.API.Status); err == nil {
+			ops.MarkOutdated(&st, out.Configs)
+			r.Outdated = ops.Outdated(st.Nodes)
+		}
+		want.Services = r.ServicesAfter
+		asked, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
+		defer cancel()
+		if field := stack.API.UnknownField(asked, want); field != "" {
+			r.Incompatible = fmt.Errorf("nothing was changed: %w", rollout.TooOld(spec.Stack, spec.Provider, field))
+		}
+	}
+	return r
+}
+
+// ChangedPackages compares the packages in a spec's images with those of the last update, as in its outputs.
+func ChangedPackages(spec *stacks.Spec, last string) []images.Package {
+	before, err := images.ParsePackages("the stack's outputs", last)
+	if err != nil { // a newer devctl wrote them
+		return nil
+	}
+	return spec.Packages.Since(before)
+}
+
+// withinLimits is redeployment, unless the stack would grow too large. Planning such a stack could take very long.
+func withinLimits(spec *stacks.Spec, want api.Deployment, now api.Assigned, unknowns []string) Redeployment {
+	if err := checkGrowth(spec, now.Deployment, want); err != nil {
+		return Redeployment{Unknown: "the stack is too large", Incompatible: err}
+	}
+	r := Compare(want, now)
+	r.Unknowns = unknowns
+	return r
+}
+
+// lacking adds what this machine could not read. unreadable is why the services are left out, or nil.
+func (r Redeployment) lacking(vault *compose.Vault, unreadable error) Redeployment {
+	r.Missing, r.Unreadable = vault.Missing, unreadable
+	if len(r.Missing) > 0 {
+		r.Unknowns = append(r.Unknowns, "The values of "+strings.Join(r.Missing, ", ")+": this machine lacks them.")
+	}
+	if mistakes, ok := errors.AsType[*stacks.SpecError](unreadable); ok {
+		for _, problem := range mistakes.Problems {
+			r.Unknowns = append(r.Unknowns, fmt.Sprintf("What changes in your services: %s.", problem))
+		}
+	} else if unreadable != nil {
+		r.Unknowns = append(r.Unknowns, fmt.Sprintf("What changes in your services: %s.", unreadable))
+	}
+	return r
+}
+
+// Compare compares a deployment with the current assignments.
+func Compare(want api.Deployment, now api.Assigned) Redeployment {
+	// Runs of services that end by themselves come and go without a deployment.
+	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
+	want.Scaled = now.Scaled
+	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
+	want.Volumes, want.Folders, want.Servers, want.Passwords = now.Volumes, now.Folders, now.Servers, now.Passwords
+	want.Sizes, want.Drained, want.ShardData, want.ShardUses = now.Sizes, now.Drained, now.ShardData, now.ShardUses
+	want.Lost, want.Silent = now.Lost, slices.Clone(now.Lost)
+	for _, n := range now.Silent {
+		want.Silent = append(want.Silent, n.Name)
+	}
+	want.Postgres, want.Environments = now.Postgres, now.Environments
+	want = want.WithEnvironments()
+	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before)}
+	for _, server := range now.Postgres {
+		for _, database := range server.Databases {
+			r.Databases = append(r.Databases, server.Name+"/"+database.Name)
+		}
+	}
+	want.Postgres = postgreshost.Arrange(want)
+	want.Servers = arrangeServers(want)
+	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
+	r.ServicesAfter = want.OwnServices()
+	if now.Deployment != nil {
+		r.ServicesBefore = now.Deployment.Services
+		r.EntranceBefore, r.EntranceAfter = entranceOf(*now.Deployment), entranceOf(want)
+		r.ValuesBefore, r.ValuesAfter = stacks.DeployedValues(*now.Deployment), stacks.DeployedValues(want)
+		r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
+	}
+	r.After = plan.Apply(before, r.Operations)
+	return r
+}
+
+// withUnnamed adds one load balancer where workers choose their own names. It also adds a placeholder for an address
+// that the cloud has not assigned yet.
+func withUnnamed(d api.Deployment) api.Deployment {
+	if d.Workers == nil {
+		return d
+	}
+	d.Workers = nil
+	name := fmt.Sprintf("%d of the workers", d.Balancer.Instances)
+	d.Nodes = append(d.Nodes, api.Identity{Stack: d.Stack, Name: name, Role: api.RoleWorker})
+	d.Endpoint.Address = cmp.Or(d.Endpoint.Address, "(the endpoint's address)")
+	return d
+}
+
+// planned returns the services for a preview, which changes nothing, and what it cannot know. running may be nil.
+func (own Services) planned(ctx context.Context, spec *stacks.Spec, vault *compose.Vault, running *api.Deployment) (_ []api.Service, unknowns []string, _ error) {
+	if len(spec.Services) == 0 {
+		return nil, nil, nil
+	}
+	store, err := own.Images(spec.Provider)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer store.Close()
+	chooser := own.chooser(spec, store, running)
+	vault.Partial = true
+	services, sources, err := own.render(ctx, spec, chooser, vault)
+	vault.AssumeUnchanged(services, chooser.Running)
+	if err == nil && own.From != nil && running != nil {
+		err = own.From.Into(spec, store, own.Buckets).Rename(ctx, services, sources)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	notes, err := serviceimages.Inheritance{Spec: spec, Running: running, Store: store}.Apply(ctx, services, sources)
+	if err != nil {
+		return nil, nil, err
+	}
+	services, err = own.withOthers(services, running, vault)
+	return services, append(chooser.Warnings, notes...), err
+}

@@ -1,0 +1,218 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/images"
+	"devctl/internal/base/suggest"
+	"devctl/internal/image/pins"
+	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/serviceimages"
+	"devctl/stacks"
+)
+
+// Services finds the stack's own services, and gives their images to its nodes.
+type Services struct {
+	Environ func() []string                                    // variables for the Compose files, as NAME=VALUE
+	Images  func(provider string) (serviceimages.Store, error) // of this machine, for the provider's nodes
+	Bundles func() (folder string, err error)                  // for images on their way to a bucket
+	// Project returns the absolute folder of the project, or "" for the built-in one.
+	Project func() string
+	// Record returns the file in which this machine keeps its last deployment of a stack.
+	Record func(stack string) (file string, err error)
+	// Buckets returns the client for the buckets in a region of a cloud.
+	Buckets serviceimages.Buckets
+	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
+	Pull bool
+	// From is the stack whose images the services get, or nil.
+	From *serviceimages.Promotion
+	// Only names the services to deploy. Everything else then stays as it runs. If it is empty, all are deployed.
+	Only []string
+}
+
+// Load loads the services from the spec's Compose files. The vault gets their secrets. The last deployment from this machine says
+// which mounted folders are volumes already.
+func (own Services) Load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
+	if last, _ := own.readRecord(spec.Stack); last.Deployment != nil && vault.Running == nil { // there may be none
+		vault.Running = last.Deployment.Services
+	}
+	return own.load(spec, vault)
+}
+
+func (own Services) load(spec *stacks.Spec, vault *compose.Vault) ([]compose.Service, error) {
+	services, err := compose.Load(spec, own.Environ(), vault)
+	workers := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker })
+	var plain []api.Service
+	for i := range services {
+		if services[i].Global {
+			services[i].Instances = len(workers)
+		}
+		plain = append(plain, services[i].Service)
+	}
+	secrets, size := len(vault.Values), 0
+	for _, value := range vault.Values {
+		size += len(value)
+	}
+	if facts.Of(spec.Provider).Anonymous {
+		for _, s := range services {
+			secrets += 1 + min(1, len(s.Parts)) // see sign
+		}
+	}
+	loaded := err == nil && len(services) > 0
+	switch err = cmp.Or(err, containers.CheckLimits(plain)); {
+	case err != nil:
+	case secrets > maxServiceSecrets:
+		err = fmt.Errorf("the services have %d secrets and hidden variables, must be at most %d: each line of an env_file counts for each "+
+			"service, so move those that are not secret to environment", secrets, maxServiceSecrets)
+	case size > containers.MaxServicesSize:
+		err = fmt.Errorf("the secrets of the services have %d KiB, must be at most %d KiB: make them smaller, or give them to fewer services",
+			size>>10, containers.MaxServicesSize>>10)
+	}
+	if loaded && err != nil {
+		problem := stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()}
+		err = &stacks.SpecError{Problems: []stacks.Problem{problem}, Next: "docs/reference/limits.md lists the limits"}
+	}
+	return services, err
+}
+
+// maxServiceSecrets leaves room for devctl's own secrets. All of them change in one transaction.
+const maxServiceSecrets = api.EtcdMaxChanges - 100
+
+// Render returns the services as the nodes run them, without asking for images: those that are not built keep their
+// names.
+func (own Services) Render(ctx context.Context, spec *stacks.Spec, vault *compose.Vault) ([]api.Service, error) {
+	vault.StackUnknown = true
+	services, _, err := own.render(ctx, spec, own.chooser(spec, nil, nil), vault)
+	return services, err
+}
+
+// chooser returns a chooser for a preview. store and running may be nil.
+func (own Services) chooser(spec *stacks.Spec, store pins.Store, running *api.Deployment) *pins.Chooser {
+	c := &pins.Chooser{Store: store, Architecture: serviceimages.Architecture(spec.Provider), Pull: own.Pull, Preview: true}
+	c.OwnEnv = spec.EnvFile != "" && spec.EnvFile != stacks.DefaultEnvFile
+	if own.From != nil {
+		c.From = &own.From.Tested
+	}
+	if running != nil && len(running.Services) > 0 {
+		c.Running = running.Services
+		last, _ := own.readRecord(spec.Stack) // there may be none
+		c.Recorded = last.Images
+	}
+	return c
+}
+
+// render returns the services as the nodes run them, and the source of each one's image. In a preview, an unknown image keeps its
+// name, and the chooser gets a warning.
+func (own Services) render(ctx context.Context, spec *stacks.Spec, chooser *pins.Chooser, vault *compose.Vault) (services []api.Service, sources []images.Service, _ error) {
+	vault.Running = chooser.Running
+	found, err := own.load(spec, vault)
+	if err == nil {
+		found, err = own.selected(found, chooser.Running)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, s := range found {
+		s.Control = plan.ControlOf(s.Service, chooser.Running)
+		s.Source.Stack, s.Source.Name, s.Source.Login = spec.Stack, s.Name, s.Login
+		err := chooser.Choose(ctx, s.Service, &s.Source)
+		switch _, unknown := errors.AsType[pins.UnknownError](err); {
+		case unknown && chooser.Preview:
+			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Which image %s gets: %s.", s.Name, err))
+		case unknown:
+			login := "`docker login`"
+			if s.Login != "" {
+				login = "the secret in x-devctl.login"
+			}
+			return nil, nil, ops.WithNext(err, "check the image's name and "+login+", or give service "+s.Name+" an image that `docker images` lists; then run the command again")
+		case err != nil:
+			return nil, nil, err
+		}
+		for _, folder := range s.Uncopied {
+			chooser.Warnings = append(chooser.Warnings, fmt.Sprintf("Service %s does not get the files in %s, because the stack has its own data there. Add :ro for a copy instead.", s.Name, folder))
+		}
+		if err := serviceimages.NameCopies(ctx, &s); err != nil {
+			return nil, nil, err
+		}
+		s.Image, s.Origin = s.Source.Ref, s.Source.Origin
+		services, sources = append(services, s.Service), append(sources, s.Source)
+	}
+	return services, sources, nil
+}
+
+// VaultOf returns a vault for the secrets of the services on a stack that is up, or nil.
+func VaultOf(out *stacks.Outputs) *compose.Vault {
+	if out == nil {
+		return &compose.Vault{Key: []byte(rand.Text())} // what is printed must not help to guess a value
+	}
+	return &compose.Vault{Key: []byte(out.VaultKey())}
+}
+
+// selected returns the services that Only names, and those that they depend on and the stack lacks.
+func (own Services) selected(all []compose.Service, running []api.Service) ([]compose.Service, error) {
+	if len(own.Only) == 0 {
+		return all, nil
+	}
+	var names []string
+	for _, s := range all {
+		names = append(names, s.Name)
+	}
+	wanted := slices.Clone(own.Only)
+	for i := 0; i < len(wanted); i++ {
+		at := slices.Index(names, wanted[i])
+		if at < 0 {
+			return nil, fmt.Errorf("the Compose files have no service %q%s (services: %s)", wanted[i], suggest.Hint(wanted[i], names), strings.Join(names, ", "))
+		}
+		for _, on := range all[at].DependsOn {
+			if !slices.Contains(wanted, on.Service) && !hasService(running, on.Service) {
+				wanted = append(wanted, on.Service)
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(s compose.Service) bool { return !slices.Contains(wanted, s.Name) }), nil
+}
+
+// withOthers adds the running services to the selected ones, and takes the secrets that none of them uses out of the vault.
+func (own Services) withOthers(services []api.Service, running *api.Deployment, vault *compose.Vault) ([]api.Service, error) {
+	if len(own.Only) == 0 {
+		return services, nil
+	}
+	if running == nil {
+		return nil, ops.WithNext(errors.New("cannot deploy single services: nothing is deployed yet"), "%s deploys everything", "up")
+	}
+	tcp, udp := api.PublishedPorts(services)
+	for _, other := range running.Services {
+		if hasService(services, other.Name) {
+			continue
+		}
+		uses := func(ports []api.ServicePort, taken []int) bool {
+			return slices.ContainsFunc(ports, func(p api.ServicePort) bool { return slices.Contains(taken, p.Published) })
+		}
+		if uses(other.Ports, tcp) || uses(other.UDP, udp) {
+			return nil, ops.WithNext(fmt.Errorf("cannot deploy only %s: service %s still publishes the same port", strings.Join(own.Only, ", "), other.Name), "%s changes all services", "deploy")
+		}
+		services = append(services, other)
+	}
+	slices.SortFunc(services, func(a, b api.Service) int { return cmp.Compare(a.Name, b.Name) })
+	encoded, _ := json.Marshal(services) // it is plain data
+	text := string(encoded)
+	maps.DeleteFunc(vault.Values, func(name, _ string) bool { return !strings.Contains(text, name) })
+	return services, nil
+}
+
+func hasService(services []api.Service, name string) bool {
+	return slices.ContainsFunc(services, func(s api.Service) bool { return s.Name == name })
+}

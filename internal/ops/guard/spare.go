@@ -1,0 +1,131 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/clouds"
+	"devctl/internal/ops"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/volumes"
+	"devctl/stacks"
+)
+
+// WaitSpared waits until the other nodes can do without the machine that the engine is about to replace. The engine itself
+// does not wait. configs are the machine configurations of the last update.
+func WaitSpared(ctx context.Context, s ops.Stack, spec *stacks.Spec, configs map[api.Role]string, losses []Loss) error {
+	if NetworkGoes(losses) {
+		return checkNoVolumes(ctx, s, spec)
+	}
+	if err := checkDisksUnused(ctx, s, losses); err != nil {
+		return err
+	}
+	if losesEtcdDisk(losses) { // the same update may only create the other main nodes
+		if st, err := s.Status(ctx); err != nil || st.Etcd.Members == 1 {
+			return cmp.Or(err, errOnlyEtcd)
+		}
+	}
+	if err := checkQuorumStays(ctx, s, spec, losses); err != nil {
+		return err
+	}
+	i := slices.IndexFunc(losses, func(l Loss) bool { return l.Together })
+	if i < 0 {
+		return nil
+	}
+	role, _, _ := strings.Cut(losses[i].Name, "-")
+	node := api.Identity{Stack: spec.Stack, Name: losses[i].Name, Role: api.Role(role)}
+	if facts.Of(spec.Provider).FixedMains && node.Role == api.RoleMain {
+		if err := checkAddressesKnown(ctx, s, configs, node); err != nil {
+			return fmt.Errorf("move %s, nothing was changed: %w", node.Name, err)
+		}
+	}
+	if _, err := machines.WaitReplaceable(ctx, s, node); err != nil {
+		return ops.WithNext(fmt.Errorf("replace %s, nothing was changed: %w", node.Name, err), "%s shows what is missing", "status")
+	}
+	return nil
+}
+
+// checkQuorumStays refuses to delete main nodes that etcd needs. A cloud deletes them all at once, and their members still count
+// until after the deployment. A local stack waits before each node.
+func checkQuorumStays(ctx context.Context, s ops.Stack, spec *stacks.Spec, losses []Loss) error {
+	surplus := Deleted(losses, api.RoleMain)
+	if len(surplus) == 0 || clouds.Driver(spec.Provider).Rolls {
+		return nil
+	}
+	st, err := s.Status(ctx)
+	if err != nil {
+		return fmt.Errorf("delete %s, nothing was changed: %w", strings.Join(surplus, ", "), err)
+	}
+	var names []string // also of the replaced ones
+	for _, l := range losses {
+		if strings.HasPrefix(l.Name, string(api.RoleMain)) {
+			names = append(names, l.Name)
+		}
+	}
+	if machines.KeepsQuorum(st, names...) {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("delete %s, nothing was changed: etcd would lose its quorum, %d of %d members are healthy", strings.Join(surplus, ", "), st.Etcd.Healthy, st.Etcd.Members),
+		"keep the number of main nodes until the others are replaced or repaired: %s shows them", "status")
+}
+
+// ErrVolumesUnknown means that no controller has listed the volumes. The spec cannot tell, because servers on request are not in it.
+var ErrVolumesUnknown = errors.New("find out which volumes this would delete")
+
+// checkNoVolumes refuses to replace the network of a local stack that has volumes, because these go with the workers.
+func checkNoVolumes(ctx context.Context, s ops.Stack, spec *stacks.Spec) error {
+	if !clouds.Driver(spec.Provider).WorkerVolumes { // each disk is a loss with its own name
+		return nil
+	}
+	now, err := ops.Ask(ctx, s.API.Assignments)
+	if err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("replace the network, nothing was changed: %w: %w", ErrVolumesUnknown, err))
+	}
+	if names := slices.Sorted(maps.Keys(now.Volumes)); len(names) > 0 {
+		return ops.WithNext(fmt.Errorf("replace the network, nothing was changed: this would delete the volumes %s", strings.Join(names, ", ")),
+			"save them with %s, and then run %s and %s", "volume backup VOLUME FILE", "destroy", "up")
+	}
+	return ctx.Err()
+}
+
+// checkDisksUnused refuses to lose a disk that has volumes. No other node has their data.
+func checkDisksUnused(ctx context.Context, s ops.Stack, losses []Loss) error {
+	disks := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return !strings.HasPrefix(l.Name, api.DiskPrefix) })
+	var nodes []string
+	for _, l := range disks {
+		nodes = append(nodes, strings.TrimPrefix(l.Name, api.DiskPrefix))
+	}
+	for i, l := range disks {
+		all, err := volumes.List(ctx, s, nil)
+		if err != nil {
+			return fmt.Errorf("%s %s, nothing was changed: %w", l.Action, l.Name, err)
+		}
+		if name := all.LostOn(nodes[i], nodes); name != "" {
+			return ops.WithNext(fmt.Errorf("%s %s, nothing was changed: it contains volume %s", l.Action, l.Name, name),
+				"%s saves it, and %s deletes it", "volume backup "+name+" FILE", "volume rm "+name)
+		}
+	}
+	return nil
+}
+
+// checkAddressesKnown refuses to move a main node while others may not know where the last one went. With FixedMains, nodes
+// know the main nodes' addresses from their machine configuration.
+func checkAddressesKnown(ctx context.Context, s ops.Stack, configs map[api.Role]string, node api.Identity) error {
+	st, err := s.Status(ctx)
+	if err != nil {
+		return err
+	}
+	ops.MarkOutdated(&st, configs)
+	names := slices.DeleteFunc(ops.Outdated(st.Nodes), func(name string) bool { return name == node.Name })
+	if len(names) == 0 {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("%s; it may contain old addresses of main nodes", ops.OutdatedText(names)), "%s replaces main and data nodes, and %s the workers", "roll", "roll workers")
+}

@@ -1,0 +1,55 @@
+package machines_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/api/takeover"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/opstest"
+)
+
+// claiming are controllers that record which machines are taken over.
+type claiming struct {
+	*opstest.Controllers
+	claims []string
+}
+
+func (c *claiming) Deploy(_ context.Context, req api.DeployRequest) (api.DeployResponse, error) {
+	c.claims = append(c.claims, req.Secrets[takeover.Secret])
+	return api.DeployResponse{}, nil
+}
+
+func TestRollWaitsForItsTurn(t *testing.T) {
+	t.Parallel()
+	node := api.Identity{Name: "data-1", Role: api.RoleData}
+	with := func(id string) api.Status {
+		return api.Status{Healthy: true, Nodes: []api.NodeStatus{{Name: node.Name, ID: id, Role: node.Role, State: api.NodeReady}}}
+	}
+	calm, fault, away := with("i-1"), with("i-1"), with("i-1")
+	fault.Fault = &api.Fault{Started: time.Now()}
+	away.Missing = []api.NodeStatus{{Name: "data-2", Role: api.RoleData}}
+	for name, c := range map[string]struct {
+		statuses    []api.Status
+		claims, err string
+	}{
+		"a fault that ends":             {[]api.Status{fault, calm, calm, calm, with("i-new")}, "i-1", ""},
+		"a fault just before the claim": {[]api.Status{calm, fault}, "i-1 none", "has healed"},
+		"another node is away":          {[]api.Status{away}, "none", "until data-2 is back"},
+	} {
+		fake := &claiming{Controllers: &opstest.Controllers{Statuses: c.statuses, Assigned: api.Assigned{Deployment: &api.Deployment{}}}}
+		stack, _ := opstest.StackOf(fake.Controllers)
+		stack.API = fake
+		cloud := &slots{ids: []string{"i-1"}}
+		roll := machines.Roll{Stack: stack, Machines: cloud, Timeout: time.Millisecond, Hard: t.Context(), Replaced: func(api.Identity, string) {}}
+		_, _, err := roll.Run(t.Context(), []api.Identity{node})
+		ended := slices.Contains(cloud.ended, "i-1")
+		if !strings.Contains(opstest.Explained(err), c.err) || ended != (c.err == "") || strings.Join(fake.claims, " ") != c.claims {
+			t.Errorf("%s: claimed %q and ended %q: %v", name, fake.claims, cloud.ended, err)
+		}
+	}
+}

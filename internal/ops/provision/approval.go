@@ -1,0 +1,225 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/base/version"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/guard"
+	"devctl/internal/ops/leftovers"
+	"devctl/internal/ops/machines"
+	"devctl/internal/ops/planfile"
+	"devctl/internal/ops/resources"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// Approval is how a user approves an update: with a saved plan, in advance, or with an answer. Changes that lose data must also be
+// allowed by name.
+type Approval struct {
+	Saved     *planfile.File // or nil
+	Confirmed bool           // in advance
+	Allowed   []string       // see Losable
+	// Shrinks allows the data nodes that the spec no longer has, and their disks. An update still refuses to delete a disk with volumes.
+	Shrinks bool
+	// Show shows the changes, and reports whether there may be any. Ask returns an error unless the user wants them.
+	Show func(Preview) (changes bool, err error)
+	Ask  func(context.Context) error
+}
+
+// Allows returns the allowed names, also those in the saved plan.
+func (a Approval) Allows() []string {
+	if a.Saved == nil {
+		return a.Allowed
+	}
+	return slices.Concat(a.Allowed, a.Saved.AllowReplace)
+}
+
+// guard refuses losses that are not allowed.
+func (a Approval) guard(spec *stacks.Spec, losses []guard.Loss) error {
+	allowed, staying := slices.Clip(a.Allows()), guard.Losable(spec, nil)
+	for _, l := range losses {
+		node := strings.TrimPrefix(l.Name, api.DiskPrefix)
+		if a.Shrinks && strings.HasPrefix(node, string(api.RoleData)) && !slices.Contains(staying, node) && !engine.IsExtra(node) {
+			allowed = append(allowed, l.Name)
+		}
+	}
+	return guard.Check(spec, losses, allowed)
+}
+
+// check returns the changes of the resources if they are approved.
+func (a Approval) check(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
+	if a.Saved == nil && a.Confirmed {
+		return a.checkConfirmed(ctx, p, isNew)
+	}
+	if found, err = p.Run(ctx); err != nil {
+		return found, err
+	}
+	ask := false
+	if a.Saved != nil {
+		err = p.checkSaved(ctx, found, *a.Saved)
+	} else {
+		ask, err = a.Show(found)
+	}
+	if err = cmp.Or(err, a.guard(p.Spec, guard.Losses(found.Events)), found.Deployment.Check(), found.CheckAccount()); err != nil || !ask {
+		return found, err
+	}
+	return found, a.Ask(ctx)
+}
+
+// checkConfirmed is check for an update whose changes nobody sees. It only compares what it has to.
+func (a Approval) checkConfirmed(ctx context.Context, p Previewer, isNew bool) (found Preview, err error) {
+	if isNew && !p.onCloud() { // it cannot lose anything, and no account can refuse it
+		return found, a.guard(p.Spec, nil)
+	}
+	if err := p.Step(func() (engine.Summary, error) { return p.resources(ctx, &found) }); err != nil {
+		return found, err
+	}
+	if err := p.inspect(ctx, &found); err != nil {
+		return found, err
+	}
+	losses := guard.Losses(found.Events)
+	if err := cmp.Or(a.guard(p.Spec, losses), found.CheckAccount()); err != nil || found.Idle || isNew {
+		return found, err
+	}
+	found.Deployment = p.Deployment(ctx)
+	return found, checkUnseen(found.Deployment, p.Spec, losses)
+}
+
+// checkUnseen is Check for an update that was confirmed without a preview. Obstacles only stop it if it can lose data.
+func checkUnseen(r deploy.Redeployment, spec *stacks.Spec, losses []guard.Loss) error {
+	if len(losses) == 0 && !clouds.Driver(spec.Provider).WorkerVolumes { // a local worker is not a loss, but may have volumes
+		return r.Incompatible
+	}
+	return r.Check()
+}
+
+// Approve checks that the changes are approved, and that the stack can do without what they remove. It changes no machine.
+func (u Up) Approve(ctx context.Context, approval Approval) (update Update, err error) {
+	update = Update{up: u, isNew: !u.Engine.Exists()} // a preview creates an empty stack
+	if err := deploy.CheckLoginProvider(ctx, u.Previewer.Spec); err != nil {
+		return Update{}, err
+	}
+	if _, err := u.Leftovers.AdoptSuccessors(ctx); err != nil {
+		return Update{}, err
+	}
+	if _, err := u.Leftovers.Adopt(ctx, false); err != nil {
+		return Update{}, err
+	}
+	if update.basis, err = u.Previewer.Engine.Basis(ctx, stackstate.KeyOutput); err != nil {
+		return Update{}, err
+	}
+	found, err := approval.check(ctx, u.Previewer, update.isNew)
+	if err != nil {
+		return Update{}, err
+	}
+	if !update.isNew {
+		if err := u.checkReach(ctx, found); err != nil {
+			return Update{}, err
+		}
+	}
+	op, strays, err := u.Leftovers.Sweeping(ctx, u.Engine.Up, func(strays []driver.Stray) error {
+		return u.Last.With(ctx, func(s ops.Stack, last *stacks.Outputs) error {
+			node, _, _ := strings.Cut(strays[0].Title, " ")
+			if len(strays) == 1 && machines.SilentOnlyMain(ctx, s.API, last, node) {
+				return nil
+			}
+			return leftovers.CheckUnused(ctx, s.API, strays)
+		})
+	})
+	if err != nil {
+		return Update{}, err
+	}
+	update.op, update.losses, update.idle = op, guard.Losses(found.Events), found.Idle && !strays
+	update.events, update.ran, update.cloud = found.Events, found.Deployment.Running, found.cloud
+	return update, update.makeWay(ctx, func(s ops.Stack, last *stacks.Outputs) error {
+		if len(update.losses) == 1 && machines.SilentOnlyMain(ctx, s.API, last, update.losses[0].Name) {
+			return nil
+		}
+		err := guard.WaitSpared(ctx, s, u.Previewer.Spec, last.Configs, update.losses)
+		if errors.Is(err, guard.ErrVolumesUnknown) {
+			return u.checkNoData(ctx, err)
+		}
+		return err
+	})
+}
+
+// checkNoData lets a local stack get a new network without its controllers, if its disks are empty. An interrupted update may have
+// deleted the main nodes already. unknown is the error of the controllers.
+func (u Up) checkNoData(ctx context.Context, unknown error) error {
+	workers, err := u.WorkersWithData(ctx, u.Previewer.Spec.Stack)
+	if err != nil {
+		return ops.WithNext(errors.Join(unknown, err), "%s checks this machine", "doctor")
+	}
+	if len(workers) == 0 {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("%w\n  services or servers on request have data on %s", unknown, strings.Join(workers, ", ")),
+		"change the spec back and repair the stack with %s, or delete it with its data: %s", "up", "destroy")
+}
+
+// checkReach refuses an update that would change a cloud's resources, and then wait in vain for the controllers.
+func (u Up) checkReach(ctx context.Context, found Preview) error {
+	spec := u.Previewer.Spec
+	answered := found.Deployment.Running != nil
+	if answered || clouds.Driver(spec.Provider).OpenPorts || slices.ContainsFunc(found.Events, mayRestoreReach) {
+		return nil
+	}
+	return u.Last.With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		if _, err := ops.Ask(ctx, s.API.Status); !blocked(err) || ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return ops.WithNext(fmt.Errorf("this machine cannot reach the controllers of stack %q, so nothing was changed: "+
+			"their API is open to %s", spec.Stack, strings.Join(spec.APIRanges(), ", ")),
+			"add this machine's public address to devctl:apiCidrs, or wait if the main nodes are starting; then run %s", "up")
+	})
+}
+
+// blocked reports whether no packet came back from any main node. One that refuses the connection may still be starting.
+func blocked(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial" && !errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// mayRestoreReach reports whether an event changes the main nodes, their firewall, or the network of all nodes.
+func mayRestoreReach(e engine.Event) bool {
+	if e.Kind != engine.KindPlanned || e.Op == engine.OpSame {
+		return false
+	}
+	role, _ := resources.Owner(e)
+	return role == api.RoleMain || role == "" && resources.TypeOf(e.Type).Group == driver.GroupNetwork
+}
+
+// BuildOf names the programs that this devctl puts on machines: its version, their digest, and the version of Go.
+// It does not depend on the spec or on the stack's packages.
+func BuildOf(set *images.Set) string {
+	digest := images.Hash(set.Etcd(), []images.File{set.Daemon})
+	return fmt.Sprintf("%s (build %s, %s)", version.Version, digest, runtime.Version())
+}
+
+// CheckBuild refuses another build of the version that has last updated a stack. last may be nil.
+func CheckBuild(stack string, last *stacks.Outputs, set *images.Set) error {
+	if last == nil || !strings.HasPrefix(last.Build, version.Version+" ") {
+		return nil // the project's pin decides about other versions
+	}
+	own := BuildOf(set)
+	if programs, _, _ := strings.Cut(own, ","); strings.HasPrefix(last.Build, programs) {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("stack %q runs devctl %s, and this is %s, which would replace all machines", stack, last.Build, own),
+		"use the stack's build; %s changes only services, and %s replaces the machines", "deploy", "up --new-build")
+}

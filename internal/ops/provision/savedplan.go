@@ -1,0 +1,167 @@
+package provision
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/images"
+	"devctl/internal/base/version"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/ops/guard"
+	"devctl/internal/ops/planfile"
+	"devctl/internal/ops/resources"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// Save writes the plan of a preview to a file. It refuses a plan that an update with the allowed names would refuse.
+func (p Previewer) Save(ctx context.Context, found Preview, allowed []string, file string) error {
+	if err := guard.Check(p.Spec, guard.Losses(found.Events), allowed); err != nil {
+		return fmt.Errorf("no plan was saved: %w", err)
+	}
+	f, err := p.plan(ctx, found)
+	if err != nil {
+		return err
+	}
+	f.AllowReplace = allowed
+	return ops.WithNext(planfile.Write(file, f), "use a file in a folder that you can write to")
+}
+
+// checkSaved refuses a saved plan that differs from the plan of a preview.
+func (p Previewer) checkSaved(ctx context.Context, found Preview, saved planfile.File) error {
+	now, err := p.plan(ctx, found)
+	if err != nil {
+		return err
+	}
+	if differences := planfile.Compare(saved, now); len(differences) > 0 {
+		return ops.WithNext(errors.New("the plan is out of date, nothing was changed:\n  "+strings.Join(differences, "\n  ")),
+			"%s creates a new plan", "preview --save-plan FILE")
+	}
+	return nil
+}
+
+// plan returns the plan file of a preview, with everything that the preview depends on.
+func (p Previewer) plan(ctx context.Context, found Preview) (planfile.File, error) {
+	basis, err := p.Engine.Basis(ctx, stackstate.KeyOutput)
+	if err != nil {
+		return planfile.File{}, err
+	}
+	values, err := specValues(p.Spec)
+	if err != nil {
+		return planfile.File{}, err
+	}
+	f := planfile.File{
+		Project: p.Project, Stack: p.Spec.Stack, Created: p.Now().UTC(), Source: planfile.Live,
+		Spec: values, Program: programBasis(p.Images), Secrets: map[string]string{}, State: map[string]planfile.Resource{},
+		Operations: operations(found.Events, found.Placeholders), Services: p.Services.Digests(ctx, p.Spec, basis.Key),
+		// A new stack has no key yet, so its secrets get other names in each preview.
+		DeploymentKnown: len(found.Deployment.Before) > 0 && !found.Deployment.Recorded,
+	}
+	if from := p.Services.From; from != nil {
+		f.Program["--images-from"] = from.Stack
+	}
+	if found.Offline {
+		f.Source = planfile.Offline
+	}
+	for name, value := range basis.Secrets {
+		if name, imported := strings.CutPrefix(name, stacks.SecretNamespace+":"); imported {
+			f.Secrets[name] = planfile.SecretDigest(basis.Key, value)
+		}
+	}
+	for _, r := range basis.Resources {
+		digests := map[string]string{}
+		for name, property := range r.Properties {
+			digests[name] = planfile.Digest(property.Value)
+			if property.Secret {
+				digests[name] = planfile.SecretDigest(basis.Key, property.Value)
+			}
+		}
+		f.State[r.URN] = planfile.Resource{Label: resources.Noun(r.Type, r.Name), Properties: digests}
+	}
+	for _, op := range found.Deployment.Operations {
+		a := op.Assignment
+		f.Deployment = append(f.Deployment, planfile.Deployed{Op: string(op.Kind), Node: a.Node, Unit: a.Unit, Hash: a.Hash})
+	}
+	return f, nil
+}
+
+// programBasis returns the versions and images that a plan was computed with.
+func programBasis(set *images.Set) map[string]string {
+	program := map[string]string{
+		"devctl": version.Version, "pulumi": engine.Version(), "node image": set.Node.Ref, "artifacts": set.Store,
+	}
+	for _, s := range set.Services {
+		program["image "+s.Name] = s.Ref
+	}
+	return program
+}
+
+// specValues returns the values of a spec by key, defaults included. Each value is JSON.
+func specValues(spec *stacks.Spec) (map[string]string, error) {
+	data, err := json.Marshal(spec)
+	if err != nil {
+		return nil, fmt.Errorf("encode the spec of stack %q: %w", spec.Stack, err)
+	}
+	var tree map[string]json.RawMessage
+	if err := json.Unmarshal(data, &tree); err != nil {
+		return nil, fmt.Errorf("encode the spec of stack %q: %w", spec.Stack, err)
+	}
+	delete(tree, "stack")
+	values := map[string]string{}
+	flatten("devctl:", tree, values)
+	return values, nil
+}
+
+// flatten stores the leaves of a tree of mappings under their paths.
+func flatten(prefix string, tree map[string]json.RawMessage, into map[string]string) {
+	for name, value := range tree {
+		var branch map[string]json.RawMessage
+		if json.Unmarshal(value, &branch) == nil && branch != nil {
+			flatten(prefix+name+".", branch, into)
+			continue
+		}
+		into[prefix+name] = string(value)
+	}
+}
+
+// operations returns the planned operations that change something, with digests instead of values.
+func operations(events []engine.Event, placeholders []string) []planfile.Operation {
+	all := []planfile.Operation{}
+	for _, e := range events {
+		switch e.Op {
+		case engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete:
+		default:
+			continue
+		}
+		if e.Kind != engine.KindPlanned {
+			continue
+		}
+		op := planfile.Operation{Op: string(e.Op), URN: e.URN, Label: resources.Noun(e.Type, e.Name), Diff: map[string]planfile.Change{}}
+		for _, p := range e.Diff {
+			op.Diff[p.Path] = planfile.Change{Replaces: p.Replaces, Old: valueDigest(p.Old, placeholders), New: valueDigest(p.New, placeholders)}
+		}
+		all = append(all, op)
+	}
+	// The engine works in parallel, so the order of its events varies.
+	slices.SortFunc(all, func(a, b planfile.Operation) int { return strings.Compare(a.URN, b.URN) })
+	return all
+}
+
+// valueDigest returns the digest of a property in the engine's format. It returns planfile.Unknown for a value that is
+// only known during the update.
+func valueDigest(text string, placeholders []string) string {
+	if text == "" {
+		return ""
+	}
+	for _, unknown := range append([]string{"[unknown]"}, placeholders...) {
+		if strings.Contains(text, unknown) {
+			return planfile.Unknown
+		}
+	}
+	return planfile.Digest(text)
+}

@@ -1,0 +1,63 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/suggest"
+	"devctl/internal/ops"
+)
+
+// History returns the releases of the stack's own services.
+func History(ctx context.Context, s ops.Stack) (api.History, error) {
+	h, err := ops.Ask(ctx, s.API.Releases)
+	if ops.Refused(err, http.StatusNotFound) {
+		err = ops.WithNext(fmt.Errorf("a main node of stack %q runs an older devctl, which does not know this command", s.Name), "%s upgrades the stack, or says how", "up")
+	}
+	return h, err
+}
+
+// ChooseRelease returns the release with a number. For 0, it returns the last one that differs from what is deployed.
+func ChooseRelease(h api.History, number int) (api.Release, error) {
+	for _, r := range slices.Backward(h.Releases) {
+		if r.Number == number || number == 0 && !maps.Equal(r.Services, h.Services) {
+			return r, nil
+		}
+	}
+	err := errors.New("there is no earlier release")
+	if number > 0 {
+		err = fmt.Errorf("there is no release %d", number)
+	}
+	return api.Release{}, ops.WithNext(err, "%s lists the releases", "history")
+}
+
+// RollBack deploys a release again, and waits until it runs.
+func (r Rollout) RollBack(ctx context.Context, req api.RollbackRequest) error {
+	r.Stack.Show.Start(fmt.Sprintf("Returning to release %d", req.Number))
+	_, _, err := r.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.RollBack(ctx, req) })
+	return err
+}
+
+// Control restarts, stops or starts services, and waits for the result.
+func (r Rollout) Control(ctx context.Context, action api.Action, names []string) (api.Status, error) {
+	now, err := History(ctx, r.Stack)
+	if err != nil {
+		return api.Status{}, err
+	}
+	for _, name := range names {
+		if now.Services[name] == "" {
+			hint := suggest.Hint(name, slices.Sorted(maps.Keys(now.Services)))
+			return api.Status{}, ops.WithNext(fmt.Errorf("stack %q has no service %q%s", r.Stack.Name, name, hint), "%s shows the services", "service list")
+		}
+	}
+	r.Stack.Show.Start(fmt.Sprintf("Waiting for %s to %s", strings.Join(names, ", "), action))
+	req := api.ControlRequest{Action: action, Services: names, Base: now.Deployed}
+	last, _, err := r.Settle(ctx, func(ctx context.Context) (api.DeployResponse, error) { return r.Stack.API.Control(ctx, req) })
+	return last, err
+}

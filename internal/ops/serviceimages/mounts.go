@@ -1,0 +1,119 @@
+package serviceimages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/image/copies"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+)
+
+// NameCopies gives a service the image of the files that it mounts.
+func NameCopies(ctx context.Context, s *compose.Service) error {
+	if len(s.Parts) == 0 {
+		return nil
+	}
+	content, err := copies.Pack(ctx, io.Discard, s.Parts)
+	if err != nil {
+		return fmt.Errorf("read the files that service %s mounts: %w", s.Name, err)
+	}
+	s.Copies.Image = images.CopiesRef(s.Name, content)
+	s.Source.Mounted = &images.Service{Stack: s.Source.Stack, Name: s.Name, Ref: s.Copies.Image, Copies: new(s.Parts)}
+	return nil
+}
+
+// addVolumes gives services a volume for each VOLUME of their images. It returns what the user should know, one sentence each.
+func (v Inheritance) addVolumes(ctx context.Context, services []api.Service, sources []images.Service) (notes []string, _ error) {
+	for i := range services {
+		s := &services[i]
+		if s.Trigger != nil { // each run is a new container, as with `docker compose run`
+			continue
+		}
+		old := cmp.Or(v.Running.Service(s.Name), &api.Service{})
+		folders, err := v.declared(ctx, *s, sources[i], *old)
+		if err != nil {
+			return nil, err
+		}
+		for _, folder := range folders {
+			note, err := v.addVolume(s, *old, path.Clean("/"+folder))
+			if err != nil {
+				return nil, err
+			}
+			if note != "" {
+				notes = append(notes, fmt.Sprintf("The image of %s has the VOLUME %s, %s.", s.Name, folder, note))
+			}
+		}
+	}
+	return notes, nil
+}
+
+// declared returns the folders that a service's image names. If they are unknown, it returns those of the running version.
+func (v Inheritance) declared(ctx context.Context, s api.Service, source images.Service, old api.Service) (folders []string, _ error) {
+	if s.Origin != nil && s.Origin.Image != nil && s.Origin.Image.ID != "" {
+		return s.Origin.Image.Volumes, nil
+	}
+	if v.Store != nil && s.Origin != nil {
+		id, err := v.Store.ImageID(ctx, s.Image)
+		builds := err == nil && id == "" && v.Build != nil && source.Build != nil && old.Image != s.Image
+		if builds {
+			err = v.Build(source)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if id != "" || builds {
+			return v.Store.ImageVolumes(ctx, s.Image)
+		}
+	}
+	for _, volume := range old.Volumes {
+		if volume.Name == compose.VolumeFor(s.Name, volume.Target) {
+			folders = append(folders, volume.Target)
+		}
+	}
+	return folders, nil
+}
+
+// addVolume gives a service the volume for one folder, unless it cannot or should not have it. It returns the end of a note, or "".
+func (v Inheritance) addVolume(s *api.Service, old api.Service, folder string) (string, error) {
+	volume := api.Volume{Name: compose.VolumeFor(s.Name, folder), Target: folder, PerInstance: s.Instances > 1}
+	had := slices.ContainsFunc(old.Volumes, func(o api.Volume) bool { return o.Name == volume.Name })
+	unable := s.StartFirst || s.Global || s.Autoscale != nil || !compose.HasDisks(v.Spec)
+	// A service that runs without the volume only gets it if that costs no restart and no failover.
+	free := old.Name == "" || mountsAt(old, folder) || old.Image != s.Image && len(s.Volumes) > 0 && s.Instances == 1
+	switch {
+	case mountsAt(*s, folder):
+		return "", nil
+	case had && unable:
+		return "", ops.WithNext(fmt.Errorf("deploy service %s: it has data in the volume %s, which needs a disk, and rules out autoscale, start-first and global", s.Name, volume.Name),
+			"undo that change, or list the image's VOLUME under tmpfs to run without the data")
+	case unable || !free:
+		return fmt.Sprintf("which is empty after each restart: write volumes: [%s] to keep its data, or tmpfs: [%[1]s]", folder), nil
+	}
+	if s.Volumes = append(s.Volumes, volume); had {
+		return "", nil
+	}
+	return "which becomes the volume " + volume.Name + " and ties each instance to its node", nil
+}
+
+// mountsAt reports whether a service mounts something at a folder.
+func mountsAt(s api.Service, folder string) bool {
+	is := func(mount string) bool {
+		target, _, _ := strings.Cut(mount, ":")
+		return path.Clean(target) == folder
+	}
+	for target := range s.Copies.Mounts {
+		if is(target) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.Tmpfs, is) || slices.ContainsFunc(s.Stored(), func(v api.Volume) bool { return is(v.Target) }) ||
+		slices.ContainsFunc(s.Files, func(f api.File) bool { return is(f.Path) })
+}

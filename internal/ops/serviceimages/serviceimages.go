@@ -1,0 +1,157 @@
+// Package serviceimages gives services what their images declare, and copies images from another stack.
+package serviceimages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"strings"
+
+	"devctl/api"
+	"devctl/images"
+	"devctl/internal/clouds"
+	"devctl/internal/image/pins"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// Store has the images of this machine, and gives them to the nodes of a stack.
+type Store interface {
+	pins.Store
+	// ImageID returns the ID of an image, or "" if this machine does not have it.
+	ImageID(ctx context.Context, ref string) (string, error)
+	// ImagePorts returns the TCP ports that an image on this machine exposes, sorted.
+	ImagePorts(ctx context.Context, ref string) ([]int, error)
+	// ImageCheck returns the HEALTHCHECK of an image on this machine, or nil.
+	ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error)
+	// ImageVolumes returns the folders that an image on this machine names with VOLUME, sorted.
+	ImageVolumes(ctx context.Context, ref string) ([]string, error)
+	// ImageEntrypoint returns the entrypoint of an image on this machine.
+	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
+	MakeImage(ctx context.Context, image images.Service, log func(string)) error
+	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
+	// PackageList returns dpkg's list of the packages in an image.
+	PackageList(ctx context.Context, stack, ref string) ([]byte, error)
+	SaveImage(ctx context.Context, image images.Service, w io.Writer, log func(string)) error
+	ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used func() ([]string, error), log func(string)) error
+	// DeployedID returns the ID of an image that a stack on this machine has, or "". SaveDeployed writes its archive.
+	DeployedID(ctx context.Context, stack, ref string) (string, error)
+	SaveDeployed(ctx context.Context, stack, ref string, w io.Writer) error
+	LoadImage(ctx context.Context, archive io.Reader) error
+	Close() error
+}
+
+// Architecture returns the processor type of a provider's nodes.
+func Architecture(provider string) string {
+	if clouds.Driver(provider).HostImages {
+		return runtime.GOARCH
+	}
+	return "amd64" // stacks accept no other machine types
+}
+
+// Inheritance gives services what their images declare: ports, a health check and volumes.
+type Inheritance struct {
+	Spec    *stacks.Spec
+	Running *api.Deployment            // may be nil
+	Store   Store                      // nil: only pins are known
+	Build   func(images.Service) error // nil: no image is built
+}
+
+// Apply changes the services. It returns what the user should know, one sentence each.
+func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources []images.Service) ([]string, error) {
+	guessed, err := v.expose(ctx, services, sources)
+	if err != nil {
+		return nil, err
+	}
+	if err := inheritChecks(services, sources, v.Running, v.storedChecks(ctx)); err != nil {
+		return nil, err
+	}
+	notes, err := v.addVolumes(ctx, services, sources)
+	if len(guessed) > 0 {
+		notes = append(notes, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
+	}
+	return notes, err
+}
+
+// checkReader returns the HEALTHCHECK of an image, and whether this machine has the image.
+type checkReader func(images.Service) (check *api.HealthCheck, known bool, err error)
+
+// storedChecks reads the images on this machine. If it may, it first builds a missing one.
+func (v Inheritance) storedChecks(ctx context.Context) checkReader {
+	return func(image images.Service) (*api.HealthCheck, bool, error) {
+		if v.Store == nil {
+			return nil, false, nil
+		}
+		id, err := v.Store.ImageID(ctx, image.Ref)
+		if err == nil && id == "" {
+			if v.Build == nil {
+				return nil, false, nil
+			}
+			err = v.Build(image)
+		}
+		if err != nil {
+			return nil, false, err
+		}
+		check, err := v.Store.ImageCheck(ctx, image.Ref)
+		return check, err == nil, err
+	}
+}
+
+// inheritChecks gives services without a check that of their image. An unknown image is assumed to have the check of the running one.
+// An image that an older devctl has deployed without its check stays so, because an upgrade restarts nothing.
+func inheritChecks(services []api.Service, sources []images.Service, running *api.Deployment, read checkReader) error {
+	for i := range services {
+		s, use := &services[i], sources[i].Check
+		if s.Trigger != nil || s.Health != nil || s.Check != nil {
+			continue
+		}
+		old := cmp.Or(running.Service(s.Name), &api.Service{})
+		before, same := cmp.Or(old.Origin, &api.Origin{}), old.Image == s.Image
+		own := before.Check
+		unchecked := old.Health == nil && old.Check == nil && !before.CheckOff && use == images.CheckUse{}
+		switch {
+		case use.Off:
+			own = nil
+		case same && (own != nil || unchecked), s.Origin == nil:
+		default:
+			check, known, err := read(sources[i])
+			if err != nil && !same { // otherwise, it is enough that the stack has the image
+				return err
+			}
+			if known {
+				own = check
+			}
+		}
+		if s.Health = use.Apply(own); s.Origin != nil {
+			s.Origin = new(*s.Origin) // the running deployment may share it
+			s.Origin.Check, s.Origin.CheckOff = own, use.Off
+		}
+	}
+	return nil
+}
+
+// CheckWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.
+func (v Inheritance) CheckWatchers(ctx context.Context, services []api.Service, sources []images.Service) error {
+	needsEntrypoint := func(s api.Service) bool {
+		return s.Trigger != nil && len(s.Trigger.Watches) > 0 && len(s.Command)+len(s.Entrypoint) == 0
+	}
+	for i, s := range services {
+		if old := v.Running.Service(s.Name); !needsEntrypoint(s) || old != nil && old.Image == s.Image && needsEntrypoint(*old) {
+			continue
+		}
+		if err := v.Build(sources[i]); err != nil {
+			return err
+		}
+		entrypoint, err := v.Store.ImageEntrypoint(ctx, s.Image)
+		if err != nil {
+			return err
+		}
+		if len(entrypoint) == 0 {
+			return ops.WithNext(fmt.Errorf("deploy service %s: it watches others, but has no program for the arguments of an event", s.Name),
+				"give the service a command, or its image an ENTRYPOINT; then %s", "deploy")
+		}
+	}
+	return nil
+}

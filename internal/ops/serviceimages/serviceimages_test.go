@@ -1,0 +1,36 @@
+package serviceimages
+
+import (
+	"fmt"
+	"testing"
+
+	"devctl/api"
+	"devctl/images"
+)
+
+func TestInheritChecks(t *testing.T) {
+	t.Parallel()
+	read := func(images.Service) (*api.HealthCheck, bool, error) {
+		return &api.HealthCheck{Command: []string{"check"}, Retries: 5}, true, nil
+	}
+	running := &api.Deployment{Services: []api.Service{{Name: "web", Image: "one"}}}
+	for _, step := range []struct {
+		name, image string
+		use         images.CheckUse
+		read        checkReader
+		want        string
+	}{
+		{"deployed by an older devctl", "one", images.CheckUse{}, read, "<nil>"},
+		{"a new image", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
+		{"a machine without the image", "two", images.CheckUse{Retries: 2}, Inheritance{}.storedChecks(t.Context()), "&{[check] 30s 30s 2 0s}"},
+		{"turned off", "two", images.CheckUse{Off: true}, read, "<nil>"},
+		{"turned on again", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
+	} {
+		services := []api.Service{{Name: "web", Image: step.image, Origin: &api.Origin{}}}
+		err := inheritChecks(services, []images.Service{{Check: step.use}}, running, step.read)
+		if got := fmt.Sprint(services[0].Health); got != step.want || err != nil {
+			t.Fatalf("%s: %s, %v, want %s", step.name, got, err, step.want)
+		}
+		running.Services = services
+	}
+}

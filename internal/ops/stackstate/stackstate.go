@@ -1,0 +1,141 @@
+// Package stackstate reads the engine's state of a stack, and refuses changes that would forget resources.
+package stackstate
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/components"
+	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
+	"devctl/internal/ops"
+	"devctl/internal/pki"
+	"devctl/stacks"
+)
+
+// State is the state of a stack, see engine.Stack.
+type State interface {
+	Exists() bool
+	Basis(ctx context.Context, keyOutput string) (engine.Basis, error)
+	Adopt(ctx context.Context, found []engine.Existing) error
+	Disown(ctx context.Context, gone []engine.Existing) error
+	DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
+}
+
+// KeyOutput is a secret that a stack keeps until it is destroyed, or until an update changes its authority. It is the key for
+// digests of secrets in saved plans.
+const KeyOutput = "adminKey"
+
+// Operation is a run of the engine that changes something.
+type Operation func(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
+
+// Operate runs an operation as a step that users see. title and done name the step while it runs and afterwards.
+type Operate func(ctx context.Context, op Operation, title, done string) (engine.Summary, error)
+
+// EtcdDisk is the disk of a main node that is, or once was, the only one.
+const EtcdDisk = api.DiskPrefix + "main-1"
+
+// Cloud is what the state says about a stack's cloud.
+type Cloud struct {
+	Id        string            // of the stack; empty if the program has not used the cloud yet
+	secrets   map[string]string // imported
+	Resources []driver.Resource
+}
+
+// Token returns the imported token for a cloud's API, if there is one.
+func (s Cloud) Token(cloud string) string { return s.secrets[clouds.Driver(cloud).Token.Config] }
+
+// Uses reports whether the stack has resources on a cloud.
+func (s Cloud) Uses(cloud string) bool {
+	return slices.ContainsFunc(s.Resources, func(r driver.Resource) bool { return strings.HasPrefix(r.Type, cloud+":") })
+}
+
+// resourceOf returns a resource of the state as drivers read it.
+func resourceOf(r engine.BasisResource) driver.Resource {
+	properties := map[string]any{}
+	for name, p := range r.Properties {
+		properties[name] = p.Value
+	}
+	id, _ := properties["id"].(string)
+	return driver.Resource{Type: r.Type, Name: r.Name, ID: id, Properties: properties}
+}
+
+// ReadCloud reads what a state says about the cloud.
+func ReadCloud(ctx context.Context, state State) (Cloud, error) {
+	basis, err := state.Basis(ctx, KeyOutput)
+	return CloudIn(basis), err
+}
+
+// CloudIn is ReadCloud for a state that was read already.
+func CloudIn(basis engine.Basis) Cloud {
+	s := Cloud{secrets: basis.Secrets}
+	for _, r := range basis.Resources {
+		if !r.Deleted {
+			s.Resources = append(s.Resources, resourceOf(r))
+		}
+		if cert, _ := r.Properties["caCert"].Value.(string); cert != "" {
+			s.Id = components.StackID(cert)
+		}
+	}
+	return s
+}
+
+// CompleteSpec adds what only the state of a cloud stack knows: the authorities that it trusts, the disk of etcd, and
+// where its zones and nodes are. These stay there, except the allowed nodes. See stacks.Spec.Keep.
+func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec *stacks.Spec, allowed []string) error {
+	if clouds.Driver(spec.Provider).SpecSuffices {
+		return nil
+	}
+	stack, err := open()
+	if err != nil {
+		return err
+	}
+	basis, err := stack.Basis(ctx, "")
+	if err != nil {
+		return err
+	}
+	var current []driver.Resource
+	for _, r := range basis.Resources {
+		switch {
+		case r.Replaced:
+		case r.Type == components.AuthorityType:
+			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
+				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
+			}
+		case r.Name == EtcdDisk:
+			spec.KeepEtcdDisk = true
+		default:
+			current = append(current, resourceOf(r))
+		}
+	}
+	if places := clouds.Driver(spec.Provider).Places; places != nil {
+		ranges, addresses := places(current)
+		spec.Keep(ranges, addresses, allowed)
+	}
+	return nil
+}
+
+// Displaced returns the names of the nodes that CompleteSpec keeps in zones that the spec no longer lists.
+func Displaced(spec *stacks.Spec, nodes []api.NodeStatus) []string {
+	return ops.NamesOf(nodes, func(n api.NodeStatus) bool {
+		return facts.Of(spec.Provider).Zones && n.Role != api.RoleWorker && !slices.Contains(spec.Network.Zones, n.Zone)
+	})
+}
+
+// Migration returns what adapts the state of an older devctl to the program for a provider, or nil.
+func Migration(provider string) engine.Migration {
+	migrate := clouds.Driver(provider).Migrate
+	if migrate == nil {
+		return nil
+	}
+	return func(old engine.Existing, inputs map[string]any) (all []engine.Successor) {
+		for _, r := range migrate(driver.Resource{Type: old.Type, Name: old.Name, ID: old.ID, Properties: inputs}) {
+			all = append(all, engine.Successor{Name: r.Name, ID: r.ID, Properties: r.Properties})
+		}
+		return all
+	}
+}

@@ -1,0 +1,112 @@
+package volumes
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"strings"
+
+	"devctl/internal/base/version"
+)
+
+// volumeMark starts the archive of a volume. It is a comment in a global pax header, which programs that unpack archives ignore.
+const volumeMark = "devctl volume format %d"
+
+// markArchive writes the start of a volume's archive. The node's entries follow it.
+func markArchive(w io.Writer) error {
+	archive := tar.NewWriter(w)
+	mark := map[string]string{"comment": fmt.Sprintf(volumeMark, version.VolumeFormat)}
+	return errors.Join(archive.WriteHeader(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: mark}), archive.Flush())
+}
+
+// unmarked returns the part of a volume's archive that a node has written. It refuses an archive of a newer format.
+func unmarked(archive *os.File) (*io.SectionReader, error) {
+	stat, err := archive.Stat()
+	if err != nil {
+		return nil, err
+	}
+	const markSize = 2 * 512 // a header, and a block with the comment
+	var format int
+	var start int64
+	if h, err := tar.NewReader(archive).Next(); err == nil && h.Typeflag == tar.TypeXGlobalHeader {
+		if _, err := fmt.Sscanf(h.PAXRecords["comment"], volumeMark, &format); err == nil {
+			start = min(markSize, stat.Size())
+		}
+	}
+	return io.NewSectionReader(archive, start, stat.Size()-start), version.CheckFormat("the archive", format, version.VolumeFormat)
+}
+
+// wholeArchive returns the size of a tar archive, and goes back to its start. It fails if the archive has no end.
+func wholeArchive(f io.ReadSeeker) (size int64, err error) {
+	end := make([]byte, 1024)
+	if size, err = f.Seek(-int64(len(end)), io.SeekEnd); err != nil {
+		return 0, errors.New("it is not a tar archive")
+	}
+	if _, err := io.ReadFull(f, end); err != nil {
+		return 0, err
+	}
+	if len(bytes.Trim(end, "\x00")) > 0 {
+		return 0, errors.New("it is not a tar archive, or its end is missing")
+	}
+	_, err = f.Seek(0, io.SeekStart)
+	return size + int64(len(end)), err
+}
+
+// topFolder is the owner and the mode of the folder that a service mounts.
+type topFolder struct {
+	uid, gid int
+	mode     int64
+	guessed  bool // the archive does not have them
+}
+
+// topFolderOf reads the top folder from a volume's archive. It stops at a damaged entry, which the node refuses later.
+func topFolderOf(archive io.Reader) topFolder {
+	var children []*tar.Header
+	for entries := tar.NewReader(archive); ; {
+		h, err := entries.Next()
+		if err != nil {
+			return guessTopFolder(children)
+		}
+		switch name := path.Clean("/" + h.Name)[1:]; {
+		case name == "":
+			return topFolder{uid: h.Uid, gid: h.Gid, mode: h.Mode & 0o7777}
+		case !strings.Contains(name, "/") && h.Typeflag != tar.TypeSymlink: // the mode of a link means nothing
+			children = append(children, h)
+		}
+	}
+}
+
+// guessTopFolder returns a folder that the service can write, for an archive of devctl 0.1.0. If one user other than root owns
+// entries, it gets the folder. Otherwise the service's user is unknown, and all users of its containers may write.
+func guessTopFolder(children []*tar.Header) topFolder {
+	if len(children) == 0 { // podman treats it like a new volume
+		return topFolder{mode: 0o755, guessed: true}
+	}
+	top, users := topFolder{mode: 0o700, guessed: true}, map[int]bool{}
+	for _, h := range children {
+		if h.Uid != 0 {
+			top.uid, top.gid, users[h.Uid] = h.Uid, h.Gid, true
+		}
+		// It is only as open as its entries, because PostgreSQL refuses a folder that others can read.
+		readers := h.Mode & 0o044
+		top.mode |= readers | readers>>2
+	}
+	if len(users) != 1 {
+		return topFolder{mode: 0o777, guessed: true}
+	}
+	return top
+}
+
+// variables returns the start of the script fillVolume. With an owner among a volume's options, podman never changes the
+// folder. A guess has no options, so that podman 4 can still take owner and mode from the image.
+func (t topFolder) variables() string {
+	options := fmt.Sprintf("--opt=o=uid=%d,gid=%d", t.uid, t.gid)
+	if t.guessed {
+		options = ""
+	}
+	return fmt.Sprintf("owner=%d:%d mode=%o options=%s\n", t.uid, t.gid, t.mode, options)
+}

@@ -1,0 +1,67 @@
+package volumes_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/ops/opstest"
+	"devctl/internal/ops/volumes"
+)
+
+// TestVolumeFormats restores the archives that releases wrote, backs the volume up again, and restores that copy.
+func TestVolumeFormats(t *testing.T) {
+	t.Parallel()
+	released, err := filepath.Glob("../../../test/released/testdata/*/volume.tar")
+	if len(released) == 0 {
+		t.Fatalf("no release has an archive: %v", err)
+	}
+	var onNode []byte
+	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{}}})
+	known, err := volumes.List(t.Context(), stack, func(_ context.Context, _ string, _ []string, in io.Reader, out, _ io.Writer) (_ int, err error) {
+		if in == nil {
+			_, err = out.Write(onNode)
+		} else {
+			onNode, err = io.ReadAll(in)
+		}
+		return 0, err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	restore := func(file string) error {
+		onNode = nil
+		_, err := known.Restore(t.Context(), opstest.Spec(t), nil, "data", file)
+		return err
+	}
+	again := filepath.Join(t.TempDir(), "again.tar")
+	for _, file := range released {
+		if err := errors.Join(restore(file), known.Copy(t.Context(), volumes.Volume{}, again), restore(again)); err != nil {
+			t.Fatal(err)
+		}
+		marked, err := os.ReadFile(again)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, archive := range [][]byte{onNode, marked} {
+			unpack := exec.Command("tar", "--extract", "--to-stdout")
+			unpack.Stdin = bytes.NewReader(archive)
+			if got, err := unpack.CombinedOutput(); err != nil || string(got) != "kept" {
+				t.Errorf("%s contains %q: %v", file, got, err)
+			}
+		}
+		if err := os.WriteFile(again, bytes.Replace(marked, []byte("format 1"), []byte("format 9"), 1), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := restore(again); err == nil || !strings.Contains(err.Error(), "has format 9") || onNode != nil {
+			t.Errorf("a newer archive: the node got %d bytes: %v", len(onNode), err)
+		}
+	}
+}

@@ -1,0 +1,252 @@
+// Package volumes lists, moves and deletes the volumes of services, and copies them to and from tar files.
+package volumes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/atomicfile"
+	"devctl/internal/kinds/schedule"
+	"devctl/internal/kinds/services/containers"
+	"devctl/internal/ops"
+	"devctl/internal/ops/postgresops"
+	"devctl/stacks"
+	"devctl/units"
+)
+
+// Volume keeps the data of services on one node.
+type Volume struct {
+	Name     string   `json:"name"`
+	Node     string   `json:"node"`
+	Services []string `json:"services"` // that use it
+	// Copies are the nodes with complete copies of a replicated folder. Node is one of them.
+	Copies []string `json:"copies,omitempty"`
+
+	units []string
+	tasks []string // the services that end by themselves, and may write to it
+	disk  string   // its ID, on clouds
+}
+
+// Volumes are the volumes of a stack.
+type Volumes struct {
+	All   []Volume // by name
+	stack ops.Stack
+	exec  Exec
+	now   api.Assigned
+	disks map[string]api.Disk // by node
+}
+
+// Exec runs a command on a node and returns its exit code.
+type Exec func(ctx context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error)
+
+// List asks the controllers for the volumes.
+func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
+	now, err := s.Visible(ctx)
+	all := Volumes{All: []Volume{}, stack: s, exec: exec, now: now}
+	var services []api.Service
+	if now.Deployment != nil {
+		all.disks, services = now.Deployment.Disks, now.Deployment.Services
+	}
+	for _, name := range slices.Sorted(maps.Keys(now.Volumes)) {
+		st := now.Volume(name)
+		v := Volume{Name: name, Services: st.Services, Copies: st.Copies}
+		v.Node, v.disk = api.SplitLocation(now.Volumes[name])
+		for _, a := range now.Assignments {
+			uses := a.Instance.Mounts(name)
+			// Those on other nodes write through the unit of the copy.
+			if uses && !slices.Contains(a.Instance.Folders, name) || a.Node == v.Node && (uses || a.Unit == units.FolderName(name)) {
+				v.units = append(v.units, a.Unit)
+			}
+		}
+		for _, s := range services {
+			if s.Trigger != nil && slices.ContainsFunc(s.Stored(), func(m api.Volume) bool { return m.Name == name && !m.ReadOnly }) {
+				v.tasks = append(v.tasks, s.Name)
+			}
+		}
+		all.All = append(all.All, v)
+	}
+	return all, ops.WithNext(err, "%s shows more", "status")
+}
+
+// Scripts that run on the node of a volume. $1 is its name. A new machine has the data, and so does a local one that has restarted. But
+// podman only knows the volume after it was created there.
+var (
+	// copyVolume pauses the units in the other arguments. It fails if one of them did not wait: a health check may have
+	// given up. The fence of a singleton must continue, or systemd kills the unit. podman's archive lacks the top folder, so
+	// tar writes that entry first.
+	copyVolume = units.RegisterVolumes("$1") + `volume=$1 top=` + units.VolumeFolder("$1") + `; shift
+podman volume exists "$volume" || { [ -d "$top" ] && podman volume create "$volume" >/dev/null; } || true
+pids() { systemctl show --property=MainPID --value "$@"; }
+[ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
+pkill -CONT -f "^` + api.Daemon + ` fence " || true
+tar --create --file=- --format=gnu --numeric-owner --no-recursion --directory="$top" . | head -c 512
+podman volume export "$volume"
+[ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
+	// fillVolume reads an archive of $2 bytes. It counts them, because podman also accepts one that ends between two files.
+	// It needs topFolder.variables.
+	fillVolume = `top=` + units.VolumeFolder("$1") + `
+[ ! -d "$top" ] || [ -z "$(ls -A "$top")" ] || { ` + units.RegisterVolumes("$1") + `
+	echo "the node still has the data of a deleted volume: run \"podman volume rm $1\" there" >&2; exit 1; }
+podman volume create $options "$1" >/dev/null
+got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { podman volume import "$1" - >/dev/null && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
+	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }
+chown "$owner" "$top"
+chmod "$mode" "$top"`
+	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
+)
+
+// run runs one of the scripts.
+func (v Volumes) run(ctx context.Context, node, script string, in io.Reader, out io.Writer, args ...string) error {
+	var said bytes.Buffer
+	code, err := v.exec(ctx, node, append([]string{"/bin/sh", "-euc", script, "volume"}, args...), in, out, &said)
+	if err == nil && code != 0 {
+		err = errors.New(strings.TrimSpace(said.String()))
+	} else if err != nil && said.Len() > 0 { // SSH has written its reason there
+		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(said.String()))
+	}
+	return err
+}
+
+// Copy copies a volume to a file, which only appears when it is complete.
+func (v Volumes) Copy(ctx context.Context, volume Volume, file string) error {
+	unwritten, err := v.watchTasks(ctx, volume)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Fill(file, 0o600, func(f *os.File) error {
+		if err := markArchive(f); err != nil {
+			return fmt.Errorf("back up volume %s: %w", volume.Name, err)
+		}
+		if err := v.run(ctx, volume.Node, units.RequireDisk(volume.disk)+copyVolume, nil, f, append([]string{volume.Name}, volume.units...)...); err != nil {
+			return ops.WithNext(fmt.Errorf("back up volume %s of %s: %w", volume.Name, volume.Node, err), "%s shows whether "+volume.Node+" is ready", "status")
+		}
+		return unwritten(ctx)
+	})
+}
+
+// watchTasks returns a check that no task of the volume has run since now. A copy cannot pause tasks.
+func (v Volumes) watchTasks(ctx context.Context, volume Volume) (func(context.Context) error, error) {
+	before, err := v.lastRun(ctx, volume)
+	return func(ctx context.Context) error {
+		if after, err := v.lastRun(ctx, volume); err != nil || after != before {
+			return cmp.Or(err, volume.errWritten())
+		}
+		return nil
+	}, err
+}
+
+// lastRun returns the number of the last run of the volume's tasks. It fails while one of them runs.
+func (v Volumes) lastRun(ctx context.Context, volume Volume) (number int64, err error) {
+	if len(volume.tasks) == 0 {
+		return 0, nil
+	}
+	st, err := v.stack.API.Status(ctx)
+	for _, s := range st.Services {
+		switch {
+		case !slices.Contains(volume.tasks, s.Name):
+		case s.Running != nil:
+			return 0, volume.errWritten()
+		case s.Last != nil:
+			number = max(number, s.Last.Number)
+		}
+	}
+	return number, ops.WithNext(err, "%s shows more", "status")
+}
+
+func (v Volume) errWritten() error {
+	return ops.WithNext(fmt.Errorf("back up volume %s: a run of %s may change it during the copy", v.Name, strings.Join(v.tasks, " or ")),
+		"try again when %s shows that the run has ended", "service list")
+}
+
+// Restore creates a volume from a file, and returns its node. That is the node of a volume that one of the services needs with it, or
+// else the one with the fewest volumes.
+func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.Service, name, file string) (node string, err error) {
+	if !containers.VolumeName.MatchString(name) {
+		return "", ops.Inputf("invalid volume name %q: use letters and digits, and then also _ . -", name)
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return "", fmt.Errorf("restore volume %s: %w", name, err)
+	}
+	defer f.Close()
+	archive, err := unmarked(f)
+	if err != nil {
+		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
+	}
+	top := topFolderOf(archive)
+	size, err := wholeArchive(archive)
+	if err != nil {
+		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
+	}
+	counts, homes := map[string]int{}, map[string]string{}
+	for _, other := range v.All {
+		if other.Name == name {
+			return "", ops.WithNext(fmt.Errorf("stack %q already has a volume %s, and its data would be lost", spec.Stack, name),
+				"restore it under another name, or delete it: %s", "volume rm "+name)
+		}
+		counts[other.Node]++
+		homes[other.Name] = other.Node
+	}
+	nodes := slices.DeleteFunc(spec.Identities(), func(n api.Identity) bool { return n.Role != api.RoleWorker && v.disks[n.Name].ID == "" })
+	if len(nodes) == 0 {
+		return "", ops.WithNext(fmt.Errorf("restore volume %s: stack %q has no disks for volumes", name, spec.Stack), "set devctl:nodes.data.disk in the spec, and run %s", "up")
+	}
+	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
+	node = cmp.Or(schedule.VolumeHome(api.VolumeUsers(services), homes, api.Volume{Name: name}), emptiest.Name)
+	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+top.variables()+fillVolume, archive, io.Discard, name, fmt.Sprint(size)); err != nil {
+		return "", ops.WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
+	}
+	// Only now can a service use it.
+	err = v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node})
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status < http.StatusInternalServerError {
+		return "", errors.Join(err, v.run(context.WithoutCancel(ctx), node, removeVolume, nil, io.Discard, name))
+	}
+	// Without an answer, the controllers may have the volume. Its data must stay, or a service would start with an empty one.
+	return node, ops.WithNext(err, "the data is on "+node+": %s shows whether the stack has the volume", "volume list")
+}
+
+// LostOn returns a volume on a node whose data is gone with the disks of the leaving nodes, or "".
+func (v Volumes) LostOn(node string, leaving []string) string {
+	for _, one := range v.All {
+		if one.Node == node && !one.survives(leaving) && !postgresops.Clonable(v.now, one.Name, node, leaving) {
+			return one.Name
+		}
+	}
+	return ""
+}
+
+// survives reports whether the volume has a complete copy on a node that is not leaving.
+func (v Volume) survives(leaving []string) bool {
+	return slices.ContainsFunc(v.Copies, func(node string) bool { return !slices.Contains(leaving, node) })
+}
+
+// CheckUnused refuses to delete a volume that a service uses.
+func (v Volume) CheckUnused() error {
+	if len(v.Services) == 0 {
+		return nil
+	}
+	return ops.WithNext(fmt.Errorf("volume %s is in use by %s", v.Name, strings.Join(v.Services, ", ")), "remove it from the Compose file, and run %s", "deploy")
+}
+
+// Remove deletes a volume and its data.
+func (v Volumes) Remove(ctx context.Context, volume Volume) error {
+	// From now on, no service can use it.
+	if err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: volume.Name}); err != nil {
+		return err
+	}
+	if err := v.run(ctx, volume.Node, units.RequireDisk(v.disks[volume.Node].ID)+removeVolume, nil, io.Discard, volume.Name); err != nil {
+		return ops.WithNext(fmt.Errorf("the stack no longer has volume %s, but its data is still on %s: %w", volume.Name, volume.Node, err),
+			"%s", "exec node/"+volume.Node+" -- sh -c 'podman volume create "+volume.Name+"; podman volume rm "+volume.Name+"'")
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+package volumes_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"devctl/api"
+	"devctl/internal/ops/opstest"
+	"devctl/internal/ops/volumes"
+)
+
+func TestVolumes(t *testing.T) {
+	t.Parallel()
+	c := &opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{"data": "worker-2"}, Assignments: []api.Assignment{
+		{Node: "worker-2", Unit: "app-db-1.service", Service: "db", Instance: &api.Instance{Number: 1, Volumes: []string{"data"}}},
+	}}}
+	archive := strings.Repeat("x", 2048) + strings.Repeat("\x00", 1024)
+	var ran []string
+	complaint := ""
+	stack, _ := opstest.StackOf(c)
+	known, err := volumes.List(t.Context(), stack, func(_ context.Context, node string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
+		ran = append(ran, node+" "+strings.Join(argv[4:], " "))
+		if in != nil {
+			if text, err := io.ReadAll(in); err != nil || string(text) != archive {
+				t.Errorf("the node gets %d bytes: %v", len(text), err)
+			}
+		}
+		_, err := io.WriteString(out, archive)
+		_, _ = io.WriteString(errs, complaint)
+		return len(complaint), err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, spec := t.TempDir(), opstest.Spec(t)
+	file := filepath.Join(dir, "data.tar")
+	if err := known.Copy(t.Context(), known.All[0], file); err != nil {
+		t.Error(err)
+	}
+	if node, err := known.Restore(t.Context(), spec, nil, "new", file); err != nil || node != "worker-1" || c.Assigned.Volumes["new"] != node {
+		t.Errorf("restored on %q: %v", node, err)
+	}
+	both := []api.Service{{Name: "db", Volumes: []api.Volume{{Name: "data"}, {Name: "log"}}}}
+	if node, err := known.Restore(t.Context(), spec, both, "log", file); err != nil || node != "worker-2" {
+		t.Errorf("the second volume of a service is restored on %q: %v", node, err)
+	}
+	c.Refuse = &api.Error{Status: http.StatusConflict} // then the worker must not keep the data
+	if _, err := known.Restore(t.Context(), spec, nil, "refused", file); !errors.Is(err, c.Refuse) {
+		t.Error(err)
+	}
+	c.Refuse = context.DeadlineExceeded // the controllers may have stored it, so the data stays
+	if _, err := known.Restore(t.Context(), spec, nil, "unanswered", file); !errors.Is(err, c.Refuse) {
+		t.Error(err)
+	}
+	complaint = "no space left"
+	const want = "back up volume data of worker-2: no space left\nnext: devctl status shows whether worker-2 is ready"
+	if got := opstest.Explained(known.Copy(t.Context(), known.All[0], filepath.Join(dir, "failed.tar"))); got != want {
+		t.Errorf("error is %s", got)
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
+		t.Errorf("a failed copy left %v: %v", left, err)
+	}
+	if err := os.Truncate(file, 2048); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := known.Restore(t.Context(), spec, nil, "half", file); err == nil || !strings.Contains(err.Error(), "its end is missing") {
+		t.Error(err)
+	}
+	if _, err := known.Restore(t.Context(), spec, nil, "my data", file); err == nil || !strings.Contains(err.Error(), "invalid volume name") {
+		t.Error(err)
+	}
+	did := []string{"worker-2 data app-db-1.service", "worker-1 new 3072", "worker-2 log 3072",
+		"worker-1 refused 3072", "worker-1 refused", "worker-1 unanswered 3072", "worker-2 data app-db-1.service"}
+	if diff := cmp.Diff(did, ran); diff != "" {
+		t.Errorf("the nodes ran (-want +got):\n%s", diff)
+	}
+}
+
+// TestVolumeOfATask checks that a copy fails if a task may have changed the volume meanwhile.
+func TestVolumeOfATask(t *testing.T) {
+	t.Parallel()
+	status := func(last int64, running *api.Run) api.Status {
+		return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Running: running, Last: &api.RunResult{Run: api.Run{Number: last}}}}}
+	}
+	for name, tc := range map[string]struct {
+		after api.Status
+		works bool
+	}{"no run": {status(1, nil), true}, "it has begun": {status(1, &api.Run{Number: 2}), false}, "it has run": {status(2, nil), false}} {
+		stack, _ := opstest.StackOf(&opstest.Controllers{Statuses: []api.Status{status(1, nil), tc.after}, Assigned: api.Assigned{
+			Volumes:    map[string]string{"data": "worker-2"},
+			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
+		}})
+		known, err := volumes.List(t.Context(), stack, func(context.Context, string, []string, io.Reader, io.Writer, io.Writer) (int, error) { return 0, nil })
+		if err != nil || known.All[0].CheckUnused() == nil {
+			t.Fatalf("the volumes are %+v: %v", known.All, err)
+		}
+		if err := known.Copy(t.Context(), known.All[0], filepath.Join(t.TempDir(), "data.tar")); (err == nil) != tc.works {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+)
+
+// The pace of waits.
+const (
+	HealTimeout = 5 * time.Minute // for a stack to repair itself
+	HealPoll    = time.Second
+	PollEvery   = 100 * time.Millisecond // for changes that take a moment
+	HealTell    = 10                     // polls before a wait says what is missing
+)
+
+// Condition is a state of the stack to wait for.
+type Condition struct {
+	Who     string // who needs it: a node, or a task
+	Until   string // the condition, in words
+	Timeout time.Duration
+	Fits    func(api.Status) bool
+	Vain    func(api.Status) error // returns why waiting is useless, or nil; may be nil
+	// Lacks returns problems that the status does not show. It is only called if the status fits, and may be nil.
+	Lacks func(context.Context) ([]string, error)
+}
+
+// ErrLate means that a condition did not come true in time.
+var ErrLate = errors.New("waited")
+
+// Wait polls the controllers until the stack fits, and returns their last status. After the timeout it returns errLate and
+// the problems of the stack.
+func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err error) {
+	limited, cancel := context.WithTimeout(ctx, w.Timeout)
+	defer cancel()
+	for polls := 1; ; polls++ {
+		st, err := s.API.Status(limited)
+		fits := err == nil && w.Fits(st)
+		if fits && w.Lacks != nil {
+			var more []string
+			more, err = w.Lacks(limited)
+			fits, st.Problems = err == nil && len(more) == 0, slices.Concat(st.Problems, more)
+		}
+		switch {
+		case fits:
+			return st, nil
+		case err == nil:
+			last = st
+			if w.Vain != nil {
+				if err := w.Vain(st); err != nil {
+					return last, err
+				}
+			}
+			if polls == HealTell {
+				s.Say("%s: waiting until %s:%s", w.Who, w.Until, Problems(st))
+			}
+		case ctx.Err() != nil:
+			return last, ctx.Err()
+		case limited.Err() != nil:
+			return last, fmt.Errorf("%w %s until %s:%s", ErrLate, w.Timeout, w.Until, Problems(last))
+		default:
+			return last, err
+		}
+		s.Pause(limited, HealPoll)
+	}
+}
+
+// Problems lists the problems of a stack, one per line and without their logs.
+func Problems(st api.Status) string {
+	const problemWidth = 160
+	var b strings.Builder
+	for _, problem := range st.Problems {
+		line := []rune(strings.ReplaceAll(problem, "\n", " "))
+		if len(line) > problemWidth {
+			line = append(line[:problemWidth-1], '…')
+		}
+		b.WriteString("\n  " + string(line))
+	}
+	return b.String()
+}
+
+// Pause waits between two polls. It reports whether the time has passed before ctx ended.
+func (s Stack) Pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-s.After(d):
+		return true
+	}
+}
+
+// WaitResumed waits until a stack whose machines have just started is healthy. At first, etcd still has the heartbeats
+// from before the stop, so each node must send another one.
+func (s Stack) WaitResumed(ctx context.Context, timeout time.Duration) (api.Status, error) {
+	first := map[string]time.Time{}
+	return s.Wait(ctx, Condition{
+		Who: "stack " + s.Name, Until: "it is healthy", Timeout: timeout,
+		Fits: func(st api.Status) bool {
+			for _, n := range st.Nodes {
+				if _, seen := first[n.Name]; !seen {
+					first[n.Name] = n.LastHeartbeat
+				}
+			}
+			starts := func(n api.NodeStatus) bool { return n.LastHeartbeat.Equal(first[n.Name]) || n.Starting > 0 }
+			return st.Deployed == "" || st.Healthy && !slices.ContainsFunc(st.Nodes, starts)
+		},
+	})
+}
