@@ -37,7 +37,7 @@ func openGateway(ctx context.Context, d *session.Session, out *stacks.Outputs) (
 		return g, err
 	}
 	if !byAccess { // the stack may be on another machine, so the command still tries its addresses
-		d.Say("%s%s. Start Docker if the stack runs on this machine.", d.ErrStyle().Warn("warning: "), err)
+		d.Warnf("%s. Start Docker if the stack runs on this machine.", err)
 	}
 	return nil, nil
 }

@@ -33,7 +33,7 @@ type Condition struct {
 // ErrLate means that a condition did not come true in time.
 var ErrLate = errors.New("waited")
 
-// Wait polls the controllers until the stack fits, and returns their last status. After the timeout it returns errLate and
+// Wait polls the controllers until the stack fits, and returns their last status. After the timeout it returns ErrLate and
 // the problems of the stack.
 func (s Stack) Wait(ctx context.Context, w Condition) (last api.Status, err error) {
 	limited, cancel := context.WithTimeout(ctx, w.Timeout)

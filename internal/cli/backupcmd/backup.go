@@ -4,8 +4,6 @@ package backupcmd
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +17,6 @@ import (
 	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
-	"devctl/internal/ops/host"
 )
 
 const (
@@ -98,18 +95,8 @@ func newBackupListCommand(d *session.Session) *cobra.Command {
 	return cmd
 }
 
-// backupsOf returns the backups of the selected stack.
-func backupsOf(d *session.Session) (backups.Catalog, error) {
-	spec, err := d.Spec()
-	if err != nil {
-		return backups.Catalog{}, err
-	}
-	home, err := host.DataDir(d.Getenv)
-	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
-}
-
 func runBackupList(ctx context.Context, d *session.Session, format output.Format) error {
-	catalog, err := backupsOf(d)
+	catalog, err := d.Backups()
 	if err != nil {
 		return err
 	}
@@ -117,13 +104,7 @@ func runBackupList(ctx context.Context, d *session.Session, format output.Format
 	if err != nil {
 		return err
 	}
-	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-		if len(all) == 0 {
-			_, err := fmt.Fprintf(w, "There is no backup of stack %s.\n", catalog.Spec.Stack)
-			return err
-		}
-		return backupGrid(all, d.Now()).Write(w)
-	})
+	return d.WriteList(format, all, backupGrid(all, d.Now()), "There is no backup of stack %s.", catalog.Spec.Stack)
 }
 
 // backupGrid only has the column of missing parts if a backup lacks some.
@@ -142,7 +123,7 @@ func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 }
 
 func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	catalog, err := backupsOf(d)
+	catalog, err := d.Backups()
 	if err != nil {
 		return err
 	}
@@ -170,7 +151,7 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 }
 
 func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	catalog, err := backupsOf(d)
+	catalog, err := d.Backups()
 	if err != nil {
 		return err
 	}
@@ -198,7 +179,6 @@ func runBackupSave(ctx context.Context, d *session.Session, timeout time.Duratio
 // warnOfVolumes names the volumes that backups leave out.
 func warnOfVolumes(ctx context.Context, d *session.Session, s ops.Stack) {
 	if names := backups.UnsavedVolumes(ctx, s.API); len(names) > 0 {
-		d.Say("%sbackups leave out the volumes of your services: %s. Add `%s: {}` to the spec, and run %s.",
-			d.ErrStyle().Warn("warning: "), strings.Join(names, ", "), volumebackups.Setting, d.Command("up"))
+		d.Warnf("backups leave out the volumes of your services: %s. Add `%s: {}` to the spec, and run %s.", strings.Join(names, ", "), volumebackups.Setting, d.Command("up"))
 	}
 }

@@ -3,7 +3,6 @@ package backupcmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -94,17 +93,11 @@ func runSnapshotList(ctx context.Context, d *session.Session, format output.Form
 	if err != nil {
 		return err
 	}
-	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-		if len(all) == 0 {
-			_, err := fmt.Fprintf(w, "There is no snapshot of stack %s.\n", spec.Stack)
-			return err
-		}
-		g := output.NewGrid("NAME", "AGE", "SIZE", "REVISION", "SHA256", "WHERE")
-		for _, s := range all {
-			g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), view.KiB(s.Size), fmt.Sprint(s.Revision), s.SHA256[:12], s.Where)
-		}
-		return g.Write(w)
-	})
+	g := output.NewGrid("NAME", "AGE", "SIZE", "REVISION", "SHA256", "WHERE")
+	for _, s := range all {
+		g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), view.KiB(s.Size), fmt.Sprint(s.Revision), fmt.Sprintf("%.12s", s.SHA256), s.Where)
+	}
+	return d.WriteList(format, all, g, "There is no snapshot of stack %s.", spec.Stack)
 }
 
 func runSnapshotSave(ctx context.Context, d *session.Session, file string) error {

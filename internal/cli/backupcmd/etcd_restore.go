@@ -138,7 +138,7 @@ func runSnapshotRestore(ctx context.Context, d *session.Session, wanted string, 
 	return nil
 }
 
-// mainMachines returns ops.CloudMains.Machine. It creates the lost main nodes, unless the cloud does.
+// mainMachines returns etcdrestore.CloudMains.Machine. It creates the lost main nodes, unless the cloud does.
 func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, operate stackstate.Operate) (func(context.Context, api.Identity) (string, error), error) {
 	if facts.Of(spec.Provider).Slots {
 		slots, err := d.Slots(ctx, spec)
@@ -165,8 +165,7 @@ func mainMachines(ctx context.Context, d *session.Session, spec *stacks.Spec, op
 // renamed gives an operation another name in its error, and another command that continues it.
 func renamed(op stackstate.Operation, name, command string) stackstate.Operation {
 	return func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := op(ctx, each)
-		summary.Op = command
+		summary, err := op.ContinuedBy(command)(ctx, each)
 		if failed, ok := errors.AsType[*engine.FailedError](err); ok {
 			failed.Op = name
 		}

@@ -132,7 +132,7 @@ func confirmReplace(cmd *cobra.Command, d *session.Session, plan backups.Postgre
 		return err
 	}
 	if plan.Unsaved != nil {
-		d.Say("%sthe backups may lack the last commits of the present data: %s.", d.ErrStyle().Warn("warning: "), plan.Unsaved)
+		d.Warnf("the backups may lack the last commits of the present data: %s.", plan.Unsaved)
 	}
 	return session.Confirm(cmd.Context(), d, fmt.Sprintf("Replace all databases of PostgreSQL server %s with the data of %s, and restart it? The present data stays in the backups.",
 		plan.Name, api.ExactTime(plan.From.Time)))

@@ -86,7 +86,7 @@ func (only selection) parts() (out []backup.Part) {
 
 func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only []backup.Part, timeout time.Duration) error {
 	ctx := cmd.Context()
-	catalog, err := backupsOf(d)
+	catalog, err := d.Backups()
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only 
 	defer show.Close()
 	keys := backups.KeysOf(catalog.Home, spec.Stack)
 	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Named: !whole, Now: d.Now(), Timeout: timeout}
-	done, err := backups.Run(ctx, d.Stack(c), plan)
+	done, err := plan.Run(ctx, d.Stack(c))
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func warnOfMissing(d *session.Session, from backups.Stored) {
 	if len(from.Missing) == 0 {
 		return
 	}
-	d.Say("%s%s. That data stays as it is.", d.ErrStyle().Warn("warning: "), from.Lacks())
+	d.Warnf("%s. That data stays as it is.", from.Lacks())
 	for _, old := range from.LastCopies {
 		command := d.Command(backups.RestoreCommand(old.Name, old.Selected...))
 		d.Say("  %s restores it as it was %s ago.", command, view.Age(d.Now().Sub(old.Time)))

@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"fmt"
-	"io"
 	"runtime"
 	"time"
 
@@ -67,22 +66,20 @@ func runVersion(ctx context.Context, d *session.Session, opts versionOptions) er
 	if !opts.client {
 		v.Controllers = controllerVersions(ctx, d)
 	}
-	return output.Write(d.Streams.Out, opts.format, v, func(w io.Writer) error {
-		g := output.NewGrid()
-		g.Row("devctl", v.Devctl+" ("+v.Go+", "+v.Platform+")")
-		g.Row("engine", "pulumi "+v.Engine)
-		for _, c := range v.Controllers {
-			switch {
-			case c.Error != "":
-				g.Row("controller", fmt.Sprintf("%s does not respond", c.Address))
-			case c.Leader:
-				g.Row("controller", fmt.Sprintf("%s on %s (leader)", c.Version, c.Node))
-			default:
-				g.Row("controller", fmt.Sprintf("%s on %s", c.Version, c.Node))
-			}
+	g := output.NewGrid()
+	g.Row("devctl", v.Devctl+" ("+v.Go+", "+v.Platform+")")
+	g.Row("engine", "pulumi "+v.Engine)
+	for _, c := range v.Controllers {
+		switch {
+		case c.Error != "":
+			g.Row("controller", fmt.Sprintf("%s does not respond", c.Address))
+		case c.Leader:
+			g.Row("controller", fmt.Sprintf("%s on %s (leader)", c.Version, c.Node))
+		default:
+			g.Row("controller", fmt.Sprintf("%s on %s", c.Version, c.Node))
 		}
-		return g.Write(w)
-	})
+	}
+	return output.Write(d.Streams.Out, opts.format, v, g.Write)
 }
 
 // controllerVersions asks every controller of the stack for its version. It returns none if the stack is not up.

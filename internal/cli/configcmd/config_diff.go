@@ -52,7 +52,7 @@ func runConfigDiff(ctx context.Context, d *session.Session, left, right string, 
 	differences := stacks.Diff(l, r)
 	services, missing, err := d.Services().Diff(ctx, l, r)
 	if err != nil {
-		d.Say("%sthe services are not compared: %s", d.ErrStyle().Warn("warning: "), err)
+		d.Warnf("the services are not compared: %s", err)
 	} else if len(missing) > 0 {
 		d.Say("Not compared, because this machine lacks them: %s.", strings.Join(missing, ", "))
 	}

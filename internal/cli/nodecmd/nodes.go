@@ -88,14 +88,8 @@ until it has ended.`,
 		ValidArgsFunction: session.CompleteServices(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				c, err := d.Connect(cmd.Context())
-				if err != nil {
-					return err
-				}
-				defer c.Close()
-				show := d.Display()
-				defer show.Close()
-				return instances.RunTask(cmd.Context(), d.Stack(c), args[0])
+				run := func(s ops.Stack, _ *stacks.Outputs) error { return instances.RunTask(cmd.Context(), s, args[0]) }
+				return d.WithStack(cmd.Context(), run)
 			}
 			argv := args[1:]
 			if argv[0] == "--" {

@@ -56,6 +56,9 @@ func (g *Grid) Lines() []string {
 	return lines
 }
 
+// Empty reports whether the table has no rows.
+func (g *Grid) Empty() bool { return len(g.rows) == 0 }
+
 // Write writes the table.
 func (g *Grid) Write(w io.Writer) error { return WriteLines(w, g.Lines()) }
 

@@ -60,17 +60,17 @@ type change func(ops.Databases, context.Context, api.PostgresRequest) (api.Postg
 
 // apply sends a request, waits until the server is ready, and prints how to use it. secrets shows the password.
 func (o *settings) apply(ctx context.Context, d *session.Session, action string, send change, req api.PostgresRequest, secrets bool) error {
-	return withStack(ctx, d, func(s ops.Stack, endpoint string) error {
+	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
 		if _, err := send(s.API, ctx, req); err != nil {
 			return err
 		}
 		s.Show.Start(action + " PostgreSQL server " + req.Name)
-		server, err := postgresops.Await(ctx, s, req.Name, endpoint, o.timeout)
+		server, err := postgresops.Await(ctx, s, req.Name, out.Endpoint.Address, o.timeout)
 		if err != nil {
 			return err
 		}
 		s.Show.Done("PostgreSQL server " + req.Name + " is ready")
-		return writeServer(d, o.format, newServerView(endpoint, server, secrets))
+		return writeServer(d, o.format, newServerView(out.Endpoint.Address, server, secrets))
 	})
 }
 
@@ -98,7 +98,7 @@ On clouds, the spec must have devctl:nodes.data.disk.`,
 			}
 			create := func() error { return o.apply(cmd.Context(), d, "Creating", ops.Databases.CreatePostgres, req, true) }
 			err = create()
-			if refusal, ok := errors.AsType[*api.Error](err); !ok || refusal.Status != http.StatusPreconditionFailed || d.Global.Access != "" {
+			if !ops.Refused(err, http.StatusPreconditionFailed) || d.Global.Access != "" {
 				return err
 			}
 			if session.MayAsk(cmd, d) != nil {

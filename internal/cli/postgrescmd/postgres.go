@@ -62,18 +62,6 @@ func namedFirst(cmd *cobra.Command, args []string) error {
 	return named(true)(cmd, args[:min(1, len(args))])
 }
 
-// withStack connects to the controllers of the selected stack. endpoint is its address for clients.
-func withStack(ctx context.Context, d *session.Session, use func(s ops.Stack, endpoint string) error) error {
-	c, out, err := d.Controllers(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	show := d.Display()
-	defer show.Close()
-	return use(d.Stack(c), out.Endpoint.Address)
-}
-
 func newListCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
@@ -84,12 +72,12 @@ func newListCommand(d *session.Session) *cobra.Command {
   devctl postgres list -o json`,
 		Args: session.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
+			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				st, err := s.Status(cmd.Context())
 				if err != nil {
 					return err
 				}
-				return writeServers(d, format, endpoint, st.Postgres)
+				return writeServers(d, format, out.Endpoint.Address, st.Postgres)
 			})
 		},
 	}
@@ -110,7 +98,7 @@ is hidden unless you use --show-secrets. Without a database, the URL leads to th
 		Args:              named(true),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
+			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
 				server, err := s.API.Postgres(cmd.Context(), args[0])
 				if err != nil {
 					return err
@@ -119,7 +107,7 @@ is hidden unless you use --show-secrets. Without a database, the URL leads to th
 				if err != nil {
 					return err
 				}
-				v := newServerView(endpoint, server, secrets)
+				v := newServerView(out.Endpoint.Address, server, secrets)
 				v.Backups = new(st.BackupsOfPostgres(server.Name))
 				return writeServer(d, format, v)
 			})
@@ -199,12 +187,12 @@ clients must reconnect. No commit is lost, also with --async. The old primary be
 		Args:              named(false),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withStack(cmd.Context(), d, func(s ops.Stack, endpoint string) error {
-				server, err := postgresops.Switchover(cmd.Context(), s, args[0], node, endpoint, timeout)
+			return d.WithStack(cmd.Context(), func(s ops.Stack, out *stacks.Outputs) error {
+				server, err := postgresops.Switchover(cmd.Context(), s, args[0], node, out.Endpoint.Address, timeout)
 				if err != nil {
 					return err
 				}
-				return writeServer(d, format, newServerView(endpoint, server, false))
+				return writeServer(d, format, newServerView(out.Endpoint.Address, server, false))
 			})
 		},
 	}

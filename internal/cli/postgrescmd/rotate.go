@@ -9,6 +9,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/postgresops"
+	"devctl/stacks"
 )
 
 func newRotateCommand(d *session.Session) *cobra.Command {
@@ -30,12 +31,12 @@ connections stay. Services that name the database then restart with the new URL,
 			if err := session.Confirm(ctx, d, question); err != nil {
 				return err
 			}
-			return withStack(ctx, d, func(s ops.Stack, endpoint string) error {
+			return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
 				server, err := postgresops.Rotate(ctx, s, name, timeout)
 				if err != nil {
 					return err
 				}
-				return writeServer(d, format, newServerView(endpoint, server, secrets))
+				return writeServer(d, format, newServerView(out.Endpoint.Address, server, secrets))
 			})
 		}),
 	}

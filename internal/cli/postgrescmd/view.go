@@ -2,7 +2,6 @@ package postgrescmd
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -76,31 +75,29 @@ func (v serverView) commits() string {
 }
 
 func writeServer(d *session.Session, format output.Format, v serverView) error {
-	return output.Write(d.Streams.Out, format, v, func(w io.Writer) error {
-		g := output.NewGrid()
-		g.Row("url", v.URL)
-		g.Row("state", v.State)
-		if v.Problem != "" {
-			g.Row("problem", v.Problem)
+	g := output.NewGrid()
+	g.Row("url", v.URL)
+	g.Row("state", v.State)
+	if v.Problem != "" {
+		g.Row("problem", v.Problem)
+	}
+	g.Row("version", fmt.Sprint(v.Version))
+	g.Row("memory", v.Memory.String())
+	g.Row("commits", v.commits())
+	g.Row("databases", strings.Join(v.Databases, ", "))
+	for _, name := range slices.Sorted(maps.Keys(v.Settings)) {
+		g.Row("setting", name+"="+v.Settings[name])
+	}
+	for _, c := range v.Copies {
+		g.Row(fmt.Sprint("member ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
+	}
+	if v.Backups != nil {
+		g.Row("backups", v.Backups.Summary(d.Now()))
+		for _, times := range earlierTimes(*v.Backups) {
+			g.Row("earlier", times)
 		}
-		g.Row("version", fmt.Sprint(v.Version))
-		g.Row("memory", v.Memory.String())
-		g.Row("commits", v.commits())
-		g.Row("databases", strings.Join(v.Databases, ", "))
-		for _, name := range slices.Sorted(maps.Keys(v.Settings)) {
-			g.Row("setting", name+"="+v.Settings[name])
-		}
-		for _, c := range v.Copies {
-			g.Row(fmt.Sprint("member ", c.Number), fmt.Sprintf("%s on %s, zone %s", c.State, c.Node, c.Zone))
-		}
-		if v.Backups != nil {
-			g.Row("backups", v.Backups.Summary(d.Now()))
-			for _, times := range earlierTimes(*v.Backups) {
-				g.Row("earlier", times)
-			}
-		}
-		return g.Write(w)
-	})
+	}
+	return output.Write(d.Streams.Out, format, v, g.Write)
 }
 
 // earlierTimes returns the ranges before a gap or a restore, newest first. Copies of an archive repeat theirs.
@@ -119,23 +116,17 @@ func writeServers(d *session.Session, format output.Format, endpoint string, ser
 	for _, s := range servers {
 		all = append(all, newServerView(endpoint, api.PostgresAccess{PostgresServer: s, Database: s.Name}, false))
 	}
-	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-		if len(all) == 0 {
-			_, err := fmt.Fprintf(w, "There are no PostgreSQL servers yet. %s creates one.\n", d.Command("postgres create NAME"))
-			return err
-		}
-		g := output.NewGrid("NAME", "STATE", "MEMORY", "PRIMARY", "REPLICAS", "ADDRESS", "DATABASES")
-		for _, v := range all {
-			var replicas []string
-			for _, c := range v.Copies {
-				if c.State == api.CopyReplica {
-					replicas = append(replicas, c.Node)
-				} else if !c.InSync() {
-					replicas = append(replicas, c.Node+" ("+c.State+")")
-				}
+	g := output.NewGrid("NAME", "STATE", "MEMORY", "PRIMARY", "REPLICAS", "ADDRESS", "DATABASES")
+	for _, v := range all {
+		var replicas []string
+		for _, c := range v.Copies {
+			if c.State == api.CopyReplica {
+				replicas = append(replicas, c.Node)
+			} else if !c.InSync() {
+				replicas = append(replicas, c.Node+" ("+c.State+")")
 			}
-			g.Row(v.Name, v.State, v.Memory.String(), v.Primary, strings.Join(replicas, ", "), view.JoinPort(v.Address, v.Port), strings.Join(v.Databases, ", "))
 		}
-		return g.Write(w)
-	})
+		g.Row(v.Name, v.State, v.Memory.String(), v.Primary, strings.Join(replicas, ", "), view.JoinPort(v.Address, v.Port), strings.Join(v.Databases, ", "))
+	}
+	return d.WriteList(format, all, g, "There are no PostgreSQL servers yet. %s creates one.", d.Command("postgres create NAME"))
 }

@@ -244,10 +244,8 @@ func withServer(ctx context.Context, d *session.Session, name string, use func(o
 
 // applyServer creates or updates a server, waits until it answers, and prints how to use it. secrets shows the password.
 func applyServer(ctx context.Context, d *session.Session, action string, change redisops.Change, req api.RedisServerRequest, timeout time.Duration, format output.Format, secrets bool) error {
-	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
-		show := d.Display()
-		defer show.Close()
-		ready, err := redisops.Apply(ctx, d.Stack(c), action, change, req, out, timeout)
+	return d.WithStack(ctx, func(s ops.Stack, out *stacks.Outputs) error {
+		ready, err := redisops.Apply(ctx, s, action, change, req, out, timeout)
 		if err != nil {
 			return err
 		}
@@ -268,28 +266,26 @@ func hostLabel(out *stacks.Outputs) string {
 
 func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, status api.RedisServerStatus) error {
 	s := newServerView(out.Endpoint.Address, status)
-	return output.Write(d.Streams.Out, format, s, func(w io.Writer) error {
-		g := output.NewGrid()
-		g.Row("url", s.URL)
-		if s.TLSURL != "" && s.TLSURL != s.URL {
-			g.Row("with TLS", s.TLSURL)
-		}
-		g.Row("memory", s.Memory.String())
-		if s.Engine != api.EngineRedis {
-			g.Row("engine", string(s.Engine))
-		}
-		g.Row("state", s.State)
-		if s.Node != "" {
-			g.Row(hostLabel(out), s.Node)
-		}
-		if len(s.Replicas) > 0 {
-			g.Row("replicas", tally(s.Replicas))
-		}
-		if s.Problem != "" {
-			g.Row("problem", s.Problem)
-		}
-		return g.Write(w)
-	})
+	g := output.NewGrid()
+	g.Row("url", s.URL)
+	if s.TLSURL != "" && s.TLSURL != s.URL {
+		g.Row("with TLS", s.TLSURL)
+	}
+	g.Row("memory", s.Memory.String())
+	if s.Engine != api.EngineRedis {
+		g.Row("engine", string(s.Engine))
+	}
+	g.Row("state", s.State)
+	if s.Node != "" {
+		g.Row(hostLabel(out), s.Node)
+	}
+	if len(s.Replicas) > 0 {
+		g.Row("replicas", tally(s.Replicas))
+	}
+	if s.Problem != "" {
+		g.Row("problem", s.Problem)
+	}
+	return output.Write(d.Streams.Out, format, s, g.Write)
 }
 
 func runRedisList(ctx context.Context, d *session.Session, format output.Format) error {
@@ -302,20 +298,14 @@ func runRedisList(ctx context.Context, d *session.Session, format output.Format)
 		for _, s := range found {
 			all = append(all, newServerView(out.Endpoint.Address, s))
 		}
-		return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-			if len(all) == 0 {
-				_, err := fmt.Fprintf(w, "There are no Redis servers yet. %s creates one.\n", d.Command("redis create NAME"))
-				return err
+		g := output.NewGrid("NAME", "STATE", "MEMORY", strings.ToUpper(hostLabel(out)), "REPLICAS", "ADDRESS")
+		for _, s := range all {
+			if s.Instance != "" {
+				s.Name = s.Instance + " (" + s.Name + ")"
 			}
-			g := output.NewGrid("NAME", "STATE", "MEMORY", strings.ToUpper(hostLabel(out)), "REPLICAS", "ADDRESS")
-			for _, s := range all {
-				if s.Instance != "" {
-					s.Name = s.Instance + " (" + s.Name + ")"
-				}
-				g.Row(s.Name, s.State, s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
-			}
-			return g.Write(w)
-		})
+			g.Row(s.Name, s.State, s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
+		}
+		return d.WriteList(format, all, g, "There are no Redis servers yet. %s creates one.", d.Command("redis create NAME"))
 	})
 }
 

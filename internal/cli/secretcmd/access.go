@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"strconv"
 	"strings"
@@ -150,19 +149,12 @@ func newAccessListCommand(d *session.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-				if len(all) == 0 {
-					_, err := fmt.Fprintln(w, "No other user has access.")
-					return err
-				}
-				g := output.NewGrid("NAME", "ROLE", "CREATED", "EXPIRES", "SSH KEYS")
-				for _, one := range all {
-					g.Row(one.Name, string(one.Role), one.Created.Local().Format(time.DateTime), one.Expires.Local().Format(time.DateTime),
-						strconv.Itoa(strings.Count(one.SSHKeys, "\n")))
-				}
-				_, err := io.WriteString(w, strings.Join(g.Lines(), "\n")+"\n")
-				return err
-			})
+			g := output.NewGrid("NAME", "ROLE", "CREATED", "EXPIRES", "SSH KEYS")
+			for _, one := range all {
+				g.Row(one.Name, string(one.Role), one.Created.Local().Format(time.DateTime), one.Expires.Local().Format(time.DateTime),
+					strconv.Itoa(strings.Count(one.SSHKeys, "\n")))
+			}
+			return d.WriteList(format, all, g, "No other user has access.")
 		},
 	}
 	session.AddFormat(cmd, &format)

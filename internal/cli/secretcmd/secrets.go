@@ -4,7 +4,6 @@ package secretcmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"time"
@@ -70,22 +69,20 @@ func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, fo
 		return err
 	}
 	views = append(views, variables...)
-	return output.Write(d.Streams.Out, format, views, func(w io.Writer) error {
-		s := d.OutStyle()
-		g := output.NewGrid("KEY", "FROM", "SET", "FOR")
-		for _, v := range views {
-			set := ""
-			if v.Set != nil {
-				set = v.Set.Local().Format(time.DateTime)
-			}
-			from := v.From
-			if from == secrets.FromNowhere {
-				from = s.Bad(from)
-			}
-			g.Row(v.Key, from, set, s.Faint(v.Doc))
+	s := d.OutStyle()
+	g := output.NewGrid("KEY", "FROM", "SET", "FOR")
+	for _, v := range views {
+		set := ""
+		if v.Set != nil {
+			set = v.Set.Local().Format(time.DateTime)
 		}
-		return g.Write(w)
-	})
+		from := v.From
+		if from == secrets.FromNowhere {
+			from = s.Bad(from)
+		}
+		g.Row(v.Key, from, set, s.Faint(v.Doc))
+	}
+	return output.Write(d.Streams.Out, format, views, g.Write)
 }
 
 func newSecretsImportCommand(d *session.Session) *cobra.Command {
@@ -126,7 +123,7 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 	if file == "-" {
 		name = "stdin"
 	} else if info, err := os.Stat(file); err == nil && info.Mode().Perm()&host.NobodyElse != 0 {
-		d.Say("%sothers can read %s (mode %04o): chmod 600 it, or remove it.", d.ErrStyle().Warn("warning: "), file, info.Mode().Perm())
+		d.Warnf("others can read %s (mode %04o): chmod 600 it, or remove it.", file, info.Mode().Perm())
 	}
 	values, err := parseInput(spec, name, data)
 	if err != nil {

@@ -3,7 +3,6 @@ package servicecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -46,13 +45,7 @@ func newServiceListCommand(d *session.Session) *cobra.Command {
 		Args: session.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return useStatus(cmd.Context(), d, func(_ session.Cluster, st api.Status) error {
-				return output.Write(d.Streams.Out, format, append([]api.ServiceStatus{}, st.Services...), func(w io.Writer) error {
-					if len(st.Services) == 0 {
-						_, err := fmt.Fprintf(w, "Stack %s has no services of its own.\n", st.Stack)
-						return err
-					}
-					return view.ServiceGrid(st, d.Now(), d.OutStyle()).Write(w)
-				})
+				return d.WriteList(format, append([]api.ServiceStatus{}, st.Services...), view.ServiceGrid(st, d.Now(), d.OutStyle()), "Stack %s has no services of its own.", st.Stack)
 			})
 		},
 	}
@@ -183,7 +176,7 @@ type serviceView struct {
 func runServiceShow(ctx context.Context, d *session.Session, name string, format output.Format) error {
 	return withService(ctx, d, name, func(c session.Cluster, st api.Status, s api.ServiceStatus) error {
 		now, err := c.Services(ctx)
-		if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusForbidden {
+		if ops.Refused(err, http.StatusForbidden) {
 			d.Say("Only operators and admins see the instances.")
 		} else if err != nil {
 			return ops.WithNext(err, d.Command("status")+" shows more")
@@ -257,6 +250,5 @@ func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView)
 	if v.Last != nil && v.Last.Error != "" {
 		lines = append(lines, "", "The last run failed on "+v.Last.Node+":", v.Last.Error)
 	}
-	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
-	return err
+	return output.WriteLines(w, lines)
 }

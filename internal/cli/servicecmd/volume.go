@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -127,17 +126,11 @@ func withVolume(ctx context.Context, d *session.Session, name string, use func(k
 
 func runVolumeList(ctx context.Context, d *session.Session, format output.Format) error {
 	return withVolumes(ctx, d, func(known volumes.Volumes) error {
-		return output.Write(d.Streams.Out, format, known.All, func(w io.Writer) error {
-			if len(known.All) == 0 {
-				_, err := fmt.Fprintf(w, "Stack %s has no volumes.\n", d.Global.Stack)
-				return err
-			}
-			g := output.NewGrid("NAME", "NODE", "SERVICES")
-			for _, v := range known.All {
-				g.Row(v.Name, cmp.Or(strings.Join(v.Copies, ", "), v.Node), strings.Join(v.Services, ", "))
-			}
-			return g.Write(w)
-		})
+		g := output.NewGrid("NAME", "NODE", "SERVICES")
+		for _, v := range known.All {
+			g.Row(v.Name, cmp.Or(strings.Join(v.Copies, ", "), v.Node), strings.Join(v.Services, ", "))
+		}
+		return d.WriteList(format, known.All, g, "Stack %s has no volumes.", d.Global.Stack)
 	})
 }
 
@@ -159,7 +152,7 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string)
 		}
 		services, err := d.Services().Render(ctx, spec, &compose.Vault{})
 		if err != nil {
-			d.Say("%sthe Compose files cannot be read, so the volume may get another node than the other volumes of its service.", d.ErrStyle().Warn("warning: "))
+			d.Warnf("the Compose files cannot be read, so the volume may get another node than the other volumes of its service.")
 		}
 		node, err := known.Restore(ctx, spec, services, name, file)
 		if err != nil {

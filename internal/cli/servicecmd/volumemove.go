@@ -22,12 +22,9 @@ you run the command again.`,
 		Example:           `  devctl volume move data worker-2`,
 		Args:              session.Exactly("VOLUME", "NODE"),
 		ValidArgsFunction: session.CompleteVolumes(d),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := session.MayAsk(cmd, d); err != nil {
-				return err
-			}
+		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
 			return runVolumeMove(cmd.Context(), d, args[0], args[1])
-		},
+		}),
 	})
 }
 

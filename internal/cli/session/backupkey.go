@@ -2,10 +2,9 @@ package session
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
-	"devctl/api"
+	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -23,14 +22,23 @@ func (d *Session) KeepBackupKey(ctx context.Context, spec *stacks.Spec) {
 	if err == nil {
 		file, err = backups.KeepKey(ctx, c, backups.KeysOf(home, spec.Stack))
 	}
-	refusal, _ := errors.AsType[*api.Error](err)
 	switch {
 	case err == nil && file == "":
-	case !backups.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || refusal != nil && refusal.Status == http.StatusNotFound) && // old controllers have no key
+	case !backups.BacksUpVolumes(spec) && (spec.BackupFolder() == "" || ops.Refused(err, http.StatusNotFound)) && // old controllers have no key
 		!backups.RunsPostgres(d.Services(), spec) && !backups.Encrypted(ctx, c):
 	case err != nil:
-		d.Say("%sthis machine may lack the key for the backups: %s.", d.ErrStyle().Warn("warning: "), err)
+		d.Warnf("this machine may lack the key for the backups: %s.", err)
 	default:
 		d.Say("The key for the backups is in %s. Keep a copy elsewhere: a new stack needs it to read them.", file)
 	}
+}
+
+// Backups returns the backups of the selected stack.
+func (d *Session) Backups() (backups.Catalog, error) {
+	spec, err := d.Spec()
+	if err != nil {
+		return backups.Catalog{}, err
+	}
+	home, err := host.DataDir(d.Getenv)
+	return backups.Catalog{Spec: spec, Home: home, Cloud: d.Driver(spec.Provider)}, err
 }

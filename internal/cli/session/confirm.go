@@ -32,7 +32,7 @@ func Confirm(ctx context.Context, d *Session, question string) error {
 	if d.Global.Yes {
 		return nil
 	}
-	answer, err := ask(ctx, d, question+" [y/N] ")
+	answer, err := Ask(ctx, d, question+" [y/N] ")
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func ConfirmName(ctx context.Context, d *Session, question, name string) error {
 	if d.Global.Yes {
 		return nil
 	}
-	answer, err := ask(ctx, d, question)
+	answer, err := Ask(ctx, d, question)
 	if err != nil {
 		return err
 	}
@@ -58,11 +58,12 @@ func ConfirmName(ctx context.Context, d *Session, question, name string) error {
 	return nil
 }
 
-func ask(ctx context.Context, d *Session, prompt string) (string, error) {
+// Ask returns the line that the user answers.
+func Ask(ctx context.Context, d *Session, prompt string) (string, error) {
 	return askWith(ctx, d, prompt, func() (string, error) { return bufio.NewReader(d.Streams.In).ReadString('\n') })
 }
 
-// AskHidden is ask without showing the input.
+// AskHidden is Ask without showing the input.
 func AskHidden(ctx context.Context, d *Session, prompt string) (string, error) {
 	read, restore, err := d.Streams.Hidden()
 	if err != nil {

@@ -74,7 +74,18 @@ func (d *Session) Controllers(ctx context.Context) (Cluster, *stacks.Outputs, er
 	return d.Reach(ctx, spec.Stack)
 }
 
-// Connect is controllers for commands that show the status. It marks outdated nodes.
+// WithStack connects to these controllers, and shows the progress of use.
+func (d *Session) WithStack(ctx context.Context, use func(ops.Stack, *stacks.Outputs) error) error {
+	c, out, err := d.Controllers(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer d.Display().Close()
+	return use(d.Stack(c), out)
+}
+
+// Connect is Controllers for commands that show the status. It marks outdated nodes.
 func (d *Session) Connect(ctx context.Context) (Cluster, error) {
 	c, out, err := d.Controllers(ctx)
 	if err != nil || d.Global.Access != "" {
@@ -143,4 +154,13 @@ func (d *Session) DialControllers(o *stacks.Outputs) (Cluster, error) {
 	}
 	c.Caller = d.caller()
 	return d.throughGateway(c, o)
+}
+
+// AlarmAPI is the part of a Cluster for alarms.
+type AlarmAPI interface {
+	Alarms(ctx context.Context) (api.Alarms, error)
+	Silence(ctx context.Context, req api.SilenceRequest) (api.Silence, error)
+	EndSilence(ctx context.Context, id string) error
+	TestAlarm(ctx context.Context) (api.TestAlarmResponse, error)
+	Shrink(ctx context.Context, service string) error
 }

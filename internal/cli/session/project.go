@@ -91,3 +91,13 @@ func (d *Session) CheckNameFree(ctx context.Context, stack string) error {
 	return ops.WithNext(fmt.Errorf("the project %s has a stack %q on this machine, nothing was changed", name, stack),
 		"give this stack another name, or destroy that one in its project")
 }
+
+// Stacks returns the project, and the names of its stacks.
+func (d *Session) Stacks() (*stacks.Project, []string, error) {
+	project, err := stacks.FindProject(d.Global.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	names, err := project.Stacks()
+	return project, names, err
+}

@@ -61,11 +61,7 @@ func UpdateOnly(ctx context.Context, d *Session, spec *stacks.Spec, resourceType
 	defer env.Close()
 	show := d.Display()
 	defer show.Close()
-	_, err = RunOperation(ctx, d, show, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := env.Up(ctx, each)
-		summary.Op = d.Arguments()
-		return summary, err
-	}, title, done)
+	_, err = RunOperation(ctx, d, show, stackstate.Operation(env.Up).ContinuedBy(d.Arguments()), title, done)
 	return err
 }
 

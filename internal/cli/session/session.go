@@ -193,10 +193,7 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 		return nil, nil, err
 	}
 	out, err := d.Outputs(ctx, spec.Stack)
-	if err != nil {
-		return nil, nil, err
-	}
-	return spec, out, nil
+	return spec, out, err
 }
 
 // Services returns the stack's own services, for operations on them.
@@ -215,8 +212,7 @@ func (d *Session) projectFolder() (folder string) {
 // WarnOfOtherProject warns if two folders use one state. That is right for two checkouts, and wrong for two projects.
 func (d *Session) WarnOfOtherProject(stack string) {
 	if other := d.Services().OtherProject(stack); other != "" {
-		d.Say("%sstack %s was last deployed from %s, and this changes the same stack. For another one, use another stack name.",
-			d.ErrStyle().Warn("warning: "), stack, other)
+		d.Warnf("stack %s was last deployed from %s, and this changes the same stack. For another one, use another stack name.", stack, other)
 	}
 }
 

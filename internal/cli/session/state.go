@@ -53,11 +53,7 @@ func backendOf(project *stacks.Project, o engine.Options) (engine.Options, error
 // ListStacks is Session.List. It lists the stacks in the data folder and in every backend that a spec of the project
 // names. If a backend does not respond, its stacks have an unknown state.
 func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
-	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil {
-		return nil, err
-	}
-	names, err := project.Stacks()
+	project, names, err := d.Stacks()
 	if err != nil {
 		return nil, err
 	}

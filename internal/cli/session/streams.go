@@ -1,6 +1,7 @@
 package session
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -127,4 +128,18 @@ func (d *Session) Display() *progress.Display {
 		Now:   d.Now,
 	})
 	return d.shown
+}
+
+// WriteList writes data in a format. A table without rows becomes the sentence none.
+func (d *Session) WriteList(format output.Format, data any, table *output.Grid, none string, args ...any) error {
+	lines := table.Lines()
+	if table.Empty() {
+		lines = []string{fmt.Sprintf(none, args...)}
+	}
+	return output.Write(d.Streams.Out, format, data, func(w io.Writer) error { return output.WriteLines(w, lines) })
+}
+
+// Warnf is Say for a warning.
+func (d *Session) Warnf(format string, args ...any) {
+	d.Say("%s%s", d.ErrStyle().Warn("warning: "), fmt.Sprintf(format, args...))
 }

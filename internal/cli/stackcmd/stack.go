@@ -3,7 +3,6 @@ package stackcmd
 
 import (
 	"context"
-	"io"
 	"strconv"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/engine"
-	"devctl/stacks"
 )
 
 // stackView is one stack in `devctl stack list`.
@@ -59,11 +57,7 @@ asterisk marks the selected stack, which commands use by default.`,
 }
 
 func runStackList(ctx context.Context, d *session.Session, format output.Format) error {
-	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil {
-		return err
-	}
-	names, err := project.Stacks()
+	project, names, err := d.Stacks()
 	if err != nil {
 		return err
 	}
@@ -94,7 +88,7 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 			v.Stopped, _ = d.Host.Parked(ctx, v.Name) // the list also works without Docker
 		}
 		if info.Unknown != nil {
-			d.Say("%sstack %s is unknown: %s", d.ErrStyle().Warn("warning: "), info.Name, info.Unknown)
+			d.Warnf("stack %s is unknown: %s", info.Name, info.Unknown)
 		}
 		if !info.LastUpdate.IsZero() {
 			v.Updated = &info.LastUpdate
@@ -107,22 +101,20 @@ func runStackList(ctx context.Context, d *session.Session, format output.Format)
 		v.Selected = name == d.Global.Selected
 		all = append(all, v)
 	}
-	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-		g := output.NewGrid("STACK", "PROVIDER", "STATE", "NODES", "LAST UPDATE", "SPEC")
-		for _, v := range all {
-			updated := ""
-			if v.Updated != nil {
-				updated = v.Updated.Local().Format(time.DateTime)
-			}
-			if v.Stopped {
-				v.State = "stopped"
-			}
-			name := v.Name
-			if v.Selected {
-				name += " *"
-			}
-			g.Row(name, v.Provider, v.State, strconv.Itoa(v.Nodes), updated, v.Spec)
+	g := output.NewGrid("STACK", "PROVIDER", "STATE", "NODES", "LAST UPDATE", "SPEC")
+	for _, v := range all {
+		updated := ""
+		if v.Updated != nil {
+			updated = v.Updated.Local().Format(time.DateTime)
 		}
-		return g.Write(w)
-	})
+		if v.Stopped {
+			v.State = "stopped"
+		}
+		name := v.Name
+		if v.Selected {
+			name += " *"
+		}
+		g.Row(name, v.Provider, v.State, strconv.Itoa(v.Nodes), updated, v.Spec)
+	}
+	return output.Write(d.Streams.Out, format, all, g.Write)
 }

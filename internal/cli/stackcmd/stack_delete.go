@@ -36,11 +36,7 @@ func newStackRemoveCommand(d *session.Session) *cobra.Command {
 }
 
 func runStackRemove(ctx context.Context, d *session.Session, stack string, opts stackRemoveOptions) error {
-	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil {
-		return err
-	}
-	names, err := project.Stacks()
+	project, names, err := d.Stacks()
 	if err != nil {
 		return err
 	}

@@ -98,10 +98,7 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
-	if err := output.Write(d.Streams.Out, opts.format, created, func(w io.Writer) error { return writeCreated(w, d, created) }); err != nil {
-		return err
-	}
-	return nil
+	return output.Write(d.Streams.Out, opts.format, created, func(w io.Writer) error { return writeCreated(w, d, created) })
 }
 
 // notCreated explains why the spec of a new stack was not written.

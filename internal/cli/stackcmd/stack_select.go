@@ -26,11 +26,7 @@ another one. "devctl stack select local" selects the default stack again.`,
 }
 
 func runStackSelect(d *session.Session, stack string) error {
-	project, err := stacks.FindProject(d.Global.Dir)
-	if err != nil {
-		return err
-	}
-	names, err := project.Stacks()
+	project, names, err := d.Stacks()
 	if err != nil {
 		return err
 	}

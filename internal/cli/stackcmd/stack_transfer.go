@@ -105,7 +105,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 		return err
 	}
 	if foreign != nil {
-		d.Say("%s%s; the next %s removes everything in it.", d.ErrStyle().Warn("warning: "), foreign, d.Command("up"))
+		d.Warnf("%s; the next %s removes everything in it.", foreign, d.Command("up"))
 	}
 	question := fmt.Sprintf("Replace the state of stack %s with %s?", stack, file)
 	if !state.Exists() {

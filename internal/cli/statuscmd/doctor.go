@@ -2,7 +2,6 @@ package statuscmd
 
 import (
 	"context"
-	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -12,12 +11,8 @@ import (
 	"devctl/internal/ops/host"
 )
 
-type doctorOptions struct {
-	format output.Format
-}
-
 func NewDoctorCommand(d *session.Session) *cobra.Command {
-	var opts doctorOptions
+	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find problems on this machine, in the project and in the state",
@@ -27,13 +22,13 @@ warnings.`,
 		Example: `  devctl doctor
   devctl doctor -o json | jq -r '.[] | select(.verdict != "ok") | .fix'`,
 		Args: session.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), d, format) },
 	}
-	session.AddFormat(cmd, &opts.format)
+	session.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runDoctor(ctx context.Context, d *session.Session, opts doctorOptions) error {
+func runDoctor(ctx context.Context, d *session.Session, format output.Format) error {
 	findings := []host.Finding{}
 	for _, c := range d.Checks() {
 		f := c.Run(ctx)
@@ -43,12 +38,12 @@ func runDoctor(ctx context.Context, d *session.Session, opts doctorOptions) erro
 		f.Check = c.Name
 		findings = append(findings, f)
 	}
-	return report(d, opts.format, findings)
+	return report(d, format, findings)
 }
 
 // report prints findings, and fails the command if one has failed.
 func report(d *session.Session, format output.Format, findings []host.Finding) error {
-	err := output.Write(d.Streams.Out, format, findings, func(w io.Writer) error { return findingGrid(findings, d.OutStyle()).Write(w) })
+	err := output.Write(d.Streams.Out, format, findings, findingGrid(findings, d.OutStyle()).Write)
 	if err == nil && slices.ContainsFunc(findings, func(f host.Finding) bool { return f.Verdict == host.VerdictFail }) {
 		return &session.ExitError{Code: session.ExitFailed}
 	}

@@ -2,7 +2,6 @@ package statuscmd
 
 import (
 	"context"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -71,23 +70,21 @@ func runOutputs(ctx context.Context, d *session.Session, opts outputsOptions) er
 		return err
 	}
 	if err := d.PublishOutputs(ctx, spec, out); err != nil {
-		d.Say("%s%s.", d.ErrStyle().Warn("warning: "), err)
+		d.Warnf("%s.", err)
 	}
 	v := publicOutputs(compose.WithPorts(*spec, d.Environ()), out, opts.showSecrets)
-	return output.Write(d.Streams.Out, opts.format, v, func(w io.Writer) error {
-		g := output.NewGrid()
-		if !v.ClusterView.AddRows(d, g) {
-			g.Row("endpoint", v.Endpoint.Address)
-		}
-		g.Row("stats", v.Stats.URL)
-		g.Row("  user", v.Stats.Username)
-		g.Row("  password", v.Stats.Password)
-		v.Instances.AddRows(g, "", "page")
-		for i, address := range v.API {
-			g.Row(map[bool]string{true: "api", false: " "}[i == 0], address)
-		}
-		return g.Write(w)
-	})
+	g := output.NewGrid()
+	if !v.ClusterView.AddRows(d, g) {
+		g.Row("endpoint", v.Endpoint.Address)
+	}
+	g.Row("stats", v.Stats.URL)
+	g.Row("  user", v.Stats.Username)
+	g.Row("  password", v.Stats.Password)
+	v.Instances.AddRows(g, "", "page")
+	for i, address := range v.API {
+		g.Row(map[bool]string{true: "api", false: " "}[i == 0], address)
+	}
+	return output.Write(d.Streams.Out, opts.format, v, g.Write)
 }
 
 // publicOutputs returns the stack's outputs without internal ones. It contains passwords only if showSecrets is set.

@@ -75,8 +75,7 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 
 func writeStatus(w io.Writer, d *session.Session, format output.Format, st api.Status) error {
 	return output.Write(w, format, st, func(w io.Writer) error {
-		_, err := io.WriteString(w, strings.Join(statusLines(st, d.Now(), d.OutStyle()), "\n")+"\n")
-		return err
+		return output.WriteLines(w, statusLines(st, d.Now(), d.OutStyle()))
 	})
 }
 

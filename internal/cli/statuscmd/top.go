@@ -100,7 +100,7 @@ func (m *meter) read(ctx context.Context, pause time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	now, err := m.c.Usage(ctx)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusNotFound {
+	if ops.Refused(err, http.StatusNotFound) {
 		return ops.WithNext(errors.New("get the use of the nodes: the controllers run an older devctl"), "%s upgrades the stack", "up")
 	} else if err != nil {
 		return err

@@ -14,7 +14,6 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
-	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/verify"
 )
@@ -52,23 +51,18 @@ deletes them at the end, and the server also after Ctrl-C. The exit code is 1 if
 }
 
 func runVerify(ctx context.Context, d *session.Session, timeout time.Duration) ([]verify.Result, error) {
-	spec, err := d.Spec()
+	catalog, err := d.Backups()
 	if err != nil {
 		return nil, err
 	}
-	home, err := host.DataDir(d.Getenv)
-	if err != nil {
-		return nil, err
-	}
-	c, out, err := d.Reach(ctx, spec.Stack)
+	c, out, err := d.Reach(ctx, catalog.Spec.Stack)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
 	defer d.Display().Close()
-	cloud := d.Driver(spec.Provider)
 	return verify.Trial{
-		Stack: d.Stack(c), Spec: spec, Outputs: out, Cloud: cloud, Backups: backups.Catalog{Spec: spec, Home: home, Cloud: cloud},
+		Stack: d.Stack(c), Spec: catalog.Spec, Outputs: out, Cloud: catalog.Cloud, Backups: catalog,
 		Exec: nodecmd.ExecDirectly(d), Timeout: timeout, Hard: d.Hard,
 		Logs: func(ctx context.Context, node string) error {
 			return c.Logs(ctx, api.LogsRequest{Node: node, Lines: 1}, io.Discard)

@@ -20,10 +20,7 @@ import (
 	"devctl/stacks"
 )
 
-const (
-	DeployTimeout = 5 * time.Minute
-	pollEvery     = 100 * time.Millisecond
-)
+const DeployTimeout = 5 * time.Minute
 
 type deployOptions struct {
 	timeout time.Duration
@@ -134,7 +131,7 @@ func warnOfBroken(d *session.Session, st api.Status) {
 			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
 		}
 		if s.Ready < s.Instances && s.Environment == "" {
-			d.Say("%sservice %s has %d of %d instances ready; %s shows why.", d.ErrStyle().Warn("warning: "), s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
+			d.Warnf("service %s has %d of %d instances ready; %s shows why.", s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
 		}
 	}
 }
@@ -177,7 +174,7 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 	return found.Check()
 }
 
-// deployment returns the deployment of a spec, for ops.Deploy and ops.Up.
+// deployment returns the deployment of a spec.
 func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration,
 	load func() (*images.Set, error)) (deploy.Deploy, error) {
 	set, err := load()

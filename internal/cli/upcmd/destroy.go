@@ -74,9 +74,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	what := "everything that is left of it"
 	if spec != nil {
 		what = ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
-	}
-	if spec != nil { // recover needs it for the secrets in every backup
-		d.KeepBackupKey(ctx, spec)
+		d.KeepBackupKey(ctx, spec) // recover needs it for the secrets in every backup
 	}
 	if spec != nil && len(spec.Services) > 0 && !backups.BacksUpVolumes(spec) {
 		what += ".\nThe stack's backups do not contain the volumes of your services: " + d.Command("volume export") + " saves one"
@@ -161,6 +159,6 @@ func destroyable(ctx context.Context, d *session.Session) (stack string, spec *s
 		}
 		source = "the Docker resources"
 	}
-	d.Say("%s%s; using %s of stack %s instead.", d.ErrStyle().Warn("warning: "), err, source, d.Global.Stack)
+	d.Warnf("%s; using %s of stack %s instead.", err, source, d.Global.Stack)
 	return d.Global.Stack, nil, nil
 }

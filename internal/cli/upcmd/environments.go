@@ -3,7 +3,6 @@ package upcmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -132,7 +131,7 @@ func newEnvListCommand(d *session.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return output.Write(d.Streams.Out, format, all, func(w io.Writer) error { return writeEnvironments(w, d, all) })
+			return d.WriteList(format, all, environmentGrid(d, all), "Stack %s has no environments.", d.Global.Stack)
 		},
 	}
 	session.AddFormat(cmd, &format)
@@ -150,11 +149,7 @@ func readEnvironments(ctx context.Context, d *session.Session) ([]api.Environmen
 	return rollout.Environments(ctx, d.Stack(c))
 }
 
-func writeEnvironments(w io.Writer, d *session.Session, all []api.EnvironmentStatus) error {
-	if len(all) == 0 {
-		_, err := fmt.Fprintf(w, "Stack %s has no environments.\n", d.Global.Stack)
-		return err
-	}
+func environmentGrid(d *session.Session, all []api.EnvironmentStatus) *output.Grid {
 	g := output.NewGrid("NAME", "STATE", "EXPIRES IN", "URLS")
 	for _, e := range all {
 		state, left := string(e.State), view.Age(max(0, e.Expires.Sub(d.Now())))
@@ -166,7 +161,7 @@ func writeEnvironments(w io.Writer, d *session.Session, all []api.EnvironmentSta
 		}
 		g.Row(e.Name, state, view.OrNone(left), view.OrNone(strings.Join(e.URLs, ", ")))
 	}
-	return g.Write(w)
+	return g
 }
 
 func newEnvRemoveCommand(d *session.Session) *cobra.Command {

@@ -3,7 +3,6 @@ package upcmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"strconv"
 	"strings"
@@ -64,24 +63,18 @@ func runHistory(ctx context.Context, d *session.Session, format output.Format) e
 		}
 		all, before = append(all, v), r
 	}
-	return output.Write(d.Streams.Out, format, all, func(w io.Writer) error {
-		if len(all) == 0 {
-			_, err := fmt.Fprintf(w, "Stack %s has no releases yet.\n", d.Global.Stack)
-			return err
+	g := output.NewGrid("RELEASE", "AGE", "CHANGES")
+	for _, r := range all {
+		number, age := strconv.Itoa(r.Number), "unknown"
+		if r.Current {
+			number += " (current)"
 		}
-		g := output.NewGrid("RELEASE", "AGE", "CHANGES")
-		for _, r := range all {
-			number, age := strconv.Itoa(r.Number), "unknown"
-			if r.Current {
-				number += " (current)"
-			}
-			if !r.Time.IsZero() {
-				age = view.Age(d.Now().Sub(r.Time))
-			}
-			g.Row(number, age, strings.Join(r.Changes, ", "))
+		if !r.Time.IsZero() {
+			age = view.Age(d.Now().Sub(r.Time))
 		}
-		return g.Write(w)
-	})
+		g.Row(number, age, strings.Join(r.Changes, ", "))
+	}
+	return d.WriteList(format, all, g, "Stack %s has no releases yet.", d.Global.Stack)
 }
 
 // NewRollbackCommand returns `devctl rollback`.
@@ -96,12 +89,7 @@ number from "devctl history", it takes the release before the current one. It na
 The data in volumes does not return. Your Compose files stay as they are, so the next "deploy" applies them again.`,
 		Example: `  devctl rollback
   devctl rollback 7 --yes`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return nil
-			}
-			return session.Exactly("RELEASE")(cmd, args)
-		},
+		Args:              session.AtMostOne("RELEASE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			number := 0

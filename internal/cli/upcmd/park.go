@@ -146,18 +146,7 @@ func resumeIfParked(ctx context.Context, d *session.Session, spec *stacks.Spec) 
 		return err
 	}
 	if _, err := resume(ctx, d, spec.Stack, out, resumePatience); err != nil && ctx.Err() == nil {
-		d.Say("%s%s", d.ErrStyle().Warn("warning: "), err)
+		d.Warnf("%s", err)
 	}
 	return ctx.Err()
-}
-
-// publishAndWrite lets this machine's programs reach a stack, and prints its addresses.
-func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
-	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
-	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
-	if err := writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed); err != nil || unreachable == nil {
-		return err
-	}
-	err := fmt.Errorf("stack %q runs, but not all of its addresses work: %w", spec.Stack, unreachable)
-	return ops.WithNext(err, "solve this, and run %s", "up")
 }

@@ -41,6 +41,6 @@ func refuseExample(ctx context.Context, d *session.Session, spec *stacks.Spec) e
 // warnOfBuild says why a preview replaces all machines.
 func warnOfBuild(ctx context.Context, d *session.Session, stack string) {
 	if err := d.CheckBuild(ctx, stack); err != nil {
-		d.Say("%s%s. Only %s does that.", d.ErrStyle().Warn("warning: "), err, d.Command("up --new-build"))
+		d.Warnf("%s. Only %s does that.", err, d.Command("up --new-build"))
 	}
 }

@@ -235,7 +235,7 @@ func savePlan(ctx context.Context, d *session.Session, p provision.Previewer, fo
 		}
 	}
 	if err == nil && (len(found.Deployment.Missing) > 0 || found.Deployment.Unreadable != nil) {
-		d.Say("%sthe plan does not cover your services, because this machine lacks some of their values.", d.ErrStyle().Warn("warning: "))
+		d.Warnf("the plan does not cover your services, because this machine lacks some of their values.")
 	}
 	if err == nil {
 		up := "up --plan " + session.Quoted(opts.savePlan)
@@ -261,7 +261,7 @@ func printPlan(d *session.Session, f previewFormat, plan planview.Plan, command 
 		_, err := io.WriteString(d.Streams.Out, plan.Markdown(d.Command(command)))
 		return err
 	}
-	return output.Write(d.Streams.Out, output.Format(f), plan, func(w io.Writer) error { return writePlan(w, plan, d.OutStyle()) })
+	return output.Write(d.Streams.Out, output.Format(f), plan, func(w io.Writer) error { return output.WriteLines(w, plan.Lines(d.OutStyle())) })
 }
 
 // Previewer returns what compares a stack with its spec, and shows that it works.
@@ -322,8 +322,4 @@ func previewDeployment(ctx context.Context, d *session.Session, spec *stacks.Spe
 		return deploy.Redeployment{Unknown: fmt.Sprintf("cannot read the stack's outputs: %s", err)}
 	}
 	return d.Services().Redeploy(ctx, spec, set.Deployed(), out, d.Connected)
-}
-
-func writePlan(w io.Writer, plan planview.Plan, s output.Style) error {
-	return output.WriteLines(w, plan.Lines(s))
 }

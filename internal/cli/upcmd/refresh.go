@@ -72,14 +72,13 @@ func runRefresh(ctx context.Context, d *session.Session) error {
 		found := map[engine.Op]string{engine.OpUpdate: "changed", engine.OpDelete: "deleted"}[e.Op]
 		d.Say("%s: %s", resources.Noun(e.Type, e.Name), found)
 	}
-	if len(drift) == 0 && adopted {
+	switch {
+	case len(drift) == 0 && adopted:
 		d.Say("%s updates the addresses in the outputs.", d.Command("up"))
-		return nil
-	}
-	if len(drift) == 0 {
+	case len(drift) == 0:
 		d.Say("No changes: the state of stack %s is up to date.", spec.Stack)
-		return nil
+	default:
+		d.Say("%s repairs it.", d.Command("up"))
 	}
-	d.Say("%s repairs it.", d.Command("up"))
 	return nil
 }

@@ -45,7 +45,7 @@ func beforeRoll(ctx context.Context, d *session.Session, spec *stacks.Spec, opts
 	return st, out, err
 }
 
-// renew lets the engine replace the machine of a node, see ops.Renewal.
+// renew lets the engine replace the machine of a node, see provision.Renewal.
 func renew(ctx context.Context, d *session.Session, spec *stacks.Spec, node string, timeout time.Duration) (*stacks.Outputs, error) {
 	last, err := d.Outputs(ctx, spec.Stack)
 	if err != nil {

@@ -6,13 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
@@ -20,12 +17,9 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
-	"devctl/internal/ops/compose"
-	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/guard"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/provision"
-	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -33,7 +27,7 @@ type Options struct {
 	Timeout      time.Duration    // 0: see limit
 	plan         string           // file of an approved plan
 	AllowReplace []string         // names that may be deleted or replaced although they hold data
-	shrinks      bool             // see ops.Approval
+	shrinks      bool             // see provision.Approval
 	Confirmed    bool             // do not ask
 	newBuild     bool             // machines may get another build of their devctl
 	brief        bool             // show steps, but not their events
@@ -185,7 +179,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 			if plan.Empty() && found.Deployment.Unknown == "" {
 				return false, nil
 			}
-			return true, writePlan(d.Streams.Err, folded(plan, !opts.brief), d.ErrStyle())
+			return true, output.WriteLines(d.Streams.Err, folded(plan, !opts.brief).Lines(d.ErrStyle()))
 		},
 		Ask: func(ctx context.Context) error {
 			return session.Confirm(ctx, d, fmt.Sprintf("Make these changes to stack %s?", spec.Stack))
@@ -231,46 +225,7 @@ func BringUp(ctx context.Context, d *session.Session, spec *stacks.Spec, saved *
 	warnOfBroken(d, now.Status)
 	d.KeepBackupKey(ctx, spec)
 	if now.Unsupervised != nil {
-		d.Say("%s%s.", d.ErrStyle().Warn("warning: "), now.Unsupervised)
+		d.Warnf("%s.", now.Unsupervised)
 	}
 	return now, nil
-}
-
-// writeUp prints the result of `up`: how to reach the stack and what to try.
-func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
-	s := d.OutStyle()
-	head := fmt.Sprintf("Stack %s is up: %d nodes", s.Bold(st.Stack), len(st.Nodes))
-	if !changed {
-		head = fmt.Sprintf("No changes: stack %s is up, %d nodes", s.Bold(st.Stack), len(st.Nodes))
-	}
-	reach, try := output.NewGrid(), output.NewGrid()
-	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
-	head += view.IntroduceKinds(d, spec, out, st, reach, try)
-	reach.Row("  Stats page", view.ClientURL(out.StatsURL))
-	if url := st.ConsoleURL(); url != "" {
-		reach.Row("  Console", url)
-	}
-	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
-	for _, service := range st.Services {
-		for _, address := range urls(out.Endpoint.Address, service, own) {
-			reach.Row("  "+service.Name, address)
-		}
-	}
-	lines := append([]string{head + "."}, reach.Lines()...)
-	lines = append(lines, beforeBrowsing(d, spec, out, st)...)
-	if records := deploy.MissingRecords(out); len(records) > 0 {
-		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
-	}
-	if names := ops.Outdated(st.Nodes); len(names) > 0 {
-		lines = append(lines, "", s.Warn(ops.OutdatedText(names)+"."))
-		for _, line := range renewal(d, spec.Provider, st.Nodes) {
-			lines = append(lines, "  "+line)
-		}
-	}
-	if names := stackstate.Displaced(spec, st.Nodes); len(names) > 0 {
-		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
-			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
-	}
-	lines = append(lines, "", "Try:")
-	return output.WriteLines(w, append(lines, try.Lines()...))
 }

@@ -114,7 +114,7 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 		d.Say("%s gives your services the newer images.", d.Command("deploy --pull"))
 	}
 	for _, unknown := range v.Unknowns {
-		d.Say("%s%s", d.ErrStyle().Warn("warning: "), unknown)
+		d.Warnf("%s", unknown)
 	}
 	if opts.detailedExitCode && len(v.Outdated)+len(v.Images) > 0 {
 		return &session.ExitError{Code: session.ExitChanges}

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -30,4 +31,19 @@ func BackupText(b api.BackupStatus, now time.Time) string {
 		return text + ", none of etcd"
 	}
 	return text + fmt.Sprintf(", etcd %s ago", Age(now.Sub(b.Snapshot)))
+}
+
+// Contents says what a backup has: "3 keys and 1 volume".
+func Contents(keys int64, volumes, postgres int) string {
+	var parts []string
+	if keys > 0 || volumes+postgres == 0 {
+		parts = append(parts, KeyCount(keys))
+	}
+	if volumes > 0 {
+		parts = append(parts, ops.Count(volumes, "volume", "volumes"))
+	}
+	if postgres > 0 {
+		parts = append(parts, ops.Count(postgres, "PostgreSQL server", "PostgreSQL servers"))
+	}
+	return strings.Replace(strings.Join(parts, " and "), " and ", ", ", max(len(parts)-2, 0))
 }

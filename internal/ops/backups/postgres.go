@@ -167,43 +167,51 @@ func (b Stored) postgresRestore(p wal.Point) PostgresRestore {
 	return r
 }
 
-// replacePostgres gives the servers of a backup the data of its time. It creates those that are missing.
-func replacePostgres(ctx context.Context, s ops.Stack, from Stored, keys Keys) error {
-	for _, p := range from.Postgres {
-		st, err := s.Status(ctx)
-		if err != nil {
-			return err
-		}
-		r := from.postgresRestore(p)
-		server, exists := findPostgres(st, p.Server)
-		if r.Replace = server.Archive; exists && isArchived(st, server) {
-			if err := flushPostgres(ctx, s, server); err != nil { // the nodes delete replaced data
-				return ops.WithNext(fmt.Errorf("PostgreSQL server %s was not replaced, because the backups may lack its last commits: %w", p.Server, err),
-					"to give these up, run %s, or run %s and this command again", "postgres restore "+p.Server+" --to "+api.ExactTime(p.Time), "postgres delete "+p.Server)
+// postgres gives the servers of a backup the data of its time. It creates those that are missing.
+func (r *restoring) postgres(ctx context.Context, names []string) error {
+	r.done.Postgres = len(names)
+	restore := r.replacePostgres
+	if r.recovering != nil {
+		restore = r.fillPostgres
+	}
+	for _, p := range r.From.Postgres {
+		if slices.Contains(names, p.Server) {
+			if err := restore(ctx, p); err != nil {
+				return err
 			}
-		}
-		if err := RestorePostgres(ctx, s, r, keys); err != nil {
-			return err
 		}
 	}
 	return nil
 }
 
-// fillPostgres is ReplacePostgres for a Rebuild. Servers with data stay as they are, so it can be repeated.
-func fillPostgres(ctx context.Context, s ops.Stack, from Stored, keys Keys) error {
-	for _, p := range from.Postgres {
-		err := RestorePostgres(ctx, s, from.postgresRestore(p), keys)
-		if ops.Refused(err, http.StatusPreconditionFailed) {
-			err = awaitRestored(ctx, s, p.Server)
-		}
-		if err != nil && slices.Contains(from.caughtUp, p) {
-			return fmt.Errorf("%w; if you name backup %s, you only get what it has", err, from.Name)
-		}
-		if err != nil {
-			return err
+func (r *restoring) replacePostgres(ctx context.Context, p wal.Point) error {
+	st, err := r.stack.Status(ctx)
+	if err != nil {
+		return err
+	}
+	server, exists := findPostgres(st, p.Server)
+	if exists && isArchived(st, server) {
+		if err := flushPostgres(ctx, r.stack, server); err != nil { // the nodes delete replaced data
+			const text = "PostgreSQL server %s was not replaced, because the backups may lack its last commits: %w"
+			return ops.WithNext(fmt.Errorf(text, p.Server, err), "to give these up, run %s, or run %s and this command again",
+				"postgres restore "+p.Server+" --to "+api.ExactTime(p.Time), "postgres delete "+p.Server)
 		}
 	}
-	return nil
+	plan := r.From.postgresRestore(p)
+	plan.Replace = server.Archive
+	return RestorePostgres(ctx, r.stack, plan, r.Keys)
+}
+
+// fillPostgres is replacePostgres for a Rebuild. A server with data stays as it is, so it can be repeated.
+func (r *restoring) fillPostgres(ctx context.Context, p wal.Point) error {
+	err := RestorePostgres(ctx, r.stack, r.From.postgresRestore(p), r.Keys)
+	if ops.Refused(err, http.StatusPreconditionFailed) {
+		err = awaitRestored(ctx, r.stack, p.Server)
+	}
+	if err != nil && slices.Contains(r.From.caughtUp, p) {
+		return fmt.Errorf("%w; if you name backup %s, you only get what it has", err, r.From.Name)
+	}
+	return err
 }
 
 // catchUp gives a backup the latest commits of its stack's PostgreSQL servers.
@@ -241,15 +249,4 @@ func (l Lost) verifyPostgres(ctx context.Context, files backup.Reader, b Stored)
 		}
 	}
 	return nil
-}
-
-func (r *restoring) postgres(ctx context.Context, names []string) error {
-	from := r.From
-	other := func(p wal.Point) bool { return !slices.Contains(names, p.Server) }
-	from.Postgres = slices.DeleteFunc(slices.Clone(from.Postgres), other)
-	r.done.Postgres = len(names)
-	if r.recovering != nil {
-		return fillPostgres(ctx, r.stack, from, r.Keys)
-	}
-	return replacePostgres(ctx, r.stack, from, r.Keys)
 }

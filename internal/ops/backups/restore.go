@@ -58,7 +58,7 @@ var restoreSteps = []struct {
 }
 
 // Run restores one kind of part after the other. If one fails, the error says how to restore the rest.
-func Run(ctx context.Context, s ops.Stack, plan Restore) (Restored, error) {
+func (plan Restore) Run(ctx context.Context, s ops.Stack) (Restored, error) {
 	ctx, cancel := context.WithTimeout(ctx, plan.Timeout)
 	defer cancel()
 	r := &restoring{Restore: plan, stack: s}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"time"
 
 	"devctl/api"
 	"devctl/internal/backup"
@@ -30,42 +29,52 @@ func UnsavedVolumes(ctx context.Context, c ops.Observer) []string {
 	return slices.Concat(volumebackups.Groups(now.Deployment.Services, now.Volumes)...)
 }
 
-// replaceVolumes replaces volumes with those of a backup, once all copies are complete. It returns the new volumes with the old data.
-func replaceVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, at time.Time) (replaced []string, err error) {
-	now, err := s.API.Assignments(ctx)
+func (r *restoring) volumes(ctx context.Context, names []string) error {
+	other := func(v backup.Volume) bool { return !slices.Contains(names, v.Name) }
+	selected := slices.DeleteFunc(slices.Clone(r.From.Volumes), other)
+	r.done.Volumes = len(names)
+	now, err := r.stack.API.Assignments(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	byNode, err := homesOf(from.Volumes, now)
+	if r.recovering != nil {
+		return r.fillVolumes(ctx, selected, now, *r.recovering)
+	}
+	return r.replaceVolumes(ctx, selected, now)
+}
+
+// replaceVolumes swaps volumes with those of the backup, once all are unpacked. New volumes keep the old data.
+func (r *restoring) replaceVolumes(ctx context.Context, selected []backup.Volume, now api.Assigned) error {
+	byNode, err := homesOf(selected, now)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	nodes := slices.Sorted(maps.Keys(byNode))
 	for _, node := range nodes {
 		for _, v := range byNode[node] {
-			if err := stageVolume(ctx, s, from, keys, node, v); err != nil {
-				return nil, fmt.Errorf("no volume was changed: restore volume %s: %w", v.Name, err)
+			if err := r.stageVolume(ctx, node, v); err != nil {
+				return fmt.Errorf("no volume was changed: restore volume %s: %w", v.Name, err)
 			}
 		}
 	}
-	suffix := ".replaced-" + at.UTC().Format("20060102-150405")
+	suffix := ".replaced-" + r.Now.UTC().Format("20060102-150405")
 	for _, node := range nodes {
-		s.Show.Start("Replacing the volumes on " + node)
+		r.stack.Show.Start("Replacing the volumes on " + node)
 		for _, v := range byNode[node] { // first, so that an interruption hides no data
 			for _, name := range []string{v.Name, v.Name + suffix} {
-				if err := s.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
-					return nil, err
+				if err := r.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node}); err != nil {
+					return err
 				}
 			}
-			replaced = append(replaced, v.Name+suffix)
+			r.done.Replaced = append(r.done.Replaced, v.Name+suffix)
 		}
 		job := volumebackups.Job{Step: volumebackups.Swap, Node: node, Volumes: byNode[node], Suffix: suffix}
-		if err := volumebackups.Sender(s.API.VolumeJob).Run(ctx, job, nil); err != nil {
-			return nil, err
+		if err := volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, nil); err != nil {
+			return err
 		}
-		s.Show.Done("Replaced the volumes on " + node)
+		r.stack.Show.Done("Replaced the volumes on " + node)
 	}
-	return replaced, nil
+	return nil
 }
 
 // homesOf sorts volumes by their nodes. Unknown ones share a node, because a service may need them together.
@@ -82,35 +91,31 @@ func homesOf(volumes []backup.Volume, now api.Assigned) (map[string][]backup.Vol
 	return out, nil
 }
 
-func stageVolume(ctx context.Context, s ops.Stack, from Stored, keys Keys, node string, v backup.Volume) error {
-	s.Show.Start("Unpacking volume " + v.Name)
-	key, err := keys.Read(v.KeyID)
+func (r *restoring) stageVolume(ctx context.Context, node string, v backup.Volume) error {
+	r.stack.Show.Start("Unpacking volume " + v.Name)
+	key, err := r.Keys.Read(v.KeyID)
 	if err != nil {
 		return fmt.Errorf("%w; copy this key from a machine that created or destroyed the old stack", err)
 	}
-	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: from.Name, Saved: from.files != nil, Key: key}
+	job := volumebackups.Job{Step: volumebackups.Stage, Node: node, Volumes: []backup.Volume{v}, Backup: r.From.Name, Saved: r.From.files != nil, Key: key}
 	var data func(io.Writer) error
 	if job.Saved {
-		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, from.files, from.Name, v.Name) }
+		data = func(w io.Writer) error { return backup.CopyVolume(ctx, w, r.From.files, r.From.Name, v.Name) }
 	}
-	if job.Saved && !from.verified {
+	if job.Saved && !r.From.verified {
 		if err := data(io.Discard); err != nil { // the client would take it for an error of the network, and try again
 			return err
 		}
 	}
-	if err := volumebackups.Sender(s.API.VolumeJob).Run(ctx, job, data); err != nil {
+	if err := volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, job, data); err != nil {
 		return err
 	}
-	s.Show.Done("Unpacked volume " + v.Name)
+	r.stack.Show.Done("Unpacked volume " + v.Name)
 	return nil
 }
 
 // fillVolumes creates the volumes that the stack lacks, on the nodes that the wanted deployment would choose for them.
-func fillVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, want api.Deployment) error {
-	now, err := s.API.Assignments(ctx)
-	if err != nil {
-		return err
-	}
+func (r *restoring) fillVolumes(ctx context.Context, selected []backup.Volume, now api.Assigned, want api.Deployment) error {
 	planned := api.Assigned{Deployment: &want, Volumes: map[string]string{}}
 	for _, a := range deploy.Compare(want, now).After {
 		if a.Instance != nil && slices.ContainsFunc(want.VolumeNodes(), func(n api.Identity) bool { return n.Name == a.Node }) {
@@ -120,7 +125,7 @@ func fillVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, want 
 		}
 	}
 	maps.Copy(planned.Volumes, now.Volumes)
-	byNode, err := homesOf(from.Volumes, planned)
+	byNode, err := homesOf(selected, planned)
 	if err != nil {
 		return err
 	}
@@ -129,12 +134,12 @@ func fillVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, want 
 			if now.Volumes[v.Name] != "" {
 				continue
 			}
-			err := stageVolume(ctx, s, from, keys, node, v)
+			err := r.stageVolume(ctx, node, v)
 			if err == nil {
-				err = volumebackups.Sender(s.API.VolumeJob).Run(ctx, volumebackups.Job{Step: volumebackups.Fill, Node: node, Volumes: byNode[node][i : i+1]}, nil)
+				err = volumebackups.Sender(r.stack.API.VolumeJob).Run(ctx, volumebackups.Job{Step: volumebackups.Fill, Node: node, Volumes: byNode[node][i : i+1]}, nil)
 			}
 			if err == nil { // last, so a volume that the stack knows is complete
-				err = s.API.Volume(ctx, api.VolumeRequest{Name: v.Name, Node: node})
+				err = r.stack.API.Volume(ctx, api.VolumeRequest{Name: v.Name, Node: node})
 			}
 			if err != nil {
 				return fmt.Errorf("restore volume %s: %w", v.Name, err)
@@ -142,16 +147,4 @@ func fillVolumes(ctx context.Context, s ops.Stack, from Stored, keys Keys, want 
 		}
 	}
 	return nil
-}
-
-func (r *restoring) volumes(ctx context.Context, names []string) (err error) {
-	from := r.From
-	other := func(v backup.Volume) bool { return !slices.Contains(names, v.Name) }
-	from.Volumes = slices.DeleteFunc(slices.Clone(from.Volumes), other)
-	r.done.Volumes = len(names)
-	if r.recovering != nil {
-		return fillVolumes(ctx, r.stack, from, r.Keys, *r.recovering)
-	}
-	r.done.Replaced, err = replaceVolumes(ctx, r.stack, from, r.Keys, r.Now)
-	return err
 }

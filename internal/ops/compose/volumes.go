@@ -221,3 +221,12 @@ func (l *reader) refuseVolumes(all []Service, spec *stacks.Spec) {
 		}
 	}
 }
+
+// addFolder gives a service a replicated folder.
+func (l *reader) addFolder(out *Service, s types.ServiceConfig, m mount, v api.Volume) {
+	if folder := containers.DatabaseIn(s.Image, s.Environment, m.Target); folder != "" {
+		l.report(m.key(), "has the replicated folder %s at %s, where a database keeps its files. Copying them one by one would damage it: "+
+			"remove `replicated` from the volume, or use the database's own replication", m.Source, folder)
+	}
+	out.Folders = append(out.Folders, v)
+}

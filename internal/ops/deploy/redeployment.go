@@ -152,7 +152,7 @@ func ChangedPackages(spec *stacks.Spec, last string) []images.Package {
 	return spec.Packages.Since(before)
 }
 
-// withinLimits is redeployment, unless the stack would grow too large. Planning such a stack could take very long.
+// withinLimits is Compare, unless the stack would grow too large. Planning such a stack could take very long.
 func withinLimits(spec *stacks.Spec, want api.Deployment, now api.Assigned, unknowns []string) Redeployment {
 	if err := checkGrowth(spec, now.Deployment, want); err != nil {
 		return Redeployment{Unknown: "the stack is too large", Incompatible: err}

@@ -37,7 +37,7 @@ type Options struct {
 	// or nil.
 	Against string
 	Base    *stacks.Spec
-	Allowed []string // see ops.Losable
+	Allowed []string // see guard.Losable
 
 	Engine   engine.Options // of the stack, without a program
 	Images   *images.Set

@@ -85,6 +85,7 @@ func StackOf(c *Controllers) (ops.Stack, *Log) {
 	return ops.Stack{Name: "local", API: c, After: after, Say: shown.Say, Show: &shown}, &shown
 }
 
+// SpecText is the spec of a small local stack.
 const SpecText = `config:
   devctl:provider: local
   devctl:nodes:
@@ -93,6 +94,7 @@ const SpecText = `config:
     data: {count: 3}
 `
 
+// Spec parses SpecText.
 func Spec(t *testing.T) *stacks.Spec {
 	t.Helper()
 	s, err := stacks.Parse("Pulumi.local.yaml", []byte(SpecText), "local")

@@ -72,11 +72,7 @@ func (r Renewal) apply(ctx context.Context, u Update) error {
 	if r.Node != "" {
 		what = "a new machine for " + r.Node
 	}
-	_, err := r.Operate(ctx, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := u.op(ctx, each)
-		summary.Op = "roll"
-		return summary, err
-	}, "Creating "+what, "Created "+what)
+	_, err := r.Operate(ctx, u.op.ContinuedBy("roll"), "Creating "+what, "Created "+what)
 	return err
 }
 

@@ -189,14 +189,12 @@ func (u Update) provision(ctx context.Context, operate stackstate.Operate, d dep
 	}()
 	begin := sync.OnceFunc(func() { close(begun) })
 	summary, err := operate(ctx, func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
-		summary, err := u.op(ctx, func(e engine.Event) {
+		return u.op.ContinuedBy(again(u.losses))(ctx, func(e engine.Event) {
 			if u.isNew && resources.BeginsMachine(e, api.RoleMain) {
 				begin()
 			}
 			each(e)
 		})
-		summary.Op = again(u.losses)
-		return summary, err
 	}, "Bringing up stack "+d.Spec.Stack, "Brought up stack "+d.Spec.Stack)
 	stop()
 	<-done

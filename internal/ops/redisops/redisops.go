@@ -19,7 +19,7 @@ import (
 // ServerUser is the user of every Redis server, so that clients can log in with the password alone.
 const ServerUser = "default"
 
-// Change is Servers.CreateRedis or Servers.UpdateRedis.
+// Change is ops.Servers.CreateRedis or ops.Servers.UpdateRedis.
 type Change func(ops.Servers, context.Context, api.RedisServerRequest) (api.RedisServerStatus, error)
 
 // Apply creates or updates a Redis server. It waits until the server and its replicas run as requested, and the server answers

@@ -33,6 +33,15 @@ const KeyOutput = "adminKey"
 // Operation is a run of the engine that changes something.
 type Operation func(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 
+// ContinuedBy returns an operation whose errors name this command as the way to continue.
+func (op Operation) ContinuedBy(command string) Operation {
+	return func(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
+		summary, err := op(ctx, each)
+		summary.Op = command
+		return summary, err
+	}
+}
+
 // Operate runs an operation as a step that users see. title and done name the step while it runs and afterwards.
 type Operate func(ctx context.Context, op Operation, title, done string) (engine.Summary, error)
 

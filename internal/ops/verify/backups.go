@@ -61,10 +61,8 @@ func (t Trial) awaitSnapshot(ctx context.Context) error {
 			return err
 		}
 		t.Stack.Show.Wait("the first snapshot")
-		select {
-		case <-ctx.Done():
+		if !t.Stack.Pause(ctx, time.Second) {
 			return errors.New("the controllers have not stored a snapshot yet")
-		case <-t.Stack.After(time.Second):
 		}
 	}
 }

@@ -45,7 +45,7 @@ func bootMachine(t *testing.T, suite string) machine {
 	return m
 }
 
-// exec is an ops.Exec.
+// exec is a volumes.Exec.
 func (m machine) exec(ctx context.Context, _ string, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
 	cmd := exec.CommandContext(ctx, "docker", append([]string{"exec", "--interactive", string(m)}, argv...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errs

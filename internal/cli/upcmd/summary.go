@@ -1,0 +1,117 @@
+package upcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/api/facts"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/ops"
+	"devctl/internal/ops/compose"
+	"devctl/internal/ops/deploy"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
+	"devctl/stacks"
+)
+
+// publishAndWrite lets this machine's programs reach a stack, and prints its addresses.
+func publishAndWrite(ctx context.Context, d *session.Session, spec *stacks.Spec, now provision.Running) error {
+	unreachable := d.PublishAll(ctx, spec, now.Outputs, now.Status)
+	ops.MarkOutdated(&now.Status, now.Outputs.Configs)
+	if err := writeUp(d.Streams.Out, d, spec, now.Outputs, now.Status, now.Changed); err != nil || unreachable == nil {
+		return err
+	}
+	err := fmt.Errorf("stack %q runs, but not all of its addresses work: %w", spec.Stack, unreachable)
+	return ops.WithNext(err, "solve this, and run %s", "up")
+}
+
+// writeUp prints the result of `up`: how to reach the stack and what to try.
+func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Outputs, st api.Status, changed bool) error {
+	s := d.OutStyle()
+	head := fmt.Sprintf("Stack %s is up: %d nodes", s.Bold(st.Stack), len(st.Nodes))
+	if !changed {
+		head = fmt.Sprintf("No changes: stack %s is up, %d nodes", s.Bold(st.Stack), len(st.Nodes))
+	}
+	reach, try := output.NewGrid(), output.NewGrid()
+	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
+	head += view.IntroduceKinds(d, spec, out, st, reach, try)
+	reach.Row("  Stats page", view.ClientURL(out.StatsURL))
+	if url := st.ConsoleURL(); url != "" {
+		reach.Row("  Console", url)
+	}
+	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
+	for _, service := range st.Services {
+		for _, address := range urls(out.Endpoint.Address, service, own) {
+			reach.Row("  "+service.Name, address)
+		}
+	}
+	lines := append([]string{head + "."}, reach.Lines()...)
+	lines = append(lines, beforeBrowsing(d, spec, out, st)...)
+	if records := deploy.MissingRecords(out); len(records) > 0 {
+		lines = append(lines, "", s.Warn("The stack has no DNS records for these hosts. Create them, unless they exist:"), "  "+strings.Join(records, "\n  "))
+	}
+	if names := ops.Outdated(st.Nodes); len(names) > 0 {
+		lines = append(lines, "", s.Warn(ops.OutdatedText(names)+"."))
+		for _, line := range renewal(d, spec.Provider, st.Nodes) {
+			lines = append(lines, "  "+line)
+		}
+	}
+	if names := stackstate.Displaced(spec, st.Nodes); len(names) > 0 {
+		lines = append(lines, "", s.Warn(fmt.Sprintf("%s in a zone that the spec no longer lists: %s.", ops.Count(len(names), "node is", "nodes are"), strings.Join(names, ", "))),
+			fmt.Sprintf("  %s moves one; continue with the next when %s says healthy", d.Command("up --allow-replace "+names[0]), d.Command("status")))
+	}
+	lines = append(lines, "", "Try:")
+	return output.WriteLines(w, append(lines, try.Lines()...))
+}
+
+// urls returns where clients reach a service. Addresses that a browser can probably open have a scheme.
+func urls(endpoint string, s api.ServiceStatus, all []compose.Service) []string {
+	tls := slices.ContainsFunc(all, func(c compose.Service) bool { return c.Name == s.Name && c.Certificate != "" })
+	addresses := view.Published(endpoint, s)
+	for _, p := range s.Ports {
+		web := p.HTTP || slices.Contains(api.WebPorts, p.Target) || p.Published == 80
+		switch i := slices.Index(addresses, view.ClientAddress(endpoint, p.Published)); {
+		case i < 0:
+		case web && tls, p.Target == 443, p.Target == 8443:
+			addresses[i] = "https://" + addresses[i]
+		case web:
+			addresses[i] = "http://" + addresses[i]
+		}
+	}
+	return addresses
+}
+
+// renewal says how to replace outdated nodes, one line for each way.
+func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []string {
+	var workers, slots []string
+	for _, n := range nodes {
+		switch {
+		case !n.Outdated:
+		case n.Role == api.RoleWorker:
+			workers = append(workers, n.Name)
+		default:
+			slots = append(slots, n.Name)
+		}
+	}
+	var lines []string
+	switch cloud := facts.Of(provider); {
+	case api.Platform(provider).Cloud():
+		if len(workers) > 0 {
+			lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
+		}
+		if len(slots) > 0 {
+			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
+		}
+	default:
+		if all := append(slots, workers...); len(all) > 0 {
+			lines = append(lines, d.Command("up")+" replaces them one by one")
+		}
+	}
+	return lines
+}
