@@ -47,7 +47,12 @@ var reach = []struct{ from, never, why string }{
 	{"components/local", "devctl/internal/clouds/localcloud/...", "resources only describe a stack; the engine calls the provider, which creates it"},
 	{"internal/ops", "devctl/internal/cli/...", "a web page or a test can call it, without a terminal"},
 	{"internal/ops/offline", "devctl/internal/cli/...", "a web page or a test can call it, without a terminal"},
-	{"internal/ops", "devctl/internal/clouds/localcloud/...", "its callers give it machines, so tests need no Docker"},
+	{"internal/ops/provision", "devctl/internal/clouds/localcloud/...", "its callers give it machines, so tests need no Docker"},
+	{"internal/ops/etcdrestore", "devctl/internal/clouds/localcloud/...", "its callers give it machines, so tests need no Docker"},
+	{"internal/ops", "devctl/internal/ops/...", "it is the base of all operations"},
+	{"internal/ops/deploy", "devctl/internal/engine", "a deployment changes no machine"},
+	{"internal/ops/rollout", "devctl/internal/ops/compose", "a rollback or a restart needs no files"},
+	{"internal/ops/provision", "devctl/internal/ops/backups", "its callers give it a recovery"},
 	{"internal/engine", "devctl/stacks", "the engine runs any program"},
 	{"internal/engine", "devctl/internal/clouds/localcloud/...", "the engine runs over any provider"},
 	{"ignition", "devctl/stacks", "arrows point from the spec to what is rendered"},
@@ -87,7 +92,11 @@ var only = []struct {
 	{"go.etcd.io/...", []string{"internal/etcd/discovery/...", "internal/agent", "internal/controller/...", "internal/etcd/bridge", "internal/etcd/etcdmember", "internal/etcd/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
 	{"github.com/coreos/butane/...", []string{"ignition"}, "one place knows Butane"},
 	{"devctl/internal/cli/...", []string{"internal/cli/...", "cmd/devctl"}, "the command line is the top"},
-	{"devctl/internal/engine", []string{"internal/cli/...", "internal/ops", "internal/ops/offline", "internal/ops/resources", "internal/ops/host"}, "only commands start runs, or read their events"},
+	{"devctl/internal/engine", []string{
+		"internal/cli/...", "internal/ops/offline", "internal/ops/resources", "internal/ops/host", "internal/ops/provision",
+		"internal/ops/guard", "internal/ops/leftovers", "internal/ops/stackstate", "internal/ops/secrets",
+		"internal/ops/backups", "internal/ops/etcdrestore",
+	}, "only commands start runs, or read their events"},
 	{"devctl/internal/daemon", []string{"cmd/devctld"}, "the daemon's main is the top"},
 }
 

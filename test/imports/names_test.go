@@ -23,10 +23,11 @@ var names = []struct {
 			"internal/kinds/redis/redisservers", "internal/kinds/redis/redisbackups", "internal/kinds/redis/redishost", "internal/kinds/services/routes", "internal/kinds/capacity",
 			"internal/kinds/web/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
 			// The wire types, operations, commands and output of kinds.
-			"internal/console/console.go", "api/rediscluster.go", "api/redisservers.go", "internal/ops/redis.go", "internal/ops/backup.go",
+			"internal/console/console.go", "api/rediscluster.go", "api/redisservers.go", "internal/ops/redisops", "internal/ops/controllers.go",
+			"internal/ops/deploy/products.go", "internal/ops/machines/redis.go", "internal/ops/provision/redis.go", "internal/ops/rollout/redis.go",
 			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
 			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go", "internal/ops/verify/redis.go",
-			"internal/backup/part.go", "internal/ops/redisbackups.go", "internal/cli/view/backups.go", "internal/cli/backupcmd/restore.go",
+			"internal/backup/part.go", "internal/ops/backups/redis.go", "internal/cli/view/backups.go", "internal/cli/backupcmd/restore.go",
 			"internal/ops/backupcheck/redis.go", "internal/ops/compose/redis.go", "api/redisengine.go", "internal/kinds/redis/valkey", "internal/proxy/gateway", "internal/cli/session/gateway.go",
 			"internal/redis/bench", "internal/kinds/watch/alarms", "internal/kinds/watch/chaos/holdings.go", "internal/ops/drill/redis.go",
 		},
