@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 )
 
@@ -152,11 +153,9 @@ func (s *Spec) slots(role api.Role, size int) []api.Identity {
 
 // Mains returns the main nodes in slot order.
 func (s *Spec) Mains() []api.Peer {
-	var peers []api.Peer
-	for _, id := range s.Group(api.RoleMain) {
-		peers = append(peers, api.Peer{Name: id.Name, Address: id.Address})
-	}
-	return peers
+	return lists.Map(s.Group(api.RoleMain), func(id api.Identity) api.Peer {
+		return api.Peer{Name: id.Name, Address: id.Address}
+	})
 }
 
 // EndpointName returns the DNS name of the endpoint, or "" if the stack creates none.

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 )
@@ -24,11 +25,8 @@ func (s *Spec) ownFields() map[string]any {
 }
 
 // kindKeys returns the keys that the kinds of services declare.
-func kindKeys() (out []key) {
-	for _, one := range kinds.Settings() {
-		out = append(out, keyOf(one))
-	}
-	return out
+func kindKeys() []key {
+	return lists.Map(kinds.Settings(), keyOf)
 }
 
 func keyOf(one kind.Setting) key {

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 )
 
@@ -22,10 +23,7 @@ func (p PortCIDRs) keys() []string { return slices.Sorted(maps.Keys(p)) }
 
 // String returns the mapping as one line of YAML.
 func (p PortCIDRs) String() string {
-	var items []string
-	for _, key := range p.keys() {
-		items = append(items, key+": ["+strings.Join(p[key], ", ")+"]")
-	}
+	items := lists.Map(p.keys(), func(key string) string { return key + ": [" + strings.Join(p[key], ", ") + "]" })
 	return "{" + strings.Join(items, ", ") + "}"
 }
 

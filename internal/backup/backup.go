@@ -5,6 +5,7 @@ package backup
 import (
 	"bufio"
 	"compress/gzip"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -133,6 +134,18 @@ func Begun(name string) (time.Time, error) {
 
 // FileName returns the name of a file in the folder of its backup, whatever it contains. Files are counted from 0.
 func FileName(number int) string { return fmt.Sprintf("shard-%d.rdb", number+1) }
+
+// Origin is the part of the controllers' API that gives out the parts of a backup.
+type Origin interface {
+	Status(ctx context.Context) (api.Status, error)
+	BackupKey(ctx context.Context) (string, error)
+	BackupSecrets(ctx context.Context) (*api.SealedSecrets, error)
+	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
+	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
+	Archive(ctx context.Context, name string) (io.ReadCloser, error)
+	PostgresBase(ctx context.Context, server string) (io.ReadCloser, error)
+	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
+}
 
 // ParseInfo reads a description.
 func ParseInfo(text []byte) (Info, error) {

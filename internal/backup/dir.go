@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/version"
 )
 
@@ -144,11 +143,7 @@ func (d Dir) Finish(_ context.Context, i Info) error {
 			return fmt.Errorf("finish backup %s: %w", i.Name, err)
 		}
 	}
-	text, err := json.Marshal(i)
-	if err != nil {
-		return fmt.Errorf("describe backup %s: %w", i.Name, err)
-	}
-	if err := atomicfile.Write(d.info(i.Name), text, 0o600); err != nil {
+	if err := jsonfile.Write(d.info(i.Name), i); err != nil {
 		return fmt.Errorf("describe backup %s: %w", i.Name, err)
 	}
 	return nil

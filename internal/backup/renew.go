@@ -26,7 +26,7 @@ func Renew(ctx context.Context, place Place, name string, parts []Part) (Info, e
 	}
 	d.Secrets, d.Missing = old.Secrets, maps.Clone(old.Missing)
 	for _, p := range old.Parts() {
-		if !slices.Contains(parts, p) || p.Kind == PostgresPart {
+		if !slices.Contains(parts, p) || p.Kind.Continuous() {
 			d.MissPart(p, errors.New("this backup only preserves other parts of "+name))
 		} else if err := d.copyPart(ctx, old, p); err != nil {
 			return Info{}, fmt.Errorf("copy the %s from backup %s: %w", p, name, err)

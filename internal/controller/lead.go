@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/wake"
 	"devctl/internal/controller/events"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/heartbeats"
@@ -28,8 +29,8 @@ import (
 type leader struct {
 	*store.Term
 	con     *controller
-	wake    chan struct{} // holds one value when something changed
-	hurried time.Time     // when a keeper last asked for short pauses
+	wake    wake.Signal // holds one value when something changed
+	hurried time.Time   // when a keeper last asked for short pauses
 
 	// These parts remember something during a term.
 	monitor   *heartbeats.Monitor
@@ -66,7 +67,7 @@ func (c *controller) lead(ctx context.Context, term discovery.Term) error {
 
 	t := &store.Term{Store: c.Store, Elected: term.Holds, Lease: term.Lease}
 	l := &leader{
-		Term: t, con: c, wake: make(chan struct{}, 1), monitor: heartbeats.NewMonitor(time.Now()),
+		Term: t, con: c, wake: wake.New(), monitor: heartbeats.NewMonitor(time.Now()),
 		judge: &rollout.Judge{Term: t}, teller: &events.Teller{Term: t}, spares: scaling.NewSpareKeeper(t),
 		scaler:    &scaling.Scaler{Term: t, Workers: c.config.Workers, Usage: c.agents.Usage},
 		snapshots: &snapshots.Taker{Term: t, Places: c.places},

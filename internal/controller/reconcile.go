@@ -159,10 +159,7 @@ func (l *leader) watchPrefix(ctx context.Context, prefix string) error {
 				}
 			}
 			if resp.Created || slices.ContainsFunc(resp.Events, func(e *clientv3.Event) bool { return heartbeats.Matters(beats, e) }) {
-				select {
-				case l.wake <- struct{}{}:
-				default:
-				}
+				l.wake.Send()
 			}
 		}
 		if err := backoff.Sleep(ctx, unsettled); err != nil {

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
@@ -69,9 +70,6 @@ func (l *leader) keepPasswords(ctx context.Context, s *state.State) ([]api.Event
 		return nil, nil // the next pass continues
 	}
 	s.Passwords = left
-	var news []api.Event
-	for _, message := range told {
-		news = append(news, api.Event{Level: kind.Info, Message: message})
-	}
+	news := lists.Map(told, func(message string) api.Event { return api.Event{Level: kind.Info, Message: message} })
 	return news, nil
 }

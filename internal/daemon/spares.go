@@ -2,12 +2,11 @@ package daemon
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 )
 
 // sparesFile is the path of the file that the supervisor of a local stack reads.
@@ -20,6 +19,5 @@ func (f sparesFile) Set(_ context.Context, on map[string]bool) error {
 	if err := os.MkdirAll(filepath.Dir(string(f)), 0o700); err != nil {
 		return fmt.Errorf("tell the supervisor which spare nodes run: %w", err)
 	}
-	text, _ := json.Marshal(on) // encoding this type cannot fail
-	return atomicfile.Write(string(f), text, 0o600)
+	return jsonfile.Write(string(f), on)
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
+
+	"devctl/internal/base/lists"
 )
 
 // diff returns how a step changes the inputs of its resource.
@@ -219,10 +221,7 @@ func canonical(v any) string {
 
 // keysOf returns the names in both maps, sorted.
 func keysOf(a, b map[string]any) []string {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, internal) })
-	slices.Sort(names)
-	return slices.Compact(names)
+	return slices.DeleteFunc(lists.Keys(a, b), func(name string) bool { return strings.HasPrefix(name, internal) })
 }
 
 // compare returns the top-level differences.

@@ -1,14 +1,13 @@
 package engine
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/version"
 )
 
@@ -40,10 +39,7 @@ func (s *Stack) markSecretsFormat() error {
 func (s *Stack) checkSecretsFormat() error {
 	var found int
 	file := s.secretsFormatFile()
-	data, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(data, &found)
-	}
+	err := jsonfile.Read(file, &found)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the format of the imported secrets from %s: %w", file, err)
 	}

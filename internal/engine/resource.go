@@ -3,13 +3,13 @@ package engine
 import (
 	"encoding/json"
 	"errors"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 
 	"devctl/components"
+	"devctl/internal/base/jsonfile"
 )
 
 // stateResource is a resource as Pulumi stores it.
@@ -34,10 +34,7 @@ func (b files) resources(stack string) ([]stateResource, error) {
 			Latest struct{ Resources []stateResource }
 		}
 	}
-	data, err := os.ReadFile(b.checkpoint(stack))
-	if err == nil {
-		err = json.Unmarshal(data, &file)
-	}
+	err := jsonfile.Read(b.checkpoint(stack), &file)
 	return file.Checkpoint.Latest.Resources, err
 }
 

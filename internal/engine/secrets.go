@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 )
 
 // SetSecret saves a value in the stack's configuration, encrypted by the stack's secrets provider. The key is a key of
@@ -133,12 +134,9 @@ func (s *Stack) secretTimesFile() string {
 
 func (s *Stack) secretTimes() (map[string]time.Time, error) {
 	times := map[string]time.Time{}
-	data, err := os.ReadFile(s.secretTimesFile())
+	err := jsonfile.Read(s.secretTimesFile(), &times)
 	if errors.Is(err, fs.ErrNotExist) {
 		return times, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &times)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read when secrets of stack %q were set: %w", s.options.Stack, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/backup"
 	"devctl/internal/image/bundle"
 )
 
@@ -52,21 +53,15 @@ type Deployer interface {
 
 // BackupAPI is the part of the API that saves and restores data.
 type BackupAPI interface {
+	backup.Origin
 	Backup(ctx context.Context) (api.BackupTask, error)
-	BackupKey(ctx context.Context) (string, error)
-	BackupSecrets(ctx context.Context) (*api.SealedSecrets, error)
 	Restore(ctx context.Context, req api.RestoreRequest) (api.BackupTask, error)
 	Snapshot(ctx context.Context, w io.Writer) (revision int64, err error)
-	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
 	Keys(ctx context.Context, req api.KeysRequest, open func() (io.ReadCloser, error)) error
-	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
 	RestoreServer(ctx context.Context, backup string, s api.SavedServer, open func() (io.ReadCloser, error)) error
-	Archive(ctx context.Context, name string) (io.ReadCloser, error)
 	RestoreArchive(ctx context.Context, backup, name string, open func() (io.ReadCloser, error)) error
-	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
 	PostgresRanges(ctx context.Context, server string) ([]api.PostgresRange, error)
 	MarkPostgres(ctx context.Context, server string) (time.Time, error)
-	PostgresBase(ctx context.Context, server string) (io.ReadCloser, error)
 	RestorePostgres(ctx context.Context, open func() (io.ReadCloser, error)) error
 }
 

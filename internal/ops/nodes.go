@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/stacks"
 )
@@ -27,11 +28,7 @@ func CheckNode(stack, name string, nodes []string) error {
 
 // NodeOf returns the node with that name, if it sends heartbeats.
 func NodeOf(st api.Status, name string) (api.NodeStatus, bool) {
-	i := slices.IndexFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
-	if i < 0 {
-		return api.NodeStatus{}, false
-	}
-	return st.Nodes[i], true
+	return lists.Find(st.Nodes, func(n api.NodeStatus) bool { return n.Name == name })
 }
 
 // MarkOutdated marks nodes whose configuration differs from the one in the outputs for their role. If one of the two is

@@ -1,7 +1,11 @@
-// Package lists has the three loops that package slices lacks. None changes its input, and an empty result is nil.
+// Package lists has the loops that package slices lacks. None changes its input, and an empty result is nil.
 package lists
 
-import "slices"
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
 
 // Map returns what convert makes of each item.
 func Map[T, U any](items []T, convert func(T) U) (out []U) {
@@ -27,4 +31,11 @@ func Find[T any](items []T, matches func(T) bool) (item T, found bool) {
 		return items[i], true
 	}
 	return item, false
+}
+
+// Keys returns the keys that either map has, sorted.
+func Keys[K cmp.Ordered, V any](a, b map[K]V) []K {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(all)
+	return slices.Compact(all)
 }

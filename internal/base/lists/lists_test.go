@@ -14,6 +14,9 @@ func TestLists(t *testing.T) {
 	if Filter([]int{1}, even) != nil || Map([]int{}, even) != nil {
 		t.Error("an empty result is not nil, which changes its JSON")
 	}
+	if got := Keys(map[int]bool{3: true, 1: true}, map[int]bool{2: false, 3: false}); !slices.Equal(got, items[:3]) {
+		t.Errorf("Keys returned %v", got)
+	}
 	if got, found := Find(items, even); got != 2 || !found {
 		t.Errorf("Find returned %d, %v", got, found)
 	}

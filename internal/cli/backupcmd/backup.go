@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/backup"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -116,7 +117,7 @@ func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 	g := output.NewGrid(header...)
 	for _, b := range all {
 		contents := view.Contents(b.Keys, len(b.Volumes), len(b.Postgres))
-		row := []string{b.Name, view.Age(now.Sub(b.Time)), contents, view.KiB(b.Size), b.Where, backup.JoinParts(b.MissingParts())}
+		row := []string{b.Name, view.Age(now.Sub(b.Time)), contents, bytesize.Rounded(b.Size), b.Where, backup.JoinParts(b.MissingParts())}
 		g.Row(row[:len(header)]...)
 	}
 	return g

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/bytesize"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
-	"devctl/internal/cli/view"
 	"devctl/internal/ops/etcdrestore"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
@@ -95,7 +95,7 @@ func runSnapshotList(ctx context.Context, d *session.Session, format output.Form
 	}
 	g := output.NewGrid("NAME", "AGE", "SIZE", "REVISION", "SHA256", "WHERE")
 	for _, s := range all {
-		g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), view.KiB(s.Size), fmt.Sprint(s.Revision), fmt.Sprintf("%.12s", s.SHA256), s.Where)
+		g.Row(s.Name, d.Now().Sub(s.Time).Round(time.Second).String(), bytesize.Rounded(s.Size), fmt.Sprint(s.Revision), fmt.Sprintf("%.12s", s.SHA256), s.Where)
 	}
 	return d.WriteList(format, all, g, "There is no snapshot of stack %s.", spec.Stack)
 }

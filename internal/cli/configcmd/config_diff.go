@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/stacks"
@@ -107,12 +108,9 @@ func completeTwoStacks(d *session.Session) cobra.CompletionFunc {
 	all := session.CompleteStacks(d)
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		offers, directive := all(cmd, args, toComplete)
-		var rest []string
-		for _, offer := range offers {
-			if len(args) < 2 && (len(args) == 0 || offer != args[0]) {
-				rest = append(rest, offer)
-			}
-		}
+		rest := lists.Filter(offers, func(offer cobra.Completion) bool {
+			return len(args) < 2 && (len(args) == 0 || offer != args[0])
+		})
 		return rest, directive
 	}
 }

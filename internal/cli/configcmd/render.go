@@ -17,6 +17,7 @@ import (
 	"devctl/ignition"
 	"devctl/images"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
@@ -254,11 +255,7 @@ func Assignments(spec *stacks.Spec, refs api.ServiceImages, services ...api.Serv
 	spec.AddServices(&deployment, services)
 	deployment.Nodes = append(deployment.Nodes, anyWorker(spec)...)
 	deployment.Endpoint.Address = cmp.Or(deployment.Endpoint.Address, "<endpoint>")
-	var all []api.Assignment
-	for _, op := range plan.Assignments(deployment, nil) {
-		all = append(all, op.Assignment)
-	}
-	return all
+	return lists.Map(plan.Assignments(deployment, nil), func(op plan.Operation) api.Assignment { return op.Assignment })
 }
 
 func indentJSON(data []byte) string {
@@ -322,9 +319,5 @@ func (r *roleFlag) Set(name string) error {
 }
 
 func roleNames() []string {
-	var names []string
-	for _, role := range api.Roles() {
-		names = append(names, string(role))
-	}
-	return names
+	return lists.Map(api.Roles(), func(role api.Role) string { return string(role) })
 }

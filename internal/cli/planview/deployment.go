@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition/diff"
+	"devctl/internal/base/lists"
 	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/resources"
 	"devctl/units"
@@ -137,17 +138,11 @@ func (g Group) starting() (words string, others []Config) {
 			others = append(others, c)
 			continue
 		}
-		var names []string
-		for _, p := range c.Parts {
-			names = append(names, strings.TrimSuffix(p.Name, ".service"))
-		}
+		names := lists.Map(c.Parts, func(p Part) string { return strings.TrimSuffix(p.Name, ".service") })
 		starts = append(starts, [2]string{names[0], strings.Join(names, ", ") + " on " + strings.Join(c.Nodes, ", ")})
 	}
 	slices.SortStableFunc(starts, func(a, b [2]string) int { return resources.ByNumber(a[0], b[0]) })
-	var all []string
-	for _, s := range starts {
-		all = append(all, s[1])
-	}
+	all := lists.Map(starts, func(s [2]string) string { return s[1] })
 	return strings.Join(all, "; "), others
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -116,12 +117,12 @@ func localMachines(e engine.Event) []Machines {
 	not := func(list []string) func(string) bool {
 		return func(name string) bool { return !slices.Contains(list, name) }
 	}
-	create := Machines{Action: ActionCreate, Nodes: filter(after, not(before)), Order: together, By: byDevctl}
+	create := Machines{Action: ActionCreate, Nodes: lists.Filter(after, not(before)), Order: together, By: byDevctl}
 	if role == api.RoleMain {
 		create.Order = oneByOne // etcd adds one member at a time
 	}
-	remove := Machines{Action: ActionRemove, Nodes: filter(before, not(after)), Order: oneByOne, By: byDevctl}
-	stay := filter(after, func(name string) bool { return slices.Contains(before, name) })
+	remove := Machines{Action: ActionRemove, Nodes: lists.Filter(before, not(after)), Order: oneByOne, By: byDevctl}
+	stay := lists.Filter(after, func(name string) bool { return slices.Contains(before, name) })
 	replace := Machines{Action: ActionReplace, Order: oneByOne, By: byDevctl, Why: reasons(e.Diff, replacingLocal, false)}
 	if len(replace.Why) > 0 {
 		replace.Nodes = stay
@@ -130,7 +131,7 @@ func localMachines(e engine.Event) []Machines {
 	}
 	again := Machines{Action: ActionCreate, Order: create.Order, By: byDevctl, Why: []string{"it is missing or does not work"}}
 	if there, known := e.OldOutputs["machines"].(map[string]any); known && len(replace.Nodes) == 0 {
-		again.Nodes = filter(stay, func(name string) bool { return there[name] == nil })
+		again.Nodes = lists.Filter(stay, func(name string) bool { return there[name] == nil })
 	}
 	return some(create, again, replace, remove)
 }
@@ -151,7 +152,7 @@ func movedNodes(e engine.Event) []string {
 		return all
 	}
 	before, after := where(e.Old), where(e.New)
-	return filter(resources.Nodes(e.New["nodes"]), func(name string) bool { return before[name] != "" && before[name] != after[name] })
+	return lists.Filter(resources.Nodes(e.New["nodes"]), func(name string) bool { return before[name] != "" && before[name] != after[name] })
 }
 
 // replacingTemplate describes the parts of a launch template or a droplet.
@@ -342,17 +343,7 @@ func reasons(diff []engine.PropertyChange, words map[string]string, replacing bo
 
 // some returns the actions that affect any machines.
 func some(fates ...Machines) []Machines {
-	return filter(fates, func(m Machines) bool { return len(m.Nodes) > 0 })
-}
-
-func filter[T any](items []T, keep func(T) bool) []T {
-	var kept []T
-	for _, item := range items {
-		if keep(item) {
-			kept = append(kept, item)
-		}
-	}
-	return kept
+	return lists.Filter(fates, func(m Machines) bool { return len(m.Nodes) > 0 })
 }
 
 // settledBy reports whether another action makes this one unnecessary, because it creates the machines or replaces all

@@ -6,7 +6,9 @@ import (
 	"unicode/utf8"
 
 	"devctl/ignition/diff"
+	"devctl/internal/base/lists"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 )
 
 // maxMarkdown is the maximum number of characters in a comment. GitHub allows 65,536, GitLab a million.
@@ -51,7 +53,7 @@ func (p Plan) Markdown(command string) string {
 	}
 	if cutSections > 0 {
 		fmt.Fprintf(&b, "\n> [!WARNING]\n> This comment is cut: %s of %s do not fit. `%s` shows all of it.\n",
-			number(cutLines, "line", "lines"), number(cutSections, "section", "sections"), command)
+			ops.Count(cutLines, "line", "lines"), ops.Count(cutSections, "section", "sections"), command)
 	}
 	return b.String()
 }
@@ -103,10 +105,7 @@ func (g Group) resourceWords() string {
 }
 
 func (g Group) machineWords() string {
-	var parts []string
-	for _, m := range g.Machines {
-		parts = append(parts, m.title())
-	}
+	parts := lists.Map(g.Machines, Machines.title)
 	return strings.Join(parts, "; ")
 }
 

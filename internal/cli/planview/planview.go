@@ -19,6 +19,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/price"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/internal/ops/guard"
 	"devctl/internal/ops/resources"
 )
@@ -229,11 +230,11 @@ func (p Plan) Line() string {
 	case len(parts) == 0 && same == 0:
 		return fmt.Sprintf("Stack %s: the deployment changes.", p.Stack)
 	case p.Empty() && p.waiting() > 0:
-		return fmt.Sprintf("Stack %s: up changes nothing, and %s for a replacement.", p.Stack, number(p.waiting(), "node waits", "nodes wait"))
+		return fmt.Sprintf("Stack %s: up changes nothing, and %s for a replacement.", p.Stack, ops.Count(p.waiting(), "node waits", "nodes wait"))
 	case p.Empty():
-		return fmt.Sprintf("No changes: all %s of stack %s match the spec.", number(same, "resource", "resources"), p.Stack)
+		return fmt.Sprintf("No changes: all %s of stack %s match the spec.", ops.Count(same, "resource", "resources"), p.Stack)
 	case len(parts) == 0:
-		return fmt.Sprintf("Stack %s: only the deployment changes, %s unchanged.", p.Stack, number(same, "resource", "resources"))
+		return fmt.Sprintf("Stack %s: only the deployment changes, %s unchanged.", p.Stack, ops.Count(same, "resource", "resources"))
 	}
 	if same > 0 {
 		parts = append(parts, fmt.Sprintf("%d unchanged", same))
@@ -279,11 +280,4 @@ func (p *Plan) mask(m masker) {
 			}
 		}
 	}
-}
-
-func number(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/clouds/price"
 )
@@ -38,7 +39,7 @@ func (p Plan) priceMarkdown() string {
 }
 
 func changedItems(e *price.Estimate) []price.Line {
-	return filter(e.Items, func(l price.Line) bool { return l.Before != l.After })
+	return lists.Filter(e.Items, func(l price.Line) bool { return l.Before != l.After })
 }
 
 func priceTotal(e *price.Estimate) string {

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition/diff"
+	"devctl/internal/base/lists"
 	"devctl/internal/engine"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/ops/resources"
@@ -73,7 +74,7 @@ func (d *Deployment) knowsServices() bool {
 
 // ofServer compares the Redis servers of a service.
 func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
-	copies := filter(before, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: s.Server}.Service() })
+	copies := lists.Filter(before, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: s.Server}.Service() })
 	switch {
 	case old.Server == "" || old.Server == s.Server:
 	case s.Server == "":

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/stacks"
 )
 
@@ -87,7 +88,7 @@ func admitted(auth api.Auth) []string {
 }
 
 func without(all, others []string) []string {
-	return filter(all, func(item string) bool { return !slices.Contains(others, item) })
+	return lists.Filter(all, func(item string) bool { return !slices.Contains(others, item) })
 }
 
 // ofDatabase compares the databases of a service. existing are those of the stack, as SERVER/DATABASE.

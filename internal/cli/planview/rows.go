@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 	"devctl/internal/ops/resources"
 )
 
@@ -62,11 +64,11 @@ func (p Plan) rows(g Group) []row {
 func summed(op engine.Op, all []Change, machines bool) []row {
 	var rows []row
 	var parts []string
-	rules := filter(all, func(c Change) bool { return c.brief() != "" })
+	rules := lists.Filter(all, func(c Change) bool { return c.brief() != "" })
 	for len(all) > 0 {
-		same := filter(all, func(c Change) bool { return c.Type == all[0].Type })
+		same := lists.Filter(all, func(c Change) bool { return c.Type == all[0].Type })
 		first := all[0]
-		all = filter(all, func(c Change) bool { return c.Type != first.Type })
+		all = lists.Filter(all, func(c Change) bool { return c.Type != first.Type })
 		switch {
 		case resources.TypeOf(first.Type).Part == driver.PartLocalNodes && machines:
 		case first.brief() != "" && len(rules) <= maxRules:
@@ -74,11 +76,11 @@ func summed(op engine.Op, all []Change, machines bool) []row {
 				rows = append(rows, row{op, string(op) + " " + c.ruleNoun() + ": " + c.brief(), nil})
 			}
 		case resources.TypeOf(first.Type).Part == driver.PartDisk && first.extent != "":
-			parts = append(parts, number(len(same), "disk", "disks")+" of "+first.extent)
+			parts = append(parts, ops.Count(len(same), "disk", "disks")+" of "+first.extent)
 		case len(same) <= maxNamed:
 			parts = append(parts, named(same))
 		default:
-			parts = append(parts, number(len(same), resources.TypeOf(first.Type).One, resources.TypeOf(first.Type).Many))
+			parts = append(parts, ops.Count(len(same), resources.TypeOf(first.Type).One, resources.TypeOf(first.Type).Many))
 		}
 	}
 	if len(parts) > 0 {
@@ -96,10 +98,7 @@ func named(all []Change) string {
 	if len(all) == 1 {
 		return strings.TrimSpace(resources.Noun(all[0].Type, all[0].Name) + " " + all[0].extent)
 	}
-	var names []string
-	for _, c := range all {
-		names = append(names, c.Name)
-	}
+	names := lists.Map(all, func(c Change) string { return c.Name })
 	slices.SortFunc(names, resources.ByNumber)
 	return resources.TypeOf(all[0].Type).Many + " " + strings.Join(names, ", ")
 }

@@ -2,11 +2,11 @@ package planview
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/engine"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -110,9 +110,7 @@ func (d *Deployment) values() (before, after stacks.Values) {
 
 // specChanges returns the keys that differ. A mapping that is removed stands for its keys.
 func specChanges(before, after stacks.Values) (all []KeyChange) {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
-	slices.Sort(keys)
-	for _, key := range slices.Compact(keys) {
+	for _, key := range lists.Keys(before, after) {
 		within := func(c KeyChange) bool { return c.New == "" && strings.HasPrefix(key, c.Key+".") }
 		if before[key] != after[key] && !slices.ContainsFunc(all, within) {
 			all = append(all, KeyChange{key, before[key], after[key]})

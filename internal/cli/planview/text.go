@@ -1,12 +1,14 @@
 package planview
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"devctl/ignition/diff"
 	"devctl/internal/cli/output"
 	"devctl/internal/engine"
+	"devctl/internal/ops"
 )
 
 // columns is the maximum width of sentences. Lines of files are not wrapped.
@@ -74,7 +76,7 @@ func (p Plan) Lines(s output.Style) []string {
 		lines = append(lines, wrap("", "Compared with the spec in "+p.Against+".")...)
 	}
 	if len(p.Risks) > 0 { // the top may have left the screen
-		lines = append(lines, s.Bad("! ")+number(len(p.Risks), "change costs", "changes cost")+" data or protection: see the top.")
+		lines = append(lines, s.Bad("! ")+ops.Count(len(p.Risks), "change costs", "changes cost")+" data or protection: see the top.")
 	}
 	if caveat := p.caveat(); caveat != "" {
 		lines = append(lines, wrap("", caveat)...)
@@ -170,12 +172,7 @@ func (p Part) attributes() []string {
 	return lines
 }
 
-func orNone(value string) string {
-	if value == "" {
-		return "(none)"
-	}
-	return value
-}
+func orNone(value string) string { return cmp.Or(value, "(none)") }
 
 // content returns the useful part of the diff. It leaves out removed files and the heading of new ones.
 func (p Part) content(deployment bool) []string {

@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/sshkeys"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/textfile"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -41,10 +42,7 @@ func newAccessGrantCommand(d *session.Session) *cobra.Command {
 	var role, file string
 	var validity time.Duration
 	var keyFiles []string
-	var roles []string
-	for _, r := range api.AccessRoles() {
-		roles = append(roles, string(r))
-	}
+	roles := lists.Map(api.AccessRoles(), func(r api.AccessRole) string { return string(r) })
 	cmd := &cobra.Command{
 		Use:   "grant NAME",
 		Short: "Write a file that lets a user use the stack",

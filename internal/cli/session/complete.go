@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
 )
@@ -37,11 +39,9 @@ func CompleteNodes(d *Session) cobra.CompletionFunc {
 		if len(args) > 0 {
 			return nil
 		}
-		var offers []string
-		for _, id := range spec.AllNodes() {
-			offers = append(offers, cobra.CompletionWithDesc(id.Name, string(id.Role)+" in zone "+id.Zone))
-		}
-		return offers
+		return lists.Map(spec.AllNodes(), func(id api.Identity) string {
+			return cobra.CompletionWithDesc(id.Name, string(id.Role)+" in zone "+id.Zone)
+		})
 	})
 }
 
@@ -114,9 +114,5 @@ fi
 `
 
 func ServiceNames(services []compose.Service) []string {
-	var names []string
-	for _, s := range services {
-		names = append(names, s.Name)
-	}
-	return names
+	return lists.Map(services, func(s compose.Service) string { return s.Name })
 }

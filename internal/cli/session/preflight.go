@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -67,10 +68,7 @@ func MissingSecrets(ctx context.Context, d *Session, spec *stacks.Spec) error {
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	var lines []string
-	for _, v := range missing {
-		lines = append(lines, fmt.Sprintf("\n%s: %s", v.Key, v.Doc))
-	}
+	lines := lists.Map(missing, func(v secrets.Secret) string { return fmt.Sprintf("\n%s: %s", v.Key, v.Doc) })
 	return fmt.Errorf("%s missing; set each with `%s`, or all with `%s`:%s", ops.Count(len(lines), "secret is", "secrets are"),
 		d.Command("secrets set KEY"), d.Command("secrets import FILE"), strings.Join(lines, ""))
 }

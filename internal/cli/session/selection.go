@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
@@ -24,12 +25,9 @@ type selections map[string]string
 // loadSelections reads the file of selections. It returns no selections if the file is missing.
 func loadSelections(home string) (selections, error) {
 	s := selections{}
-	data, err := os.ReadFile(selectionsFile(home))
+	err := jsonfile.Read(selectionsFile(home), &s)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return s, nil // if the data folder is a file, the code that needs the folder reports it
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &s)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read which stack is selected: %w; remove %s to select none", err, selectionsFile(home))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/cli/output"
 )
 
@@ -109,9 +110,5 @@ func fillText(used, size int64, style output.Style) string {
 	return text
 }
 
-func bytesText(n int64) string {
-	if n >= 1<<30 {
-		return fmt.Sprintf("%.1fGiB", float64(n)/(1<<30))
-	}
-	return fmt.Sprintf("%.0fMiB", float64(n)/(1<<20))
-}
+// bytesText returns a size as one word, so that each column has one.
+func bytesText(n int64) string { return strings.ReplaceAll(bytesize.Rounded(n), " ", "") }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -38,10 +39,7 @@ deletes them at the end, and the server also after Ctrl-C. The exit code is 1 if
 			if err != nil {
 				return err
 			}
-			var findings []host.Finding
-			for _, r := range results {
-				findings = append(findings, findingOf(r, d.Command))
-			}
+			findings := lists.Map(results, func(r verify.Result) host.Finding { return findingOf(r, d.Command) })
 			return report(d, format, findings)
 		},
 	}

@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/planview"
@@ -73,11 +74,9 @@ func completeSlots(d *session.Session) cobra.CompletionFunc {
 }
 
 func slotNames(spec *stacks.Spec) []string {
-	var names []string
-	for _, id := range slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)) {
-		names = append(names, id.Name)
-	}
-	return names
+	return lists.Map(slices.Concat(spec.Group(api.RoleMain), spec.Slots(api.RoleData)), func(id api.Identity) string {
+		return id.Name
+	})
 }
 
 func runRoll(ctx context.Context, d *session.Session, opts rollOptions) error {
@@ -279,10 +278,7 @@ func rollError(d *session.Session, cloud string, nodes []api.Identity, done int,
 }
 
 func names(nodes []api.Identity) string {
-	var all []string
-	for _, n := range nodes {
-		all = append(all, n.Name)
-	}
+	all := lists.Map(nodes, func(n api.Identity) string { return n.Name })
 	return view.OrNone(strings.Join(all, ", "))
 }
 

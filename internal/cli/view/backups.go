@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/ops"
 )
 
@@ -13,7 +14,7 @@ import (
 func BackupText(b api.BackupStatus, now time.Time) string {
 	text := "none yet"
 	if last := b.Last; last != nil {
-		contents := Contents(last.Keys, last.Volumes, last.Postgres) + ", " + KiB(last.Size)
+		contents := Contents(last.Keys, last.Volumes, last.Postgres) + ", " + bytesize.Rounded(last.Size)
 		if last.Missing > 0 {
 			contents += ", lacks " + ops.Count(last.Missing, "part", "parts")
 		}

@@ -2,7 +2,7 @@
 package view
 
 import (
-	"fmt"
+	"cmp"
 	"net"
 	"strconv"
 	"strings"
@@ -10,8 +10,6 @@ import (
 
 	"devctl/internal/ops"
 )
-
-func KiB(size int64) string { return fmt.Sprintf("%d KiB", (size+1023)/1024) }
 
 // Age formats a duration to the second, or to the minute if it is an hour or more: 42s, 5m, 2h5m.
 func Age(d time.Duration) string {
@@ -28,12 +26,7 @@ func Age(d time.Duration) string {
 
 func KeyCount(n int64) string { return ops.Count(int(n), "key", "keys") }
 
-func OrNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
-}
+func OrNone(s string) string { return cmp.Or(s, "none") }
 
 // Masked replaces secrets unless they are requested.
 const Masked = "********"

@@ -3,7 +3,6 @@ package localcloud
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +20,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/wake"
 )
 
@@ -233,12 +233,8 @@ func dueRepairs(role api.Role, steps []step, busy map[string]bool) []step {
 }
 
 func readGroup(dir string, role api.Role) (Group, error) {
-	data, err := os.ReadFile(groupFile(dir, role))
-	if err != nil {
-		return Group{}, fmt.Errorf("read the %s group: %w", role, err)
-	}
 	var g Group
-	if err := json.Unmarshal(data, &g); err != nil {
+	if err := jsonfile.Read(groupFile(dir, role), &g); err != nil {
 		return Group{}, fmt.Errorf("read the %s group: %w", role, err)
 	}
 	return g, nil

@@ -2,9 +2,10 @@
 package price
 
 import (
-	"maps"
 	"math"
 	"slices"
+
+	"devctl/internal/base/lists"
 )
 
 // Hours is the length of a month.
@@ -44,9 +45,7 @@ type Line struct {
 
 // Items returns what occurs before or after an update, sorted.
 func Items(before, after Usage) []Item {
-	all := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(item Item) bool { return before[item] == 0 && after[item] == 0 })
+	return slices.DeleteFunc(lists.Keys(before, after), func(item Item) bool { return before[item] == 0 && after[item] == 0 })
 }
 
 // Estimate returns the price before and after an update.

@@ -16,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/imagerelay"
@@ -190,10 +191,7 @@ func (h API) saveOnce(ctx context.Context, want map[string]string, keep time.Dur
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
 	keys := append(slices.Sorted(maps.Keys(want)), discovery.PasswordsKey)
-	var gets []clientv3.Op
-	for _, key := range keys {
-		gets = append(gets, clientv3.OpGet(key))
-	}
+	gets := lists.Map(keys, func(key string) clientv3.Op { return clientv3.OpGet(key) })
 	have, err := h.Etcd.Txn(ctx).Then(gets...).Commit()
 	if err != nil {
 		return false, false, fmt.Errorf("read deployment: %w", err)

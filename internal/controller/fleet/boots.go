@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/periodic"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
@@ -56,10 +58,7 @@ func checkBoots(ctx context.Context, term *store.Term, machines Machines, since 
 	if err != nil {
 		return err
 	}
-	var live []string
-	for _, n := range s.Nodes {
-		live = append(live, n.ID)
-	}
+	live := lists.Map(s.Nodes, func(n api.NodeRecord) string { return n.ID })
 	var hung string
 	// Store the decision first. If this controller fails now, the next leader makes the same pause.
 	err = store.Update(ctx, term, discovery.BootsKey, func(b *boots) error {

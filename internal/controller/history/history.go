@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -181,17 +182,10 @@ func fieldsOf(s api.Service) map[string]string {
 }
 
 // differingKeys returns the keys that have another value in each map, or that only one has, sorted.
-func differingKeys(a, b map[string]string) (out []string) {
-	for key, value := range a {
-		if other, found := b[key]; !found || other != value {
-			out = append(out, key)
-		}
-	}
-	for key := range b {
-		if _, found := a[key]; !found {
-			out = append(out, key)
-		}
-	}
-	slices.Sort(out)
-	return out
+func differingKeys(a, b map[string]string) []string {
+	return lists.Filter(lists.Keys(a, b), func(key string) bool {
+		before, had := a[key]
+		after, has := b[key]
+		return had != has || before != after
+	})
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // Limits for connections from outside that have not shown a certificate yet.
@@ -102,10 +104,5 @@ func (h *handshakes) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 func (h *handshakes) find(conn net.Conn) (stranger, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, s := range h.waiting {
-		if s.conn == conn {
-			return s, true
-		}
-	}
-	return stranger{}, false
+	return lists.Find(h.waiting, func(s stranger) bool { return s.conn == conn })
 }

@@ -83,8 +83,7 @@ type Backend struct {
 
 // Reply sends a successful response. Its result is that of the handler.
 func Reply(w http.ResponseWriter, body any) error {
-	httpbody.WriteJSON(w, http.StatusOK, body)
-	return nil
+	return httpbody.OK(w, body)
 }
 
 // Refusals returns a function that creates errors with this status, and without a hint.

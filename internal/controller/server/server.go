@@ -19,6 +19,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 	"devctl/internal/controller/listeners"
 	"devctl/internal/kinds/kind"
@@ -102,10 +103,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 	if len(routes) == 0 {
 		return &api.Error{Status: http.StatusNotFound, Message: "there is no " + r.URL.Path}
 	}
-	var methods []string
-	for _, rt := range routes {
-		methods = append(methods, rt.Method)
-	}
+	methods := lists.Map(routes, func(rt kind.Route) string { return rt.Method })
 	at := slices.Index(methods, r.Method)
 	rt := routes[max(at, 0)]
 	role := api.Admin

@@ -1,11 +1,12 @@
 package standin
 
 import (
-	"maps"
 	"slices"
 
 	p "github.com/pulumi/pulumi-go-provider"
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
+
+	"devctl/internal/base/lists"
 )
 
 // differences are the differences between the desired and the current inputs of a resource, by property path.
@@ -193,11 +194,7 @@ func (rule *field) usual(v property.Value) bool {
 }
 
 // names returns the keys of both maps, sorted.
-func names(a, b property.Map) []string {
-	all := slices.AppendSeq(slices.Collect(maps.Keys(a.AsMap())), maps.Keys(b.AsMap()))
-	slices.Sort(all)
-	return slices.Compact(all)
-}
+func names(a, b property.Map) []string { return lists.Keys(a.AsMap(), b.AsMap()) }
 
 // same reports whether two values are equal, ignoring whether they are secret. An unknown value is not equal to
 // anything.

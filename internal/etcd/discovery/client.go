@@ -181,15 +181,6 @@ func Created(ctx context.Context, cli *clientv3.Client, key string) (created, no
 	return resp.Kvs[0].CreateRevision, resp.Header.Revision, nil
 }
 
-// Nodes returns the records of all live nodes, sorted by name, and the revision at which they were read.
-func Nodes(ctx context.Context, cli *clientv3.Client) ([]api.NodeRecord, int64, error) {
-	snap, err := List(ctx, cli, NodesPrefix)
-	if err != nil {
-		return nil, 0, err
-	}
-	return ParseNodes(snap.Values), snap.Revision, nil
-}
-
 // ParseNodes decodes node records and sorts them by name. It ignores records that do not parse, and records that name
 // another node than their key. A node may only write its own key.
 func ParseNodes(values map[string][]byte) []api.NodeRecord {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 )
 
 const (
@@ -51,12 +51,8 @@ func (d Dir) Add(ctx context.Context, t time.Time, revision int64, r io.Reader) 
 		return Info{}, err
 	}
 	info = info.Begun(t, revision)
-	text, err := json.Marshal(info)
-	if err != nil {
-		return Info{}, fmt.Errorf("describe snapshot %s: %w", n, err)
-	}
 	// Write the description last, because a snapshot with a description is complete.
-	if err := atomicfile.Write(d.info(n), text, 0o600); err != nil {
+	if err := jsonfile.Write(d.info(n), info); err != nil {
 		return Info{}, fmt.Errorf("describe snapshot %s: %w", n, err)
 	}
 	return info, d.prune(n)
@@ -74,11 +70,10 @@ const LatestFile = "latest/keys.json"
 // SetLatest replaces this file.
 func (d Dir) SetLatest(keys Latest) error {
 	file := filepath.Join(string(d), LatestFile)
-	text, err := json.Marshal(keys)
-	if err := errors.Join(err, d.ensure(), os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
+	if err := errors.Join(d.ensure(), os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
 		return err
 	}
-	return atomicfile.Write(file, text, 0o600)
+	return jsonfile.Write(file, keys)
 }
 
 // ensure creates the folder, and ensures that only its owner may enter it.

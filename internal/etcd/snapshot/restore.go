@@ -13,6 +13,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // Member is one member of the cluster that is created from a snapshot.
@@ -35,10 +37,7 @@ const revisionBump = "1000000000"
 // Restore creates the data directory of one member in dir, which must not exist. Every member needs its own, created
 // from the same file.
 func (r Restoration) Restore(ctx context.Context, member Member, dir string) error {
-	var cluster []string
-	for _, m := range r.Members {
-		cluster = append(cluster, m.Name+"="+m.Peer)
-	}
+	cluster := lists.Map(r.Members, func(m Member) string { return m.Name + "=" + m.Peer })
 	cmd := exec.CommandContext(ctx, r.Etcdutl, "snapshot", "restore", r.File,
 		"--data-dir="+dir, "--name="+member.Name, "--initial-advertise-peer-urls="+member.Peer,
 		"--initial-cluster="+strings.Join(cluster, ","), "--initial-cluster-token="+r.Token,

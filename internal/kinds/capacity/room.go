@@ -35,6 +35,9 @@ func Servers(d api.Deployment) (out []schedule.Server) {
 	return out
 }
 
+// IsServer reports whether a service runs a server on request, and not a part of a Compose file.
+func IsServer(service string) bool { return api.IsRedisServer(service) || api.IsPostgres(service) }
+
 // room returns how much of a worker's memory no instance has reserved. What is free at the moment does not count, because others may
 // need it later.
 func room(d api.Deployment, all []schedule.Instance, worker string) int64 {

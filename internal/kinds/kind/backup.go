@@ -3,7 +3,6 @@ package kind
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"time"
 
@@ -25,21 +24,9 @@ type BackupSource struct {
 	Routes func(c Controller) []Route
 }
 
-// BackupAPI is the part of the controllers' API that gives out data.
-type BackupAPI interface {
-	Status(ctx context.Context) (api.Status, error)
-	BackupKey(ctx context.Context) (string, error)
-	BackupSecrets(ctx context.Context) (*api.SealedSecrets, error)
-	Shard(ctx context.Context, shard int) (io.ReadCloser, error)
-	ServerData(ctx context.Context, name string) (io.ReadCloser, error)
-	Archive(ctx context.Context, name string) (io.ReadCloser, error)
-	PostgresBase(ctx context.Context, server string) (io.ReadCloser, error)
-	VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (io.ReadCloser, error)
-}
-
 // BackupClient is what Download can use.
 type BackupClient struct {
-	BackupAPI
+	backup.Origin
 	Assigned api.Assigned                         // its Deployment is not nil
 	Archives []Archive                            // of all kinds
 	After    func(time.Duration) <-chan time.Time // time.After

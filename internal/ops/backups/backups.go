@@ -64,7 +64,7 @@ func downloadBackup(ctx context.Context, s ops.Stack, draft *backup.Draft) (back
 	if now.Deployment == nil {
 		return backup.Info{}, errors.New("nothing is deployed yet")
 	}
-	client := kind.BackupClient{BackupAPI: s.API, Assigned: now, Archives: kinds.Archives(*now.Deployment), After: s.After}
+	client := kind.BackupClient{Origin: s.API, Assigned: now, Archives: kinds.Archives(*now.Deployment), After: s.After}
 	return kinds.BackupSources.Download(ctx, client, draft)
 }
 

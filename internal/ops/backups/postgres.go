@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/postgres/postgresbackups"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
@@ -25,11 +26,7 @@ func RunsPostgres(own deploy.Services, spec *stacks.Spec) bool {
 }
 
 func findPostgres(st api.Status, name string) (api.PostgresServer, bool) {
-	at := slices.IndexFunc(st.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
-	if at < 0 {
-		return api.PostgresServer{}, false
-	}
-	return st.Postgres[at], true
+	return lists.Find(st.Postgres, func(s api.PostgresServer) bool { return s.Name == name && !s.Deleted })
 }
 
 // flushTimeout is how long a command waits until the backups have the last commits of a server.

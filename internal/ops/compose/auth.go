@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/web/login"
 	"devctl/internal/proxy/signin"
 	"devctl/stacks"
@@ -52,10 +53,7 @@ func (l *reader) auth(path string, a authSetting) *api.Auth {
 
 // refuseAuths reports the services that their login would not protect.
 func (l *reader) refuseAuths(services []Service, spec *stacks.Spec) {
-	var all []api.Service
-	for _, s := range services {
-		all = append(all, s.Service)
-	}
+	all := lists.Map(services, func(s Service) api.Service { return s.Service })
 	for _, s := range all {
 		problems := login.Problems(s, signin.Provider{Issuer: spec.LoginIssuer()})
 		for _, problem := range append(problems, login.CallerProblems(s, all)...) {

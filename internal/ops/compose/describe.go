@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/stacks"
 )
 
@@ -156,10 +156,8 @@ var MainKeys = []string{"image", "replicas", "schedule", "host", "ports", "auth"
 
 // Differences returns the keys whose values differ in another description: first the MainKeys, then the others by name.
 func (d Description) Differences(other Description) []string {
-	all := slices.AppendSeq(slices.Collect(maps.Keys(d)), maps.Keys(other))
-	all = slices.DeleteFunc(all, func(key string) bool { return slices.Contains(MainKeys, key) })
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Concat(MainKeys, slices.Compact(all)), func(key string) bool { return d[key] == other[key] })
+	rest := slices.DeleteFunc(lists.Keys(d, other), func(key string) bool { return slices.Contains(MainKeys, key) })
+	return slices.DeleteFunc(slices.Concat(MainKeys, rest), func(key string) bool { return d[key] == other[key] })
 }
 
 // Opaque reports whether a value is of no use in a summary: it is a secret, or stands for the content of files.

@@ -14,6 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/stacks"
 )
@@ -270,10 +271,7 @@ func UnusedPorts(spec stacks.Spec, env []string) []stacks.Problem {
 }
 
 func publish(spec *stacks.Spec, all []Service) {
-	var plain []api.Service
-	for _, s := range all {
-		plain = append(plain, s.Service)
-	}
+	plain := lists.Map(all, func(s Service) api.Service { return s.Service })
 	spec.Publish(plain)
 }
 

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/web/front"
 	"devctl/stacks"
 )
@@ -82,10 +83,7 @@ func ambiguous(s api.Service) bool {
 
 // siteConflicts reports sites that are used twice, and published ports that the sites or the console's host need.
 func (l *reader) siteConflicts(all []Service, console string) {
-	var plain []api.Service
-	for _, s := range slices.Concat(l.earlier, all) {
-		plain = append(plain, s.Service)
-	}
+	plain := lists.Map(slices.Concat(l.earlier, all), func(s Service) api.Service { return s.Service })
 	for _, p := range append(front.Problems(plain), front.ConsoleClashes(plain, console)...) {
 		path := "services." + p.Service + "." + extensionKey + ".host"
 		if p.Ports {

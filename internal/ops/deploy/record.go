@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/base/atomicfile"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 )
@@ -49,8 +49,7 @@ func (d Deploy) saveRecord(ctx context.Context, sources []images.Service, vault 
 		return err
 	}
 	r.Pack()
-	text, _ := json.Marshal(r) // it is plain data
-	return atomicfile.Write(file, text, 0o600)
+	return jsonfile.Write(file, r)
 }
 
 func (own Services) readRecord(stack string) (r record, err error) {
@@ -58,10 +57,7 @@ func (own Services) readRecord(stack string) (r record, err error) {
 	if err != nil {
 		return r, err
 	}
-	text, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(text, &r)
-	}
+	err = jsonfile.Read(file, &r)
 	r.Unpack()
 	return r, err
 }

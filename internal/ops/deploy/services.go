@@ -14,6 +14,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/image/pins"
 	"devctl/internal/kinds/plan"
@@ -166,10 +167,7 @@ func (own Services) selected(all []compose.Service, running []api.Service) ([]co
 	if len(own.Only) == 0 {
 		return all, nil
 	}
-	var names []string
-	for _, s := range all {
-		names = append(names, s.Name)
-	}
+	names := lists.Map(all, func(s compose.Service) string { return s.Name })
 	wanted := slices.Clone(own.Only)
 	for i := 0; i < len(wanted); i++ {
 		at := slices.Index(names, wanted[i])

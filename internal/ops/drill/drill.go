@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -43,10 +44,7 @@ func Plan(ctx context.Context, s ops.Stack, scope api.Scope, name string) (api.C
 	if len(p.Targets)+len(p.Problems) > 0 {
 		return p, nil
 	}
-	var names []string
-	for _, t := range all.Only(scope, "").Targets {
-		names = append(names, t.Name)
-	}
+	names := lists.Map(all.Only(scope, "").Targets, func(t api.ChaosTarget) string { return t.Name })
 	err = fmt.Errorf("stack %q has no %s", s.Name, scope)
 	if name != "" {
 		err = fmt.Errorf("%w %q%s", err, name, suggest.Hint(name, names))

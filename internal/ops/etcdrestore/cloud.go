@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/etcd/snapshot/amend"
 	"devctl/internal/ops"
@@ -76,10 +77,7 @@ func (r CloudRecovery) Run(ctx context.Context, chosen Snapshot) (st api.Status,
 		return st, ops.WithNext(fmt.Errorf("nothing was restored: stack %q has %d main nodes, and its spec has %d", spec.Stack, have, len(nodes)),
 			"change devctl:nodes.main.count back until etcd is restored")
 	}
-	var peers []api.Peer
-	for _, n := range nodes {
-		peers = append(peers, api.Peer{Name: n.Name, Address: n.Address})
-	}
+	peers := lists.Map(nodes, func(n api.Identity) api.Peer { return api.Peer{Name: n.Name, Address: n.Address} })
 	if err := moveMains(file, peers); err != nil {
 		return st, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/ops"
 	"devctl/internal/ops/machines"
@@ -98,10 +99,7 @@ func checkNoVolumes(ctx context.Context, s ops.Stack, spec *stacks.Spec) error {
 // checkDisksUnused refuses to lose a disk that has volumes. No other node has their data.
 func checkDisksUnused(ctx context.Context, s ops.Stack, losses []Loss) error {
 	disks := slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool { return !strings.HasPrefix(l.Name, api.DiskPrefix) })
-	var nodes []string
-	for _, l := range disks {
-		nodes = append(nodes, strings.TrimPrefix(l.Name, api.DiskPrefix))
-	}
+	nodes := lists.Map(disks, func(l Loss) string { return strings.TrimPrefix(l.Name, api.DiskPrefix) })
 	for i, l := range disks {
 		all, err := volumes.List(ctx, s, nil)
 		if err != nil {

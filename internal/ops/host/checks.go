@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/images"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/engine"
@@ -125,7 +126,7 @@ func existing(dir string) string {
 }
 
 func judgeDisk(dir string, free uint64) Finding {
-	detail := fmt.Sprintf("%.1f GiB free at %s", float64(free)/gib, dir)
+	detail := bytesize.Rounded(int64(free)) + " free at " + dir
 	const fix = "free some space: `docker builder prune` and `docker image prune` remove only caches"
 	switch {
 	case free < diskFail:

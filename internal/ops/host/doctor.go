@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
@@ -125,10 +126,7 @@ func (d Doctor) checkDocker(ctx context.Context) Finding {
 		return OK("Docker responds, and no other network uses " + d.Spec.Network.CIDR)
 	}
 	// Each problem already says what to do, after its first semicolon or colon.
-	var all []string
-	for _, problem := range problems {
-		all = append(all, problem.Error())
-	}
+	all := lists.Map(problems, error.Error)
 	return Fail(strings.Join(all, "; "), "solve these problems, then run "+d.Command("doctor")+" again")
 }
 

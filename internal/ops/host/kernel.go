@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"devctl/internal/base/bytesize"
 	"devctl/internal/clouds/localcloud"
 )
 
@@ -48,7 +49,8 @@ func checkMemory(k localcloud.Kernel, nodes int) Finding {
 		what, fix = what+" on Docker's machine", "give Docker more memory"
 	}
 	need := int64(nodes) * memoryPerNode
-	detail := fmt.Sprintf("%.1f GiB %s, %d nodes take about %.1f GiB", float64(memory)/gib, what, nodes, float64(need)/gib)
+	detail := fmt.Sprintf("%s %s, %d nodes take about %s",
+		bytesize.Rounded(int64(memory)), what, nodes, bytesize.Rounded(int64(need)))
 	if memory < need {
 		return Warn(detail, fix+", or lower nodes.worker and nodes.data in the spec")
 	}

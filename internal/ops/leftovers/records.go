@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
@@ -38,11 +39,7 @@ func isHostRecord(r driver.Resource) bool {
 
 // savedAs returns the resource of the state that a record is.
 func (z zone) savedAs(r driver.Record) (driver.Resource, bool) {
-	i := slices.IndexFunc(z.saved, func(s driver.Resource) bool { return s.Type == r.Type && s.ID == r.ID })
-	if i < 0 {
-		return driver.Resource{}, false
-	}
-	return z.saved[i], true
+	return lists.Find(z.saved, func(s driver.Resource) bool { return s.Type == r.Type && s.ID == r.ID })
 }
 
 // contains reports whether the zone answers for a host. It may have handed a part over to other servers.

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
@@ -46,10 +47,7 @@ func (l Finder) Sweeping(ctx context.Context, op stackstate.Operation, check fun
 		if err == nil {
 			return nil
 		}
-		var names []string
-		for _, s := range strays {
-			names = append(names, s.Title)
-		}
+		names := lists.Map(strays, func(s driver.Stray) string { return s.Title })
 		return ops.WithNext(fmt.Errorf("an interrupted update has left behind %s, nothing was changed: %w", strings.Join(names, ", "), err),
 			"wait until the other nodes have all data, delete them in "+facts.Of(l.Spec.Provider).Console+", then %s", "up")
 	}

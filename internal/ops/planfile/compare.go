@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // Unknown replaces the digest of a value that was not known yet when the plan was created.
@@ -30,16 +32,9 @@ func Compare(plan, now File) []string {
 	return out
 }
 
-// keys returns the keys of both maps, sorted.
-func keys[V any](a, b map[string]V) []string {
-	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
 func values(part string, was, is map[string]string) []string {
 	var out []string
-	for _, key := range keys(was, is) {
+	for _, key := range lists.Keys(was, is) {
 		before, had := was[key]
 		after, has := is[key]
 		switch {
@@ -57,7 +52,7 @@ func values(part string, was, is map[string]string) []string {
 // digests is values for those that cannot be shown.
 func digests(part string, was, is map[string]string) []string {
 	var out []string
-	for _, name := range keys(was, is) {
+	for _, name := range lists.Keys(was, is) {
 		before, had := was[name]
 		after, has := is[name]
 		switch {
@@ -77,7 +72,7 @@ const maxNamed = 5
 
 func states(was, is map[string]Resource) []string {
 	var out, came, gone []string
-	for _, urn := range keys(was, is) {
+	for _, urn := range lists.Keys(was, is) {
 		before, had := was[urn]
 		after, has := is[urn]
 		switch {
@@ -88,12 +83,9 @@ func states(was, is map[string]Resource) []string {
 			gone = append(gone, before.Label)
 			continue
 		}
-		var changed []string
-		for _, property := range keys(before.Properties, after.Properties) {
-			if before.Properties[property] != after.Properties[property] {
-				changed = append(changed, property)
-			}
-		}
+		changed := lists.Filter(lists.Keys(before.Properties, after.Properties), func(property string) bool {
+			return before.Properties[property] != after.Properties[property]
+		})
 		if len(changed) > 0 {
 			out = append(out, fmt.Sprintf("state: %s: %s changed since the plan was created", before.Label, strings.Join(changed, ", ")))
 		}
@@ -126,7 +118,7 @@ func operations(was, is []Operation) []string {
 		after[o.URN] = o
 	}
 	var out []string
-	for _, urn := range keys(before, after) {
+	for _, urn := range lists.Keys(before, after) {
 		b, had := before[urn]
 		a, has := after[urn]
 		switch {
@@ -153,7 +145,7 @@ func paths(diff map[string]Change) string {
 
 func changes(was, is Operation) []string {
 	var out []string
-	for _, path := range keys(was.Diff, is.Diff) {
+	for _, path := range lists.Keys(was.Diff, is.Diff) {
 		before, had := was.Diff[path]
 		after, has := is.Diff[path]
 		switch {
@@ -182,7 +174,7 @@ func deployments(was, is []Deployed) []string {
 	}
 	before, after := index(was), index(is)
 	var out []string
-	for _, what := range keys(before, after) {
+	for _, what := range lists.Keys(before, after) {
 		b, had := before[what]
 		a, has := after[what]
 		switch {

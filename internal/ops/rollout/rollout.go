@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/wake"
 	"devctl/internal/clouds"
 	"devctl/internal/ops"
 )
@@ -47,7 +48,7 @@ func (r Rollout) Running(ctx context.Context, question func(context.Context) (ap
 
 // Settle is Send for any request that starts a deployment.
 func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
-	s := settling{Rollout: r, wake: make(chan struct{}, 1)}
+	s := settling{Rollout: r, wake: wake.New()}
 	for again := true; again; again = s.advanced && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		s.advanced = false
@@ -75,7 +76,7 @@ type settling struct {
 	waited bool
 	// advanced is set if data has moved. That takes as long as its size needs, so the time limit starts again.
 	advanced bool
-	wake     chan struct{} // something changed in the whole stack: poll now
+	wake     wake.Signal // something changed in the whole stack: poll now
 }
 
 // errSettled stops the event stream when the stack is settled.
@@ -102,10 +103,7 @@ func (s *settling) run(ctx context.Context, send func(context.Context) (api.Depl
 		return s.Stack.API.Events(ctx, answer.Seq, func(e api.Event) error {
 			s.Event(e)
 			if e.Node == "" {
-				select {
-				case s.wake <- struct{}{}:
-				default: // a poll is already due
-				}
+				s.wake.Send()
 			}
 			return nil
 		})

@@ -3,7 +3,6 @@ package folders
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,8 +13,8 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/folders/syncthing"
@@ -76,10 +75,7 @@ func (k *keeper) run(ctx context.Context) error {
 }
 
 func (k *keeper) read() (s settings, err error) {
-	text, err := os.ReadFile(k.settings)
-	if err == nil {
-		err = json.Unmarshal(text, &s)
-	}
+	err = jsonfile.Read(k.settings, &s)
 	return s, err
 }
 
@@ -175,8 +171,7 @@ func (k *keeper) write(r api.FolderReport) error {
 		return nil
 	}
 	k.last = r
-	text, _ := json.Marshal(r) // it is plain data
-	return atomicfile.Write(filepath.Join(k.runDir, units.FolderReportFile), text, 0o600)
+	return jsonfile.Write(filepath.Join(k.runDir, units.FolderReportFile), r)
 }
 
 func shortDevices(devices []string) []string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/proxy/haproxy"
@@ -40,7 +41,7 @@ func networkMap(d api.Deployment, current []api.Assignment, wanted []schedule.In
 		addInstance(services[i.Service.Name], i.Unit(), address(i.Node.Address), i.Reach)
 	}
 	for _, a := range current {
-		if a.Instance == nil || a.Once() || api.IsRedisServer(a.Service) || api.IsPostgres(a.Service) || !nodes[a.Node].IsValid() {
+		if a.Instance == nil || a.Once() || capacity.IsServer(a.Service) || !nodes[a.Node].IsValid() {
 			continue
 		}
 		if services[a.Service] == nil { // it keeps its networks until it ends

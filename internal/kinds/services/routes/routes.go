@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/web/balancer"
@@ -68,7 +69,7 @@ func leaving(d api.Deployment, wanted []schedule.Instance, current []api.Assignm
 	var out []schedule.Instance
 	for _, a := range current {
 		node, expected := nodes[a.Node]
-		if a.Instance == nil || a.Once() || !expected || api.IsRedisServer(a.Service) || api.IsPostgres(a.Service) {
+		if a.Instance == nil || a.Once() || !expected || capacity.IsServer(a.Service) {
 			continue
 		}
 		ports, found := stays[[2]string{a.Node, a.Unit}]
