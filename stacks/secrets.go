@@ -240,7 +240,7 @@ func SecretsExample() []byte {
 #   cp secrets.example ~/local.secrets && chmod 600 ~/local.secrets
 #   devctl secrets import ~/local.secrets     # then delete the copy
 #
-# devctl encrypts the values, never shows them, and rejects placeholders. "devctl secrets ls" lists which are set.
+# devctl encrypts the values, never shows them, and rejects placeholders. "devctl secrets list" lists which are set.
 `)
 	section := ""
 	for _, s := range Secrets() {

@@ -109,7 +109,7 @@ func TestBackupRestore(t *testing.T) {
 	w.Session.Host.Backups, w.Cluster.Task = &clitest.FakeBackups{All: all}, task
 	ctx, cancel := context.WithCancel(t.Context())
 	w.Cluster.Statuses, w.Cluster.OnStatus = during(restored, task, task), func(int) { cancel() }
-	w.RunContext(ctx, "backup", "restore", "--latest").Want(t, 130, "devctl backup restore 20261121T115900.000Z --server cache restores the rest")
+	w.RunContext(ctx, "backup", "restore", "--latest").Want(t, 130, "devctl backup restore 20261121T115900.000Z --redis cache restores the rest")
 
 	w = clitest.NewWorld(t)
 	w.Run("backup", "restore", "--latest").Want(t, 1, `there is no backup of stack "local"`, "next: devctl backup save takes one")
@@ -199,7 +199,7 @@ func TestBackupOfServers(t *testing.T) {
 	w.Cluster.Refuse = &api.Error{Status: http.StatusPreconditionFailed, Message: "it is not empty"}
 	w.Run("backup", "restore", name).Want(t, 0, "Skipped Redis server cache", "0 keys")
 	w.Cluster.Refuse = errors.New("the connection is lost")
-	w.Run("backup", "restore", name).Want(t, 1, "next: devctl backup restore "+name+" --server cache --server queue continues")
+	w.Run("backup", "restore", name).Want(t, 1, "next: devctl backup restore "+name+" --redis cache --redis queue continues")
 }
 
 // TestLatestBackupOfEmptyCluster has a backup that was taken for a server, after the Redis Cluster had lost its keys.

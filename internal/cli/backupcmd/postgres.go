@@ -24,7 +24,7 @@ func NewPostgresRestoreCommand(d *session.Session) *cobra.Command {
 		Long: `Restores all databases of a server as they were at a time. TIME needs its zone, as in 2026-11-21T07:56:00Z or
 "2026-11-21 08:56:00+01". It can also be "15m ago", or "latest" for the last commit in the backups.
 
-The server keeps running until the restored data is complete. Then its copies restart with that data, at the same
+The server keeps running until the restored data is complete. Then its members restart with that data, at the same
 address and with the same passwords. The replaced data stays in the backups, so another restore brings it back.
 
 A server that was deleted, or that belonged to a destroyed stack of this name, is created again. With --as, the data

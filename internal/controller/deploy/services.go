@@ -103,7 +103,7 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
 		switch {
 		case s.InEnvironment(name):
 			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot %s service %s, which belongs to an environment", req.Action, name),
-				Hint: "`devctl deploy --as NAME` changes an environment, and `devctl env rm NAME` removes it."}
+				Hint: "`devctl deploy --as NAME` changes an environment, and `devctl env delete NAME` removes it."}
 		case at < 0:
 			return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("there is no service %q", name), Hint: "`devctl service list` shows all."}
 		case d.Services[at].Trigger != nil:

@@ -95,7 +95,7 @@ func RestoreCommand(name string, parts ...backup.Part) string {
 		case backup.ClusterPart:
 			command += " --cluster"
 		case backup.ServerPart:
-			command += " --server " + p.Name
+			command += " --redis " + p.Name
 		case backup.PostgresPart:
 			command += " --postgres " + p.Name
 		case backup.VolumePart:

@@ -96,7 +96,7 @@ func (l *reader) checkCopy(key string, c images.Copy) bool {
 	var size, count int64
 	err := copies.Walk(c, func(_ string, info fs.FileInfo) error {
 		if size, count = size+info.Size(), count+1; size > maxCopySize || count > maxCopyFiles {
-			return fmt.Errorf("a copy has at most %d GiB and %d files; mount a named volume, and fill it with `devctl volume restore`", maxCopySize>>30, maxCopyFiles)
+			return fmt.Errorf("a copy has at most %d GiB and %d files; mount a named volume, and fill it with `devctl volume import`", maxCopySize>>30, maxCopyFiles)
 		}
 		return nil
 	})

@@ -128,7 +128,7 @@ func (l *reader) declaredVolume(key string) (name string, perInstance, replicate
 		l.report(at, "has the name %q, must be letters, digits, dots, hyphens and underscores", name)
 	}
 	if v.External {
-		l.note(at+".external", "is the stack's volume %s, which starts empty unless `devctl volume restore` has filled it", name)
+		l.note(at+".external", "is the stack's volume %s, which starts empty unless `devctl volume import` has filled it", name)
 	}
 	if options := strings.Split(v.DriverOpts["o"], ","); slices.Contains(options, "bind") || slices.Contains(options, "rbind") {
 		l.note(at+".driver_opts", "the volume is on a node's disk, and does not get the files of %s", v.DriverOpts["device"])

@@ -60,7 +60,7 @@ func TestDisksAreSpared(t *testing.T) {
 	}
 	for location, want := range map[string]string{
 		"data-1/vol-1": "",
-		"data-4/vol-4": "delete disk-data-4, nothing was changed: it contains volume db\nnext: devctl volume backup db FILE saves it, and devctl volume rm db deletes it",
+		"data-4/vol-4": "delete disk-data-4, nothing was changed: it contains volume db\nnext: devctl volume export db FILE saves it, and devctl volume delete db deletes it",
 	} {
 		stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{Volumes: map[string]string{"db": location}}})
 		if got := opstest.Explained(guard.WaitSpared(t.Context(), stack, opstest.Spec(t), nil, losses)); got != want {

@@ -91,7 +91,7 @@ func checkNoVolumes(ctx context.Context, s ops.Stack, spec *stacks.Spec) error {
 	}
 	if names := slices.Sorted(maps.Keys(now.Volumes)); len(names) > 0 {
 		return ops.WithNext(fmt.Errorf("replace the network, nothing was changed: this would delete the volumes %s", strings.Join(names, ", ")),
-			"save them with %s, and then run %s and %s", "volume backup VOLUME FILE", "destroy", "up")
+			"save them with %s, and then run %s and %s", "volume export VOLUME FILE", "destroy", "up")
 	}
 	return ctx.Err()
 }
@@ -107,7 +107,7 @@ func checkDisksUnused(ctx context.Context, s ops.Stack, losses []Loss) error {
 		}
 		if name := all.LostOn(nodes[i], nodes); name != "" {
 			return ops.WithNext(fmt.Errorf("%s %s, nothing was changed: it contains volume %s", l.Action, l.Name, name),
-				"%s saves it, and %s deletes it", "volume backup "+name+" FILE", "volume rm "+name)
+				"%s saves it, and %s deletes it", "volume export "+name+" FILE", "volume delete "+name)
 		}
 	}
 	return nil

@@ -192,7 +192,7 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	for _, other := range v.All {
 		if other.Name == name {
 			return "", ops.WithNext(fmt.Errorf("stack %q already has a volume %s, and its data would be lost", spec.Stack, name),
-				"restore it under another name, or delete it: %s", "volume rm "+name)
+				"import it under another name, or delete it: %s", "volume delete "+name)
 		}
 		counts[other.Node]++
 		homes[other.Name] = other.Node

@@ -69,4 +69,4 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 }
 
 var errNoCluster = &api.Error{Status: http.StatusConflict, Message: "the backup has keys of a Redis Cluster, but the stack has none",
-	Hint: "`devctl backup restore --server NAME` restores one of its Redis servers."}
+	Hint: "`devctl backup restore --redis NAME` restores one of its Redis servers."}

@@ -45,7 +45,7 @@ func (s state) problems() (out []string) {
 	for _, one := range redisservers.Key.In(s.Values).Requested() {
 		if one.Restoring != "" && !one.Deleted {
 			out = append(out, fmt.Sprintf("Redis server %s only has a part of backup %s; "+
-				"`devctl backup restore %[2]s --server %[1]s` continues", one.Name, one.Restoring))
+				"`devctl backup restore %[2]s --redis %[1]s` continues", one.Name, one.Restoring))
 		}
 	}
 	return out

@@ -20,7 +20,7 @@ func (s state) checkEngine(one api.RedisServer, wanted api.Engine) error {
 		return nil
 	case wanted == api.EngineRedis:
 		hint := fmt.Sprintf("Take a backup, delete the server, and create it with --engine redis. "+
-			"Then run `devctl backup restore --latest --server %s`.", one.Name)
+			"Then run `devctl backup restore --latest --redis %s`.", one.Name)
 		return kind.Refuse(http.StatusConflict, hint, "Redis server %s %s", one.Name, noWayBack)
 	case !s.hasValkey():
 		hint := fmt.Sprintf("Add `%s: {}` to the spec, and run `devctl up`.", valkey.Setting)

@@ -103,7 +103,7 @@ func obstacles(d api.Deployment, current []api.Assignment) []string {
 			case disk != d.Disks[node].ID && api.IsRedisServer(s.Name):
 				out = append(out, fmt.Sprintf("Redis server %s had its data on the lost disk %s of %s (run `devctl redis delete %[1]s`)", api.ServerOf(s.Name), disk, node))
 			case disk != d.Disks[node].ID:
-				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume rm %[2]s`)", s.Name, v.Name, disk, node))
+				out = append(out, fmt.Sprintf("%s needs volume %s, which was on the lost disk %s of %s (deploy without %[1]s, then run `devctl volume delete %[2]s`)", s.Name, v.Name, disk, node))
 			default:
 				owner, first = node, v.Name
 			}

@@ -56,7 +56,7 @@ func (all List) check(req api.EnvironmentRequest) error {
 	case at >= 0 && all[at].Removing:
 		return kind.Refuse(http.StatusConflict, "Try again in a moment.", "the old one is still being removed")
 	case at < 0 && len(all) >= api.MaxEnvironments:
-		return kind.Refuse(http.StatusConflict, "`devctl env rm NAME` removes one.",
+		return kind.Refuse(http.StatusConflict, "`devctl env delete NAME` removes one.",
 			"the stack already has %d environments", len(all))
 	}
 	return nil

@@ -101,7 +101,7 @@ devctl-remove:
     name: review/mr$CI_MERGE_REQUEST_IID
     action: stop
   script:
-    - devctl env rm "mr$CI_MERGE_REQUEST_IID" --yes
+    - devctl env delete "mr$CI_MERGE_REQUEST_IID" --yes
 
 devctl-staging:
   extends: .devctl-admin

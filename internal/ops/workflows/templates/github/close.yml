@@ -6,4 +6,4 @@ permissions: {contents: read}
 jobs:
   remove:
     [[template "previewer" .]]
-      - run: devctl env rm "$NAME" --yes
+      - run: devctl env delete "$NAME" --yes
