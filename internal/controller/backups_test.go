@@ -102,7 +102,7 @@ func TestBackups(t *testing.T) {
 	t.Parallel()
 	pid := os.Getpid()
 	node := controllertest.Node(api.RoleData, 1, 100)
-	node.Address = fmt.Sprintf("127.%d.%d.101", 50+pid%50, pid/50%250)
+	node.Address = fmt.Sprintf("127.0.%d.%d", 1+pid%250, 101+pid/250%150) // only the controllers' /16 may join
 	address := fmt.Sprintf("%s:%d", node.Address, api.RedisPort(1))
 	data := startRedis(t, address)
 

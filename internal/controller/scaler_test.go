@@ -65,7 +65,7 @@ func TestFollowLoad(t *testing.T) {
 			others, group := d.Nodes, &controllertest.Workers{Wanted: 2}
 			var workers []api.Identity
 			for n := 1; n <= 3; n++ {
-				workers = append(workers, api.Identity{Stack: controllertest.Stack, Name: fmt.Sprintf(format, n), Role: api.RoleWorker, Zone: "a", Address: fmt.Sprintf("127.%d.%d.%d", len(format), network, n)})
+				workers = append(workers, api.Identity{Stack: controllertest.Stack, Name: fmt.Sprintf(format, n), Role: api.RoleWorker, Zone: "a", Address: fmt.Sprintf("127.0.%d.%d", network, 4*len(format)+n)})
 			}
 			if name == "cloud" {
 				c.workers, d.Workers = group, &api.ElasticWorkers{Network: "127.0.0.0/8", Min: 2}
