@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -149,12 +150,14 @@ var (
 	clocks = []string{"time.Now", "time.Since", "time.Until", "net.Dial", "net.DialTimeout", "net.Listen", "net.LookupHost"}
 )
 
-// general lists the packages and files that know kinds of services and no product. They may use products' types of the
-// wire, in api.
-var general = []string{"internal/kinds/plan", "internal/agent", "internal/controller/nodeauth", "internal/controller/events"}
+// neutral lists general packages whose comments name no product either, except in types of the wire.
+var neutral = []string{
+	"internal/kinds/kind", "internal/kinds/schedule", "internal/kinds/backups",
+	"internal/kinds/plan", "internal/agent", "internal/controller/nodeauth", "internal/controller/events",
+}
 
 var (
-	product  = regexp.MustCompile(`(?i:haproxy|keepalived|sentinel)|[Rr]edis|REDIS`) // not RequireDisk
+	product  = regexp.MustCompile(`(?i:haproxy|keepalived|sentinel|valkey|postgres|patroni|syncthing|restic)|[Rr]edis|REDIS`) // not RequireDisk
 	wireType = regexp.MustCompile(`\bapi\.\w+`)
 )
 
@@ -166,14 +169,18 @@ type pkg struct {
 	Deps       []string
 }
 
+// goList takes seconds, so all tests share its output.
+var goList = sync.OnceValues(func() ([]byte, error) {
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps", module+"/...")
+	cmd.Stderr = os.Stderr
+	return cmd.Output()
+})
+
 func packages(t *testing.T) map[string]pkg {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps", module+"/...")
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	out, err := goList()
 	if err != nil {
-		t.Fatalf("go list: %v\n%s", err, stderr.String())
+		t.Fatalf("go list: %v", err)
 	}
 	all := map[string]pkg{}
 	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
@@ -285,7 +292,7 @@ func checkPure(t *testing.T, path, place, why string) {
 func TestNoProducts(t *testing.T) {
 	t.Parallel()
 	all := packages(t)
-	for _, place := range general {
+	for _, place := range neutral {
 		for _, path := range filesOf(t, all, place) {
 			text, err := os.ReadFile(path)
 			if err != nil {

@@ -4,106 +4,200 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// names lists the packages and files that may name a product or a cloud. The names belong in homes. The files in exceptions still
-// have some, and this list must only get shorter.
-var names = []struct {
+// rule says which packages and files may use some names, without "internal/". The names belong in homes. The files in
+// exceptions still have some, and this list must only get shorter.
+type rule struct {
 	pattern           *regexp.Regexp
 	homes, exceptions []string
-}{
+}
+
+// products are also at home in the spec, in the list of kinds, and in the folders and files that have their names.
+var products = []rule{
 	{
-		pattern: product,
+		pattern:    regexp.MustCompile(`(?i:haproxy|keepalived)`),
+		homes:      []string{"proxy/...", "kinds/web/...", "kinds/services/routes", "images", "daemon/endpoint.go"},
+		exceptions: []string{"api/types.go", "cli/planview/redis.go", "kinds/services/containers/commands.go"},
+	},
+	{ // not RequireDisk
+		pattern: regexp.MustCompile(`(?i:sentinel)|[Rr]edis|REDIS`),
 		homes: []string{
-			"stacks", "images", "internal/kinds", "internal/kinds/web/balancer", "internal/kinds/services/containers", "internal/kinds/redis/rediscluster",
-			"internal/kinds/redis/redisservers", "internal/kinds/redis/redisbackups", "internal/kinds/redis/redishost", "internal/kinds/services/routes", "internal/kinds/capacity",
-			"internal/kinds/web/login", "internal/proxy/signin", "internal/redis", "internal/backup/rdb", "internal/proxy/haproxy", "internal/proxy/keepalived", "internal/redis/getaredis", "internal/redis/mrredis",
-			// The wire types, operations, commands and output of kinds.
-			"internal/console/console.go", "api/rediscluster.go", "api/redisservers.go", "internal/ops/redisops", "internal/ops/controllers.go",
-			"internal/ops/deploy/products.go", "internal/ops/machines/redis.go", "internal/ops/provision/redis.go", "internal/ops/rollout/redis.go",
-			"internal/cli/rediscmd", "internal/cli/view/redis.go", "internal/cli/backupcmd/backup.go",
-			"internal/cli/planview/redis.go", "internal/daemon/endpoint.go", "internal/ops/verify/redis.go",
-			"internal/backup/part.go", "internal/ops/backups/redis.go", "internal/cli/view/backups.go", "internal/cli/backupcmd/restore.go",
-			"internal/ops/backupcheck/redis.go", "internal/ops/compose/redis.go", "api/redisengine.go", "internal/kinds/redis/valkey", "internal/proxy/gateway", "internal/cli/session/gateway.go",
-			"internal/redis/bench", "internal/kinds/watch/alarms", "internal/kinds/watch/chaos/holdings.go", "internal/ops/drill/redis.go",
+			"images", "backup/part.go", "backup/rdb", "proxy/haproxy", "proxy/gateway", "kinds/capacity",
+			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/watch/alarms",
+			"kinds/watch/chaos/holdings.go", "ops/controllers.go", "ops/deploy/products.go",
 		},
 		exceptions: []string{
-			"api/types.go", "api/status.go", // older versions read the kinds' fields in these messages
-			"internal/cli/commands/commands.go", "internal/cli/session/access.go", // list the command "redis"
+			"api/types.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",
+			"cli/commands/groups.go", "cli/session/access.go", "cli/session/gateway.go", "ops/backups/restore.go",
 		},
 	},
 	{
-		pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
+		pattern: regexp.MustCompile(`(?i:valkey)`),
 		homes: []string{
-			"stacks", "components/aws", "components/digitalocean", "internal/clouds/aws/...", "internal/clouds/digitalocean/...",
-			"api/facts", "internal/clouds/drivers.go", "internal/clouds/program", "internal/daemon/clouds.go",
+			"kinds/redis/...", "redis", "backup/rdb", "api/redisengine.go", "cli/rediscmd", "cli/planview/redis.go",
+			"ops/backupcheck/redis.go", "ops/compose/redis.go", "kinds/services/containers/databases.go",
 		},
 	},
+	{
+		pattern: regexp.MustCompile(`(?i:postgres)`),
+		homes: []string{
+			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
+			"kinds/services/environments/databases.go", "kinds/watch/chaos/holdings.go", "kinds/web/transport",
+			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
+			"cli/backupcmd", "cli/planview", "cli/view",
+		},
+		exceptions: []string{
+			"components/aws/policy.go", "ops/deploy/offline.go", "ops/deploy/redeployment.go",
+			"ops/machines/drain.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
+			"cli/session/access.go", "cli/session/backupkey.go", "cli/session/gateway.go", "cli/statuscmd/status.go",
+			"cli/upcmd/backups.go", "cli/upcmd/destroy.go",
+		},
+	},
+	{
+		pattern: regexp.MustCompile(`(?i:patroni|backrest)`),
+		homes: []string{
+			"postgres/...", "kinds/postgres/...", "kinds/web/transport", "ops/backupcheck/postgres.go",
+		},
+	},
+	{
+		pattern: regexp.MustCompile(`(?i:syncthing)`),
+		homes:   []string{"kinds/services/folders/..."},
+	},
+	{
+		pattern: regexp.MustCompile(`(?i:restic)`),
+		homes:   []string{"kinds/services/volumebackups", "ops/backupcheck/volumes.go"},
+	},
+	{
+		pattern: regexp.MustCompile(`(?i:prometheus|alertmanager)`),
+		homes: []string{
+			"kinds/watch/...", "base/metric", "api/metrics.go", "cli/alarmcmd", "cli/statuscmd/metrics.go",
+		},
+		exceptions: []string{"console/console.go", "ops/access/access.go", "proxy/haproxy/config.go"},
+	},
+	{
+		pattern: regexp.MustCompile(`web/login|proxy/signin|(?i:oidc|openid)`),
+		homes: []string{
+			"kinds/web/transport", "kinds/services/routes", "ops/compose/auth.go", "ops/deploy/checks.go",
+			"clouds/aws/awsdriver/cirole.go",
+		},
+	},
+}
+
+// folders are the replicated ones. Services mount them like volumes, so the scheduler knows where they are complete.
+var folders = rule{
+	pattern: regexp.MustCompile(`^Folder(s|Names?|Nodes|Report|Status|Copy)$`),
+	homes: []string{
+		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/schedule", "kinds/watch/chaos",
+		"ops/compose", "ops/volumes",
+	},
+	exceptions: []string{"cli/planview/risks.go", "ops/deploy/redeployment.go", "ops/machines/drain.go"},
+}
+
+var clouds = rule{
+	pattern: regexp.MustCompile(`\baws|AWS|(?i:digitalocean|droplet)`),
+	homes: []string{
+		"stacks", "components/aws", "components/digitalocean", "clouds/aws/...", "clouds/digitalocean/...",
+		"api/facts", "clouds/drivers.go", "clouds/program", "daemon/clouds.go",
+	},
+}
+
+// general lists the packages that know kinds of services, and no product.
+var general = []string{"kinds/kind", "kinds/plan", "kinds/schedule", "kinds/backups/...", "agent/...", "controller/..."}
+
+// within reports whether a file is one of the places, or in one of them.
+func within(file string, places ...string) bool {
+	return slices.ContainsFunc(places, func(place string) bool { return place == file || matches(place, path.Dir(file)) })
 }
 
 func TestNames(t *testing.T) {
 	t.Parallel()
-	all := packages(t)
-	for _, rule := range names {
+	files := productFiles(t)
+	check := func(r rule, alsoHome func(file string) bool) {
 		needed := map[string]bool{}
-		for name, p := range all {
-			if matches("test/...", name) || matches("examples/...", name) || name == "internal/cli/clitest" ||
-				name == "internal/controller/controllertest" {
+		for file, words := range files {
+			if within(file, r.homes...) || alsoHome(file) {
 				continue
 			}
-			for _, file := range p.GoFiles {
-				if file == "deprecated.go" && !matches("internal/...", name) { // released names cannot move
-					continue
-				}
-				place := name + "/" + file
-				if slices.ContainsFunc(rule.homes, func(home string) bool { return matches(home, name) || home == place }) {
-					continue
-				}
-				found := findName(t, filepath.Join(p.Dir, file), rule.pattern)
-				if needed[place] = found != ""; found != "" && !slices.Contains(rule.exceptions, place) {
-					t.Errorf("%s: move this code to one of %v", found, rule.homes)
-				}
+			at := slices.IndexFunc(words, r.pattern.MatchString)
+			needed[file] = at >= 0
+			if at >= 0 && !slices.Contains(r.exceptions, file) {
+				t.Errorf("%s names %.80s: move this code to one of %v", file, words[at], r.homes)
 			}
 		}
-		for _, place := range rule.exceptions {
-			if !needed[place] {
-				t.Errorf("%s no longer names %s: remove it from the exceptions", place, rule.pattern)
+		for _, file := range r.exceptions {
+			if !needed[file] {
+				t.Errorf("%s no longer names %s: remove it from the exceptions", file, r.pattern)
+			}
+		}
+	}
+	for _, r := range products {
+		check(r, func(file string) bool {
+			return within(file, "stacks", "kinds") || r.pattern.MatchString(file) && !within(file, general...)
+		})
+	}
+	for _, r := range []rule{folders, clouds} {
+		check(r, func(string) bool { return false })
+	}
+}
+
+// TestGeneralCodeImportsNoProduct checks that it reaches products only through the list of kinds.
+func TestGeneralCodeImportsNoProduct(t *testing.T) {
+	t.Parallel()
+	ofProduct := regexp.MustCompile(
+		`^devctl/internal/(redis|postgres|proxy/(haproxy|keepalived|signin)|kinds/(redis|postgres|services|web|watch))\b`)
+	for name, p := range packages(t) {
+		isGeneral := slices.ContainsFunc(general, func(place string) bool { return matches("internal/"+place, name) })
+		for _, imported := range p.Imports {
+			if isGeneral && !strings.HasSuffix(name, "test") && ofProduct.MatchString(imported) {
+				t.Errorf("%s imports %s: ask internal/kinds instead", name, imported)
 			}
 		}
 	}
 }
 
-// findName describes an identifier or a string that matches the pattern. It returns "" if there is none.
-func findName(t *testing.T, path string, pattern *regexp.Regexp) (found string) {
+// productFiles returns the words of each file that devctl ships, by its path without "internal/".
+func productFiles(t *testing.T) map[string][]string {
 	t.Helper()
-	fset := token.NewFileSet()
-	f, err := parser.ParseFile(fset, path, nil, parser.SkipObjectResolution)
+	files := map[string][]string{}
+	for name, p := range packages(t) {
+		if matches("test/...", name) || matches("examples/...", name) || strings.HasSuffix(name, "test") {
+			continue
+		}
+		name, internal := strings.CutPrefix(name, "internal/")
+		for _, file := range p.GoFiles {
+			if internal || file != "deprecated.go" { // released names cannot move
+				files[name+"/"+file] = wordsOf(t, filepath.Join(p.Dir, file))
+			}
+		}
+	}
+	return files
+}
+
+// wordsOf returns the identifiers and literals of a file, without its documentation.
+func wordsOf(t *testing.T, file string) (words []string) {
+	t.Helper()
+	f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var skip token.Pos
-	for n := range ast.Preorder(f) {
-		if isDocumentation(n) {
-			skip = n.End()
-		}
-		if n.Pos() < skip {
-			continue
-		}
+	ast.Inspect(f, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.Ident:
-			found = pattern.FindString(n.Name)
+			words = append(words, n.Name)
 		case *ast.BasicLit:
-			found = pattern.FindString(n.Value)
+			words = append(words, n.Value)
 		}
-		if found != "" {
-			return fset.Position(n.Pos()).String() + " names " + found
-		}
-	}
-	return ""
+		return !isDocumentation(n)
+	})
+	slices.Sort(words)
+	return slices.Compact(words)
 }
 
 // isDocumentation reports whether n sets the help text of a command, or the links of a unit.
@@ -111,9 +205,9 @@ func isDocumentation(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.KeyValueExpr:
 		key, ok := n.Key.(*ast.Ident)
-		return ok && slices.Contains([]string{"Short", "Long", "Example"}, key.Name)
+		return ok && slices.Contains([]string{"Short", "Long", "Example", "Documentation"}, key.Name)
 	case *ast.AssignStmt:
-		field, ok := n.Lhs[0].(*ast.SelectorExpr)
+		field, ok := n.Lhs[len(n.Lhs)-1].(*ast.SelectorExpr)
 		return ok && field.Sel.Name == "Documentation"
 	}
 	return false
