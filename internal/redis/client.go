@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"devctl/internal/base/dial"
+	"devctl/internal/base/lists"
 )
 
 // answerTimeout is how long one member may take for any request. After that it counts as not responding.
@@ -162,10 +163,7 @@ func text(reply any) string {
 	if !ok {
 		return fmt.Sprint(reply)
 	}
-	lines := make([]string, len(elements))
-	for i, element := range elements {
-		lines[i] = text(element)
-	}
+	lines := lists.Map(elements, text)
 	return strings.Join(lines, "\n")
 }
 

@@ -10,6 +10,8 @@ package redis
 import (
 	"fmt"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // slotCount is the number of hash slots of every Redis Cluster.
@@ -32,9 +34,6 @@ func shardRange(shard, shards int) slotRange {
 
 // formatSlots formats ranges as text, such as 0-5460,8000.
 func formatSlots(ranges []slotRange) string {
-	texts := make([]string, len(ranges))
-	for i, r := range ranges {
-		texts[i] = r.String()
-	}
+	texts := lists.Map(ranges, slotRange.String)
 	return strings.Join(texts, ",")
 }

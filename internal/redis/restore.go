@@ -15,6 +15,7 @@ import (
 
 	"devctl/internal/backup/rdb"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 )
 
 const (
@@ -109,13 +110,8 @@ func (r *Restorer) send(ctx context.Context, batch []rdb.Entry) error {
 }
 
 // countKeys counts the keys among the entries. The others are function libraries.
-func countKeys(entries []rdb.Entry) (keys int) {
-	for _, e := range entries {
-		if e.Key != nil {
-			keys++
-		}
-	}
-	return keys
+func countKeys(entries []rdb.Entry) int {
+	return lists.Count(entries, func(e rdb.Entry) bool { return e.Key != nil })
 }
 
 // refused is an error that a retry would not change.

@@ -31,6 +31,20 @@ func ReadJSON(r *http.Request, v any) error {
 	return &api.Error{Status: http.StatusBadRequest, Message: "cannot read the request: " + err.Error()}
 }
 
+// Handler answers a request. If it returns nil, it has sent the response.
+type Handler = func(http.ResponseWriter, *http.Request) error
+
+// WithJSON gives a handler the body of its request, as ReadJSON decodes it.
+func WithJSON[T any](handle func(http.ResponseWriter, *http.Request, T) error) Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var body T
+		if err := ReadJSON(r, &body); err != nil {
+			return err
+		}
+		return handle(w, r, body)
+	}
+}
+
 // WriteJSON sends a response. It ignores errors, because they mean that the client is gone.
 func WriteJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")

@@ -17,6 +17,9 @@ func TestLists(t *testing.T) {
 	if got := Keys(map[int]bool{3: true, 1: true}, map[int]bool{2: false, 3: false}); !slices.Equal(got, items[:3]) {
 		t.Errorf("Keys returned %v", got)
 	}
+	if got := Count(items[:3], even); got != 1 {
+		t.Errorf("Count returned %d", got)
+	}
 	if got, found := Find(items, even); got != 2 || !found {
 		t.Errorf("Find returned %d, %v", got, found)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 const (
@@ -54,13 +56,7 @@ func unified(before, after string) []string {
 
 // count returns how many lines do not have the mark.
 func count(hunk []string, mark byte) int {
-	n := 0
-	for _, line := range hunk {
-		if line[0] != mark {
-			n++
-		}
-	}
-	return n
+	return lists.Count(hunk, func(line string) bool { return line[0] != mark })
 }
 
 // span formats a range of lines as in unified diffs.

@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition"
+	"devctl/internal/base/lists"
 	"devctl/internal/etcd/snapshot"
 )
 
@@ -112,12 +113,7 @@ func (c *Cloud) putEtcdData(ctx context.Context, node api.Identity, id string) e
 // lost returns an error if the main nodes were a cluster and cannot recover by themselves. If a quorum runs that was
 // never ready, a restore was interrupted, and the nodes only need more time.
 func lost(g Group, have []Node) error {
-	running := 0
-	for _, n := range have {
-		if n.Running {
-			running++
-		}
-	}
+	running := lists.Count(have, func(n Node) bool { return n.Running })
 	if g.Role != api.RoleMain || anyReady(have) || running > len(g.Nodes)/2 {
 		return nil
 	}

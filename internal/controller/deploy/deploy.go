@@ -42,23 +42,19 @@ type API struct {
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: h.putDeployment},
+		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: httpbody.WithJSON(h.putDeployment)},
 		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: h.putServices},
 		{Method: http.MethodGet, Path: api.PathServices, Role: api.Previewer, Handle: h.getServices},
 		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Handle: h.postControl},
 		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Handle: h.postRollback},
-		{Method: http.MethodPut, Path: api.PathEnvironments, Role: api.Previewer, Handle: h.putEnvironment},
-		{Method: http.MethodPost, Path: api.PathHash, Role: api.Previewer, Handle: h.postHash},
+		{Method: http.MethodPut, Path: api.PathEnvironments, Role: api.Previewer, Handle: httpbody.WithJSON(h.putEnvironment)},
+		{Method: http.MethodPost, Path: api.PathHash, Role: api.Previewer, Handle: httpbody.WithJSON(h.postHash)},
 		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: h.getAssignments},
 	}
 }
 
 // putDeployment sets the deployment that should run. It changes the deployment and its secrets together or not at all.
-func (h API) putDeployment(w http.ResponseWriter, r *http.Request) error {
-	var req api.DeployRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.DeployRequest) error {
 	if err := checkDeployment(h.Self.Stack, req); err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
-	"devctl/internal/api/httpbody"
 	"devctl/internal/base/version"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -24,11 +23,7 @@ import (
 )
 
 // putEnvironment creates or changes an environment. It leaves the deployment and its history as they are.
-func (h API) putEnvironment(w http.ResponseWriter, r *http.Request) error {
-	var req api.EnvironmentRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (h API) putEnvironment(w http.ResponseWriter, r *http.Request, req api.EnvironmentRequest) error {
 	req.Services = kinds.ForEnvironment(req.Services)
 	for range store.Attempts {
 		stored, err := h.tryEnvironment(r.Context(), req, server.RoleOf(r))

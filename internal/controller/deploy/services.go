@@ -12,7 +12,6 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
-	"devctl/internal/api/httpbody"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
@@ -71,11 +70,7 @@ func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) 
 }
 
 // postHash returns the hash of a text with the key that only admins have.
-func (h API) postHash(w http.ResponseWriter, r *http.Request) error {
-	var req api.HashRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (h API) postHash(w http.ResponseWriter, r *http.Request, req api.HashRequest) error {
 	key, err := h.Get(r.Context(), discovery.SecretKey(api.SecretServiceKey))
 	if err != nil {
 		return h.Unavailable(r.Context(), err)

@@ -68,12 +68,7 @@ func (h *handshakes) change(conn net.Conn, state http.ConnState) {
 
 // admit drops the oldest connection if too many wait, so silent clients cannot keep users out.
 func (h *handshakes) admit(next stranger) {
-	same := 0
-	for _, s := range h.waiting {
-		if s.from == next.from {
-			same++
-		}
-	}
+	same := lists.Count(h.waiting, func(s stranger) bool { return s.from == next.from })
 	if same >= maxPerAddress {
 		_ = next.conn.Close()
 		return

@@ -37,15 +37,11 @@ type Registry struct {
 
 // Routes returns its part of the controllers' API.
 func (reg *Registry) Routes() []kind.Route {
-	return []kind.Route{{Method: http.MethodPost, Path: api.PathJoin, Handle: reg.postJoin}}
+	return []kind.Route{{Method: http.MethodPost, Path: api.PathJoin, Handle: httpbody.WithJSON(reg.postJoin)}}
 }
 
 // postJoin issues a certificate to a new node and creates its etcd user.
-func (reg *Registry) postJoin(w http.ResponseWriter, r *http.Request) error {
-	var req api.JoinRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (reg *Registry) postJoin(w http.ResponseWriter, r *http.Request, req api.JoinRequest) error {
 	bootstrap, _ := server.HolderOf(r)
 	peer, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {

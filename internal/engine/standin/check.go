@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/property"
+
+	"devctl/internal/base/lists"
 )
 
 // findings are the problems with a resource's inputs. Each starts with the path of a property. They contain no secrets.
@@ -179,11 +181,5 @@ func kindOf(v property.Value) string {
 func list(names []string) string { return strings.Join(names, ", ") }
 
 func count(names []string, has func(string) bool) int {
-	n := 0
-	for _, name := range names {
-		if has(name) {
-			n++
-		}
-	}
-	return n
+	return lists.Count(names, has)
 }

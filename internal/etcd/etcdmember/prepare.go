@@ -27,6 +27,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/etcd/discovery"
 )
 
@@ -278,10 +279,7 @@ func (c Config) enter(ctx context.Context, cli *clientv3.Client, self Member) ([
 }
 
 func (c Config) dial(members []Member) (*clientv3.Client, error) {
-	urls := make([]string, len(members))
-	for i, m := range members {
-		urls[i] = m.Client
-	}
+	urls := lists.Map(members, func(m Member) string { return m.Client })
 	return discovery.Dial(urls, c.TLS)
 }
 
@@ -308,10 +306,7 @@ func find(members []*pb.Member, self Member) *pb.Member {
 
 // foundersOf returns ETCD_INITIAL_CLUSTER for a new cluster.
 func foundersOf(members []Member) string {
-	parts := make([]string, len(members))
-	for i, m := range members {
-		parts[i] = m.Name + "=" + m.Peer
-	}
+	parts := lists.Map(members, func(m Member) string { return m.Name + "=" + m.Peer })
 	return strings.Join(parts, ",")
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver/process"
 	"devctl/internal/ops"
 )
@@ -43,12 +44,7 @@ type Report struct {
 
 // Err returns an error if a part has failed.
 func (r Report) Err() error {
-	failed := 0
-	for _, p := range r.Parts {
-		if p.Error != "" {
-			failed++
-		}
-	}
+	failed := lists.Count(r.Parts, func(p Result) bool { return p.Error != "" })
 	if failed == 0 {
 		return nil
 	}

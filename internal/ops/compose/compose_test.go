@@ -483,12 +483,12 @@ func TestReference(t *testing.T) {
 		t.Fatalf("%s has no line %s", file, mark)
 	}
 	if *update {
-		if err := os.WriteFile(file, []byte(before+mark+Reference()), 0o644); err != nil {
+		if err := os.WriteFile(file, []byte(before+mark+keyTable()), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	if diff := cmp.Diff(Reference(), table); diff != "" {
+	if diff := cmp.Diff(keyTable(), table); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", file, diff)
 	}
 }

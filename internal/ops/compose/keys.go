@@ -124,31 +124,6 @@ func (l *reader) treat(path tree.Path, value any) {
 	}
 }
 
-// Reference returns the table of keys, as Markdown.
-func Reference() string {
-	var b strings.Builder
-	short := strings.NewReplacer(".[]", "", ".*", "")
-	for _, topic := range topics {
-		fmt.Fprintf(&b, "\n### %s\n\n| Keys | Result | |\n|---|---|---|\n", topic.title)
-		for _, r := range topic.rules {
-			var names []string
-			for _, key := range r.keys {
-				if name, top := strings.CutPrefix(short.Replace(key), "/"); top {
-					names = append(names, "top-level `"+name+"`")
-				} else {
-					names = append(names, "`"+name+"`")
-				}
-			}
-			result := string(r.treatment)
-			if len(r.usual) > 0 {
-				result += ", unless `" + strings.Join(r.usual, "` or `") + "`"
-			}
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", strings.Join(names, ", "), result, r.text)
-		}
-	}
-	return b.String()
-}
-
 // oneMachine ends the refusal of a key that only makes sense on one particular machine.
 const oneMachine = ", and a stack's nodes are replaced at any time: run this service there with `docker compose`, and give it profiles: [host]"
 

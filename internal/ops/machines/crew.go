@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/kinds/web/balancer"
 	"devctl/internal/ops"
@@ -47,13 +48,8 @@ func (w worker) useless() bool {
 	return w.outdated && (w.State == "" || w.State == api.NodeDegraded && !balancer.RunsOn(w.NodeStatus) && !instances)
 }
 
-func (c crew) count(fits func(worker) bool) (n int) {
-	for _, w := range c.workers {
-		if fits(w) {
-			n++
-		}
-	}
-	return n
+func (c crew) count(fits func(worker) bool) int {
+	return lists.Count(c.workers, fits)
 }
 
 // target returns how many workers a roll should leave.

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os/exec"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // user is the user of Fedora CoreOS that may become root.
@@ -79,9 +81,6 @@ func target(m Machine) string { return "ssh://" + user + "@" + m.Address }
 
 // quote returns the words as text that a shell splits into the same words.
 func quote(words []string) string {
-	out := make([]string, len(words))
-	for i, word := range words {
-		out[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
+	out := lists.Map(words, func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" })
 	return strings.Join(out, " ")
 }

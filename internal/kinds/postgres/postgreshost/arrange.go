@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/capacity"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
@@ -116,11 +117,8 @@ func withCopies(d api.Deployment, s api.PostgresServer) api.PostgresServer {
 	return s
 }
 
-func inZone(copies []api.PostgresCopy, zone string) (count int) {
-	for _, c := range copies {
-		count += kind.Bit(c.Zone == zone)
-	}
-	return count
+func inZone(copies []api.PostgresCopy, zone string) int {
+	return lists.Count(copies, func(c api.PostgresCopy) bool { return c.Zone == zone })
 }
 
 // leastUseful returns the copy that should go first. It is never the primary.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
@@ -15,10 +16,7 @@ func metrics(_ kind.State, st api.Status, to metric.Subject) {
 		if server.Deleted || server.Founder > 0 { // it has no data
 			continue
 		}
-		inSync := 0
-		for _, c := range server.Copies {
-			inSync += kind.Bit(c.State == api.CopyReplica)
-		}
+		inSync := lists.Count(server.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
 		_, up := server.Primary()
 		of := kind.Of(to, "postgres", server.Name)
 		kind.AddPrimary(of, up)

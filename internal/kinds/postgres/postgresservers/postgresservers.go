@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
@@ -110,11 +111,11 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Key: Key, Secrets: []string{usedSecret}, Wakes: true, Pass: k.pass, Work: k.work,
 		Latest: &kind.Latest{Volumes: volumeNames, Dropped: postgres.Roles, Units: `(.*_postgres-.*|postgres-bridge|postgres-backups|services-proxy)\.service`},
 		Routes: []kind.Route{
-			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Handle: k.post},
-			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Handle: k.put},
+			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.post)},
+			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Handle: httpbody.WithJSON(k.put)},
 			{Method: http.MethodGet, Path: api.PathPostgres, Role: api.Operator, Handle: k.get},
 			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Handle: k.delete},
-			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Handle: k.switchover},
+			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Handle: httpbody.WithJSON(k.switchover)},
 			{Method: http.MethodPost, Path: api.PathPostgresPassword, Role: api.Operator, Handle: k.rotate},
 		},
 	}

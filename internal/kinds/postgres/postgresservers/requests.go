@@ -136,11 +136,7 @@ func (s *Server) apply(req api.PostgresRequest) {
 }
 
 // post creates a server. The answer comes before it runs.
-func (k keeper) post(w http.ResponseWriter, r *http.Request) error {
-	var req api.PostgresRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (k keeper) post(w http.ResponseWriter, r *http.Request, req api.PostgresRequest) error {
 	if req.Settings != nil {
 		return kind.Refuse(http.StatusBadRequest, "Create the server, and then update it.", "a new server takes no settings")
 	}
@@ -157,11 +153,7 @@ func (k keeper) post(w http.ResponseWriter, r *http.Request) error {
 	return k.describe(w, r, req.Name)
 }
 
-func (k keeper) put(w http.ResponseWriter, r *http.Request) error {
-	var req api.PostgresRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (k keeper) put(w http.ResponseWriter, r *http.Request, req api.PostgresRequest) error {
 	if req.Settings != nil {
 		if err := k.checkSettings(r.Context(), req.Name, *req.Settings); err != nil {
 			return err
@@ -265,11 +257,7 @@ func applied(now kind.State, s Server, ignored ...string) bool {
 }
 
 // switchover asks Patroni to make a replica the primary.
-func (k keeper) switchover(w http.ResponseWriter, r *http.Request) error {
-	var req api.SwitchoverRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (k keeper) switchover(w http.ResponseWriter, r *http.Request, req api.SwitchoverRequest) error {
 	now, s, _, err := k.look(r.Context(), req.Name)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -111,10 +112,7 @@ func replicated(s Server) bool {
 
 // replicaCanCome reports whether the nodes of two copies respond.
 func replicaCanCome(now kind.State, s Server) bool {
-	count := 0
-	for _, c := range s.Copies {
-		count += kind.Bit(now.Live(c.Node))
-	}
+	count := lists.Count(s.Copies, func(c api.PostgresCopy) bool { return now.Live(c.Node) })
 	return count > 1
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
@@ -26,7 +27,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Pass: k.pass, Work: k.work,
 		Warnings: func(s kind.State) []string { return stateOf(s).problems() },
 		Routes: []kind.Route{
-			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: k.postRestore},
+			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: httpbody.WithJSON(k.postRestore)},
 			{Method: http.MethodGet, Path: api.PathShard, Role: api.Admin, Handle: k.getShard},
 			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Handle: k.postKeys},
 		},

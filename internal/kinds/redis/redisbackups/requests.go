@@ -12,11 +12,7 @@ import (
 )
 
 // postRestore creates a task for the leader to restore a backup. It responds with the task.
-func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
-	var req api.RestoreRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (k keeper) postRestore(w http.ResponseWriter, r *http.Request, req api.RestoreRequest) error {
 	s, err := look(r.Context(), k.Controller)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
@@ -16,10 +17,7 @@ func metrics(s kind.State, st api.Status, to metric.Subject) {
 		if shard.Slots == "" && st.Redis.State != "fail" { // it comes or goes, and has no data
 			continue
 		}
-		inSync := 0
-		for _, r := range shard.Replicas {
-			inSync += kind.Bit(r.InSync)
-		}
+		inSync := lists.Count(shard.Replicas, func(r api.ShardMember) bool { return r.InSync })
 		of := kind.Of(to, "redis-cluster", strconv.Itoa(i+1))
 		kind.AddPrimary(of, shard.Primary.InSync)
 		kind.AddReplicas(of, inSync, s.Deployment.Redis.Replicas)

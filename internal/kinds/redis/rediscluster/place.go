@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
@@ -229,21 +230,9 @@ func (p *placement) position(node string) int {
 func (p *placement) node(name string) api.Identity { return p.pool[p.position(name)] }
 
 func (p *placement) inZone(shard int, zone string) int {
-	count := 0
-	for _, m := range p.members {
-		if m.shard == shard && p.node(m.node).Zone == zone {
-			count++
-		}
-	}
-	return count
+	return lists.Count(p.members, func(m member) bool { return m.shard == shard && p.node(m.node).Zone == zone })
 }
 
 func (p *placement) load(node string) int {
-	count := 0
-	for _, m := range p.members {
-		if m.node == node {
-			count++
-		}
-	}
-	return count
+	return lists.Count(p.members, func(m member) bool { return m.node == node })
 }

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/bytesize"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
@@ -59,11 +60,8 @@ func (r round) statusOf(f api.Folder) api.FolderStatus {
 	return out
 }
 
-func completeCopies(f api.FolderStatus) (n int) {
-	for _, c := range f.Copies {
-		n += kind.Bit(c.Complete)
-	}
-	return n
+func completeCopies(f api.FolderStatus) int {
+	return lists.Count(f.Copies, func(c api.CopyStatus) bool { return c.Complete })
 }
 
 // row returns a folder's text in `devctl status`.

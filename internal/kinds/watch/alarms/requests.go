@@ -77,11 +77,7 @@ func checkSilence(d api.Deployment, req api.SilenceRequest) error {
 	return errors.Join(errs...)
 }
 
-func (k *keeper) putSilence(w http.ResponseWriter, r *http.Request) error {
-	var req api.SilenceRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (k *keeper) putSilence(w http.ResponseWriter, r *http.Request, req api.SilenceRequest) error {
 	s, err := k.look(r)
 	if err != nil {
 		return err

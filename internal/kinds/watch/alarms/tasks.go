@@ -6,17 +6,13 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
 // tasksOf returns the services that alarms run.
-func tasksOf(d api.Deployment) (out []api.Service) {
-	for _, s := range d.Services {
-		if s.Trigger != nil && s.Trigger.Alarm != nil {
-			out = append(out, s)
-		}
-	}
-	return out
+func tasksOf(d api.Deployment) []api.Service {
+	return lists.Filter(d.Services, func(s api.Service) bool { return s.Trigger != nil && s.Trigger.Alarm != nil })
 }
 
 // maxWaiting is the number of waiting runs at which those of alarms are delayed.

@@ -8,7 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/api/facts"
-	"devctl/internal/kinds/kind"
+	"devctl/internal/base/lists"
 	"devctl/units"
 )
 
@@ -154,10 +154,7 @@ type holding struct {
 }
 
 func (h holding) lostWith(t api.ChaosTarget) bool {
-	left := 0
-	for _, node := range h.nodes {
-		left += kind.Bit(!t.On(node))
-	}
+	left := lists.Count(h.nodes, func(node string) bool { return !t.On(node) })
 	return left < len(h.nodes) && left < h.least
 }
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/endpoint"
@@ -251,13 +252,8 @@ func mayLead(m api.RedisPlace, nodes []api.NodeRecord) bool {
 }
 
 // ofShard counts the servers that belong to the same shard as a member.
-func ofShard(servers []netip.AddrPort, member netip.AddrPort) (n int) {
-	for _, s := range servers {
-		if s.Port() == member.Port() {
-			n++
-		}
-	}
-	return n
+func ofShard(servers []netip.AddrPort, member netip.AddrPort) int {
+	return lists.Count(servers, func(s netip.AddrPort) bool { return s.Port() == member.Port() })
 }
 
 // holders returns the load balancers that report that they have the endpoint's address.
