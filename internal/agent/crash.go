@@ -78,7 +78,7 @@ func (s *systemd) life(ctx context.Context, unit string) (life api.Life, err err
 
 func (s *systemd) kill(ctx context.Context, unit string) error {
 	return s.call(ctx, "kill "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		delete(s.steady, unit)
+		delete(s.steady.states, unit)
 		return c.KillUnitWithTarget(ctx, unit, dbus.All, int32(syscall.SIGKILL))
 	})
 }

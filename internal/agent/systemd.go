@@ -21,11 +21,9 @@ const systemdTimeout = 10 * time.Second
 // systemd is the node's service manager, reached through its private socket. That works without a D-Bus daemon, and
 // before one has started. It reconnects when systemd was re-executed.
 type systemd struct {
-	mu   sync.Mutex
-	conn *dbus.Conn
-	// steady are instances that were active, and have got no job from the agent since. All are checked again from time to time.
-	steady  map[string]unitState
-	checked time.Time
+	mu     sync.Mutex
+	conn   *dbus.Conn
+	steady steadyUnits
 }
 
 // call makes one call over an open connection.
@@ -44,7 +42,8 @@ func (s *systemd) call(ctx context.Context, action string, f func(context.Contex
 		if err != nil {
 			return fmt.Errorf("connect to systemd: %w", err)
 		}
-		s.conn = conn
+		s.conn, s.steady = conn, newSteadyUnits()
+		conn.SetPropertiesSubscriber(s.steady.changes, s.steady.overflow) // the private socket needs no subscription
 	}
 	if err := f(ctx, s.conn); err != nil {
 		return fmt.Errorf("%s: %w", action, err)
@@ -61,44 +60,14 @@ func (s *systemd) close() {
 	}
 }
 
-// manyUnits is the number of units from which it is too expensive to ask for each of them every time.
-const manyUnits = 32
-
-func (s *systemd) units(ctx context.Context, names []string) (map[string]unitState, error) {
-	out := make(map[string]unitState, len(names))
-	err := s.call(ctx, "ask systemd for units", func(ctx context.Context, c *dbus.Conn) error {
-		if err := s.unsettle(ctx, c, len(names) < manyUnits); err != nil {
-			return err
-		}
-		var unknown []string
-		for _, name := range names {
-			if out[name] = s.steady[name]; !out[name].Known {
-				unknown = append(unknown, name)
-			}
-		}
-		list, err := c.ListUnitsByNamesContext(ctx, unknown)
-		for _, u := range list {
-			out[u.Name] = unitState{Known: u.LoadState != "not-found", Active: u.ActiveState, Sub: u.SubState, Job: u.JobType}
-			if u.ActiveState == "active" && u.JobType == "" && api.IsInstance(u.Name) {
-				s.steady[u.Name] = out[u.Name]
-			}
-		}
+func (s *systemd) units(ctx context.Context, names []string) (out map[string]unitState, err error) {
+	err = s.call(ctx, "ask systemd for units", func(ctx context.Context, c *dbus.Conn) (err error) {
+		out, err = s.steady.look(names, time.Now(), func(names []string) ([]dbus.UnitStatus, error) {
+			return c.ListUnitsByNamesContext(ctx, names)
+		})
 		return err
 	})
 	return out, err
-}
-
-// unsettle forgets the instances that are no longer steady, or all.
-func (s *systemd) unsettle(ctx context.Context, c *dbus.Conn, all bool) error {
-	if all || time.Since(s.checked) > resyncInterval {
-		s.steady, s.checked = map[string]unitState{}, time.Now()
-		return nil
-	}
-	moving, err := c.ListUnitsByPatternsContext(ctx, []string{"activating", "deactivating", "inactive", "failed"}, []string{api.InstancePrefix + "*"})
-	for _, u := range moving {
-		delete(s.steady, u.Name)
-	}
-	return err
 }
 
 func (s *systemd) reload(ctx context.Context) error {
@@ -122,7 +91,7 @@ func (s *systemd) disable(ctx context.Context, unit string) error {
 // job queues a job, which replaces an earlier one for the same unit.
 func (s *systemd) job(ctx context.Context, action, unit string, queue func(*dbus.Conn, context.Context, string, string, chan<- string) (int, error)) error {
 	return s.call(ctx, action+" "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		delete(s.steady, unit)
+		delete(s.steady.states, unit)
 		_, err := queue(c, ctx, unit, "replace", nil)
 		return err
 	})
