@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 )
 
@@ -22,17 +21,11 @@ func (b *bench) change() (s section, err error) {
 			serverTurns),
 		head: []string{"what", "devctl deploy", "docker compose up --build", "ratio", "bound", ""},
 	}
-	program := []string{"docker", "compose"}
-	if _, err := b.command("docker", "compose", "version"); err != nil {
-		program = []string{"docker-compose"}
-	}
-	compose := func(args ...string) error {
-		_, err := b.command(program[0], slices.Concat(program[1:], []string{"-p", stackName, "-f", "stacks/bench-services.yaml"}, args)...)
-		return err
-	}
-	if err := compose("version"); err != nil {
+	program, err := b.findCompose()
+	if err != nil {
 		return s, fmt.Errorf("install Docker Compose (Debian package docker-compose): %w", err)
 	}
+	compose := func(args ...string) error { return b.compose(program, "stacks/bench-services.yaml", args...) }
 	folder := filepath.Join(b.dir, "stacks", "large")
 	write := func(name, text string) error { return os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644) }
 	dockerfile := fmt.Sprintf("FROM %s\nRUN head -c %dMB /dev/urandom >/tmp/ballast\nCOPY line /\n", b.images.Deployed().Redis, ballastMB)

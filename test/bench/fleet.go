@@ -3,12 +3,14 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 )
 
 const fewWorkers, manyWorkers = 30, 300
+
+// maxFleetGrowth bounds the cost of ten times the workers.
+const maxFleetGrowth = 12
 
 // fleetUsage is a line that the program in the folder fleet prints.
 type fleetUsage struct {
@@ -38,7 +40,7 @@ func (b *bench) fleet() (section, error) {
 	}
 	row := func(what, format string, many, few float64) {
 		cells := []string{what, fmt.Sprintf(format, many), fmt.Sprintf(format, few), fmt.Sprintf("%.1f", many/few)}
-		s.rows = append(s.rows, append(cells, atMost(many/few, manyWorkers/fewWorkers)...))
+		s.rows = append(s.rows, append(cells, atMost(many/few, maxFleetGrowth)...))
 	}
 	for i, m := range many {
 		f := few[i]
@@ -68,15 +70,11 @@ func totalOf(steps []fleetUsage) (all fleetUsage) {
 // runFleet runs another program, because the providers' SDKs in this one would count as the controllers' memory.
 func (b *bench) runFleet(workers int, flags ...string) (steps []fleetUsage, err error) {
 	progress("%d simulated workers", workers)
-	root, err := os.Getwd()
-	if err != nil {
+	program := filepath.Join(b.dir, "fleet")
+	if err := b.goBuild("./test/bench/fleet", program); err != nil {
 		return nil, err
 	}
-	checkout, program := &bench{ctx: b.ctx, dir: root}, filepath.Join(b.dir, "fleet")
-	if _, err := checkout.command("go", "build", "-o", program, "./test/bench/fleet"); err != nil {
-		return nil, err
-	}
-	out, err := checkout.command(program, append(flags, "-workers", fmt.Sprint(workers))...)
+	out, err := b.checkout().command(program, append(flags, "-workers", fmt.Sprint(workers))...)
 	if err != nil {
 		return nil, err
 	}

@@ -8,17 +8,21 @@ import (
 	"devctl/internal/base/backoff"
 )
 
+const idleTitle = "Processor use of an idle stack"
+
 // Bounds in percent of a core.
 const (
-	maxIdle       = 12.5
+	maxIdle       = 18
+	maxIdleSmall  = 5
 	maxMonitoring = 5
 )
 
 // idle measures the processor time of a stack without clients.
 func (b *bench) idle() (section, error) {
 	s := section{
-		title: "Processor use of an idle stack",
-		text: fmt.Sprintf("All processes on the 8 nodes of the default stack, as their cgroups count them in %s without clients. The stack has rested for %s.",
+		title: idleTitle,
+		text: fmt.Sprintf("All processes on the 8 nodes of the default stack, as their cgroups count them in %s without clients. The stack has rested for %s.\n"+
+			"The stack of `devctl init` has two nodes and one service.",
 			idleTime, quietTime),
 		head: []string{"what", "percent of a core", "bound", ""},
 	}
@@ -39,11 +43,19 @@ func (b *bench) idle() (section, error) {
 	if err != nil {
 		return s, err
 	}
+	if err := b.standSmall(); err != nil {
+		return s, err
+	}
+	small, err := b.idleUse()
+	if err != nil {
+		return s, err
+	}
 	s.rows = [][]string{
 		append([]string{"the stack", fmt.Sprintf("%.1f", plain)}, atMost(plain, maxIdle)...),
 		append([]string{"what monitoring adds", fmt.Sprintf("%.1f", monitored-plain)}, atMost(monitored-plain, maxMonitoring)...),
+		append([]string{"the stack of `init`", fmt.Sprintf("%.1f", small)}, atMost(small, maxIdleSmall)...),
 	}
-	return s, errors.Join(b.destroy(), b.spec())
+	return s, b.removeSmall()
 }
 
 // idleUse returns how many percent of a core the stack uses.

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // part is something that can be measured separately.
@@ -53,6 +54,7 @@ var parts = []part{
 	{"environment", (*bench).environment},
 	{"alarms", (*bench).alarms},
 	{"idle", (*bench).idle},
+	{"peers", (*bench).peers},
 	{"up", (*bench).up},
 	{"start", (*bench).startAgainstUp},
 	{"sizes", (*bench).sizes},
@@ -93,41 +95,38 @@ func run(ctx context.Context) (err error) {
 	if err := b.prepare(); err != nil {
 		return err
 	}
-	report, err := b.preface()
+	method, err := b.method()
 	if err != nil {
 		return err
 	}
-	fmt.Print(report)
-	for _, p := range chosen {
-		s, err := p.run(b)
-		if err != nil {
-			return fmt.Errorf("%s: %w", p.name, err)
-		}
+	fmt.Print(method)
+	return b.runParts(chosen, func(s section) error {
 		fmt.Print(s.markdown())
-		report += s.markdown()
-	}
-	if *file == "" {
-		return nil
-	}
-	if old, err := os.ReadFile(*file); err == nil && len(chosen) < len(parts) {
-		report = merged(string(old), report)
-	}
-	return os.WriteFile(*file, []byte(report), 0o644)
+		if *file == "" {
+			return nil
+		}
+		return updatePage(*file, method+s.markdown())
+	})
 }
 
-// merged returns the old report with the preface and the sections of the new one.
-func merged(old, report string) string {
-	const heading = "\n## "
-	all := strings.Split(old, heading)
-	for _, s := range strings.Split(report, heading) {
-		title, _, _ := strings.Cut(s, "\n")
-		if at := slices.IndexFunc(all, func(o string) bool { return strings.HasPrefix(o, title+"\n") }); at >= 0 {
-			all[at] = s
+// runParts reports each section as soon as it is measured. After a part has failed, the next one gets a new stack.
+func (b *bench) runParts(chosen []part, report func(section) error) (failed error) {
+	for _, p := range chosen {
+		begun := time.Now()
+		s, err := p.run(b)
+		progress("the part %s took %s", p.name, seconds(time.Since(begun)))
+		if err == nil {
+			err = report(s)
 		} else {
-			all = append(all, s)
+			progress("it has failed: %v", err)
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", p.name, err))
+			err = errors.Join(b.ctx.Err(), b.spec(), b.clean())
+		}
+		if err != nil {
+			return errors.Join(failed, err)
 		}
 	}
-	return strings.Join(all, heading)
+	return failed
 }
 
 // choose returns the parts with these names, in the order in which they run. Without names it returns all parts.

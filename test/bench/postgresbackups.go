@@ -9,11 +9,15 @@ import (
 	"syscall"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/postgres"
 )
 
 // maxOverPlain bounds the time of devctl, as a multiple of pgBackRest's.
 const maxOverPlain = 1.5
+
+// archiveTime limits the wait for the archive after a server was filled or restored.
+const archiveTime = 15 * time.Minute
 
 // fillRows adds a number of MB, which compress to about half.
 const fillRows = `CREATE TABLE IF NOT EXISTS noise (a text);
@@ -72,13 +76,13 @@ func (b *bench) compareWithPlain(script string, args []string) ([]string, error)
 		"-c", "SELECT pg_switch_wal()"); err != nil {
 		return nil, err
 	}
-	st, err := b.status()
-	for ; err == nil; st, err = b.status() {
-		if latest, _ := st.BackupsOfPostgres("bench").Latest(); latest.Until.After(begun) {
-			break
-		}
-		time.Sleep(2 * time.Second)
-	}
+	var st api.Status
+	err := b.within(archiveTime, "the archive has the last commit", func() bool {
+		time.Sleep(2 * time.Second) // it needs the processors
+		st, _ = b.status()          // without an answer, it has no archive
+		latest, _ := st.BackupsOfPostgres("bench").Latest()
+		return latest.Until.After(begun)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -20,16 +20,8 @@ type section struct {
 }
 
 func (s section) markdown() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", s.title, s.text)
-	line := func(cells []string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | ")) }
-	line(s.head)
-	line(slices.Repeat([]string{"---"}, len(s.head)))
-	for _, row := range s.rows {
-		line(row)
-	}
-	fmt.Fprintf(&b, "\nMeasured with devctl %s.\n", version.Version)
-	return b.String()
+	const format = heading + "%s\n\n%s\n\n%s\nMeasured with devctl %s.\n"
+	return fmt.Sprintf(format, s.title, s.text, table(s.head, s.rows), version.Version)
 }
 
 // atMost returns two cells: the bound of a figure, and whether it is met. So does atLeast.
@@ -51,8 +43,8 @@ func bounded(bound string, met bool) []string {
 // unbounded returns the cells of a figure that has no bound.
 func unbounded() []string { return []string{"none", ""} }
 
-// preface returns where and how the numbers were measured.
-func (b *bench) preface() (string, error) {
+// method returns the section on where and how the numbers are measured.
+func (b *bench) method() (string, error) {
 	out, err := b.command("docker", "info", "--format", "{{json .}}")
 	if err != nil {
 		return "", err
@@ -70,12 +62,12 @@ func (b *bench) preface() (string, error) {
 		return "", err
 	}
 	kernel, _, _ := strings.Cut(info.KernelVersion, "-") // the rest says who built it
-	return fmt.Sprintf(`# Benchmarks
+	return fmt.Sprintf(heading+`Method
 
 `+"`make bench`"+` generates this page: do not edit it. It takes more than an hour, and needs a machine that does nothing else.
-A run of some parts replaces only their sections, so the others may be older.
+`+"`go run ./test/bench -o docs/reference/benchmarks.md PART...`"+` replaces single sections.
 
-The last run had %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
+The machine has %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
 
 The nodes, the clients and everything that devctl is compared with run on this one machine. Ratios are therefore meaningful elsewhere,
 but times and rates are not. devctl and its competitor take turns in alternating order. Unless noted otherwise, a ratio is the median

@@ -76,12 +76,23 @@ func (b *bench) specFile(stack string) string {
 
 // clean removes everything that the bench has created in Docker.
 func (b *bench) clean() error {
-	// Do not use b.ctx, because what an interrupted run has created must be removed too.
-	free := &bench{ctx: context.Background(), dir: b.dir}
+	free := b.uninterrupted()
 	b.stood = false
 	_, err := free.devctl("destroy", "--yes")
 	_, kept := free.command("docker", "volume", "rm", "--force", "devctl-"+stackName+"-backups") // they outlive the stack
 	return errors.Join(err, kept, free.bareDown())
+}
+
+// uninterrupted returns a bench that still runs commands after an interruption, to remove what was created.
+func (b *bench) uninterrupted() *bench { return &bench{ctx: context.Background(), dir: b.dir} }
+
+// checkout returns a bench that runs commands in the repository.
+func (b *bench) checkout() *bench { return &bench{ctx: b.ctx} }
+
+// goBuild builds a package of the repository as a static program.
+func (b *bench) goBuild(pkg, program string) error {
+	_, err := b.checkout().command("env", "CGO_ENABLED=0", "go", "build", "-o", program, pkg)
+	return err
 }
 
 // stand creates the stack of the shipped spec, unless it is up.

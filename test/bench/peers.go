@@ -1,0 +1,210 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"devctl/internal/base/backoff"
+)
+
+const (
+	peersTitle   = "Deploys beside Nomad and Docker Compose"
+	peerTurns    = 3
+	maxOverNomad = 0.9
+
+	appImage     = "localhost/devctl-bench/app:1"
+	peerFile     = "peer.yaml" // for Docker Compose
+	firstAppPort = 9300
+	// appPause is the time between two requests to a service that does not have the new version yet.
+	appPause = 20 * time.Millisecond
+	// peerRest lets a tool finish what it does after its command has returned.
+	peerRest = 2 * time.Second
+)
+
+// peer is a tool that runs services. Service i answers at firstAppPort+i of host.
+type peer struct {
+	name, host string
+	// deploy runs count services in a version, and removes the others.
+	deploy func(count int, version string) error
+}
+
+// peers compares deploys with those of the other tools that are on the PATH.
+func (b *bench) peers() (s section, err error) {
+	s = section{
+		title: peersTitle,
+		text: fmt.Sprintf("The time from the command until each service answers with the new version. A service has one instance of an\n"+
+			"image that the machine has already. devctl has the stack of `devctl init`. Nomad is a development agent with the\n"+
+			"Docker driver, and waits for no health check. Only devctl has a proxy that holds requests during an update.\n"+
+			"%d turns.", peerTurns),
+		head: []string{"what", "devctl", "Nomad", "Docker Compose", "ratio to Nomad", "bound", ""},
+	}
+	defer func() { err = errors.Join(err, b.removeSmall()) }()
+	if err := b.standSmall(); err != nil {
+		return s, err
+	}
+	all := []peer{{"devctl", prefix + ".10", b.deployApps}}
+	if version, missing := b.command("nomad", "version"); missing == nil {
+		agent, startErr := b.startNomad()
+		if startErr != nil {
+			return s, startErr
+		}
+		defer func() { err = errors.Join(err, agent.stop()) }()
+		version, _, _ = strings.Cut(version, "\n")
+		s.text += " " + version + "."
+		all = append(all, peer{"Nomad", "127.0.0.1", agent.deploy})
+	}
+	if program, missing := b.findCompose(); missing == nil {
+		defer func() { err = errors.Join(err, b.uninterrupted().compose(program, peerFile, "down")) }()
+		deploy := func(count int, version string) error { return b.composeApps(program, count, version) }
+		if err := deploy(0, ""); err != nil {
+			return s, err
+		}
+		all = append(all, peer{"Docker Compose", "127.0.0.1", deploy})
+	}
+	s.rows, err = b.race(all)
+	return s, err
+}
+
+// race returns the rows of the section.
+func (b *bench) race(all []peer) (rows [][]string, _ error) {
+	var contenders []func() ([]time.Duration, error)
+	for _, p := range all {
+		contenders = append(contenders, func() ([]time.Duration, error) { return b.lap(p) })
+	}
+	laps, err := turns(peerTurns, contenders...)
+	if err != nil {
+		return nil, err
+	}
+	for step, what := range []string{"one new service", "an update of one", "ten new services", "an update of ten"} {
+		times := map[string][]time.Duration{}
+		for i, p := range all {
+			for _, lap := range laps[i] {
+				times[p.name] = append(times[p.name], lap[step])
+			}
+		}
+		cell := func(name string) string {
+			if times[name] == nil {
+				return "not installed"
+			}
+			return seconds(median(times[name]))
+		}
+		verdict := []string{"", "", ""}
+		if times["Nomad"] != nil {
+			each := ratios(times["devctl"], times["Nomad"])
+			verdict = append([]string{spread(each)}, atMost(median(each), maxOverNomad)...)
+		}
+		rows = append(rows, append([]string{what, cell("devctl"), cell("Nomad"), cell("Docker Compose")}, verdict...))
+	}
+	return rows, nil
+}
+
+// lap returns the times to create and to update one service, and then ten.
+func (b *bench) lap(p peer) (times []time.Duration, _ error) {
+	for _, count := range []int{1, 10} {
+		for _, version := range []string{"blue", "green"} {
+			took, err := b.timeDeploy(p, count, version)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", p.name, err)
+			}
+			progress("%s, %d in %s: %s", p.name, count, version, seconds(took))
+			times = append(times, took)
+		}
+		if err := errors.Join(p.deploy(0, ""), b.awaitVersion(p.host, count, "")); err != nil {
+			return nil, fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	return times, nil
+}
+
+// timeDeploy stops the clock when the services answer. The command may return before or after that.
+func (b *bench) timeDeploy(p peer, count int, version string) (took time.Duration, _ error) {
+	if err := backoff.Sleep(b.ctx, peerRest); err != nil {
+		return 0, err
+	}
+	var command errgroup.Group
+	begun := time.Now()
+	command.Go(func() error { return p.deploy(count, version) })
+	err := b.awaitVersion(p.host, count, version)
+	took = time.Since(begun)
+	return took, errors.Join(command.Wait(), err)
+}
+
+// awaitVersion waits until count services answer with a version. With "", it waits until none of them answers.
+func (b *bench) awaitVersion(host string, count int, version string) error {
+	deadline := time.Now().Add(healTime)
+	for i := range count {
+		for versionAt(host, firstAppPort+i) != version {
+			if time.Now().After(deadline) {
+				return fmt.Errorf("service %d does not answer with %q after %s", i, version, healTime)
+			}
+			if err := backoff.Sleep(b.ctx, appPause); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// versionAt returns the version with which a service answers, or "". It waits for a proxy that holds the request.
+func versionAt(host string, port int) string {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: answerTime}
+	resp, err := client.Get(fmt.Sprintf("http://%s:%d", host, port))
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body) // a part of it is not the version
+	_, version, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	return version
+}
+
+// writeApps writes a Compose file with count services. address is in front of their ports. The service "base" keeps
+// the project's network and the nodes' image.
+func (b *bench) writeApps(file, address string, count int, version string) error {
+	text := fmt.Appendf(nil, "services:\n  base: {image: %q}\n", appImage)
+	for i := range count {
+		const service = "  s%d: {image: %q, ports: ['%s%d:8080'], environment: {COLOUR: %s}}\n"
+		text = fmt.Appendf(text, service, i, appImage, address, firstAppPort+i, version)
+	}
+	return os.WriteFile(filepath.Join(b.dir, file), text, 0o644)
+}
+
+func (b *bench) deployApps(count int, version string) error {
+	if err := b.writeApps("compose.yaml", "", count, version); err != nil {
+		return err
+	}
+	_, err := b.devctl("deploy")
+	return err
+}
+
+// findCompose returns the command of Docker Compose.
+func (b *bench) findCompose() ([]string, error) {
+	if _, err := b.command("docker", "compose", "version"); err == nil {
+		return []string{"docker", "compose"}, nil
+	}
+	program, err := exec.LookPath("docker-compose")
+	return []string{program}, err
+}
+
+// compose runs the command from findCompose for a file.
+func (b *bench) compose(program []string, file string, args ...string) error {
+	_, err := b.command(program[0], slices.Concat(program[1:], []string{"-p", stackName, "-f", file}, args)...)
+	return err
+}
+
+func (b *bench) composeApps(program []string, count int, version string) error {
+	if err := b.writeApps(peerFile, "127.0.0.1:", count, version); err != nil {
+		return err
+	}
+	return b.compose(program, peerFile, "up", "--detach", "--remove-orphans")
+}
