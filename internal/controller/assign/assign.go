@@ -113,13 +113,39 @@ func share(ctx context.Context, term *store.Term, s state.State, ops []plan.Oper
 		}
 	}
 	for hash, content := range contents {
-		if key := discovery.SharedKey(hash); !s.Shared[key] {
-			if err := term.Write(ctx, clientv3.OpPut(key, discovery.EncodeContent(content))); err != nil {
-				return nil, fmt.Errorf("write a shared file: %w", err)
-			}
+		key := discovery.SharedKey(hash)
+		if s.Shared[key] {
+			continue
+		}
+		writes := []clientv3.Op{clientv3.OpPut(key, discovery.EncodeContent(content))}
+		if patch, useful := discovery.EncodePatch(replacedBy(hash, ops, s.Assignments), content); useful {
+			writes = append(writes, clientv3.OpPut(discovery.PatchKey(hash), patch))
+		}
+		if err := term.Write(ctx, writes...); err != nil {
+			return nil, fmt.Errorf("write a shared file: %w", err)
 		}
 	}
 	return ops, nil
+}
+
+// replacedBy returns the content that a shared file replaces on the first node that gets it, or "".
+func replacedBy(hash string, ops []plan.Operation, current []api.Assignment) string {
+	for _, op := range ops {
+		a := op.Assignment
+		if op.Replaces == "" || len(a.Shared) == 0 {
+			continue
+		}
+		at := slices.IndexFunc(current, func(old api.Assignment) bool { return old.Node == a.Node && old.Unit == a.Unit })
+		if at < 0 {
+			continue
+		}
+		for _, f := range current[at].Files {
+			if a.Shared[f.Path] == hash {
+				return f.Content
+			}
+		}
+	}
+	return ""
 }
 
 // forgetShared deletes the shared files that no assignment has.
@@ -128,6 +154,7 @@ func forgetShared(ctx context.Context, term *store.Term, s state.State) error {
 	for _, a := range s.Assignments {
 		for _, hash := range a.Shared {
 			delete(unused, discovery.SharedKey(hash))
+			delete(unused, discovery.PatchKey(hash))
 		}
 	}
 	for key := range unused {

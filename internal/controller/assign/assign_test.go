@@ -75,9 +75,9 @@ func TestSharedFiles(t *testing.T) {
 		}
 		return controllertest.ReadState(t, l)
 	}
-	check := func(when string, s state.State) {
+	check := func(when string, s state.State, keysPerFile int) {
 		bare, whole := stored("worker-1"), stored("worker-2")
-		if state.SharedSize(bare) > 0 || state.SharedSize(whole) == 0 || len(s.Shared) != len(bare.Shared) {
+		if state.SharedSize(bare) > 0 || state.SharedSize(whole) == 0 || len(s.Shared) != keysPerFile*len(bare.Shared) {
 			t.Fatalf("%s: the assignments have %d and %d shared bytes, and etcd has %v", when, state.SharedSize(bare), state.SharedSize(whole), s.Shared)
 		}
 		if a := s.Assignments[0]; a.Hash != bare.Hash || !slices.Equal(a.Files, whole.Files) {
@@ -92,14 +92,16 @@ func TestSharedFiles(t *testing.T) {
 			return nil
 		})
 	}
-	check("at first", deploy(100))
-	check("after a change", deploy(101))
+	check("at first", deploy(100), 1)
+	check("after a change, with patches", deploy(102), 2)
+	check("after the next change", deploy(101), 2)
+	check("without a change", deploy(101), 2)
 
 	if _, err := l.Etcd.Delete(t.Context(), discovery.SharedPrefix, clientv3.WithPrefix()); err != nil {
 		t.Fatal(err)
 	}
 	l.Store = &store.Store{Etcd: l.Etcd, Log: l.Log} // as after a restart
-	check("after a loss", deploy(101))
+	check("after a loss", deploy(101), 1)
 
 	before := stored("worker-2")
 	problems := status.ServiceProblems(deploy(api.MaxInstances))
