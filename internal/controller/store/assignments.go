@@ -33,7 +33,7 @@ func (db *Store) readAssignments(ctx context.Context, keys []*mvccpb.KeyValue, r
 	}
 	now, contents := make(map[string]*storedAssignment, len(keys)), api.Contents{}
 	defer db.assignments.Store(&now) // also after an error: thousands of assignments may need several attempts
-	var unknown []clientv3.Op
+	var unknown []string
 	for _, kv := range keys {
 		key := string(kv.Key)
 		a := known[key]
@@ -42,21 +42,15 @@ func (db *Store) readAssignments(ctx context.Context, keys []*mvccpb.KeyValue, r
 			contents.Take(a.Assignment)
 		}
 		if a == nil || a.changed != kv.ModRevision {
-			unknown = append(unknown, clientv3.OpGet(key, clientv3.WithRev(revision)))
+			unknown = append(unknown, key)
 		}
 	}
-	for some := range slices.Chunk(unknown, MaxChanges) {
-		resp, err := db.Etcd.Txn(ctx).Then(some...).Commit()
-		if err != nil {
-			return nil, fmt.Errorf("read the assignments: %w", err)
-		}
-		for _, answer := range resp.Responses {
-			for _, kv := range answer.GetResponseRange().Kvs {
-				if now[string(kv.Key)], err = db.decodeAssignment(ctx, kv, contents, revision); err != nil {
-					return nil, err
-				}
-			}
-		}
+	err := db.fetch(ctx, unknown, revision, func(kv *mvccpb.KeyValue) (err error) {
+		now[string(kv.Key)], err = db.decodeAssignment(ctx, kv, contents, revision)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	out := make([]storedAssignment, len(keys))
 	for i, kv := range keys {
@@ -67,6 +61,28 @@ func (db *Store) readAssignments(ctx context.Context, keys []*mvccpb.KeyValue, r
 		out[i] = *a
 	}
 	return out, nil
+}
+
+// fetch calls use for each of the keys, as of a revision.
+func (db *Store) fetch(ctx context.Context, keys []string, revision int64, use func(*mvccpb.KeyValue) error) error {
+	for some := range slices.Chunk(keys, MaxChanges) {
+		var reads []clientv3.Op
+		for _, key := range some {
+			reads = append(reads, clientv3.OpGet(key, clientv3.WithRev(revision)))
+		}
+		resp, err := db.Etcd.Txn(ctx).Then(reads...).Commit()
+		if err != nil {
+			return fmt.Errorf("read the cluster's state: %w", err)
+		}
+		for _, answer := range resp.Responses {
+			for _, kv := range answer.GetResponseRange().Kvs {
+				if err := use(kv); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }
 
 func (db *Store) decodeAssignment(ctx context.Context, kv *mvccpb.KeyValue, contents api.Contents, revision int64) (*storedAssignment, error) {

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +37,7 @@ func (db *Store) Read(ctx context.Context) (state.State, error) {
 		clientv3.OpGet(discovery.NodesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.AssignmentsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
 		clientv3.OpGet(discovery.SharedPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
-		clientv3.OpGet(discovery.ToldUnitsPrefix, clientv3.WithPrefix()),
+		clientv3.OpGet(discovery.ToldUnitsPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()),
 		clientv3.OpGet(discovery.VolumesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(discovery.ChangesPrefix, clientv3.WithPrefix()),
 		clientv3.OpGet(endpointKey),
@@ -63,7 +62,7 @@ func (db *Store) Read(ctx context.Context) (state.State, error) {
 			return state.State{}, err
 		}
 	}
-	if err := addTold(&s, found[discovery.ToldUnitsPrefix]); err != nil {
+	if err := db.addTold(ctx, &s, found[discovery.ToldUnitsPrefix], resp.Header.Revision); err != nil {
 		return state.State{}, err
 	}
 	s.Told.Seq = max(s.Told.Seq, seq)
@@ -146,24 +145,6 @@ func (db *Store) decodeKept(s *state.State, answers []*pb.ResponseOp) error {
 		for _, name := range k.Secrets {
 			s.Secrets[name] = string(texts[discovery.SecretKey(name)])
 		}
-	}
-	return nil
-}
-
-// addTold adds the keys below ToldUnitsPrefix to the state.
-func addTold(s *state.State, kvs []*mvccpb.KeyValue) error {
-	s.ToldParts = state.ToldParts{}
-	all := map[string]state.ToldUnit{}
-	for i, kv := range kvs {
-		var part map[string]state.ToldUnit
-		if err := Decode(kvs[i:], &part); err != nil {
-			return err
-		}
-		s.ToldParts[string(kv.Key)] = part
-		maps.Copy(all, part)
-	}
-	if len(s.Told.Units) == 0 { // otherwise an older controller has written last
-		s.Told.Units = all
 	}
 	return nil
 }

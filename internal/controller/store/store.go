@@ -45,6 +45,7 @@ type Store struct {
 	seen        lastLook
 	planned     atomic.Pointer[state.LastPlan]
 	assignments atomic.Pointer[map[string]*storedAssignment] // by key, as last read
+	told        atomic.Pointer[map[string]toldPart]          // likewise
 }
 
 // Close ends the connections that Members has opened.

@@ -42,11 +42,15 @@ func ReapMembers(db *store.Store) periodic.Job {
 
 // reapMembersOnce checks once. absences counts in how many earlier checks each member was gone.
 func reapMembersOnce(ctx context.Context, db *store.Store, absences map[store.Member]int) error {
-	s, err := db.Read(ctx)
+	members, err := db.Members(ctx)
 	if err != nil {
 		return err
 	}
-	members, err := db.Members(ctx)
+	if !slices.ContainsFunc(members, func(m store.Member) bool { return !m.Answers }) { // the state may be large
+		clear(absences)
+		return nil
+	}
+	s, err := db.Read(ctx)
 	if err != nil {
 		return err
 	}
