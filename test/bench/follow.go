@@ -30,7 +30,7 @@ func (b *bench) follow() (section, error) {
 		text: fmt.Sprintf("A service has one instance, and its machine fails. A client opens a new connection at the other worker every %s. The time\n"+
 			"starts when the new instance is ready, and ends with the answer to the next request that succeeds. %d runs.\n"+
 			"\n"+
-			"Without a health check, an instance counts as ready before its program listens. HAProxy then tries again after a second.", followPause, followRuns),
+			"Without a health check, an instance counts as ready before its program listens. HAProxy then tries again after 100 ms.", followPause, followRuns),
 		head: []string{"fault", "median", "worst", "bound", ""},
 	}
 	if err := b.stand(); err != nil {

@@ -74,6 +74,7 @@ func (b *bench) startNomad() (*nomad, error) {
 	const script = `ip link set lo up && touch "$0.isolated" && exec nomad agent -dev -config "$0"`
 	var log strings.Builder
 	n.agent = exec.Command("unshare", append(unshare, "sh", "-c", script, config)...)
+	n.agent.Env = append(os.Environ(), "TMPDIR="+b.dir) // it leaves folders behind
 	n.agent.Stdout, n.agent.Stderr = &log, &log
 	n.agent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // after Ctrl-C, it must still remove its containers
 	n.agent.WaitDelay = stopTime
