@@ -115,10 +115,11 @@ func movedOn(t *testing.T, s *stack, secrets *needles) {
 			t.Fatal(err)
 		}
 		for _, p := range programs {
-			if !p.Type().IsRegular() { // other releases and platforms
+			file := filepath.Join(filepath.Dir(s.binary), p.Name())
+			if info, err := os.Stat(file); err == nil && info.IsDir() { // other releases and platforms
 				continue
 			}
-			data, err := os.ReadFile(filepath.Join(filepath.Dir(s.binary), p.Name()))
+			data, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
