@@ -102,7 +102,8 @@ var OfRole = map[api.Role][]string{
 }
 
 // Load reads the sources of all images. bin contains the binaries that devctl builds itself: devctld, etcd and etcdctl.
-// packages are those of the stack, if they were written down.
+// If it is nil, the set lacks etcd, the daemon and the store. A deployment needs none of them, and saves half of its
+// processor time. packages are those of the stack, if they were written down.
 func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 	set := &Set{}
 	var err error
@@ -113,14 +114,19 @@ func Load(bin fs.FS, packages ...Packages) (*Set, error) {
 		return nil, err
 	}
 	for _, s := range services {
+		if bin == nil && len(s.binaries) > 0 {
+			continue
+		}
 		image, err := load(sources, bin, s.name, s.binaries)
 		if err != nil {
 			return nil, err
 		}
 		set.Services = append(set.Services, image)
 	}
-	if set.Daemon, err = binary(bin, DaemonBinary); err != nil {
-		return nil, err
+	if bin != nil {
+		if set.Daemon, err = binary(bin, DaemonBinary); err != nil {
+			return nil, err
+		}
 	}
 	return set.With(slices.Concat(packages...)), nil
 }
@@ -160,7 +166,9 @@ func (s *Set) With(packages Packages) *Set {
 		set.Services = append(set.Services, image)
 		identity += " " + image.Ref
 	}
-	set.Store = "devctl-artifacts-" + Hash(identity, []File{set.Daemon})
+	if set.Daemon.Name != "" {
+		set.Store = "devctl-artifacts-" + Hash(identity, []File{set.Daemon})
+	}
 	return set
 }
 

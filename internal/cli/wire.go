@@ -67,7 +67,7 @@ func realDeps(s session.Streams) *session.Session {
 		if err != nil {
 			return nil, err
 		}
-		return d.Services().ForImages(spec).LoadImages(emptyPrograms{})
+		return d.Services().ForImages(spec).LoadImages(nil)
 	}
 	d.Open = func(ctx context.Context, stack string, spec *stacks.Spec, allowed []string) (session.Environment, error) {
 		return openStack(ctx, d, stack, spec, allowed, "", nil)

@@ -54,7 +54,7 @@ type Session struct {
 	// Cloud is program.Cloud. Only package cli names it, because it links the providers' SDKs.
 	Cloud  func(spec *stacks.Spec, set *images.Set, bin string, keep func(node string) bool) components.Cloud
 	Images func() (*images.Set, error)
-	// DeployImages is Images for a deployment, which sends no programs to nodes. Its etcd, daemon and store are not valid.
+	// DeployImages is Images for a deployment, which sends no programs to nodes. It has no etcd, daemon or store.
 	DeployImages func() (*images.Set, error)
 	// Driver returns the driver for the provider of a spec.
 	Driver func(provider string) driver.Driver

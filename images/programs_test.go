@@ -1,4 +1,4 @@
-package cli
+package images_test
 
 import (
 	"testing"
@@ -13,9 +13,12 @@ func TestADeploymentDoesNotDependOnThePrograms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	without, err := images.Load(emptyPrograms{})
+	without, err := images.Load(nil)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if without.Store != "" || len(without.Services) != len(with.Services)-1 {
+		t.Errorf("without their programs, the store is %q and the images are %v", without.Store, without.Refs())
 	}
 	if without.Deployed() != with.Deployed() || without.Node.Ref != with.Node.Ref {
 		t.Errorf("got %v and %s, want %v and %s", without.Deployed(), without.Node.Ref, with.Deployed(), with.Node.Ref)
