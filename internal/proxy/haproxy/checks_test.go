@@ -29,7 +29,6 @@ func TestRareChecks(t *testing.T) {
 		return s
 	}
 	serve("127.0.0.2")
-	second := serve("127.0.0.3")
 	both := []Instance{{Name: "first", Addr: "127.0.0.2", Port: 17221}, {Name: "second", Addr: "127.0.0.3", Port: 17221}}
 	large := Listener{Service: "large", Address: "127.0.0.1", Port: 17222}
 	for i := range manyChecks {
@@ -58,6 +57,8 @@ func TestRareChecks(t *testing.T) {
 			})
 		}
 	}
+	expectUp(false) // the first check comes at once
+	second := serve("127.0.0.3")
 	expectUp(true)
 	second.Close()
 	for i := range 8 {

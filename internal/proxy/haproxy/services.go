@@ -116,6 +116,11 @@ func ServicesFiles(listeners []Listener, servers Servers) []api.File {
 
 // ServicesFiles is the function of this name for a proxy with a front.
 func (f Front) ServicesFiles(listeners []Listener, servers Servers) []api.File {
+	global := httpLimits(listeners, f)
+	rareChecks := countChecks(listeners) > manyChecks
+	if rareChecks { // a reload forgets which instances are down, so the first checks must not wait
+		global += "    max-spread-checks 1s\n"
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, `# HAProxy in front of the services from Compose files. Rendered by devctl.
 global
@@ -154,12 +159,11 @@ defaults
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
     default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds(), httpLimits(listeners, f))
+`, UID, GID, (drainTime - 500*time.Millisecond).Milliseconds(), global)
 	var certificates []api.File
 	if servers.TLS != "" {
 		certificates = append(certificates, api.File{Path: servicesCertificate, Mode: 0o400, Content: api.EndpointCertificate})
 	}
-	rareChecks := countChecks(listeners) > manyChecks
 	for _, l := range listeners {
 		l.rareChecks = rareChecks
 		fmt.Fprintf(&b, "\nlisten %s-%d\n", l.Service, l.Port)
