@@ -62,7 +62,8 @@ func (s Stack) Visible(ctx context.Context) (api.Assigned, error) {
 }
 
 // Amend deploys the running deployment with a change, which reports whether it has changed anything. If another user
-// deploys at the same moment, it starts again from that deployment. It returns the new revision, or "" if it sent none.
+// deploys at the same moment, or the answer is lost, it starts again from what runs then.
+// It returns the new revision, or "" if it sent none.
 func (s Stack) Amend(ctx context.Context, change func(*api.Deployment) bool) (revision string, err error) {
 	var refused error
 	for base := ""; ; {
@@ -70,7 +71,7 @@ func (s Stack) Amend(ctx context.Context, change func(*api.Deployment) bool) (re
 		if err != nil || now.Deployment == nil {
 			return "", cmp.Or(refused, err)
 		}
-		if refused != nil && now.Deployed == base { // the conflict has another reason
+		if refused != nil && now.Deployed == base { // neither a conflict nor a lost answer
 			return "", refused
 		}
 		d := *now.Deployment
@@ -79,8 +80,8 @@ func (s Stack) Amend(ctx context.Context, change func(*api.Deployment) bool) (re
 			return "", nil
 		}
 		deployed, err := s.API.Deploy(ctx, api.DeployRequest{Deployment: d, Base: now.Deployed})
-		if !Refused(err, http.StatusConflict) {
-			return deployed.Revision, err
+		if err == nil {
+			return deployed.Revision, nil
 		}
 		base, refused = now.Deployed, err
 	}
