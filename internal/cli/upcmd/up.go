@@ -115,13 +115,7 @@ func addAllowReplace(d *session.Session, cmd *cobra.Command, allowed *[]string) 
 
 // completeLosses completes what --allow-replace takes.
 func completeLosses(d *session.Session) cobra.CompletionFunc {
-	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		spec, err := d.Spec()
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		return guard.Losable(spec, nil), cobra.ShellCompDirectiveNoFileComp
-	}
+	return session.CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string { return guard.Losable(spec, nil) })
 }
 
 // readPlan reads the plan of `up --plan`. It returns nil without one.
