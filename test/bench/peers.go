@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	peersTitle   = "Deploys beside Nomad and Docker Compose"
+	peersTitle   = "Deploys against Nomad and Docker Compose"
 	peerTurns    = 3
 	maxOverNomad = 0.9
 
