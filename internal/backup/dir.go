@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -43,6 +44,11 @@ func (d Dir) unused(name string) error {
 
 // Write stores one file, counted from 0. The backup exists only after Finish.
 func (d Dir) Write(ctx context.Context, name string, number int, file io.Reader) (kept File, err error) {
+	// A request that broke off may be served late, and prepare would then remove the backup that has started since.
+	in := bufio.NewReader(file)
+	if _, err := in.Peek(1); err != nil && !errors.Is(err, io.EOF) {
+		return File{}, fmt.Errorf("write a backup: %w", err)
+	}
 	if err := d.prepare(name); err != nil {
 		return File{}, err
 	}
@@ -52,7 +58,7 @@ func (d Dir) Write(ctx context.Context, name string, number int, file io.Reader)
 	if err != nil {
 		return File{}, fmt.Errorf("write a backup: %w", err)
 	}
-	kept, err = Copy(f, file)
+	kept, err = Copy(f, in)
 	if err == nil {
 		err = errors.Join(ctx.Err(), f.Sync(), d.unused(name))
 	}

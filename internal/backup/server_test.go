@@ -79,3 +79,20 @@ func TestServe(t *testing.T) {
 		t.Errorf("two hours after the first backup, there are (-want +got):\n%s", diff)
 	}
 }
+
+func TestAbortedWriteKeepsTheNextBackup(t *testing.T) {
+	t.Parallel()
+	dir, next := backup.Dir(t.TempDir()), backup.Info{Name: backup.Name(noon), Time: noon}
+	file, err := dir.Write(t.Context(), next.Name, 0, strings.NewReader(noKeys))
+	if err != nil {
+		t.Fatal(err)
+	}
+	gone := errors.New("the client is gone")
+	if _, err := dir.Write(t.Context(), backup.Name(noon.Add(-time.Minute)), 0, iotest.ErrReader(gone)); !errors.Is(err, gone) {
+		t.Errorf("got %v, want %v", err, gone)
+	}
+	next.Shards = []backup.File{file}
+	if err := dir.Finish(t.Context(), next); err != nil {
+		t.Error(err)
+	}
+}
