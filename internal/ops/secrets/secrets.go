@@ -117,7 +117,7 @@ func (s Secrets) Passwords(keys []string) ([]stacks.Secret, error) {
 			err = fmt.Errorf("devctl cannot replace %s, because it did not create it: create another one, and set it with `devctl secrets set %s`", key, key)
 		}
 		if err != nil {
-			return nil, ops.WithNext(&ops.InputError{err}, "%s lists the keys", "secrets list")
+			return nil, ops.WithNext(&ops.InputError{Err: err}, "%s lists the keys", "secrets list")
 		}
 		out = append(out, secret)
 	}
