@@ -144,19 +144,33 @@ func (r *logReader) skip(n int64) error {
 	return err
 }
 
-// copyWithout replaces the log with a copy that has no holes. The copy has the same mode and owner.
+// copyWithout replaces the log with a copy that has no holes.
 func copyWithout(log *os.File, holes []hole, path string) error {
 	info, err := log.Stat()
 	if err != nil {
 		return err
 	}
-	return atomicfile.Fill(path, info.Mode(), func(mended *os.File) error {
+	return rewrite(path, func(mended *os.File) error {
 		from := int64(0)
 		for _, h := range append(holes, hole{from: info.Size()}) {
 			if _, err := io.Copy(mended, io.NewSectionReader(log, from, h.from-from)); err != nil {
 				return err
 			}
 			from = h.to
+		}
+		return nil
+	})
+}
+
+// rewrite replaces a member's file with one that has the same mode and owner.
+func rewrite(path string, fill func(*os.File) error) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Fill(path, info.Mode(), func(mended *os.File) error {
+		if err := fill(mended); err != nil {
+			return err
 		}
 		owner := info.Sys().(*syscall.Stat_t)
 		return mended.Chown(int(owner.Uid), int(owner.Gid))

@@ -107,6 +107,9 @@ func (s *server) start() {
 	if err := os.MkdirAll(s.data, 0o700); err != nil {
 		s.t.Fatal(err)
 	}
+	if err := MendShardIDs(s.data); err != nil { // its unit does this after a failure
+		s.t.Fatal(err)
+	}
 	s.process = exec.Command(s.program, append([]string{s.conf, "--logfile", s.log}, s.args...)...)
 	s.process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := s.process.Start(); err != nil {

@@ -68,6 +68,9 @@ func mend(_ context.Context, c kind.Call) error {
 	}
 	folder := redis.DataFolder(shard)
 	redis.RemoveUnfinished(folder)
+	if err := redis.MendShardIDs(folder); err != nil {
+		c.Log.Warn("cannot repair the shard IDs in nodes.conf", "error", err)
+	}
 	if c.Getenv("EXIT_STATUS") != "1" {
 		return nil
 	}
