@@ -114,10 +114,10 @@ func (s *source) payload(call *ast.CallExpr) types.Type {
 		return nil
 	}
 	signature, ok := s.info.TypeOf(call.Fun).(*types.Signature)
-	if !ok || signature.Variadic() {
+	if !ok {
 		return nil
 	}
-	for i, arg := range call.Args {
+	for i, arg := range call.Args[:min(len(call.Args), signature.Params().Len())] {
 		if param, ok := signature.Params().At(i).Type().Underlying().(*types.Interface); ok && param.Empty() {
 			return s.info.TypeOf(arg)
 		}
@@ -134,6 +134,20 @@ func (s *source) payloads(in []ast.Node, with string) (all []types.Type) {
 		}
 		if t := s.payload(call); t != nil && slices.ContainsFunc(args, func(arg ast.Expr) bool { return s.typeName(arg) == with }) {
 			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// bodies returns T for each call of a function that turns a func(w, r, T) into a handler.
+func (s *source) bodies(in []ast.Node) (all []types.Type) {
+	for call := range find[*ast.CallExpr](in...) {
+		if len(call.Args) != 1 {
+			continue
+		}
+		handle, ok := s.info.TypeOf(call.Args[0]).(*types.Signature)
+		if ok && handle.Params().Len() == 3 && handle.Params().At(1).Type().String() == "*net/http.Request" {
+			all = append(all, handle.Params().At(2).Type())
 		}
 	}
 	return all

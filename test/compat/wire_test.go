@@ -81,7 +81,7 @@ func (s *source) listRoutes() list {
 func (s *source) addRoute(l list, route string, handler ast.Expr) {
 	code := s.reach(handler)
 	l[route] = ""
-	l.addJSON(route+" takes ", false, s.payloads(code, "Request")...)
+	l.addJSON(route+" takes ", false, slices.Concat(s.payloads(code, "Request"), s.bodies(code))...)
 	l.addJSON(route+" answers ", true, s.payloads(code, "ResponseWriter")...)
 	parameter := func(query, key ast.Expr) {
 		if s.typeName(query) == "Values" && s.text(key) != "" {
