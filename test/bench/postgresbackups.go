@@ -40,7 +40,8 @@ func (b *bench) postgresBackups() (section, error) {
 		title: "Backup and restore of PostgreSQL",
 		text: "`devctl backup save` and `devctl backup restore` for a server with one copy, against pgBackRest with a repository on\n" +
 			"the same disk. devctl also encrypts the data, moves it through a controller, and after a restore starts the server.\n" +
-			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.",
+			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.\n" +
+			"Linux starts a child's count at the size of its parent, so the figure for devctl is only an upper bound.",
 		head: []string{"", "data", "devctl", "pgBackRest", "ratio", "bound", "", "memory of devctl", "of a controller"},
 	}
 	err := b.withPostgres(func(database) error {
