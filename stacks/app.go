@@ -112,7 +112,7 @@ func (a App) hosts() (all []string) {
 // shop.test and api.shop.test become DOMAIN and api.DOMAIN.
 func prefixOf(host string, all []string, domain string) string {
 	shared := func(end string) bool {
-		return !slices.ContainsFunc(all, func(other string) bool { return !strings.HasSuffix("."+other, "."+end) })
+		return !slices.ContainsFunc(all, func(other string) bool { return !InZone(other, end) })
 	}
 	if shared(domain) {
 		return strings.TrimSuffix(host, domain)

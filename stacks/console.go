@@ -15,7 +15,7 @@ func (l *loader) validateConsole() {
 	}
 	for _, m := range login.ConsoleMistakes(api.Deployment{Settings: l.spec.kindSettings()}) {
 		if allRead || m.Key != login.SettingConsole && l.sound(m.Key) { // a value that cannot be read is not also missing
-			l.problems = append(l.problems, l.spec.source.problem(m.Key, "", m.Text))
+			l.refuse(m.Key, "%s", m.Text)
 		}
 	}
 }

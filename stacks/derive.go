@@ -119,11 +119,7 @@ func (s *Spec) Size() int { return s.Nodes.Main.Count + s.Nodes.Worker.Min + s.N
 
 // Identities returns all nodes whose names follow from the spec: main nodes, workers, data nodes, each in slot order.
 func (s *Spec) Identities() []api.Identity {
-	var all []api.Identity
-	for _, role := range api.Roles() {
-		all = append(all, s.Group(role)...)
-	}
-	return all
+	return slices.Concat(lists.Map(api.Roles(), s.Group)...)
 }
 
 // Group returns the nodes of a role in slot order. For workers it returns the minimum number. On clouds it returns no

@@ -9,6 +9,9 @@ import (
 	"devctl/api"
 )
 
+// EtcdDisk is the name of the disk of a main node that is, or once was, the only one.
+const EtcdDisk = api.DiskPrefix + "main-1"
+
 // FindEtcdDisk sets KeepEtcdDisk from the state of the program's stack. A program that Pulumi runs must call it before
 // NewCluster, and export the cluster's outputs. Otherwise, a stack that grows from one main node loses etcd's disk.
 func (s *Spec) FindEtcdDisk(ctx *pulumi.Context) error {
@@ -29,7 +32,7 @@ func (s *Spec) FindEtcdDisk(ctx *pulumi.Context) error {
 		}
 	}
 	for urn := range found.Outputs {
-		if strings.HasSuffix(urn, "::"+api.DiskPrefix+NodeName(api.RoleMain, 0)) {
+		if strings.HasSuffix(urn, "::"+EtcdDisk) {
 			s.KeepEtcdDisk = true
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // items reads a list of mappings into a slice of structs.
 func (l *loader) items(k key, n *yaml.Node) {
 	if n.Kind != yaml.SequenceNode || len(n.Content) > k.max {
-		l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
+		l.mustBe(n, k.path, k.want)
 		return
 	}
 	list := reflect.ValueOf(k.field(l.spec)).Elem()

@@ -2,6 +2,7 @@ package stacks
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -99,10 +100,8 @@ func (l *loader) knowsFormat(root *yaml.Node) bool {
 // valueOf returns the value of a key in a mapping, or an empty node.
 func valueOf(n *yaml.Node, key string) *yaml.Node {
 	n = resolve(n)
-	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
-		if n.Content[i].Value == key {
-			return n.Content[i+1]
-		}
+	if i := keyIndex(n, key); n.Kind == yaml.MappingNode && i >= 0 {
+		return n.Content[i+1]
 	}
 	return &yaml.Node{}
 }
@@ -111,7 +110,7 @@ func valueOf(n *yaml.Node, key string) *yaml.Node {
 func (l *loader) file(root *yaml.Node) {
 	const want = "a mapping with the key config"
 	if root = resolve(root); root.Kind != yaml.MappingNode {
-		l.report(root, "", root.Value, fmt.Sprintf("is %s, must be %s", describe(root), want))
+		l.mustBe(root, "", want)
 		return
 	}
 	l.spec.source.positions[""] = position{root.Line, root.Column}
@@ -140,7 +139,7 @@ func (l *loader) file(root *yaml.Node) {
 func (l *loader) config(n *yaml.Node) {
 	const want = "a mapping with at least the key devctl:provider"
 	if n = resolve(n); n.Kind != yaml.MappingNode {
-		l.report(n, "config", n.Value, fmt.Sprintf("is %s, must be %s", describe(n), want))
+		l.mustBe(n, "config", want)
 		return
 	}
 	l.eachKey(n, "", want, func(name, value *yaml.Node) {
@@ -188,7 +187,7 @@ func (l *loader) value(k key, n *yaml.Node) {
 	switch field := k.field(l.spec).(type) {
 	case *bool:
 		if n.Tag != "!!bool" || n.Decode(field) != nil {
-			l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
+			l.mustBe(n, k.path, k.want)
 		}
 	case *int:
 		l.number(k, n, field)
@@ -199,7 +198,7 @@ func (l *loader) value(k key, n *yaml.Node) {
 	case *Size:
 		var size Size
 		if n.Kind != yaml.ScalarNode || size.UnmarshalText([]byte(n.Value)) != nil || size < Size(k.min) || k.wholeGiB && size%GiB != 0 {
-			l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
+			l.mustBe(n, k.path, k.want)
 			return
 		}
 		*field = size
@@ -207,13 +206,13 @@ func (l *loader) value(k key, n *yaml.Node) {
 		var length Duration
 		unreadable := n.Kind != yaml.ScalarNode || length.UnmarshalText([]byte(n.Value)) != nil
 		if unreadable || length < Duration(k.min) || k.max > 0 && length > Duration(k.max) {
-			l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
+			l.mustBe(n, k.path, k.want)
 			return
 		}
 		*field = length
 	case *[]string:
 		if n.Kind != yaml.SequenceNode || len(n.Content) < k.min {
-			l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), k.want))
+			l.mustBe(n, k.path, k.want)
 			return
 		}
 		items := make([]string, len(n.Content))
@@ -231,14 +230,13 @@ func (l *loader) value(k key, n *yaml.Node) {
 }
 
 func (l *loader) number(k key, n *yaml.Node, field *int) {
-	wrong := func(end string) { l.report(n, k.path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), end)) }
 	var number int
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!str" && wholeNumber.MatchString(n.Value):
-		wrong("a number: write it without quotes")
+		l.mustBe(n, k.path, "a number: write it without quotes")
 	case n.Kind != yaml.ScalarNode || n.Tag != "!!int" || n.Decode(&number) != nil,
 		number < k.min, k.max > 0 && number > k.max, k.odd && number%2 == 0:
-		wrong(k.want)
+		l.mustBe(n, k.path, k.want)
 	default:
 		*field = number
 	}
@@ -275,7 +273,7 @@ func (l *loader) text(k key, n *yaml.Node, path string, field *string) bool {
 func (l *loader) eachKey(n *yaml.Node, path, want string, visit func(name, value *yaml.Node)) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
-		l.report(n, path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), want))
+		l.mustBe(n, path, want)
 		return
 	}
 	seen := map[string]int{}
@@ -297,6 +295,11 @@ func (l *loader) eachKey(n *yaml.Node, path, want string, visit func(name, value
 func (l *loader) report(n *yaml.Node, path, value, message string) {
 	l.unsound[path] = true
 	l.problems = append(l.problems, Problem{File: l.spec.source.file, Line: n.Line, Column: n.Column, Path: path, Value: shorten(value), Message: message})
+}
+
+// mustBe reports a value that is not the wanted one.
+func (l *loader) mustBe(n *yaml.Node, path, want string) {
+	l.report(n, path, n.Value, fmt.Sprintf("is %s, must be %s", describe(n), want))
 }
 
 // children returns the names of the keys in a mapping, in the order of the table.
@@ -322,12 +325,7 @@ func hint(name string, valid []string) string {
 }
 
 // resolve returns the target of an alias, and any other node unchanged.
-func resolve(n *yaml.Node) *yaml.Node {
-	if n.Kind == yaml.AliasNode {
-		return n.Alias
-	}
-	return n
-}
+func resolve(n *yaml.Node) *yaml.Node { return cmp.Or(n.Alias, n) }
 
 // describe returns a description of a node that fits after "is".
 func describe(n *yaml.Node) string {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // Problem is one error in a spec.
@@ -38,10 +40,7 @@ const maxShown, maxAlike, shortList = 50, 3, 20
 // Summarize returns a line for each problem. In a long list, it only counts those that repeat a message, and those at the end.
 func Summarize(problems []Problem) (lines []string) {
 	if len(problems) <= shortList {
-		for _, p := range problems {
-			lines = append(lines, p.String())
-		}
-		return lines
+		return lists.Map(problems, Problem.String)
 	}
 	total, shown, left := map[string]int{}, map[string]int{}, len(problems)
 	for _, p := range problems {
@@ -108,10 +107,7 @@ func (s source) has(path string) bool {
 // mapping around it.
 func (s source) problem(path, value, message string) Problem {
 	place := path
-	for place != "" {
-		if _, found := s.positions[place]; found {
-			break
-		}
+	for place != "" && !s.has(place) {
 		place, _ = parent(place)
 	}
 	at := s.positions[place]

@@ -1,6 +1,7 @@
 package stacks
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -85,8 +86,7 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		s.Type, text = "array", &jsonschema.Schema{}
 		s.Items = text
 		if k.min > 0 {
-			length := uint64(k.min)
-			s.MinItems, s.UniqueItems = &length, true
+			s.MinItems, s.UniqueItems = new(uint64(k.min)), true
 		}
 		if len(*field) > 0 {
 			s.Default = *field
@@ -113,9 +113,7 @@ func (k key) schema(initial *Spec) *jsonschema.Schema {
 		}
 	}
 	text.Type = "string"
-	if k.pattern != "" {
-		text.Pattern = k.pattern
-	}
+	text.Pattern = cmp.Or(k.pattern, text.Pattern)
 	for _, value := range k.enum {
 		text.Enum = append(text.Enum, value)
 	}

@@ -2,7 +2,6 @@ package stacks
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,11 +47,7 @@ func (l *loader) validateDataMax() {
 func (p *Project) SetDataCount(stack string, count int) (file string, err error) {
 	const key = "devctl:nodes.data.count"
 	file = p.file(stack)
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	spec, err := Parse(file, data, stack)
+	spec, data, err := parseFile(file, stack)
 	if err != nil {
 		return "", err
 	}

@@ -5,6 +5,7 @@
 package stacks
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"time"
@@ -316,15 +317,11 @@ func defaults() Spec {
 // fillIn sets the defaults that depend on other values.
 func (s *Spec) fillIn() {
 	s.fillInKinds()
-	if s.Domain == "" {
-		s.Domain = s.Stack + ".devctl.test"
-	}
+	setDefault(&s.Domain, s.Stack+".devctl.test")
 	if s.source.has(autoscaleKey) {
 		setDefault(&s.Nodes.Worker.Autoscale.CPU, 70)
 	}
-	if s.Nodes.Worker.Max == 0 {
-		s.Nodes.Worker.Max = s.Nodes.Worker.Min
-	}
+	setDefault(&s.Nodes.Worker.Max, s.Nodes.Worker.Min)
 	if s.Redis.Shards == 0 && s.Nodes.Data.Disk == 0 && !s.source.has("devctl:nodes.data.count") {
 		s.Nodes.Data.Count = 0
 	}
@@ -370,9 +367,4 @@ const tlsNone = "none"
 // cloudNetwork is the default network of a cloud stack.
 const cloudNetwork = "10.10.0.0/16"
 
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
-}
+func setDefault[T comparable](field *T, value T) { *field = cmp.Or(*field, value) }

@@ -2,7 +2,6 @@ package stacks
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 
 	"devctl/internal/base/atomicfile"
@@ -14,11 +13,7 @@ var firstKey = regexp.MustCompile(`(?m)^(config:[ \t]*(?:#.*)?\r?\n)(?:[ \t]*(?:
 // TurnOn adds a key with an empty mapping to the file of a stack, unless it has the key. It returns the file.
 func (p *Project) TurnOn(stack, key string) (file string, err error) {
 	file = p.file(stack)
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	spec, err := Parse(file, data, stack)
+	spec, data, err := parseFile(file, stack)
 	if err != nil || spec.source.has(key) {
 		return file, err
 	}

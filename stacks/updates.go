@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -65,11 +64,7 @@ func (p *Project) Update(s *Spec, packages images.Packages, coreos string) (chan
 
 // withCoreOS returns the text of a spec with another release of Fedora CoreOS.
 func withCoreOS(file, stack, release string) (string, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	spec, err := Parse(file, data, stack)
+	spec, data, err := parseFile(file, stack)
 	if err != nil {
 		return "", err
 	}

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // validateProvider checks the values that depend on the provider.
@@ -36,8 +39,8 @@ func (l *loader) validateKeysOfProvider() {
 		switch mine := k.provider == l.spec.Provider; {
 		case k.provider == "":
 		case given && !mine && (in == "" || l.keys[in].provider == ""):
-			l.problems = append(l.problems, l.spec.source.problem(k.path, "",
-				fmt.Sprintf("is given, must be left out with provider %s: it is for provider %s only", l.spec.Provider, k.provider)))
+			l.refuse(k.path, "is given, must be left out with provider %s: it is for provider %s only",
+				l.spec.Provider, k.provider)
 		case mine && k.required && !given && around:
 			l.missing(k.path, k.want)
 		}
@@ -46,7 +49,7 @@ func (l *loader) validateKeysOfProvider() {
 
 func (l *loader) missing(path, want string) {
 	l.unsound[path] = true
-	l.problems = append(l.problems, l.spec.source.problem(path, "", "is missing, must be "+want))
+	l.refuse(path, "is missing, must be %s", want)
 }
 
 func (l *loader) validateLocal() {
@@ -74,12 +77,9 @@ func (l *loader) validateLocal() {
 type machineTypeOf struct{ path, machineType string }
 
 func (l *loader) machineTypes() []machineTypeOf {
-	nodes := l.spec.Nodes
-	return []machineTypeOf{
-		{"devctl:nodes.main.machineType", nodes.Main.MachineType},
-		{"devctl:nodes.worker.machineType", nodes.Worker.MachineType},
-		{"devctl:nodes.data.machineType", nodes.Data.MachineType},
-	}
+	return lists.Map(api.Roles(), func(role api.Role) machineTypeOf {
+		return machineTypeOf{"devctl:nodes." + string(role) + ".machineType", l.spec.machineType(role)}
+	})
 }
 
 func (l *loader) validateCloud() {
@@ -174,7 +174,7 @@ func (l *loader) validateDigitalOcean() {
 			"must be [%s] or left out: DigitalOcean has no zones", region)
 	}
 	const hosted = "devctl:digitalocean.hostedZone"
-	if zone := l.spec.DigitalOcean.HostedZone; zone != "" && l.sound(hosted, "devctl:domain") && !strings.HasSuffix("."+l.spec.Domain, "."+zone) {
+	if zone := l.spec.DigitalOcean.HostedZone; zone != "" && l.sound(hosted, "devctl:domain") && !InZone(l.spec.Domain, zone) {
 		l.invalid(hosted, strconv.Quote(zone), "must be devctl:domain (%s) or a domain above it", l.spec.Domain)
 	}
 	l.validateVPC()

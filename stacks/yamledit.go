@@ -2,6 +2,7 @@ package stacks
 
 import (
 	"bytes"
+	"os"
 	"slices"
 	"strings"
 
@@ -71,4 +72,14 @@ func encodeYAML(n *yaml.Node) []byte {
 	encoder.SetIndent(2)
 	_ = encoder.Encode(n) // its nodes are from the parser or from setNode
 	return text.Bytes()
+}
+
+// parseFile returns the spec in a file, and its text.
+func parseFile(file, stack string) (*Spec, []byte, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	spec, err := Parse(file, data, stack)
+	return spec, data, err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // NextError is an error that says what to do next.
@@ -24,17 +25,13 @@ func (e *NextError) Text(command func(args string) string) string {
 	if len(e.Commands) == 0 {
 		return e.Next
 	}
-	var whole []any
-	for _, args := range e.Commands {
-		whole = append(whole, command(args))
-	}
+	whole := lists.Map(e.Commands, func(args string) any { return command(args) })
 	return fmt.Sprintf(e.Next, whole...)
 }
 
 // WithNext adds the next step to an error, unless the error already has one.
 func WithNext(err error, next string, commands ...string) error {
-	var said *NextError
-	if err == nil || errors.As(err, &said) {
+	if err == nil || errors.As(err, new(*NextError)) {
 		return err
 	}
 	return &NextError{Err: err, Next: next, Commands: commands}

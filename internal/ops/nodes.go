@@ -11,10 +11,8 @@ import (
 )
 
 // NodeNames returns the names of the nodes in a spec, and those of the workers among the reported ones.
-func NodeNames(spec *stacks.Spec, reported ...api.NodeStatus) (names []string) {
-	for _, id := range spec.AllNodes() {
-		names = append(names, id.Name)
-	}
+func NodeNames(spec *stacks.Spec, reported ...api.NodeStatus) []string {
+	names := lists.Map(spec.AllNodes(), func(id api.Identity) string { return id.Name })
 	return append(names, NamesOf(reported, func(n api.NodeStatus) bool { return n.Role == api.RoleWorker })...)
 }
 
@@ -53,11 +51,5 @@ func OutdatedText(names []string) string {
 
 // NamesOf returns the names of the nodes that fit.
 func NamesOf(nodes []api.NodeStatus, fits func(api.NodeStatus) bool) []string {
-	var names []string
-	for _, n := range nodes {
-		if fits(n) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
+	return lists.Map(lists.Filter(nodes, fits), func(n api.NodeStatus) string { return n.Name })
 }

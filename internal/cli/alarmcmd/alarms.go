@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -57,7 +56,7 @@ func newListCommand(d *session.Session) *cobra.Command {
 				if err := checkKnown(d, now); err != nil {
 					return err
 				}
-				return output.Write(d.Streams.Out, format, now, func(w io.Writer) error { return output.WriteLines(w, lines(d, now)) })
+				return d.Write(format, now, lines(d, now)...)
 			})
 		},
 	}
@@ -73,8 +72,8 @@ func withAlarms(ctx context.Context, d *session.Session, use func(c session.Alar
 	}
 	defer c.Close()
 	now, err := c.Alarms(ctx)
-	switch refusal, refused := errors.AsType[*api.Error](err); {
-	case refused && refusal.Status == http.StatusNotFound:
+	switch {
+	case ops.Refused(err, http.StatusNotFound):
 		return ops.WithNext(errors.New("the controllers run an older devctl, which has no alarms"), "%s upgrades the stack", "up")
 	case err != nil:
 		return err

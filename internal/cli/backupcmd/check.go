@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -100,8 +99,7 @@ func (o openOptions) run(ctx context.Context, d *session.Session, name, success 
 	if err != nil {
 		return err
 	}
-	table := func(w io.Writer) error { return writeReport(w, report) }
-	if err := output.Write(d.Streams.Out, o.format, report, table); err != nil {
+	if err := d.Write(o.format, report, reportLines(report)...); err != nil {
 		return err
 	}
 	if err := report.Err(); err != nil {
@@ -112,7 +110,7 @@ func (o openOptions) run(ctx context.Context, d *session.Session, name, success 
 	return nil
 }
 
-func writeReport(w io.Writer, report backupcheck.Report) error {
+func reportLines(report backupcheck.Report) []string {
 	g := output.NewGrid("PART", "RESULT", "DETAILS")
 	for _, p := range report.Parts {
 		result := "ok"
@@ -121,7 +119,7 @@ func writeReport(w io.Writer, report backupcheck.Report) error {
 		}
 		g.Row(p.Part, result, cmp.Or(p.Error, p.Contents, p.Path))
 	}
-	return g.Write(w)
+	return g.Lines()
 }
 
 // open finds the named backup, or the latest one.

@@ -68,11 +68,7 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 	if err := findVariables(ctx, d, name, opts); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	spec, err := session.Preflight(ctx, d)
-	if err != nil {
-		return err
-	}
-	release, err := d.Hold(spec.Stack, "recover")
+	spec, release, err := d.Begin(ctx, "recover")
 	if err != nil {
 		return err
 	}
@@ -126,7 +122,7 @@ func source(ctx context.Context, d *session.Session, spec *stacks.Spec, home, fr
 		region, folder, _ := strings.Cut(strings.TrimSuffix(rest, "/"), "/")
 		open := d.Driver(cloud).Folder
 		if open == nil || region == "" || !strings.Contains(folder, "/") {
-			return backups.Catalog{}, &ops.InputError{Err: fmt.Errorf("--from is %q, must be CLOUD://REGION/BUCKET/STACK (clouds: %s)", from, strings.Join(facts.Names(), ", "))}
+			return backups.Catalog{}, ops.Inputf("--from is %q, must be CLOUD://REGION/BUCKET/STACK (clouds: %s)", from, strings.Join(facts.Names(), ", "))
 		}
 		kept, _, err := open(ctx, region, "s3://"+folder)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
@@ -73,15 +74,10 @@ func (only selection) parts() (out []backup.Part) {
 	if only.cluster {
 		out = append(out, backup.Cluster)
 	}
-	add := func(kind backup.PartKind, names []string) {
-		for _, name := range names {
-			out = append(out, kind.Named(name))
-		}
-	}
-	add(backup.ServerPart, only.servers)
-	add(backup.PostgresPart, only.postgres)
-	add(backup.VolumePart, only.volumes)
-	return out
+	return slices.Concat(out,
+		lists.Map(only.servers, backup.ServerPart.Named),
+		lists.Map(only.postgres, backup.PostgresPart.Named),
+		lists.Map(only.volumes, backup.VolumePart.Named))
 }
 
 func runBackupRestore(cmd *cobra.Command, d *session.Session, name string, only []backup.Part, timeout time.Duration) error {
@@ -194,12 +190,8 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 		text := fmt.Sprintf("%s from backup %s (%s old)", backup.JoinParts(old.Selected), old.Name, view.Age(d.Now().Sub(old.Time)))
 		g.Row("  Older data", d.ErrStyle().Warn(text))
 	}
-	if len(empty) > 0 {
-		g.Row("  Empty volumes", strings.Join(empty, ", "))
-	}
-	if lacks := b.Lacks(); lacks != "" {
-		g.Row("  Missing", lacks)
-	}
+	g.Optional("  Empty volumes", empty...)
+	g.Optional("  Missing", b.Lacks())
 	if r.Secrets != nil {
 		g.Row("  Generated secrets", "as in the lost stack")
 	} else {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,14 +20,12 @@ import (
 
 // NewCICommand returns `devctl ci`.
 func NewCICommand(d *session.Session) *cobra.Command {
-	cmd := &cobra.Command{
+	return session.NewGroup(&cobra.Command{
 		Use:     "ci",
 		Short:   "Set up previews and deployments on GitHub or GitLab",
 		Long:    "Sets up CI in the repository of your own project.",
 		Example: "  devctl ci init github",
-	}
-	session.NewGroup(cmd, newInitCommand(d))
-	return cmd
+	}, newInitCommand(d))
 }
 
 type initOptions struct {
@@ -111,7 +108,11 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		}
 		d.Say("Pulumi.yaml now pins this version of devctl.")
 	}
-	return output.Write(d.Streams.Out, opts.format, result, func(w io.Writer) error { return writeResult(w, result) })
+	lines := []string{"Wrote:", "  " + strings.Join(result.Files, "\n  "), "", "Before you commit them:"}
+	for i, step := range result.Steps {
+		lines = append(lines, fmt.Sprintf("%d. %s", i+1, strings.ReplaceAll(step, "\n", "\n   ")))
+	}
+	return d.Write(opts.format, result, lines...)
 }
 
 func load(cmd *cobra.Command, project *stacks.Project, stack, flag string) (*stacks.Spec, error) {
@@ -123,14 +124,4 @@ func load(cmd *cobra.Command, project *stacks.Project, stack, flag string) (*sta
 		return nil, session.Usagef(cmd, "stack %q has no services to deploy: add devctl:services to its spec", stack)
 	}
 	return spec, err
-}
-
-func writeResult(w io.Writer, result workflows.Result) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Wrote:\n  %s\n\nBefore you commit them:\n", strings.Join(result.Files, "\n  "))
-	for i, step := range result.Steps {
-		fmt.Fprintf(&b, "%d. %s\n", i+1, strings.ReplaceAll(step, "\n", "\n   "))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }

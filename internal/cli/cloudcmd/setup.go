@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -91,15 +90,13 @@ func runSetup(cmd *cobra.Command, d *session.Session, opts setupOptions) error {
 	if err := apply(ctx, d, steps); err != nil {
 		return err
 	}
-	return output.Write(d.Streams.Out, opts.format, steps, func(w io.Writer) error {
-		lines := []string{fmt.Sprintf("The account is ready for stack %s.", spec.Stack)}
-		for _, step := range steps {
-			if len(step.Variables) > 0 {
-				lines = append(lines, "Set these variables in CI:", "  "+strings.Join(step.Variables, "\n  "))
-			}
+	lines := []string{fmt.Sprintf("The account is ready for stack %s.", spec.Stack)}
+	for _, step := range steps {
+		if len(step.Variables) > 0 {
+			lines = append(lines, "Set these variables in CI:", "  "+strings.Join(step.Variables, "\n  "))
 		}
-		return output.WriteLines(w, lines)
-	})
+	}
+	return d.Write(opts.format, steps, lines...)
 }
 
 func plan(ctx context.Context, d *session.Session, setup driver.Setup) ([]driver.Step, error) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/base/version"
 	"devctl/internal/cli/output"
@@ -91,14 +91,11 @@ func controllerVersions(ctx context.Context, d *session.Session) []controllerVer
 		return []controllerVersion{}
 	}
 	all := make([]controllerVersion, len(out.Controllers))
-	var g errgroup.Group
+	var g sync.WaitGroup
 	for i, address := range out.Controllers {
-		g.Go(func() error {
-			all[i] = askVersion(ctx, d, out, address)
-			return nil
-		})
+		g.Go(func() { all[i] = askVersion(ctx, d, out, address) })
 	}
-	_ = g.Wait() // errors are part of the answers
+	g.Wait()
 	return all
 }
 

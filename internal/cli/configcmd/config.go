@@ -81,9 +81,13 @@ func checkStack(ctx context.Context, d *session.Session) error {
 }
 
 func checkFile(d *session.Session, file string) error {
-	name, data, err := readFile(d, file)
+	data, err := session.ReadText(d, file)
 	if err != nil {
-		return err
+		return &session.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
+	}
+	name := file
+	if file == "-" {
+		name = "stdin"
 	}
 	spec, err := stacks.Parse(name, data, stackOf(file, d.Global.Stack))
 	if err != nil {
@@ -100,17 +104,6 @@ func checkFile(d *session.Session, file string) error {
 	d.Warn(spec.OpenToAll())
 	d.Warn(spec.Risks())
 	return checked(d, name, spec)
-}
-
-func readFile(d *session.Session, file string) (name string, data []byte, err error) {
-	data, err = session.ReadText(d, file)
-	if err != nil {
-		return "", nil, &session.UsageError{Command: "devctl config check", Err: fmt.Errorf("read spec: %w", err)}
-	}
-	if file == "-" {
-		file = "stdin"
-	}
-	return file, data, nil
 }
 
 // stackOf returns the stack named by a spec's file name, or else the selected stack.

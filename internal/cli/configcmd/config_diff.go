@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -58,13 +57,10 @@ func runConfigDiff(ctx context.Context, d *session.Session, left, right string, 
 		d.Say("Not compared, because this machine lacks them: %s.", strings.Join(missing, ", "))
 	}
 	differences = append(differences, services...)
-	return output.Write(d.Streams.Out, format, differences, func(w io.Writer) error {
-		if len(differences) == 0 {
-			_, err := fmt.Fprintf(w, "The specs of %s and %s do not differ.\n", left, right)
-			return err
-		}
-		return output.WriteLines(w, diffTable(left, right, differences))
-	})
+	if len(differences) == 0 {
+		return d.Write(format, differences, fmt.Sprintf("The specs of %s and %s do not differ.", left, right))
+	}
+	return d.Write(format, differences, diffTable(left, right, differences)...)
 }
 
 // diffTable returns the lines of a table with at most 120 columns. Long values continue below.
@@ -82,11 +78,7 @@ func diffTable(left, right string, differences []stacks.Difference) []string {
 			g.Row(cells[:]...)
 		}
 	}
-	lines := g.Lines()
-	for i := range lines {
-		lines[i] = strings.TrimRight(lines[i], " ")
-	}
-	return lines
+	return lists.Map(g.Lines(), func(line string) string { return strings.TrimRight(line, " ") })
 }
 
 // cutLine cuts a text after at most width characters, if possible after a word or a part of a key.

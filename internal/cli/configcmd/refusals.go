@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -33,10 +34,8 @@ func checkRefusals(ctx context.Context, d *session.Session, spec *stacks.Spec) e
 		return nil
 	}
 	spec = compose.WithServices(*spec, d.Environ())
-	var all []error
-	for _, obstacle := range d.Services().RedeployOffline(ctx, spec, nil, set.Deployed(), set.Deployed()).Obstacles {
-		all = append(all, errors.New(obstacle))
-	}
+	found := d.Services().RedeployOffline(ctx, spec, nil, set.Deployed(), set.Deployed())
+	all := lists.Map(found.Obstacles, errors.New)
 	if d.Driver(spec.Provider).Account != nil {
 		all = append(all, spec.CheckNetwork(d.CloudOf(spec, set, nil)))
 	}

@@ -117,17 +117,12 @@ func (o *renderOptions) complete(cmd *cobra.Command, spec *stacks.Spec) error {
 	if err := ops.CheckNode(spec.Stack, o.node, ops.NodeNames(spec)); err != nil {
 		return &session.UsageError{Command: cmd.CommandPath(), Err: err}
 	}
-	role := roleOf(spec, o.node)
-	if o.role != "" && api.Role(o.role) != role {
-		return session.Usagef(cmd, "--role does not take %q: %s is a %s node", o.role, o.node, role)
+	node, _ := lists.Find(spec.AllNodes(), func(id api.Identity) bool { return id.Name == o.node })
+	if o.role != "" && api.Role(o.role) != node.Role {
+		return session.Usagef(cmd, "--role does not take %q: %s is a %s node", o.role, o.node, node.Role)
 	}
-	o.role = roleFlag(role)
+	o.role = roleFlag(node.Role)
 	return nil
-}
-
-func roleOf(spec *stacks.Spec, node string) api.Role {
-	all := spec.AllNodes()
-	return all[slices.IndexFunc(all, func(id api.Identity) bool { return id.Name == node })].Role
 }
 
 func (o *renderOptions) roles() []api.Role {

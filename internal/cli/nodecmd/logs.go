@@ -14,9 +14,9 @@ import (
 	"unicode"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/configcmd"
 	"devctl/internal/cli/session"
@@ -211,7 +211,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		mu       sync.Mutex // one line at a time on stdout
 		printed  bool
 		failures = make([]error, len(from.nodes))
-		g        errgroup.Group
+		g        sync.WaitGroup
 	)
 	warn := func(err error) { fmt.Fprintln(d.Streams.Err, d.ErrStyle().Warn("warning: ")+err.Error()) }
 	width := 0
@@ -224,7 +224,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		if opts.follow {
 			page = d.Streams.Out
 		}
-		g.Go(func() error {
+		g.Go(func() {
 			out := &prefixWriter{mu: &mu, w: page, printed: &printed, prefix: fmt.Sprintf("%-*s | ", width, node)}
 			var complaint bytes.Buffer
 			code, err := from.read(ctx, from.request(opts, node, units), out, &complaint)
@@ -237,10 +237,9 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 				defer mu.Unlock()
 				warn(failures[i])
 			}
-			return nil
 		})
 	}
-	_ = g.Wait() // failures are kept by node, so that the logs of the others are shown
+	g.Wait() // failures are kept by node, so that the logs of the others are shown
 	for i := range pages {
 		if _, err := pages[i].WriteTo(d.Streams.Out); err != nil {
 			return err
@@ -317,11 +316,7 @@ func unitNames(spec *stacks.Spec) []string {
 
 // shortUnits returns the unit names without ".service".
 func shortUnits(spec *stacks.Spec) []string {
-	names := unitNames(spec)
-	for i, name := range names {
-		names[i] = strings.TrimSuffix(name, ".service")
-	}
-	return names
+	return lists.Map(unitNames(spec), func(name string) string { return strings.TrimSuffix(name, ".service") })
 }
 
 // prefixWriter writes whole lines with a prefix, so that lines from several nodes do not mix.
@@ -375,11 +370,7 @@ func completeLogs(d *session.Session) cobra.CompletionFunc {
 			offers = ops.NodeNames(spec)
 		}
 		services, _ := d.Services().Load(spec, &compose.Vault{})
-		for _, unit := range append(session.ServiceNames(services), unitNames(spec)...) {
-			if !slices.Contains(args, unit) {
-				offers = append(offers, unit)
-			}
-		}
-		return offers
+		names := append(session.ServiceNames(services), unitNames(spec)...)
+		return append(offers, lists.Filter(names, func(name string) bool { return !slices.Contains(args, name) })...)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
@@ -104,18 +105,15 @@ until it has ended.`,
 
 // runOnce runs argv in a new container of a service.
 func runOnce(ctx context.Context, d *session.Session, service string, argv []string) error {
-	c, _, err := d.Controllers(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return instances.Once{
-		Stack: d.Stack(c), Hard: d.Hard,
-		Attach: func(ctx context.Context, command instances.Command) error { return attach(ctx, d, command) },
-		Exec: func(ctx context.Context, req api.ExecRequest) (int, error) {
-			return execute(ctx, d, req, nil, io.Discard, io.Discard)
-		},
-	}.Run(ctx, service, argv)
+	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+		return instances.Once{
+			Stack: d.Stack(c), Hard: d.Hard,
+			Attach: func(ctx context.Context, command instances.Command) error { return attach(ctx, d, command) },
+			Exec: func(ctx context.Context, req api.ExecRequest) (int, error) {
+				return execute(ctx, d, req, nil, io.Discard, io.Discard)
+			},
+		}.Run(ctx, service, argv)
+	})
 }
 
 func NewSSHCommand(d *session.Session) *cobra.Command {
@@ -205,15 +203,9 @@ func reportedTargets(ctx context.Context, d *session.Session) (nodes []string, s
 	}
 	defer c.Close()
 	st, err := session.AskStatus(ctx, d, c)
-	for _, n := range slices.Concat(st.Nodes, st.Missing) {
-		nodes = append(nodes, n.Name)
-	}
-	return nodes, func() (names []string) {
-		for _, s := range st.Services {
-			names = append(names, s.Name)
-		}
-		return names
-	}, err
+	nodes = lists.Map(slices.Concat(st.Nodes, st.Missing), func(n api.NodeStatus) string { return n.Name })
+	names := lists.Map(st.Services, func(s api.ServiceStatus) string { return s.Name })
+	return nodes, func() []string { return names }, err
 }
 
 // nodeNames returns the names of all nodes. On clouds, only the controllers know the workers.

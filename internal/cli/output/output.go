@@ -35,13 +35,11 @@ func (f *Format) Type() string { return "format" }
 
 // Set sets the format. It returns an error for an unknown one.
 func (f *Format) Set(name string) error {
-	for _, known := range Formats() {
-		if name == known {
-			*f = Format(name)
-			return nil
-		}
+	if !slices.Contains(Formats(), name) {
+		return fmt.Errorf("use %s", strings.Join(Formats(), ", "))
 	}
-	return fmt.Errorf("use %s", strings.Join(Formats(), ", "))
+	*f = Format(name)
+	return nil
 }
 
 // Write writes v in the given format. It calls table for the table format. JSON and YAML have the same structure,

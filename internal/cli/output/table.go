@@ -27,6 +27,13 @@ func (g *Grid) Row(cells ...string) {
 	g.rows = append(g.rows, cells)
 }
 
+// Optional adds a row with a label and its values, unless these are empty.
+func (g *Grid) Optional(label string, values ...string) {
+	if text := strings.Join(values, ", "); text != "" {
+		g.Row(label, text)
+	}
+}
+
 // Lines returns the lines of the table without line breaks.
 func (g *Grid) Lines() []string {
 	all := g.rows

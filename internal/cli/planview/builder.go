@@ -3,7 +3,6 @@ package planview
 import (
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -279,5 +278,5 @@ func readable(value string) string {
 		return text(string(data))
 	}
 	sum := sha256.Sum256(data)
-	return fmt.Sprintf("%d bytes, sha256 %s", len(data), hex.EncodeToString(sum[:6]))
+	return fmt.Sprintf("%d bytes, sha256 %x", len(data), sum[:6])
 }

@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition/diff"
+	"devctl/internal/base/lists"
 	"devctl/internal/ops/resources"
 )
 
@@ -70,11 +71,7 @@ func (p Part) signature() string {
 }
 
 func (c Config) signature() string {
-	var b strings.Builder
-	for _, p := range c.Parts {
-		b.WriteString(p.signature())
-	}
-	return b.String()
+	return strings.Join(lists.Map(c.Parts, Part.signature), "")
 }
 
 // once lists every difference once, with all nodes that have it. Differences of most nodes come first.

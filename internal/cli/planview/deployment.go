@@ -32,11 +32,8 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 	successors := d.successors()
 	old := renamed(d.Before, successors)
 	before, after := byNode(old, d.After), byNode(d.After, old)
-	names := slices.Collect(maps.Keys(before))
-	names = slices.AppendSeq(names, maps.Keys(after))
-	slices.SortFunc(names, resources.ByNumber)
 	listed := map[[4]string]int{} // in g.Configs; all proxies have the same large files, which are compared once
-	for _, node := range slices.Compact(names) {
+	for _, node := range sorted(lists.Keys(before, after)) {
 		for _, change := range diff.Compare(before[node], after[node]) {
 			key := [4]string{change.Name, fmt.Sprint(change.Op, change.Kind, change.Attributes), change.Before, change.After}
 			at, found := listed[key]

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/ops/guard"
 )
 
@@ -12,13 +13,9 @@ func (p Plan) LossText() string {
 	if len(p.Losses) == 0 {
 		return ""
 	}
-	var what, names, together []string
-	for _, l := range p.Losses {
-		what, names = append(what, l.String()), append(names, l.Name)
-		if l.Together {
-			together = append(together, l.Name)
-		}
-	}
+	what := lists.Map(p.Losses, guard.Loss.String)
+	names := lists.Map(p.Losses, func(l guard.Loss) string { return l.Name })
+	together := guard.Names(p.Losses, func(l guard.Loss) bool { return l.Together })
 	if guard.MovesBucket(p.Losses) {
 		return strings.Join(what, ", ") + ": up refuses this, because another region or bucket needs another stack"
 	}

@@ -1,6 +1,7 @@
 package planview
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -114,14 +115,11 @@ func localMachines(e engine.Event) []Machines {
 	case engine.OpReplace:
 		return some(Machines{Action: ActionReplace, Nodes: after, Order: together, By: byDevctl, Why: reasons(e.Diff, replacingLocal, false)})
 	}
-	not := func(list []string) func(string) bool {
-		return func(name string) bool { return !slices.Contains(list, name) }
-	}
-	create := Machines{Action: ActionCreate, Nodes: lists.Filter(after, not(before)), Order: together, By: byDevctl}
+	create := Machines{Action: ActionCreate, Nodes: without(after, before), Order: together, By: byDevctl}
 	if role == api.RoleMain {
 		create.Order = oneByOne // etcd adds one member at a time
 	}
-	remove := Machines{Action: ActionRemove, Nodes: lists.Filter(before, not(after)), Order: oneByOne, By: byDevctl}
+	remove := Machines{Action: ActionRemove, Nodes: without(before, after), Order: oneByOne, By: byDevctl}
 	stay := lists.Filter(after, func(name string) bool { return slices.Contains(before, name) })
 	replace := Machines{Action: ActionReplace, Order: oneByOne, By: byDevctl, Why: reasons(e.Diff, replacingLocal, false)}
 	if len(replace.Why) > 0 {
@@ -271,10 +269,7 @@ func poolMachines(e engine.Event, c Change) []Machines {
 	var why []string
 	for _, p := range c.Diff {
 		if rest, inTemplate := strings.CutPrefix(p.Path, resources.TypeOf(e.Type).Template+"."); inTemplate && rest != "tags" {
-			if word := replacingTemplate[rest]; word != "" {
-				rest = word
-			}
-			why = append(why, rest)
+			why = append(why, cmp.Or(replacingTemplate[rest], rest))
 		}
 	}
 	if len(why) == 0 {

@@ -1,6 +1,7 @@
 package planview
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -77,7 +78,10 @@ func (p Plan) markdownHead() string {
 	if len(p.Groups) > 0 {
 		b.WriteString("| | Resources | Machines | Users notice |\n|---|---|---|---|\n")
 		for _, g := range p.Groups {
-			fmt.Fprintf(&b, "| **%s** | %s | %s | %s |\n", g.Name, cell(g.resourceWords()), cell(g.machineWords()), cell(strings.TrimPrefix(g.sentence(), "users notice ")))
+			changed := strings.Join(counted(g.Resources), ", ")
+			machines := strings.Join(lists.Map(g.Machines, Machines.title), "; ")
+			notice := strings.TrimPrefix(g.sentence(), "users notice ")
+			fmt.Fprintf(&b, "| **%s** | %s | %s | %s |\n", g.Name, cell(changed), cell(machines), cell(notice))
 		}
 	}
 	b.WriteString(p.priceMarkdown())
@@ -94,30 +98,12 @@ func (p Plan) markdownHead() string {
 	return b.String()
 }
 
-func (g Group) resourceWords() string {
-	var parts []string
-	for _, op := range changing {
-		if n := g.Resources[op]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d to %s", n, op))
-		}
-	}
-	return strings.Join(parts, ", ")
-}
-
-func (g Group) machineWords() string {
-	parts := lists.Map(g.Machines, Machines.title)
-	return strings.Join(parts, "; ")
-}
-
 func escaped(text string) string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(text)
 }
 
 func cell(text string) string {
-	if text == "" {
-		return "–"
-	}
-	return strings.ReplaceAll(escaped(text), "|", `\|`)
+	return cmp.Or(strings.ReplaceAll(escaped(text), "|", `\|`), "–")
 }
 
 // sections returns the details of a group: first each configuration, then the resources.

@@ -139,7 +139,7 @@ func New(in Input) Plan {
 		if _, counted := p.Summary[e.Op]; counted {
 			p.Summary[e.Op]++
 		}
-		if slices.Contains(changing, e.Op) {
+		if slices.Contains(resources.Changing, e.Op) {
 			p.Changes = append(p.Changes, b.change(e))
 		}
 	}
@@ -187,12 +187,9 @@ func New(in Input) Plan {
 	return p
 }
 
-// changing are the operations that change something, in the order of the summary.
-var changing = []engine.Op{engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete}
-
 func counts() map[engine.Op]int {
 	m := map[engine.Op]int{}
-	for _, op := range changing {
+	for _, op := range resources.Changing {
 		m[op] = 0
 	}
 	return m
@@ -218,7 +215,7 @@ func (p Plan) waiting() int {
 
 // Line summarizes the plan in one line.
 func (p Plan) Line() string {
-	parts := p.counted()
+	parts := counted(p.Summary)
 	same := p.Summary[engine.OpSame]
 	switch {
 	case p.Empty() && len(p.Spec) > 0:
@@ -250,10 +247,10 @@ func (p Plan) caveat() string {
 	return "Not compared: " + firstFew(p.Uncompared) + "."
 }
 
-func (p Plan) counted() []string {
+func counted(byOp map[engine.Op]int) []string {
 	var parts []string
-	for _, op := range changing {
-		if n := p.Summary[op]; n > 0 {
+	for _, op := range resources.Changing {
+		if n := byOp[op]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d to %s", n, op))
 		}
 	}

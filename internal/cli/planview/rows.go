@@ -135,12 +135,8 @@ func (c Change) brief() string {
 		return ""
 	}
 	of := func(path string) string {
-		for _, p := range c.Diff {
-			if p.Path == path {
-				return p.New + p.Old // an added or removed resource has only one of them
-			}
-		}
-		return ""
+		p, _ := lists.Find(c.Diff, func(p engine.PropertyChange) bool { return p.Path == path })
+		return p.New + p.Old // an added or removed resource has only one of them
 	}
 	ports := of("fromPort")
 	if last := of("toPort"); last != ports {

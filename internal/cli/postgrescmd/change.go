@@ -132,10 +132,7 @@ func turnOn(ctx context.Context, d *session.Session) error {
 		return err
 	}
 	d.Say("Added `%s: {}` to %s.", postgreshost.Setting, file)
-	if spec, err = session.Preflight(ctx, d); err != nil {
-		return err
-	}
-	release, err := d.Hold(spec.Stack, "up")
+	spec, release, err := d.Begin(ctx, "up")
 	if err != nil {
 		return err
 	}

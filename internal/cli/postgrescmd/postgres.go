@@ -4,7 +4,6 @@ package postgrescmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -246,5 +245,5 @@ func runDelete(ctx context.Context, d *session.Session, name string, timeout tim
 		return err
 	}
 	gone.State, gone.Problem, gone.Primary, gone.Copies = "deleted", "", "", []api.PostgresCopy{}
-	return output.Write(d.Streams.Out, format, gone, func(io.Writer) error { return nil })
+	return d.Write(format, gone)
 }

@@ -78,9 +78,7 @@ func writeServer(d *session.Session, format output.Format, v serverView) error {
 	g := output.NewGrid()
 	g.Row("url", v.URL)
 	g.Row("state", v.State)
-	if v.Problem != "" {
-		g.Row("problem", v.Problem)
-	}
+	g.Optional("problem", v.Problem)
 	g.Row("version", fmt.Sprint(v.Version))
 	g.Row("memory", v.Memory.String())
 	g.Row("commits", v.commits())
@@ -113,11 +111,10 @@ func earlierTimes(b api.PostgresBackups) (out []string) {
 
 func writeServers(d *session.Session, format output.Format, endpoint string, servers []api.PostgresServer) error {
 	all := []serverView{}
-	for _, s := range servers {
-		all = append(all, newServerView(endpoint, api.PostgresAccess{PostgresServer: s, Database: s.Name}, false))
-	}
 	g := output.NewGrid("NAME", "STATE", "MEMORY", "PRIMARY", "REPLICAS", "ADDRESS", "DATABASES")
-	for _, v := range all {
+	for _, s := range servers {
+		v := newServerView(endpoint, api.PostgresAccess{PostgresServer: s, Database: s.Name}, false)
+		all = append(all, v)
 		var replicas []string
 		for _, c := range v.Copies {
 			if c.State == api.CopyReplica {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"time"
@@ -186,17 +185,15 @@ func measureWithProgress(ctx context.Context, d *session.Session, b bench.Bench)
 
 // write prints the report, and writes its files.
 func (o benchOptions) write(d *session.Session, report bench.Report) error {
-	err := output.Write(d.Streams.Out, o.format, report, func(w io.Writer) error {
-		g := output.NewGrid(report.Header()...)
-		for _, row := range report.Rows() {
-			g.Row(row...)
-		}
-		lines := g.Lines()
-		if len(report.Skipped) > 0 {
-			lines = append(lines, "", report.SkippedText())
-		}
-		return output.WriteLines(w, lines)
-	})
+	g := output.NewGrid(report.Header()...)
+	for _, row := range report.Rows() {
+		g.Row(row...)
+	}
+	lines := g.Lines()
+	if len(report.Skipped) > 0 {
+		lines = append(lines, "", report.SkippedText())
+	}
+	err := d.Write(o.format, report, lines...)
 	if o.html != "" {
 		err = errors.Join(err, report.WriteHTML(o.html))
 	}

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -97,21 +96,17 @@ func runRedisSend(ctx context.Context, d *session.Session, to string, format out
 	limited, cancel := context.WithTimeout(ctx, redisTimeout)
 	defer cancel()
 	answer, err := redis.Ask(limited, address, credentials, encryption, args...)
-	refused := redis.ReplyError("")
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return ctx.Err()
-	case errors.As(err, &refused):
+	case errors.As(err, new(redis.ReplyError)):
 		return fmt.Errorf("redis refused %s: %w", strings.ToUpper(args[0]), err)
 	case err != nil && to != "":
 		return ops.WithNext(fmt.Errorf("connect to Redis server %s at %s: %w", to, address, err), d.Command("redis show "+to)+" shows its state")
 	case err != nil:
 		return ops.WithNext(fmt.Errorf("connect to redis at %s: %w", address, err), d.Command("status")+" shows the state of the cluster and its endpoint")
 	}
-	return output.Write(d.Streams.Out, format, answer, func(w io.Writer) error {
-		_, err := fmt.Fprintln(w, answerText(answer, ""))
-		return err
-	})
+	return d.Write(format, answer, answerText(answer, ""))
 }
 
 // redisAt returns how to log in to a Redis server, or to the Redis Cluster if the name is empty. encryption is nil if there is none.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"net/url"
 	"slices"
 	"strings"
@@ -221,19 +220,9 @@ func newRedisDeleteCommand(d *session.Session) *cobra.Command {
 	return cmd
 }
 
-// withServers connects to the controllers of the selected stack.
-func withServers(ctx context.Context, d *session.Session, use func(c session.Cluster, out *stacks.Outputs) error) error {
-	c, out, err := d.Controllers(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return use(c, out)
-}
-
 // withServer calls use with one Redis server and its password.
 func withServer(ctx context.Context, d *session.Session, name string, use func(out *stacks.Outputs, s api.RedisServerStatus) error) error {
-	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
 			return err
@@ -276,20 +265,14 @@ func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, 
 		g.Row("engine", string(s.Engine))
 	}
 	g.Row("state", s.State)
-	if s.Node != "" {
-		g.Row(hostLabel(out), s.Node)
-	}
-	if len(s.Replicas) > 0 {
-		g.Row("replicas", tally(s.Replicas))
-	}
-	if s.Problem != "" {
-		g.Row("problem", s.Problem)
-	}
+	g.Optional(hostLabel(out), s.Node)
+	g.Optional("replicas", tally(s.Replicas))
+	g.Optional("problem", s.Problem)
 	return output.Write(d.Streams.Out, format, s, g.Write)
 }
 
 func runRedisList(ctx context.Context, d *session.Session, format output.Format) error {
-	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, "")
 		if err != nil {
 			return err
@@ -310,7 +293,7 @@ func runRedisList(ctx context.Context, d *session.Session, format output.Format)
 }
 
 func runRedisDelete(ctx context.Context, d *session.Session, name string, timeout time.Duration, format output.Format) error {
-	return withServers(ctx, d, func(c session.Cluster, out *stacks.Outputs) error {
+	return d.WithControllers(ctx, func(c session.Cluster, out *stacks.Outputs) error {
 		found, err := c.RedisServers(ctx, name)
 		if err != nil {
 			return err
@@ -324,7 +307,7 @@ func runRedisDelete(ctx context.Context, d *session.Session, name string, timeou
 			return err
 		}
 		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: "deleted", TLS: found[0].TLS}
-		return output.Write(d.Streams.Out, format, newServerView(out.Endpoint.Address, gone), func(io.Writer) error { return nil })
+		return d.Write(format, newServerView(out.Endpoint.Address, gone))
 	})
 }
 

@@ -1,6 +1,7 @@
 package secretcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,9 +105,7 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 		return err
 	}
 	defer c.Close()
-	if file == "" {
-		file = d.Global.Stack + "-" + req.Name + ".json"
-	}
+	file = cmp.Or(file, d.Global.Stack+"-"+req.Name+".json")
 	granted, err := access.Grant(ctx, d.Stack(c), req, out, file)
 	if err != nil {
 		return err

@@ -67,11 +67,7 @@ var caSteps = map[pki.Phase]string{
 }
 
 func runCARotate(ctx context.Context, d *session.Session, opts caOptions) error {
-	spec, err := session.Preflight(ctx, d)
-	if err != nil {
-		return err
-	}
-	release, err := d.Hold(spec.Stack, "ca rotate")
+	spec, release, err := d.Begin(ctx, "ca rotate")
 	if err != nil {
 		return err
 	}

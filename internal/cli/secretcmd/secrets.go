@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
@@ -45,18 +46,16 @@ set. Set the missing ones before you run "devctl up".`,
 		Example: `  devctl secrets list
   devctl secrets list -s prod -o json | jq -r '.[] | select(.from == "missing") | .key'`,
 		Args: session.Exactly(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runSecretsList(cmd.Context(), d, format) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			spec, err := d.Spec()
+			if err != nil {
+				return err
+			}
+			return writeSecrets(cmd.Context(), d, spec, format)
+		},
 	}
 	session.AddFormat(cmd, &format)
 	return cmd
-}
-
-func runSecretsList(ctx context.Context, d *session.Session, format output.Format) error {
-	_, spec, err := d.Project()
-	if err != nil {
-		return err
-	}
-	return writeSecrets(ctx, d, spec, format)
 }
 
 func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, format output.Format) error {
@@ -108,7 +107,7 @@ In a stack with Compose files, a key that devctl does not use itself is a variab
 
 func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, format output.Format) error {
 	ctx := cmd.Context()
-	_, spec, err := d.Project()
+	spec, err := d.Spec()
 	if err != nil {
 		return err
 	}
@@ -117,7 +116,7 @@ func runSecretsImport(cmd *cobra.Command, d *session.Session, file string, forma
 	}
 	data, err := session.ReadText(d, file)
 	if err != nil {
-		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("read secrets: %w", err)}
+		return session.Usagef(cmd, "read secrets: %w", err)
 	}
 	name := file
 	if file == "-" {
@@ -178,7 +177,7 @@ prompt on a terminal. An argument would be visible in the shell's history and in
 }
 
 func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
-	_, spec, err := d.Project()
+	spec, err := d.Spec()
 	if err != nil {
 		return err
 	}
@@ -195,7 +194,7 @@ func runSecretsSet(cmd *cobra.Command, d *session.Session, key string, format ou
 		in, check = input{variables: map[string]string{key: value}}, checkGiven
 	}
 	if message := check(value); message != "" {
-		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("the value of %s %s; nothing was changed", key, message)}
+		return session.Usagef(cmd, "the value of %s %s; nothing was changed", key, message)
 	}
 	return setSecrets(cmd.Context(), d, spec, in, format)
 }
@@ -230,7 +229,7 @@ until you set another one, because the stack's state keeps it.`,
 
 func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format output.Format) error {
 	ctx := cmd.Context()
-	_, spec, err := d.Project()
+	spec, err := d.Spec()
 	if err != nil {
 		return err
 	}
@@ -281,12 +280,9 @@ and is the same as secrets.example in devctl's repository.`,
 // completeSecrets offers the secrets of the stack as the only argument.
 func completeSecrets(d *session.Session) cobra.CompletionFunc {
 	return session.CompleteSpec(d, func(spec *stacks.Spec, args []string) []string {
-		var offers []string
-		for _, secret := range spec.Secrets() {
-			if len(args) == 0 {
-				offers = append(offers, cobra.CompletionWithDesc(secret.Key, secret.Doc))
-			}
+		if len(args) > 0 {
+			return nil
 		}
-		return offers
+		return lists.Map(spec.Secrets(), func(s stacks.Secret) string { return cobra.CompletionWithDesc(s.Key, s.Doc) })
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -194,24 +195,21 @@ func runServiceShow(ctx context.Context, d *session.Session, name string, format
 			}
 		}
 		slices.SortFunc(v.Where, func(a, b instanceView) int { return plan.CompareNames(a.Name, b.Name) })
-		return output.Write(d.Streams.Out, format, v, func(w io.Writer) error { return writeService(w, d, st, v) })
+		return d.Write(format, v, serviceLines(d, v)...)
 	})
 }
 
 // instanceOn returns what its node reports about an instance.
 func instanceOn(st api.Status, a api.Assignment) instanceView {
 	v := instanceView{Name: strings.TrimSuffix(strings.TrimPrefix(a.Unit, api.InstancePrefix), ".service"), Node: a.Node, State: "unknown"}
-	for _, n := range st.Nodes {
-		for _, u := range n.Units {
-			if n.Name == a.Node && u.Name == a.Unit {
-				v.State, v.Message = u.Active, u.Message
-			}
-		}
+	node, _ := ops.NodeOf(st, a.Node)
+	if u, found := lists.Find(node.Units, func(u api.UnitStatus) bool { return u.Name == a.Unit }); found {
+		v.State, v.Message = u.Active, u.Message
 	}
 	return v
 }
 
-func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView) error {
+func serviceLines(d *session.Session, v serviceView) []string {
 	head := output.NewGrid()
 	state := fmt.Sprintf("%d of %d instances are ready", v.Ready, v.Instances)
 	if v.Trigger != nil {
@@ -233,12 +231,8 @@ func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView)
 		state += ", marked " + v.Marked
 	}
 	head.Row("state", state)
-	if len(v.Endpoint) > 0 {
-		head.Row("for clients", strings.Join(v.Endpoint, ", "))
-	}
-	if len(v.Inside) > 0 {
-		head.Row("for other services", strings.Join(v.Inside, ", "))
-	}
+	head.Optional("for clients", v.Endpoint...)
+	head.Optional("for other services", v.Inside...)
 	lines := head.Lines()
 	if len(v.Where) > 0 {
 		g := output.NewGrid("INSTANCE", "NODE", "STATE")
@@ -250,5 +244,5 @@ func writeService(w io.Writer, d *session.Session, st api.Status, v serviceView)
 	if v.Last != nil && v.Last.Error != "" {
 		lines = append(lines, "", "The last run failed on "+v.Last.Node+":", v.Last.Error)
 	}
-	return output.WriteLines(w, lines)
+	return lines
 }

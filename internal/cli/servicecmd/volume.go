@@ -15,6 +15,7 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/volumes"
+	"devctl/stacks"
 )
 
 func NewVolumeCommand(d *session.Session) *cobra.Command {
@@ -98,16 +99,13 @@ file first and deploy.`,
 
 // withVolumes calls use with the volumes of the stack.
 func withVolumes(ctx context.Context, d *session.Session, use func(known volumes.Volumes) error) error {
-	c, _, err := d.Controllers(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	known, err := volumes.List(ctx, d.Stack(c), nodecmd.ExecOn(d))
-	if err != nil {
-		return err
-	}
-	return use(known)
+	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+		known, err := volumes.List(ctx, d.Stack(c), nodecmd.ExecOn(d))
+		if err != nil {
+			return err
+		}
+		return use(known)
+	})
 }
 
 // withVolume calls use with one volume.

@@ -17,14 +17,7 @@ import (
 // CompleteStacks offers the stacks of the project.
 func CompleteStacks(d *Session) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
-		project, err := stacks.FindProject(d.Global.Dir)
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		names, err := project.Stacks()
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
+		_, names, _ := d.Stacks()
 		return startingWith(toComplete, names), cobra.ShellCompDirectiveNoFileComp
 	}
 }

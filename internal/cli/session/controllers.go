@@ -74,15 +74,22 @@ func (d *Session) Controllers(ctx context.Context) (Cluster, *stacks.Outputs, er
 	return d.Reach(ctx, spec.Stack)
 }
 
-// WithStack connects to these controllers, and shows the progress of use.
-func (d *Session) WithStack(ctx context.Context, use func(ops.Stack, *stacks.Outputs) error) error {
+// WithControllers calls use while it is connected to these controllers.
+func (d *Session) WithControllers(ctx context.Context, use func(Cluster, *stacks.Outputs) error) error {
 	c, out, err := d.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	defer d.Display().Close()
-	return use(d.Stack(c), out)
+	return use(c, out)
+}
+
+// WithStack connects to these controllers, and shows the progress of use.
+func (d *Session) WithStack(ctx context.Context, use func(ops.Stack, *stacks.Outputs) error) error {
+	return d.WithControllers(ctx, func(c Cluster, out *stacks.Outputs) error {
+		defer d.Display().Close()
+		return use(d.Stack(c), out)
+	})
 }
 
 // Connect is Controllers for commands that show the status. It marks outdated nodes.

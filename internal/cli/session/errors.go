@@ -48,22 +48,16 @@ func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.cause }
 
 func ExitCode(err error) int {
-	var (
-		exit      *ExitError
-		cancelled *CancelledError
-		usage     *UsageError
-		input     *ops.InputError
-		spec      *stacks.SpecError
-		missing   *stacks.NotFoundError
-	)
+	var exit *ExitError
 	switch {
 	case err == nil:
 		return exitDone
 	case errors.As(err, &exit):
 		return exit.Code
-	case errors.As(err, &cancelled), errors.Is(err, context.Canceled):
+	case errors.As(err, new(*CancelledError)), errors.Is(err, context.Canceled):
 		return ExitCancelled
-	case errors.As(err, &usage), errors.As(err, &input), errors.As(err, &spec), errors.As(err, &missing):
+	case errors.As(err, new(*UsageError)), errors.As(err, new(*ops.InputError)),
+		errors.As(err, new(*stacks.SpecError)), errors.As(err, new(*stacks.NotFoundError)):
 		return ExitUsage
 	default:
 		return ExitFailed
@@ -74,7 +68,6 @@ func ExitCode(err error) int {
 func (d *Session) Explain(err error) {
 	w, style, program := d.Streams.Err, d.ErrStyle(), d.Program
 	var (
-		exit  *ExitError
 		usage *UsageError
 		next  *ops.NextError
 		spec  *stacks.SpecError
@@ -83,7 +76,7 @@ func (d *Session) Explain(err error) {
 		err = &UsageError{Command: d.Running, Err: err}
 	}
 	switch {
-	case err == nil, errors.As(err, &exit):
+	case err == nil, errors.As(err, new(*ExitError)):
 		return
 	case errors.As(err, &spec):
 		fmt.Fprintf(w, "%s%s, nothing was changed:\n", style.Bad("error: "), ops.Count(len(spec.Problems), "problem in the spec", "problems in the spec"))
@@ -96,8 +89,10 @@ func (d *Session) Explain(err error) {
 		}
 		fmt.Fprintf(w, "%s%[2]s config schema describes every key, %[2]s config check %[3]s checks the file again\n", style.Bold("next: "), program, Quoted(spec.Problems[0].File))
 		return
+	case errors.Is(err, context.Canceled):
+		fmt.Fprintln(w, style.Warn("cancelled: ")+"interrupted")
 	case ExitCode(err) == ExitCancelled:
-		fmt.Fprintln(w, style.Warn("cancelled: ")+cancelReason(err))
+		fmt.Fprintln(w, style.Warn("cancelled: ")+err.Error())
 	default:
 		fmt.Fprintln(w, style.Bad("error: ")+strings.TrimSpace(err.Error()))
 	}
@@ -106,11 +101,4 @@ func (d *Session) Explain(err error) {
 	} else if errors.As(err, &usage) {
 		fmt.Fprintln(w, style.Bold("next: ")+program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
 	}
-}
-
-func cancelReason(err error) string {
-	if errors.Is(err, context.Canceled) {
-		return "interrupted"
-	}
-	return err.Error()
 }

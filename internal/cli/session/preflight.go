@@ -57,6 +57,15 @@ func Preflight(ctx context.Context, d *Session) (*stacks.Spec, error) {
 	return doctor.Spec, doctor.Preflight(ctx)
 }
 
+// Begin is Preflight, and then locks the stack for a command until release is called.
+func (d *Session) Begin(ctx context.Context, command string) (spec *stacks.Spec, release func(), err error) {
+	if spec, err = Preflight(ctx, d); err != nil {
+		return nil, nil, err
+	}
+	release, err = d.Hold(spec.Stack, command)
+	return spec, release, err
+}
+
 // SecretsOf returns the secrets of a stack.
 func (d *Session) SecretsOf(spec *stacks.Spec) secrets.Secrets {
 	return secrets.Secrets{Spec: spec, Getenv: d.Getenv, State: func(ctx context.Context) (secrets.Store, error) { return d.State(ctx, spec.Stack, false) }}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"devctl/api/facts"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
@@ -144,15 +146,12 @@ func stoppedText(done string, failed *engine.FailedError, busy []string) string 
 // changesText counts the changes: "2 created, 1 updated".
 func changesText(changes map[engine.Op]int) string {
 	var parts []string
-	for _, op := range []engine.Op{engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete} {
+	for _, op := range resources.Changing {
 		if n := changes[op]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, verbs[op][1]))
 		}
 	}
-	if len(parts) == 0 {
-		return "nothing"
-	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), "nothing")
 }
 
 // verbs are the words for operations: while they run, and when they are done.
@@ -225,10 +224,7 @@ func (v *RunView) busyWith() []string {
 }
 
 func (v *RunView) update() {
-	busy := make([]engine.Event, 0, len(v.Busy))
-	for _, urn := range SortedKeys(v.Busy) {
-		busy = append(busy, v.Busy[urn])
-	}
+	busy := lists.Map(SortedKeys(v.Busy), func(urn string) engine.Event { return v.Busy[urn] })
 	slices.SortStableFunc(busy, func(a, b engine.Event) int { return a.Time.Compare(b.Time) })
 	var rows []progress.Row
 	var names []string

@@ -136,6 +136,11 @@ func (d *Session) WriteList(format output.Format, data any, table *output.Grid, 
 	if table.Empty() {
 		lines = []string{fmt.Sprintf(none, args...)}
 	}
+	return d.Write(format, data, lines...)
+}
+
+// Write writes the result of a command: data as JSON or YAML, or else the lines.
+func (d *Session) Write(format output.Format, data any, lines ...string) error {
 	return output.Write(d.Streams.Out, format, data, func(w io.Writer) error { return output.WriteLines(w, lines) })
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 )
 
@@ -45,12 +46,7 @@ func UnknownCommand(cmd *cobra.Command, name string) error {
 }
 
 func SubcommandNames(cmd *cobra.Command) []string {
-	var names []string
-	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() {
-			names = append(names, sub.Name())
-		}
-	}
+	names := lists.Map(lists.Filter(cmd.Commands(), (*cobra.Command).IsAvailableCommand), (*cobra.Command).Name)
 	slices.Sort(names)
 	return names
 }

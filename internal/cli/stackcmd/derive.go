@@ -46,26 +46,21 @@ func describe(d *session.Session, draft *stacks.Draft) []string {
 	spec := draft.Spec
 	region, _ := spec.Bucket()
 	g := output.NewGrid()
-	row := func(name string, values ...string) {
-		if text := strings.Join(values, ", "); text != "" {
-			g.Row("  "+name, text)
-		}
-	}
-	row("Provider", strings.TrimSpace(spec.Provider+" "+region))
-	row("Nodes", fmt.Sprintf("%d main, %d worker, %d data", spec.Nodes.Main.Count, spec.Nodes.Worker.Min, spec.Nodes.Data.Count))
+	g.Optional("  Provider", strings.TrimSpace(spec.Provider+" "+region))
+	g.Optional("  Nodes", fmt.Sprintf("%d main, %d worker, %d data", spec.Nodes.Main.Count, spec.Nodes.Worker.Min, spec.Nodes.Data.Count))
 	if disk := spec.Nodes.Data.Disk; disk > 0 {
-		row("Disks", disk.String()+" for each data node")
+		g.Optional("  Disks", disk.String()+" for each data node")
 	}
-	row("Services", spec.ComposeFiles()...)
-	row("URLs", draft.URLs...)
+	g.Optional("  Services", spec.ComposeFiles()...)
+	g.Optional("  URLs", draft.URLs...)
 	if len(spec.Services) > 0 {
-		row("Variables", "from "+spec.EnvFile+" and `devctl secrets`")
-		row("Only in .env", compose.LeftBehind(spec)...)
+		g.Optional("  Variables", "from "+spec.EnvFile+" and `devctl secrets`")
+		g.Optional("  Only in .env", compose.LeftBehind(spec)...)
 	}
-	row("Backups", spec.BackupFolder())
-	row("State", spec.State.Backend)
+	g.Optional("  Backups", spec.BackupFolder())
+	g.Optional("  State", spec.State.Backend)
 	if strings.Contains(spec.State.Backend, "endpoint=") {
-		row("", "docs/guides/stacks.md says how to give devctl this bucket's key")
+		g.Optional("  ", "docs/guides/stacks.md says how to give devctl this bucket's key")
 	}
 	files := []string{d.OutStyle().Bold(draft.File)}
 	for _, file := range append(draft.Overrides, draft.Project) {

@@ -2,7 +2,6 @@ package stackcmd
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -73,14 +72,14 @@ func runInit(cmd *cobra.Command, d *session.Session, name string, format output.
 		return err
 	}
 	d.Global.Stack, d.Global.Selected = name, name
-	return output.Write(d.Streams.Out, format, created, func(w io.Writer) error {
-		files := created.File
-		if created.Project != "" {
-			files += " and " + created.Project
-		}
-		_, err := fmt.Fprintf(w, "Wrote %s.\nStack %s has one main node and one worker. To start it:\n  %s\n", files, d.OutStyle().Bold(name), d.Command("up"))
-		return err
-	})
+	files := created.File
+	if created.Project != "" {
+		files += " and " + created.Project
+	}
+	return d.Write(format, created,
+		"Wrote "+files+".",
+		"Stack "+d.OutStyle().Bold(name)+" has one main node and one worker. To start it:",
+		"  "+d.Command("up"))
 }
 
 // ownNetworks returns the networks of this machine, among them those of running stacks.

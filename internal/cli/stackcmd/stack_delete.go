@@ -12,12 +12,8 @@ import (
 	"devctl/stacks"
 )
 
-type stackRemoveOptions struct {
-	keepSpec bool
-}
-
 func newStackRemoveCommand(d *session.Session) *cobra.Command {
-	var opts stackRemoveOptions
+	var keepSpec bool
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a stack that has no resources",
@@ -28,14 +24,14 @@ func newStackRemoveCommand(d *session.Session) *cobra.Command {
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: firstStack(d),
 		RunE: d.Asking(func(cmd *cobra.Command, args []string) error {
-			return runStackRemove(cmd.Context(), d, args[0], opts)
+			return runStackRemove(cmd.Context(), d, args[0], keepSpec)
 		}),
 	}
-	cmd.Flags().BoolVar(&opts.keepSpec, "keep-spec", false, "keep the spec file")
+	cmd.Flags().BoolVar(&keepSpec, "keep-spec", false, "keep the spec file")
 	return cmd
 }
 
-func runStackRemove(ctx context.Context, d *session.Session, stack string, opts stackRemoveOptions) error {
+func runStackRemove(ctx context.Context, d *session.Session, stack string, keepSpec bool) error {
 	project, names, err := d.Stacks()
 	if err != nil {
 		return err
@@ -61,7 +57,7 @@ func runStackRemove(ctx context.Context, d *session.Session, stack string, opts 
 		d.Global.Stack = stack // for the commands in the error
 		return err
 	}
-	removesSpec := hasSpec && !opts.keepSpec && project.Root != ""
+	removesSpec := hasSpec && !keepSpec && project.Root != ""
 	what := "the state and secrets of stack " + stack
 	if removesSpec {
 		what = "stack " + stack + " and its spec"

@@ -3,7 +3,6 @@ package stackcmd
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -98,7 +97,7 @@ func runStackInit(cmd *cobra.Command, d *session.Session, name string, opts stac
 	if err != nil {
 		return notCreated(cmd, name, err)
 	}
-	return output.Write(d.Streams.Out, opts.format, created, func(w io.Writer) error { return writeCreated(w, d, created) })
+	return d.Write(opts.format, created, createdLines(d, created)...)
 }
 
 // notCreated explains why the spec of a new stack was not written.
@@ -114,14 +113,14 @@ func notCreated(cmd *cobra.Command, name string, err error) error {
 	}
 }
 
-// writeCreated reports a new spec and the next steps.
-func writeCreated(w io.Writer, d *session.Session, c *stacks.Created) error {
+// createdLines describes a new spec and the next steps.
+func createdLines(d *session.Session, c *stacks.Created) []string {
 	s := d.OutStyle()
 	lines := []string{fmt.Sprintf("Wrote %s from the example for %s: network %s, domain %s.", s.Bold(c.File), c.From, c.CIDR, c.Domain)}
 	if c.Project != "" {
 		lines = append(lines, "Wrote "+c.Project+", which makes this folder a project. The project also has the stack local.")
 	}
-	return output.WriteLines(w, append(lines, nextSteps(d, c, c.From)...))
+	return append(lines, nextSteps(d, c, c.From)...)
 }
 
 // nextSteps returns what a new stack lacks, and the commands that create it.

@@ -3,7 +3,6 @@ package stackcmd
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -89,7 +88,7 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 	ctx, stack := cmd.Context(), d.Global.Stack
 	data, err := session.ReadInput(d, file)
 	if err != nil {
-		return &session.UsageError{Command: cmd.CommandPath(), Err: fmt.Errorf("read state: %w", err)}
+		return session.Usagef(cmd, "read state: %w", err)
 	}
 	release, err := d.Hold(stack, "stack import")
 	if err != nil {
@@ -118,10 +117,8 @@ func runStackImport(cmd *cobra.Command, d *session.Session, file string, opts st
 		return err
 	}
 	view := importedView{Stack: stack, Resources: resources}
-	return output.Write(d.Streams.Out, opts.format, view, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "Imported the state of stack %s. %s compares it with the real resources.\n", stack, d.Command("refresh"))
-		return err
-	})
+	const text = "Imported the state of stack %s. %s compares it with the real resources."
+	return d.Write(opts.format, view, fmt.Sprintf(text, stack, d.Command("refresh")))
 }
 
 func newStackUnlockCommand(d *session.Session) *cobra.Command {

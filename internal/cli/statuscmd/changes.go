@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/cli/view"
+	"devctl/internal/ops"
 )
 
 // statusChanges describes what changed from a to b, except heartbeats.
@@ -42,14 +43,8 @@ func statusChanges(a, b api.Status) []string {
 
 func nodeChanges(a, b api.Status) []string {
 	var lines []string
-	before := map[string]api.NodeStatus{}
-	for _, n := range a.Nodes {
-		before[n.Name] = n
-	}
-	after := map[string]bool{}
 	for _, n := range b.Nodes {
-		after[n.Name] = true
-		was, known := before[n.Name]
+		was, known := ops.NodeOf(a, n.Name)
 		switch {
 		case !known:
 			lines = append(lines, fmt.Sprintf("%s joined: %s, units %s", n.Name, n.State, view.UnitCount(n)))
@@ -62,9 +57,10 @@ func nodeChanges(a, b api.Status) []string {
 		lines = append(lines, unitChanges(n.Name, was.Units, n.Units)...)
 	}
 	for _, n := range a.Nodes {
-		switch missing := slices.ContainsFunc(b.Missing, func(m api.NodeStatus) bool { return m.Name == n.Name }); {
-		case after[n.Name]:
-		case missing:
+		same := func(other api.NodeStatus) bool { return other.Name == n.Name }
+		switch {
+		case slices.ContainsFunc(b.Nodes, same):
+		case slices.ContainsFunc(b.Missing, same):
 			lines = append(lines, n.Name+" is missing: it sends no heartbeats")
 		default:
 			lines = append(lines, n.Name+" was removed from the stack")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -106,7 +105,7 @@ func runChaos(ctx context.Context, d *session.Session, o chaosOptions) error {
 	if r.Fault == nil {
 		return err
 	}
-	return errors.Join(err, output.Write(d.Streams.Out, o.format, r, func(w io.Writer) error { return output.WriteLines(w, drillLines(r)) }))
+	return errors.Join(err, d.Write(o.format, r, drillLines(r)...))
 }
 
 // showChaosPlan lists the targets. It fails if none may end.

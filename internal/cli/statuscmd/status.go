@@ -4,7 +4,6 @@ package statuscmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -70,13 +69,7 @@ func runStatus(ctx context.Context, d *session.Session, opts statusOptions) erro
 	if err != nil {
 		return err
 	}
-	return writeStatus(d.Streams.Out, d, opts.format, st)
-}
-
-func writeStatus(w io.Writer, d *session.Session, format output.Format, st api.Status) error {
-	return output.Write(w, format, st, func(w io.Writer) error {
-		return output.WriteLines(w, statusLines(st, d.Now(), d.OutStyle()))
-	})
+	return d.Write(opts.format, st, statusLines(st, d.Now(), d.OutStyle())...)
 }
 
 // statusLines returns the status as text.

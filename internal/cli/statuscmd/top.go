@@ -3,7 +3,6 @@ package statuscmd
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -73,7 +72,7 @@ func runTop(ctx context.Context, d *session.Session, opts topOptions) error {
 	if err := m.read(ctx, firstSample); err != nil {
 		return err
 	}
-	return output.Write(d.Streams.Out, opts.format, m.use, func(w io.Writer) error { return output.WriteLines(w, m.use.lines(d.OutStyle())) })
+	return d.Write(opts.format, m.use, m.use.lines(d.OutStyle())...)
 }
 
 // meter turns a series of counters into the current use.

@@ -62,10 +62,8 @@ func (w *statusWatch) show(st api.Status, failed error) error {
 	switch {
 	case !first && !again && len(lines) == 0:
 		return nil
-	case w.format != output.Table:
-		return output.Write(w.d.Streams.Out, w.format, st, nil)
-	case first:
-		return writeStatus(w.d.Streams.Out, w.d, w.format, st)
+	case first, w.format != output.Table:
+		return w.d.Write(w.format, st, statusLines(st, w.d.Now(), w.d.OutStyle())...)
 	}
 	if again {
 		lines = append([]string{"the controllers answer again"}, lines...)

@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops/rollout"
+	"devctl/stacks"
 )
 
 // NewControlCommands returns `restart`, `stop` and `start` for `devctl service`. They are deployments.
@@ -51,15 +52,12 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 
 // withoutFiles runs a deployment that needs only the controllers. It takes no lock, because they refuse one that would undo another.
 func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration, run func(rollout.Rollout) error) error {
-	c, _, err := d.Controllers(ctx)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	show := d.Display()
-	defer show.Close()
-	return run(rollout.Rollout{
-		Stack: d.Stack(c), Timeout: timeout,
-		Event: func(e api.Event) { show.Detail(eventLine(e)) }, Status: func(api.Status) {}, Started: func() {},
+	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
+		show := d.Display()
+		defer show.Close()
+		return run(rollout.Rollout{
+			Stack: d.Stack(c), Timeout: timeout,
+			Event: func(e api.Event) { show.Detail(eventLine(e)) }, Status: func(api.Status) {}, Started: func() {},
+		})
 	})
 }

@@ -104,7 +104,7 @@ func sayHowToReach(d *session.Session, spec *stacks.Spec, st api.EnvironmentStat
 
 // NewEnvCommand returns `devctl env`.
 func NewEnvCommand(d *session.Session) *cobra.Command {
-	cmd := &cobra.Command{
+	return session.NewGroup(&cobra.Command{
 		Use:   "env",
 		Short: "List and delete the environments of pull requests",
 		Long: `Lists and removes the environments that "devctl deploy --as NAME" creates. Each runs your services once more on the
@@ -112,9 +112,7 @@ stack, with its own hosts, volumes and databases.`,
 		Example: `  devctl deploy --as pr12 --for 72h
   devctl env list
   devctl env delete pr12`,
-	}
-	session.NewGroup(cmd, newEnvListCommand(d), newEnvRemoveCommand(d))
-	return cmd
+	}, newEnvListCommand(d), newEnvRemoveCommand(d))
 }
 
 func newEnvListCommand(d *session.Session) *cobra.Command {

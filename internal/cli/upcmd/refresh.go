@@ -28,11 +28,7 @@ changes no machines. "up" also checks the resources, and repairs them.`,
 }
 
 func runRefresh(ctx context.Context, d *session.Session) error {
-	spec, err := session.Preflight(ctx, d)
-	if err != nil {
-		return err
-	}
-	release, err := d.Hold(spec.Stack, "refresh")
+	spec, release, err := d.Begin(ctx, "refresh")
 	if err != nil {
 		return err
 	}

@@ -230,14 +230,9 @@ func rollable(spec *stacks.Spec, names []string) error {
 func rollPlan(spec *stacks.Spec, nodes []api.Identity, s output.Style) []string {
 	var lines []string
 	for _, role := range []api.Role{api.RoleMain, api.RoleData} {
-		var names []string
-		for _, n := range nodes {
-			if n.Role == role {
-				names = append(names, n.Name)
-			}
-		}
-		if len(names) > 0 {
-			lines = append(lines, s.Bold(strings.Join(names, ", ")), "  "+noticed(spec, role))
+		some := lists.Filter(nodes, func(n api.Identity) bool { return n.Role == role })
+		if len(some) > 0 {
+			lines = append(lines, s.Bold(names(some)), "  "+noticed(spec, role))
 		}
 	}
 	return lines

@@ -42,9 +42,7 @@ func writeUp(w io.Writer, d *session.Session, spec *stacks.Spec, out *stacks.Out
 	try.Row("  "+d.Command("status --watch"), s.Faint("# show nodes, shards and the endpoint"))
 	head += view.IntroduceKinds(d, spec, out, st, reach, try)
 	reach.Row("  Stats page", view.ClientURL(out.StatsURL))
-	if url := st.ConsoleURL(); url != "" {
-		reach.Row("  Console", url)
-	}
+	reach.Optional("  Console", st.ConsoleURL())
 	own, _ := d.Services().Load(spec, &compose.Vault{}) // it was just deployed
 	for _, service := range st.Services {
 		for _, address := range urls(out.Endpoint.Address, service, own) {
@@ -87,31 +85,20 @@ func urls(endpoint string, s api.ServiceStatus, all []compose.Service) []string 
 	return addresses
 }
 
-// renewal says how to replace outdated nodes, one line for each way.
+// renewal says how to replace outdated nodes, one line for each way. At least one node is outdated.
 func renewal(d *session.Session, provider string, nodes []api.NodeStatus) []string {
-	var workers, slots []string
-	for _, n := range nodes {
-		switch {
-		case !n.Outdated:
-		case n.Role == api.RoleWorker:
-			workers = append(workers, n.Name)
-		default:
-			slots = append(slots, n.Name)
-		}
+	if !api.Platform(provider).Cloud() {
+		return []string{d.Command("up") + " replaces them one by one"}
 	}
+	workers := ops.NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role == api.RoleWorker })
+	slots := ops.NamesOf(nodes, func(n api.NodeStatus) bool { return n.Outdated && n.Role != api.RoleWorker })
+	cloud := facts.Of(provider)
 	var lines []string
-	switch cloud := facts.Of(provider); {
-	case api.Platform(provider).Cloud():
-		if len(workers) > 0 {
-			lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
-		}
-		if len(slots) > 0 {
-			lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
-		}
-	default:
-		if all := append(slots, workers...); len(all) > 0 {
-			lines = append(lines, d.Command("up")+" replaces them one by one")
-		}
+	if len(workers) > 0 {
+		lines = append(lines, strings.Join(workers, ", ")+": "+d.Command("up")+" replaces them, new ones first")
+	}
+	if len(slots) > 0 {
+		lines = append(lines, strings.Join(slots, ", ")+": "+d.Command("roll")+" replaces them one by one; "+cloud.Title+" never does by itself")
 	}
 	return lines
 }

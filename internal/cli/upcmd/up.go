@@ -110,12 +110,8 @@ stops at once.`,
 
 func addAllowReplace(d *session.Session, cmd *cobra.Command, allowed *[]string) {
 	cmd.Flags().StringSliceVar(allowed, "allow-replace", nil, "allow deleting or replacing `NAME`: a main or data node, a disk or the network; repeatable")
-	session.MustRegister(cmd, "allow-replace", completeLosses(d))
-}
-
-// completeLosses completes what --allow-replace takes.
-func completeLosses(d *session.Session) cobra.CompletionFunc {
-	return session.CompleteSpec(d, func(spec *stacks.Spec, _ []string) []string { return guard.Losable(spec, nil) })
+	losable := func(spec *stacks.Spec, _ []string) []string { return guard.Losable(spec, nil) }
+	session.MustRegister(cmd, "allow-replace", session.CompleteSpec(d, losable))
 }
 
 // readPlan reads the plan of `up --plan`. It returns nil without one.

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
 	"devctl/internal/kinds"
+	"devctl/internal/ops"
 	"devctl/stacks"
 )
 
@@ -21,13 +22,9 @@ func ShowNodes(d *session.Session, show *progress.Display, spec *stacks.Spec, st
 
 // nodeRows returns a row for each expected node, including nodes that the controllers do not see yet.
 func nodeRows(spec *stacks.Spec, st api.Status, s output.Style) ([]string, []progress.Row) {
-	live := map[string]api.NodeStatus{}
-	for _, n := range st.Nodes {
-		live[n.Name] = n
-	}
 	var rows []progress.Row
 	for _, id := range spec.Identities() {
-		n, joined := live[id.Name]
+		n, joined := ops.NodeOf(st, id.Name)
 		if !joined {
 			state := s.Faint("joining")
 			if slices.Contains(st.Lost(), id.Name) {

@@ -174,12 +174,8 @@ func NewInstances(spec *stacks.Spec, out *stacks.Outputs) Instances {
 
 // AddRows adds the addresses that are on. page is the label of the page.
 func (v Instances) AddRows(g *output.Grid, indent, page string) {
-	if v.Page != "" {
-		g.Row(indent+page, v.Page)
-	}
-	if v.MrRedis != "" {
-		g.Row(indent+"mr-redis", v.MrRedis)
-	}
+	g.Optional(indent+page, v.Page)
+	g.Optional(indent+"mr-redis", v.MrRedis)
 }
 
 // openURL returns the address of something that needs no login, or "" if it is off.

@@ -4,6 +4,7 @@
 package backupcheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,12 +62,8 @@ type part struct {
 
 func (b Backup) parts() []part {
 	out := b.rdbParts()
-	for _, p := range b.Info.Postgres {
-		out = append(out, b.postgresPart(p))
-	}
-	for _, v := range b.Info.Volumes {
-		out = append(out, b.volumePart(v))
-	}
+	out = append(out, lists.Map(b.Info.Postgres, b.postgresPart)...)
+	out = append(out, lists.Map(b.Info.Volumes, b.volumePart)...)
 	for _, a := range b.Info.Archives {
 		if !a.Empty {
 			out = append(out, b.archivePart(a.Name))
@@ -89,7 +86,7 @@ func (b Backup) Check(ctx context.Context) (Report, error) {
 // Export writes each part into a new or empty folder. A part only gets its name there when it is complete.
 func (b Backup) Export(ctx context.Context, folder string) (Report, error) {
 	if present, _ := os.ReadDir(folder); len(present) > 0 { // the next calls report errors
-		return Report{}, &ops.InputError{Err: fmt.Errorf("%s is not empty: export into a new folder", folder)}
+		return Report{}, ops.Inputf("%s is not empty: export into a new folder", folder)
 	}
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return Report{}, err
@@ -160,8 +157,5 @@ func (s source) pipe(read func(io.Reader) error) error {
 	}()
 	err := read(r)
 	_, _ = io.Copy(io.Discard, r) // the source only finds damage at its end
-	if failed := <-written; failed != nil {
-		return failed
-	}
-	return err
+	return cmp.Or(<-written, err)
 }

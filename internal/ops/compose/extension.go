@@ -232,17 +232,22 @@ func decode(value, into any) error {
 	return d.Decode(into)
 }
 
+// extensionOf returns the extension of a service, as far as it is valid. extend reports its mistakes.
+func (l *reader) extensionOf(name string) (e extension) {
+	_ = decode(l.project.Services[name].Extensions[extensionKey], &e)
+	return e
+}
+
 // triggered reports whether a service has a schedule, watches others, or runs for alarms.
 func (l *reader) triggered(name string) bool {
-	var e extension
-	_ = decode(l.project.Services[name].Extensions[extensionKey], &e) // extend reports it
+	e := l.extensionOf(name)
 	return e.Schedule != nil || e.Watch != nil || e.Alarm != nil
 }
 
 // ends reports whether a service ends by itself: its own keys show it, or another service waits for its end.
 func (l *reader) ends(name string) bool {
 	s := l.project.Services[name]
-	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck) || l.hasHost(name)
+	serves := len(s.Ports) > 0 || len(s.Expose) > 0 || checks(s.HealthCheck) || l.extensionOf(name).Host != nil
 	for _, other := range l.project.Services {
 		switch other.DependsOn[name].Condition {
 		case types.ServiceConditionCompletedSuccessfully:

@@ -239,9 +239,7 @@ func valueAt(n *yaml.Node, keys ...string) *yaml.Node {
 func find(n *yaml.Node, keys []string) (at, value *yaml.Node, depth int) {
 	at = n
 	for _, key := range keys {
-		if n.Kind == yaml.AliasNode {
-			n = n.Alias
-		}
+		n = cmp.Or(n.Alias, n)
 		if n.Kind != yaml.MappingNode {
 			break
 		}

@@ -93,13 +93,6 @@ func (l *reader) siteConflicts(all []Service, console string) {
 	}
 }
 
-// hasHost reports whether a service has the key host.
-func (l *reader) hasHost(name string) bool {
-	var e extension
-	_ = decode(l.project.Services[name].Extensions[extensionKey], &e) // extend reports it
-	return e.Host != nil
-}
-
 // noteMergedHosts notes where a later file adds hosts to those of an earlier one. That is Compose's rule for lists and
 // mappings, but an override file usually means to replace them.
 func (l *reader) noteMergedHosts() {

@@ -25,8 +25,7 @@ func Survey(app *stacks.App, stack string, env []string) error {
 			app.Volumes = app.Volumes || len(s.Stored()) > 0
 			app.Postgres = app.Postgres || s.Postgres != ""
 			app.Servers = app.Servers || s.Server != ""
-			var e extension
-			_ = decode(written.Extensions[extensionKey], &e) // `config check` reports it
+			e := l.extensionOf(name)
 			inFiles := l.keysInFiles("services." + name)[1]
 			for _, site := range s.Sites {
 				if e.Host == nil || e.Host.ports == nil {

@@ -165,13 +165,10 @@ func deploymentIn(file string) (d *api.Deployment, err error) {
 // checkOwner refuses the snapshot of another stack. The nodes would obey its assignments.
 func checkOwner(file, stack string) error {
 	d, err := deploymentIn(file)
-	if err != nil || d == nil {
+	if err != nil || d == nil || d.Stack == stack {
 		return err
 	}
-	if d.Stack != stack {
-		return ops.WithNext(fmt.Errorf("restore etcd of stack %q: the snapshot is of stack %q", stack, d.Stack), "%s shows this stack's snapshots", "etcd snapshot list")
-	}
-	return nil
+	return ops.WithNext(fmt.Errorf("restore etcd of stack %q: the snapshot is of stack %q", stack, d.Stack), "%s shows this stack's snapshots", "etcd snapshot list")
 }
 
 // fetch checks a snapshot, and returns a copy with the latest keys.

@@ -11,7 +11,6 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
-	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -72,12 +71,7 @@ func Check(spec *stacks.Spec, losses []Loss, allowed []string) error {
 		return ops.WithNext(fmt.Errorf("removing %d of %d main nodes would break the etcd quorum, nothing was changed", gone, before),
 			fmt.Sprintf("set nodes.main.count to %d first, and continue when the stack is healthy", (before/2+1)|1)) // the next odd number
 	}
-	var together []string
-	for _, l := range losses {
-		if l.Together {
-			together = append(together, l.Name)
-		}
-	}
+	together := Names(losses, func(l Loss) bool { return l.Together })
 	if len(together) > 1 {
 		return ops.WithNext(fmt.Errorf("%s would be replaced at the same time, nothing was changed", strings.Join(together, ", ")),
 			"%s replaces one, and the others are not changed yet", "up --allow-replace "+together[0])
@@ -89,7 +83,7 @@ var errOnlyEtcd = ops.WithNext(errors.New("main-1 has the only copy of etcd, so 
 	"set nodes.main.count to 3 and run %s first", "up")
 
 func losesEtcdDisk(losses []Loss) bool {
-	return !NetworkGoes(losses) && slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == stackstate.EtcdDisk })
+	return !NetworkGoes(losses) && slices.ContainsFunc(losses, func(l Loss) bool { return l.Name == stacks.EtcdDisk })
 }
 
 // MovesBucket reports whether the stack would get another bucket or region. Such an update would fail halfway: many names can exist

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"devctl/internal/engine"
-	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
 
@@ -14,7 +13,7 @@ func TestTheOnlyEtcdKeepsItsDisk(t *testing.T) {
 	spec := &stacks.Spec{Network: stacks.Network{CIDR: "10.0.0.0/16", Zones: []string{"a"}}}
 	for mains, want := range map[int]error{1: errOnlyEtcd, 3: nil} {
 		spec.Nodes.Main.Count = mains
-		if err := Check(spec, []Loss{{Name: stackstate.EtcdDisk, Action: engine.OpReplace}}, []string{stackstate.EtcdDisk}); !errors.Is(err, want) {
+		if err := Check(spec, []Loss{{Name: stacks.EtcdDisk, Action: engine.OpReplace}}, []string{stacks.EtcdDisk}); !errors.Is(err, want) {
 			t.Errorf("with %d main nodes: %v", mains, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/resources"
@@ -129,11 +130,11 @@ func NetworkGoes(losses []Loss) bool {
 
 // Deleted returns the names of a role's nodes that are deleted and not replaced.
 func Deleted(losses []Loss, role api.Role) []string {
-	var names []string
-	for _, l := range losses {
-		if l.Action == engine.OpDelete && strings.HasPrefix(l.Name, string(role)+"-") {
-			names = append(names, l.Name)
-		}
-	}
-	return names
+	prefix := string(role) + "-"
+	return Names(losses, func(l Loss) bool { return l.Action == engine.OpDelete && strings.HasPrefix(l.Name, prefix) })
+}
+
+// Names returns the names of the losses that fit.
+func Names(losses []Loss, fits func(Loss) bool) []string {
+	return lists.Map(lists.Filter(losses, fits), func(l Loss) string { return l.Name })
 }

@@ -64,12 +64,8 @@ func checkQuorumStays(ctx context.Context, s ops.Stack, spec *stacks.Spec, losse
 	if err != nil {
 		return fmt.Errorf("delete %s, nothing was changed: %w", strings.Join(surplus, ", "), err)
 	}
-	var names []string // also of the replaced ones
-	for _, l := range losses {
-		if strings.HasPrefix(l.Name, string(api.RoleMain)) {
-			names = append(names, l.Name)
-		}
-	}
+	// The replaced nodes count too.
+	names := Names(losses, func(l Loss) bool { return strings.HasPrefix(l.Name, string(api.RoleMain)) })
 	if machines.KeepsQuorum(st, names...) {
 		return nil
 	}

@@ -50,7 +50,7 @@ func checkMemory(k localcloud.Kernel, nodes int) Finding {
 	}
 	need := int64(nodes) * memoryPerNode
 	detail := fmt.Sprintf("%s %s, %d nodes take about %s",
-		bytesize.Rounded(int64(memory)), what, nodes, bytesize.Rounded(int64(need)))
+		bytesize.Rounded(int64(memory)), what, nodes, bytesize.Rounded(need))
 	if memory < need {
 		return Warn(detail, fix+", or lower nodes.worker and nodes.data in the spec")
 	}

@@ -16,6 +16,7 @@ import (
 	"devctl/api/facts"
 	"devctl/components"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine"
@@ -145,20 +146,18 @@ func (s *Stack) Compare(ctx context.Context, p provision.Previewer) (provision.P
 	found, err := p.Run(ctx)
 	s.keep = err != nil // the error names the log
 	found.Offline = true
-	for _, question := range s.served.Unknown() {
-		found.Placeholders = append(found.Placeholders, standin.Placeholder(question))
-	}
+	found.Placeholders = lists.Map(s.served.Unknown(), standin.Placeholder)
 	return found, err
 }
 
 // serve serves the stand-ins and devctl's own provider until serving ends, and returns their ports. If world is set,
 // resources can be created in a simulated cloud.
 func (s *Stack) serve(ctx, serving context.Context, o engine.Options, set *images.Set, world bool) (map[string]int, error) {
-	known, err := lookups(ctx, o)
+	outputs, err := lastOutputs(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	options := standin.Options{Known: known}
+	options := standin.Options{Known: answers[string](outputs["images"])} // what the cloud told the last update
 	if api.Platform(s.provider).Cloud() {
 		options.Packages = []string{s.provider}
 	}
@@ -225,12 +224,6 @@ func noState(ctx context.Context, o engine.Options) (string, error) {
 	return "", nil
 }
 
-// lookups returns the cloud's answers that the last update saved.
-func lookups(ctx context.Context, o engine.Options) (map[string]string, error) {
-	outputs, err := lastOutputs(ctx, o)
-	return answers[string](outputs["images"]), err
-}
-
 // answers returns the values of an output that is a map.
 func answers[T any](output any) map[string]T {
 	known := map[string]T{}
@@ -284,8 +277,7 @@ func Base(dir, stack string) (*stacks.Spec, error) {
 		return nil, err
 	}
 	spec, err := project.Load(stack)
-	var missing *stacks.NotFoundError
-	if errors.As(err, &missing) {
+	if errors.As(err, new(*stacks.NotFoundError)) {
 		return nil, nil
 	}
 	return spec, err

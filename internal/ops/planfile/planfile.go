@@ -190,9 +190,6 @@ func parse(data []byte) (File, error) {
 	if err := d.Decode(&f); err != nil {
 		return File{}, fmt.Errorf("is damaged: %w", err)
 	}
-	if d.More() {
-		return File{}, errors.New("is damaged: unexpected data after the plan")
-	}
 	if f.Sum != f.sum() {
 		return File{}, errors.New("is damaged or was edited: its checksum does not match")
 	}

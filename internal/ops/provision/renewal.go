@@ -81,10 +81,9 @@ var machineLists = []string{"mains", directory.Resource, facts.FleetObject}
 
 // checkOnlyMachines refuses a plan that does more than give new machines to the nodes of the last update.
 func checkOnlyMachines(planned []engine.Event, last *stacks.Outputs) error {
-	changes := []engine.Op{engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete}
 	for _, e := range planned {
 		switch t := resources.TypeOf(e.Type); {
-		case e.Kind != engine.KindPlanned || !slices.Contains(changes, e.Op):
+		case e.Kind != engine.KindPlanned || !slices.Contains(resources.Changing, e.Op):
 		case t.Part == driver.PartMachine && e.Op != engine.OpDelete && last.Nodes[e.Name] != "":
 		case t.Group == driver.GroupOther, slices.Contains(machineLists, e.Name) && e.Op != engine.OpDelete:
 		default:

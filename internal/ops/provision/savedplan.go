@@ -133,12 +133,7 @@ func flatten(prefix string, tree map[string]json.RawMessage, into map[string]str
 func operations(events []engine.Event, placeholders []string) []planfile.Operation {
 	all := []planfile.Operation{}
 	for _, e := range events {
-		switch e.Op {
-		case engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete:
-		default:
-			continue
-		}
-		if e.Kind != engine.KindPlanned {
+		if e.Kind != engine.KindPlanned || !slices.Contains(resources.Changing, e.Op) {
 			continue
 		}
 		op := planfile.Operation{Op: string(e.Op), URN: e.URN, Label: resources.Noun(e.Type, e.Name), Diff: map[string]planfile.Change{}}

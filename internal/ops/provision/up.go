@@ -213,12 +213,7 @@ func (u Update) provision(ctx context.Context, operate stackstate.Operate, d dep
 // again returns the command that continues an update. It must allow the same replacements again. What the update was to
 // delete may be gone, and then its name is unknown.
 func again(losses []guard.Loss) string {
-	var names []string
-	for _, l := range losses {
-		if l.Action == engine.OpReplace {
-			names = append(names, l.Name)
-		}
-	}
+	names := guard.Names(losses, func(l guard.Loss) bool { return l.Action == engine.OpReplace })
 	if len(names) == 0 {
 		return "up"
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/ops"
 	"devctl/internal/redis"
 	"devctl/stacks"
@@ -74,12 +75,9 @@ func Delete(ctx context.Context, s ops.Stack, server api.RedisServer, timeout ti
 	defer cancel()
 	for {
 		all, err := s.API.RedisServers(limited, "")
-		var left api.RedisServerStatus
-		for _, other := range all {
-			if other.Name == server.Name && other.Created.Equal(server.Created) {
-				left = other
-			}
-		}
+		left, _ := lists.Find(all, func(other api.RedisServerStatus) bool {
+			return other.Name == server.Name && other.Created.Equal(server.Created)
+		})
 		if err == nil && (left.Name == "" || len(left.Awaits) > 0) {
 			s.Show.Done("Deleted Redis server " + server.Name)
 			s.WarnOfCopies(server.Name, left.Awaits, ops.KeepsData)

@@ -59,6 +59,9 @@ func Noun(resourceType, name string) string {
 	return TypeOf(resourceType).One + " " + name
 }
 
+// Changing are the operations that change a resource, in the order of summaries.
+var Changing = []engine.Op{engine.OpCreate, engine.OpUpdate, engine.OpReplace, engine.OpDelete}
+
 // BeginsMachine reports whether the event starts work on new machines of the role.
 func BeginsMachine(e engine.Event, role api.Role) bool {
 	if e.Kind != engine.KindStarted || e.Op != engine.OpCreate || !slices.Contains([]driver.Part{driver.PartLocalNodes, driver.PartScalingGroup, driver.PartMachine}, TypeOf(e.Type).Part) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -87,8 +88,7 @@ func (s Secrets) List(ctx context.Context) ([]Secret, error) {
 			v.From = FromEnvironment
 		}
 		if !when.IsZero() {
-			when = when.UTC()
-			v.Set = &when
+			v.Set = new(when.UTC())
 		}
 		views = append(views, v)
 	}
@@ -110,6 +110,9 @@ func (s Secrets) Missing(ctx context.Context) ([]Secret, error) {
 
 // Passwords returns the passwords of the stack with the given keys, or all.
 func (s Secrets) Passwords(keys []string) ([]stacks.Secret, error) {
+	if len(keys) == 0 {
+		return lists.Filter(s.Spec.Secrets(), func(secret stacks.Secret) bool { return secret.Generated }), nil
+	}
 	var out []stacks.Secret
 	for _, key := range keys {
 		secret, err := s.Spec.FindSecret(key)
@@ -120,14 +123,6 @@ func (s Secrets) Passwords(keys []string) ([]stacks.Secret, error) {
 			return nil, ops.WithNext(&ops.InputError{Err: err}, "%s lists the keys", "secrets list")
 		}
 		out = append(out, secret)
-	}
-	if len(keys) > 0 {
-		return out, nil
-	}
-	for _, secret := range s.Spec.Secrets() {
-		if secret.Generated {
-			out = append(out, secret)
-		}
 	}
 	return out, nil
 }

@@ -45,9 +45,6 @@ func (op Operation) ContinuedBy(command string) Operation {
 // Operate runs an operation as a step that users see. title and done name the step while it runs and afterwards.
 type Operate func(ctx context.Context, op Operation, title, done string) (engine.Summary, error)
 
-// EtcdDisk is the disk of a main node that is, or once was, the only one.
-const EtcdDisk = api.DiskPrefix + "main-1"
-
 // Cloud is what the state says about a stack's cloud.
 type Cloud struct {
 	Id        string            // of the stack; empty if the program has not used the cloud yet
@@ -115,7 +112,7 @@ func CompleteSpec(ctx context.Context, open func() (*engine.Stack, error), spec 
 			if text, _ := r.Properties["caCert"].Value.(string); pki.Bundle(text).Rotated() {
 				spec.Authority.Trusted = pki.Bundle(text).Fingerprint()
 			}
-		case r.Name == EtcdDisk:
+		case r.Name == stacks.EtcdDisk:
 			spec.KeepEtcdDisk = true
 		default:
 			current = append(current, resourceOf(r))
