@@ -54,7 +54,7 @@ var products = []rule{
 			"cli/backupcmd", "cli/planview", "cli/view",
 		},
 		exceptions: []string{
-			"components/aws/policy.go", "ops/deploy/offline.go", "ops/deploy/redeployment.go",
+			"components/aws/policy.go",
 			"ops/machines/drain.go", "ops/volumes/volumes.go", "cli/commands/groups.go", "cli/nodecmd/logs.go",
 			"cli/session/access.go", "cli/session/backupkey.go", "cli/session/gateway.go", "cli/statuscmd/status.go",
 			"cli/upcmd/backups.go", "cli/upcmd/destroy.go",
@@ -90,14 +90,14 @@ var products = []rule{
 	},
 }
 
-// folders are the replicated ones. Services mount them like volumes, so the scheduler knows where they are complete.
+// folders are the replicated ones.
 var folders = rule{
 	pattern: regexp.MustCompile(`^Folder(s|Names?|Nodes|Report|Status|Copy)$`),
 	homes: []string{
-		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/schedule", "kinds/watch/chaos",
-		"ops/compose", "ops/volumes",
+		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/watch/chaos",
+		"ops/compose", "ops/volumes", "ops/deploy/products.go",
 	},
-	exceptions: []string{"cli/planview/risks.go", "ops/deploy/redeployment.go", "ops/machines/drain.go"},
+	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
 }
 
 var clouds = rule{
@@ -122,6 +122,9 @@ func TestNames(t *testing.T) {
 	check := func(r rule, alsoHome func(file string) bool) {
 		needed := map[string]bool{}
 		for file, words := range files {
+			if within(file, general...) && within(file, slices.Concat(r.homes, r.exceptions)...) {
+				t.Errorf("%s is general code, so no rule may let it name %s", file, r.pattern)
+			}
 			if within(file, r.homes...) || alsoHome(file) {
 				continue
 			}

@@ -15,11 +15,38 @@ import (
 
 // Schedule places the services and the Redis servers of a deployment.
 func Schedule(d api.Deployment, current []api.Assignment) *schedule.Schedule {
+	ports := map[int]string{api.SentinelPort: api.ServiceSentinel}
+	for _, f := range d.Folders {
+		ports[f.Port] = f.Name
+	}
 	return schedule.New(d, current, schedule.Tenants{
-		Servers: Servers(d),
-		Held:    func(node string) int64 { return Held(d, node) },
-		Ports:   map[int]string{api.SentinelPort: api.ServiceSentinel},
+		Servers:  Servers(d),
+		Held:     func(node string) int64 { return Held(d, node) },
+		Ports:    ports,
+		Locality: locality(d),
 	})
+}
+
+// locality returns where the replicated folders of each service are complete. While a new folder gets its first
+// replicas, no node counts as filling: otherwise all instances would start on one node.
+func locality(d api.Deployment) map[string]schedule.Locality {
+	out := map[string]schedule.Locality{}
+	for _, s := range d.Services {
+		for _, v := range s.Folders {
+			f, data := d.Folders.Named(v.Name), out[s.Name]
+			data.Volume = s.Folders[0].Name
+			for _, n := range d.FolderNodes() {
+				if !f.On(n.Name).Ready() {
+					data.Unready = append(data.Unready, n.Name)
+				}
+				if f.Spread && !f.On(n.Name).Complete {
+					data.Filling = append(data.Filling, n.Name)
+				}
+			}
+			out[s.Name] = data
+		}
+	}
+	return out
 }
 
 // Servers returns the Redis servers that should run.

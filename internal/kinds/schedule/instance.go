@@ -66,7 +66,7 @@ func (i Instance) Reserved() int64 {
 
 // NodesFor returns the nodes that can run a service from a Compose file.
 func NodesFor(d api.Deployment, s api.Service) []api.Identity {
-	if len(s.Volumes)+len(s.Folders) > 0 {
+	if len(s.Stored()) > 0 {
 		return d.Regular(d.VolumeNodes())
 	}
 	return d.ServiceWorkers()

@@ -62,7 +62,7 @@ func (p *Schedule) Run(s api.Service, run api.Run) (Instance, bool) {
 	if len(s.Volumes) > 0 && p.d.Endpoint.Platform.Cloud() {
 		i.Node = append(NodesFor(p.d, s), api.Identity{})[0] // the first with a disk, if there is one
 	}
-	if i.Node.Name = cmp.Or(p.home(s), p.folderHome(s), i.Node.Name); i.Node.Name == "" {
+	if i.Node.Name = cmp.Or(p.home(s), p.volumes[p.locality[s.Name].Volume], i.Node.Name); i.Node.Name == "" {
 		return i, false
 	}
 	p.claimVolumes(&i)
@@ -80,6 +80,7 @@ type Schedule struct {
 	had       map[spot]bool               // nodes with an instance of a service
 	nodes     map[string][]api.Identity   // that can run a service
 	volumes   map[string]string           // their nodes
+	locality  map[string]Locality         // by service
 	sharing   []api.Service               // those with several volumes
 	addresses map[string]string           // by service
 	taken     map[any]bool                // addresses, and ports of instances
@@ -125,7 +126,7 @@ func remember(d api.Deployment, current []api.Assignment, others Tenants) *Sched
 		p.users[nodePort{port: port}] = user
 	}
 	p.reservePublished(current)
-	p.reserveFolders()
+	p.locality = others.Locality
 	p.sharing = slices.DeleteFunc(api.VolumeUsers(d.Services), func(s api.Service) bool { return len(s.Volumes) < 2 })
 	known := announced(current)
 	for _, s := range d.Services {
@@ -156,7 +157,7 @@ func (p *Schedule) waitsFor(i *Instance, n api.Identity) bool {
 	switch s := &i.Service; {
 	case i.Server != nil, len(s.Volumes) == 0 && (s.Singleton || p.d.Workers != nil && !s.Global):
 		return false
-	case s.Global, len(s.Volumes) == 0 && len(s.Folders) > 0: // for folders, see strands
+	case s.Global, len(s.Volumes) == 0 && p.locality[s.Name].Volume != "": // for the latter, see strands
 		return true
 	case len(s.Volumes) > 0 && i.Number > 1: // it could never leave the node of another instance
 		return true
@@ -216,7 +217,7 @@ func (p *Schedule) shared(i *Instance, n api.Identity) bool {
 // spread moves an instance to a node that has room, and no instance of its service.
 func (p *Schedule) spread(i *Instance) {
 	vacant := slices.DeleteFunc(slices.Clone(p.nodes[i.Service.Name]), func(n api.Identity) bool {
-		return p.shared(i, n) || p.had[spot{service: i.Service.Name, node: n.Name}] || !p.open(n) || !p.hasFolders(i, n) || i.Server == nil && p.lacksRoom(i, n)
+		return p.shared(i, n) || p.had[spot{service: i.Service.Name, node: n.Name}] || !p.open(n) || !p.hasData(i, n) || i.Server == nil && p.lacksRoom(i, n)
 	})
 	if len(vacant) > 0 {
 		p.count(i, -1)
@@ -291,7 +292,6 @@ func (p *Schedule) claimVolumes(i *Instance) {
 	for _, v := range i.Service.Volumes {
 		i.Reach.Volumes, p.volumes[v.Name] = append(i.Reach.Volumes, v.Name), i.Node.Name
 	}
-	i.Reach.Folders = api.FolderNames(i.Service)
 	i.setDisk(p.d)
 }
 

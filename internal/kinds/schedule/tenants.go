@@ -10,9 +10,10 @@ import (
 
 // Tenants share the nodes with the services of a deployment.
 type Tenants struct {
-	Servers []Server
-	Held    func(node string) int64 // bytes of memory that are taken before any instance gets some
-	Ports   map[int]string          // that are taken on all nodes, and by whom
+	Servers  []Server
+	Held     func(node string) int64 // bytes of memory that are taken before any instance gets some
+	Ports    map[int]string          // that are taken on all nodes, and by whom
+	Locality map[string]Locality     // by service
 }
 
 // Server is a service whose instances are copies of the same data. They never move, and may start spare nodes.

@@ -13,7 +13,6 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/planfile"
 	"devctl/internal/ops/serviceimages"
@@ -79,9 +78,7 @@ func (own Services) RedeployOffline(ctx context.Context, spec, base *stacks.Spec
 		vault.AssumeUnchanged(after.Services, before.Services)
 		base.AddServices(&before, before.Services)
 		spec.AddServices(&after, after.Services)
-		before.Postgres = postgreshost.Arrange(before)
-		before.Servers = arrangeServers(before)
-		now.Deployment, now.Postgres, now.Servers = &before, before.Postgres, before.Servers
+		now = assumeDeployed(now, &before)
 		for _, op := range plan.Assignments(before, nil) {
 			now.Assignments = append(now.Assignments, op.Assignment)
 		}

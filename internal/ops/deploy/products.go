@@ -13,8 +13,34 @@ import (
 	"devctl/stacks"
 )
 
-// arrangeServers returns the servers of a deployment, with those that its services would create.
-func arrangeServers(d api.Deployment) []api.RedisServer { return redisservers.Arrange(d) }
+// addProducts gives a deployment what the controllers know about the products. It is the reverse of kinds.Describe.
+func addProducts(d *api.Deployment, now api.Assigned) {
+	d.Folders, d.Servers, d.Postgres = now.Folders, now.Servers, now.Postgres
+	d.ShardData, d.ShardUses = now.ShardData, now.ShardUses
+}
+
+// arrangeServers adds the servers that the services of a deployment would create.
+func arrangeServers(d *api.Deployment) {
+	d.Postgres = postgreshost.Arrange(*d)
+	d.Servers = redisservers.Arrange(*d)
+}
+
+// assumeDeployed arranges the servers of a deployment, and returns now as if the stack ran both.
+func assumeDeployed(now api.Assigned, d *api.Deployment) api.Assigned {
+	arrangeServers(d)
+	now.Deployment, now.Postgres, now.Servers = d, d.Postgres, d.Servers
+	return now
+}
+
+// databases returns those that exist, as SERVER/DATABASE.
+func databases(now api.Assigned) (names []string) {
+	for _, server := range now.Postgres {
+		for _, database := range server.Databases {
+			names = append(names, server.Name+"/"+database.Name)
+		}
+	}
+	return names
+}
 
 // checkShardPorts refuses new shards on a cloud without an update, because its firewall would block them.
 func checkShardPorts(want api.Deployment, now api.Assigned) error {

@@ -15,7 +15,6 @@ import (
 	"devctl/images"
 	"devctl/internal/clouds"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/rollout"
@@ -184,22 +183,16 @@ func Compare(want api.Deployment, now api.Assigned) Redeployment {
 	before := slices.DeleteFunc(slices.Clone(now.Assignments), api.Assignment.Once)
 	want.Scaled = now.Scaled
 	want = plan.Expected(want.WithSpares(now.Spares), now.Live, now.Silent, before)
-	want.Volumes, want.Folders, want.Servers, want.Passwords = now.Volumes, now.Folders, now.Servers, now.Passwords
-	want.Sizes, want.Drained, want.ShardData, want.ShardUses = now.Sizes, now.Drained, now.ShardData, now.ShardUses
+	want.Volumes, want.Passwords, want.Environments = now.Volumes, now.Passwords, now.Environments
+	want.Sizes, want.Drained = now.Sizes, now.Drained
+	addProducts(&want, now)
 	want.Lost, want.Silent = now.Lost, slices.Clone(now.Lost)
 	for _, n := range now.Silent {
 		want.Silent = append(want.Silent, n.Name)
 	}
-	want.Postgres, want.Environments = now.Postgres, now.Environments
 	want = want.WithEnvironments()
-	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before)}
-	for _, server := range now.Postgres {
-		for _, database := range server.Databases {
-			r.Databases = append(r.Databases, server.Name+"/"+database.Name)
-		}
-	}
-	want.Postgres = postgreshost.Arrange(want)
-	want.Servers = arrangeServers(want)
+	r := Redeployment{Before: before, Obstacles: plan.Obstacles(want, before), Databases: databases(now)}
+	arrangeServers(&want)
 	r.Operations = slices.DeleteFunc(plan.Assignments(want, before), plan.Operation.Notes)
 	r.ServicesAfter = want.OwnServices()
 	if now.Deployment != nil {

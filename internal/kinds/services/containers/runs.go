@@ -48,6 +48,7 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 			// They contain log lines and labels of other services. The agent must not fill in secrets there.
 			i.Service.Environment[name] = strings.ReplaceAll(value, "${", "$ {")
 		}
+		i.Reach.Folders = api.FolderNames(i.Service)
 		unit := units.Run(i.Service, run.Number, run.Hold)
 		ended := api.File{Path: path.Join(api.ServicesDir, unit.Name, units.EndedFile), Mode: 0o600}
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, append(files(d, i, unit.Name), ended)), Image: i.Service.Image, Reason: run.Reason})

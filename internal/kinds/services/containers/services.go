@@ -34,6 +34,7 @@ func place(d api.Deployment, current []api.Assignment) []kind.Unit {
 	watchers, watching := redishost.Sentinels(d, current)
 	out = slices.Concat(out, watchers, routes.Units(d, current, own, copies, watching), disks(d, units.ServicesProxyName))
 	for _, i := range own {
+		i.Reach.Folders = api.FolderNames(i.Service)
 		unit := units.Instance(i.Service, i.Node.Address, i.Reach)
 		reason := fmt.Sprintf("instance %d of %d", i.Number, i.Service.Instances)
 		out = append(out, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
