@@ -20,6 +20,7 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/kinds/services/containers"
 )
 
 // API changes where volumes are.
@@ -57,7 +58,7 @@ func (h API) putVolume(w http.ResponseWriter, r *http.Request) error {
 func checkVolume(s state.State, req api.VolumeRequest) error {
 	where := s.Volumes[req.Name]
 	switch {
-	case !kinds.IsVolumeName(req.Name):
+	case !containers.VolumeName.MatchString(req.Name):
 		return kind.Refuse(http.StatusBadRequest, "", "invalid name of a volume %q", req.Name)
 	case s.Deployment == nil:
 		return kind.Refuse(http.StatusConflict, "", "nothing is deployed yet")
