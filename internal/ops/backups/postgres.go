@@ -95,7 +95,7 @@ func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to t
 	if err != nil {
 		return none, err
 	}
-	if r.From, err = postgresbackups.Choose(ranges, to); err != nil {
+	if r.From, err = postgresbackups.PointAt(ranges, to); err != nil {
 		return none, fmt.Errorf("cannot restore PostgreSQL server %s: %w", name, err)
 	}
 	if to.IsZero() && r.From.ID == r.Replace && r.Unsaved == nil {

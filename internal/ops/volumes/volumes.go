@@ -18,6 +18,7 @@ import (
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/kinds/schedule"
 	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/postgresops"
 	"devctl/stacks"
@@ -81,17 +82,13 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 // Scripts that run on the node of a volume. $1 is its name. A new machine has the data, and so does a local one that has restarted. But
 // podman only knows the volume after it was created there.
 var (
-	// copyVolume pauses the units in the other arguments. It fails if one of them did not wait: a health check may have
-	// given up. The fence of a singleton must continue, or systemd kills the unit. podman's archive lacks the top folder, so
+	// copyVolume pauses the units in the other arguments. podman's archive lacks the top folder, so
 	// tar writes that entry first.
 	copyVolume = units.RegisterVolumes("$1") + `volume=$1 top=` + units.VolumeFolder("$1") + `; shift
 podman volume exists "$volume" || { [ -d "$top" ] && podman volume create "$volume" >/dev/null; } || true
-pids() { systemctl show --property=MainPID --value "$@"; }
-[ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
-pkill -CONT -f "^` + api.Daemon + ` fence " || true
-tar --create --file=- --format=gnu --numeric-owner --no-recursion --directory="$top" . | head -c 512
-podman volume export "$volume"
-[ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
+` + volumebackups.PausedScript(
+		`tar --create --file=- --format=gnu --numeric-owner --no-recursion --directory="$top" . | head -c 512
+podman volume export "$volume"`)
 	// fillVolume reads an archive of $2 bytes. It counts them, because podman also accepts one that ends between two files.
 	// It needs topFolder.variables.
 	fillVolume = `top=` + units.VolumeFolder("$1") + `

@@ -86,14 +86,15 @@ func Send(ctx context.Context, through http.RoundTripper, address string, port i
 // Body returns line as JSON, and then what data writes. data may be nil.
 func Body(line any, data func(io.Writer) error) io.ReadCloser {
 	r, w := io.Pipe()
-	go func() {
-		err := json.NewEncoder(w).Encode(line)
-		if err == nil && data != nil {
-			err = data(w)
-		}
-		w.CloseWithError(err)
-	}()
+	go func() { w.CloseWithError(write(w, line, data)) }()
 	return r
+}
+
+func write(w io.Writer, line any, data func(io.Writer) error) error {
+	if err := json.NewEncoder(w).Encode(line); err != nil || data == nil {
+		return err
+	}
+	return data(w)
 }
 
 // ReadLine decodes the first line, and returns the rest.
@@ -104,6 +105,14 @@ func ReadLine(r io.Reader, into any) (io.Reader, error) {
 		return nil, fmt.Errorf("the transfer broke off: %w", err)
 	}
 	return in, json.Unmarshal(line, into)
+}
+
+// Answer sends the result of a job, and then what data writes. data may be nil.
+func Answer(w http.ResponseWriter, log *slog.Logger, result any, data func(io.Writer) error) {
+	if err := write(w, result, data); err != nil {
+		log.Warn("cannot send a backup", "error", err)
+		panic(http.ErrAbortHandler) // the answer must not look complete
+	}
 }
 
 // Ports opens the port of a server for the controllers, on all nodes that can have volumes.

@@ -237,7 +237,7 @@ func TestRealServer(t *testing.T) {
 	r.sql("SELECT pg_switch_wal()")
 	var end wal.Point
 	poll.Until(t, "the archive has the last segment", func() error {
-		if end, _ = Choose(wal.Ranges(must(r.place.Entries(t.Context(), ""))), time.Time{}); end.Time.Before(afterAll) {
+		if end, _ = PointAt(wal.Ranges(must(r.place.Entries(t.Context(), ""))), time.Time{}); end.Time.Before(afterAll) {
 			return fmt.Errorf("it ends at %s", end.Time)
 		}
 		return nil

@@ -2,7 +2,6 @@ package postgresbackups
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -60,16 +59,7 @@ type reply func(r result, data func(io.Writer) error)
 
 func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	accept := func() { nodejob.Accept(w, r) }
-	answer := func(out result, data func(io.Writer) error) {
-		err := json.NewEncoder(w).Encode(out)
-		if err == nil && data != nil {
-			err = data(w)
-		}
-		if err != nil {
-			n.log.Warn("cannot send a backup", "error", err)
-			panic(http.ErrAbortHandler) // the answer must not look complete
-		}
-	}
+	answer := func(out result, data func(io.Writer) error) { nodejob.Answer(w, n.log, out, data) }
 	if err := n.do(r.Context(), r.Body, accept, answer); err != nil {
 		accept()
 		answer(result{Error: err.Error()}, nil)

@@ -77,8 +77,8 @@ func (k keeper) addPoints(ctx context.Context, info *backup.Info) error {
 	return context.Cause(ctx)
 }
 
-// Choose returns the point for a time among the ranges of one server. The zero time stands for the latest one.
-func Choose(ranges []api.PostgresRange, t time.Time) (wal.Point, error) {
+// PointAt returns the point for a time among the ranges of one server. The zero time stands for the latest one.
+func PointAt(ranges []api.PostgresRange, t time.Time) (wal.Point, error) {
 	if len(ranges) == 0 {
 		return wal.Point{}, errors.New("it has no backups")
 	}

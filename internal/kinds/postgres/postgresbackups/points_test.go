@@ -24,20 +24,20 @@ func short(points ...wal.Point) (text string) {
 	return strings.TrimSpace(text)
 }
 
-func TestChoose(t *testing.T) {
+func TestPointAt(t *testing.T) {
 	t.Parallel()
 	ranges := []api.PostgresRange{span("wiki", "1", "a", 1, 4), span("wiki", "2", "a", 6, 9)}
 	for to, want := range map[time.Time]string{{}: "wiki/2@9", hour(1): "wiki/1@1", hour(4): "wiki/1@4", hour(7): "wiki/2@7"} {
-		if got, err := Choose(ranges, to); err != nil || short(got) != want {
+		if got, err := PointAt(ranges, to); err != nil || short(got) != want {
 			t.Errorf("%s: %s, %v; want %s", to, short(got), err, want)
 		}
 	}
 	for _, outside := range []int{0, 5, 10} {
-		if _, err := Choose(ranges, hour(outside)); err == nil || !strings.Contains(err.Error(), "\n  2026-11-21T06:00:00.000Z to 2026-11-21T09:00:00.000Z") {
+		if _, err := PointAt(ranges, hour(outside)); err == nil || !strings.Contains(err.Error(), "\n  2026-11-21T06:00:00.000Z to 2026-11-21T09:00:00.000Z") {
 			t.Errorf("hour %d: %v", outside, err)
 		}
 	}
-	if _, err := Choose(nil, time.Time{}); err == nil {
+	if _, err := PointAt(nil, time.Time{}); err == nil {
 		t.Error("it finds a point without backups")
 	}
 }

@@ -2,9 +2,9 @@ package volumebackups
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -54,13 +54,12 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		out = result{Error: err.Error()}
 	}
 	n.log.Info("job has ended", "step", job.Step, "error", err)
-	if json.NewEncoder(w).Encode(out) != nil || err != nil || job.Step != Fetch {
-		return
+	var files func(io.Writer) error
+	if err == nil && job.Step == Fetch {
+		v := job.Volumes[0]
+		files = func(w io.Writer) error { return n.repository(job, v.Name).handOver(w, v.Snapshot) }
 	}
-	if err := n.repository(job, job.Volumes[0].Name).handOver(w, job.Volumes[0].Snapshot); err != nil {
-		n.log.Warn("cannot send a backup", "error", err)
-		panic(http.ErrAbortHandler) // the answer must not look complete
-	}
+	nodejob.Answer(w, n.log, out, files)
 }
 
 func (n *node) do(ctx context.Context, job Job, received string) (out result, err error) {

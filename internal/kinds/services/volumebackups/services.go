@@ -51,6 +51,19 @@ func (s services) prepare(ctx context.Context, users []user) error {
 	return err
 }
 
+// fences matches the fence of each singleton. It must continue during a pause, or systemd kills the unit.
+const fences = "^" + api.Daemon + " fence "
+
+// PausedScript is paused for a shell, because most nodes run no server for jobs. It pauses the units in the shell's
+// arguments during a script. It fails if one of them did not wait: a health check may have given up.
+func PausedScript(script string) string {
+	return `pids() { systemctl show --property=MainPID --value "$@"; }
+[ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }
+pkill -CONT -f "` + fences + `" || true
+` + script + `
+[ $# = 0 ] || [ "$before" = "$(pids "$@")" ] || { echo "a service started again meanwhile" >&2; exit 1; }`
+}
+
 // paused calls do while those users wait that can write and have no command.
 func (s services) paused(ctx context.Context, users []user, do func() error) error {
 	users = slices.DeleteFunc(slices.Clone(users), func(u user) bool { return !u.Writes || u.Command != "" })
@@ -64,8 +77,7 @@ func (s services) paused(ctx context.Context, users []user, do func() error) err
 			if _, err := s.output(ctx, "systemctl", "kill", "--signal=STOP", name); err != nil {
 				return err
 			}
-			// The fence of a singleton must continue, or systemd kills the unit. pkill fails if there is none.
-			_, _ = s.output(ctx, "pkill", "-CONT", "-f", "^"+api.Daemon+" fence "+name)
+			_, _ = s.output(ctx, "pkill", "-CONT", "-f", fences+name) // it fails if there is none
 		}
 		if err := do(); err != nil {
 			return err
