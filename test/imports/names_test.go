@@ -51,7 +51,7 @@ var products = []rule{
 			"api", "backup", "backup/wal", "proxy/gateway", "kinds/capacity", "kinds/services/containers",
 			"kinds/services/environments/databases.go", "kinds/watch/chaos/holdings.go", "kinds/web/transport",
 			"ops/controllers.go", "ops/deploy/products.go", "ops/compose", "ops/backups", "ops/backupcheck",
-			"cli/backupcmd", "cli/planview", "cli/view",
+			"ops/servicediff", "cli/backupcmd", "cli/planview", "cli/view",
 		},
 		exceptions: []string{
 			"components/aws/policy.go",
@@ -95,7 +95,7 @@ var folders = rule{
 	pattern: regexp.MustCompile(`^Folder(s|Names?|Nodes|Report|Status|Copy)$`),
 	homes: []string{
 		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/watch/chaos",
-		"ops/compose", "ops/volumes", "ops/deploy/products.go",
+		"ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
 	},
 	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
 }

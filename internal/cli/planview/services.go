@@ -9,6 +9,7 @@ import (
 	"devctl/api"
 	"devctl/ignition/diff"
 	"devctl/internal/kinds/plan"
+	"devctl/internal/ops/servicediff"
 )
 
 // kindService is the kind of the settings of a service that are in none of its units.
@@ -129,13 +130,7 @@ func (d *Deployment) settings(services []api.Service) (out diff.Config) {
 			part.Attributes = append(part.Attributes, diff.Attribute{Name: name, Value: fmt.Sprint(value)})
 		}
 		for _, other := range s.DependsOn {
-			condition := "service_started"
-			if other.Healthy {
-				condition = "service_healthy"
-			} else if other.Ended {
-				condition = "service_completed_successfully"
-			}
-			set("depends_on."+other.Service, condition)
+			set("depends_on."+other.Service, servicediff.Condition(other))
 		}
 		if a := s.Autoscale; a != nil {
 			set("x-devctl.autoscale", fmt.Sprintf("min %d, max %d, cpu %d, down_after %ds", a.Min, a.Max, a.CPU, a.DownAfter))

@@ -8,7 +8,7 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/engine"
-	"devctl/internal/ops/compose"
+	"devctl/internal/ops/servicediff"
 	"devctl/stacks"
 )
 
@@ -61,11 +61,11 @@ func find(services []api.Service, name string) *api.Service {
 // serviceChange compares two versions of a service. old is nil for a new one.
 func serviceChange(old *api.Service, s api.Service) ServiceChange {
 	change := ServiceChange{Name: s.Name, Op: engine.OpCreate}
-	before, after := compose.Description{}, compose.Describe(s)
+	before, after := servicediff.Description{}, servicediff.Describe(s)
 	if old != nil {
-		change.Op, before = engine.OpUpdate, compose.Describe(*old)
+		change.Op, before = engine.OpUpdate, servicediff.Describe(*old)
 	}
-	shown := func(d compose.Description, key string) string {
+	shown := func(d servicediff.Description, key string) string {
 		if d.Opaque(key) {
 			return hidden
 		}
@@ -76,7 +76,7 @@ func serviceChange(old *api.Service, s api.Service) ServiceChange {
 		if key == "image" {
 			c.Old, c.New = imageName(old), imageName(&s)
 		}
-		if old != nil || slices.Contains(compose.MainKeys, key) && c.New != built {
+		if old != nil || slices.Contains(servicediff.MainKeys, key) && c.New != built {
 			change.Changes = append(change.Changes, c)
 		}
 	}
@@ -93,7 +93,7 @@ func imageName(s *api.Service) string {
 	case s == nil:
 		return ""
 	case s.Origin == nil:
-		return compose.Describe(*s)["image"]
+		return servicediff.Describe(*s)["image"]
 	case s.Origin.Image != nil:
 		return s.Origin.Image.Name
 	}

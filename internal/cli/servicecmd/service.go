@@ -21,7 +21,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
-	"devctl/internal/ops/compose"
+	"devctl/internal/ops/picored"
 )
 
 func NewServiceCommand(d *session.Session) *cobra.Command {
@@ -120,7 +120,7 @@ the same events and with the same arguments, but only once for each event. Then 
 			if err != nil {
 				return fmt.Errorf("read the settings: %w", err)
 			}
-			text, err := compose.FromPicoRed(settings, filepath.Dir(file))
+			text, err := picored.Convert(settings, filepath.Dir(file))
 			if err != nil {
 				return fmt.Errorf("convert %s: %w", args[0], err)
 			}

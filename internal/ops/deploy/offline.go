@@ -15,6 +15,7 @@ import (
 	"devctl/internal/kinds/plan"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/planfile"
+	"devctl/internal/ops/servicediff"
 	"devctl/internal/ops/serviceimages"
 	"devctl/stacks"
 )
@@ -118,12 +119,12 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 			return nil, nil, err
 		}
 	}
-	pairs := map[string][2]compose.Description{}
+	pairs := map[string][2]servicediff.Description{}
 	for i, services := range sides {
 		vault.AssumeUnchanged(services, sides[1-i])
 		for _, s := range services {
 			pair := pairs[s.Name]
-			pair[i] = compose.Describe(s)
+			pair[i] = servicediff.Describe(s)
 			pairs[s.Name] = pair
 		}
 	}
@@ -131,7 +132,7 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
 		l, r := pairs[name][0], pairs[name][1]
 		for _, key := range l.Differences(r) {
-			if l != nil && r != nil || slices.Contains(compose.MainKeys, key) {
+			if l != nil && r != nil || slices.Contains(servicediff.MainKeys, key) {
 				all = append(all, stacks.Difference{Key: "services." + name + "." + key, Left: diffValue(l, key), Right: diffValue(r, key)})
 			}
 		}
@@ -140,7 +141,7 @@ func (own Services) Diff(ctx context.Context, left, right *stacks.Spec) (_ []sta
 }
 
 // diffValue returns the value of a key for a stacks.Difference.
-func diffValue(d compose.Description, key string) any {
+func diffValue(d servicediff.Description, key string) any {
 	switch {
 	case d[key] == "":
 		return nil

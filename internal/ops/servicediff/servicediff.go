@@ -1,4 +1,5 @@
-package compose
+// Package servicediff describes a service in the words of a Compose file, and compares two versions of it.
+package servicediff
 
 import (
 	"bytes"
@@ -52,15 +53,20 @@ func Describe(s api.Service) Description {
 	d.addEntrances(s)
 	d.addMounts(s)
 	for _, on := range s.DependsOn {
-		condition := "service_started"
-		if on.Healthy {
-			condition = "service_healthy"
-		} else if on.Ended {
-			condition = "service_completed_successfully"
-		}
-		d["depends_on."+on.Service] = condition
+		d["depends_on."+on.Service] = Condition(on)
 	}
 	return d
+}
+
+// Condition returns what depends_on calls a dependency.
+func Condition(on api.Dependency) string {
+	switch {
+	case on.Healthy:
+		return "service_healthy"
+	case on.Ended:
+		return "service_completed_successfully"
+	}
+	return "service_started"
 }
 
 // add adds the leaves of a JSON value.

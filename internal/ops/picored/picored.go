@@ -1,4 +1,5 @@
-package compose
+// Package picored converts the settings of PicoRed to a Compose file.
+package picored
 
 import (
 	"cmp"
@@ -29,7 +30,7 @@ type picored struct {
 	HandlersScript string
 }
 
-// These are the parts of a Compose file that FromPicoRed writes, in this order.
+// These are the parts of a Compose file that Convert writes, in this order.
 type (
 	composeFile struct {
 		Services map[string]composeService `yaml:"services"`
@@ -52,9 +53,9 @@ type (
 	}
 )
 
-// FromPicoRed returns a Compose file for the applications in the settings of PicoRed. Its script runs for the same events, with
+// Convert returns a Compose file for the applications in the settings of PicoRed. Its script runs for the same events, with
 // the same arguments. Images are still to be named. folder is where the settings are.
-func FromPicoRed(settings []byte, folder string) (string, error) {
+func Convert(settings []byte, folder string) (string, error) {
 	var p picored
 	if err := json.Unmarshal(settings, &p); err != nil {
 		return "", fmt.Errorf("the settings are not JSON: %w", err)
