@@ -139,15 +139,19 @@ func (s *source) payloads(in []ast.Node, with string) (all []types.Type) {
 	return all
 }
 
-// bodies returns T for each call of a function that turns a func(w, r, T) into a handler.
+// bodies returns T for each call of a function that turns a func(w, r, T) into a handler. A State may
+// follow T, and is never a body.
 func (s *source) bodies(in []ast.Node) (all []types.Type) {
 	for call := range find[*ast.CallExpr](in...) {
-		if len(call.Args) != 1 {
+		if len(call.Args) == 0 {
 			continue
 		}
-		handle, ok := s.info.TypeOf(call.Args[0]).(*types.Signature)
-		if ok && handle.Params().Len() == 3 && handle.Params().At(1).Type().String() == "*net/http.Request" {
-			all = append(all, handle.Params().At(2).Type())
+		handle, ok := s.info.TypeOf(call.Args[len(call.Args)-1]).(*types.Signature)
+		if !ok || handle.Params().Len() < 3 || handle.Params().At(1).Type().String() != "*net/http.Request" {
+			continue
+		}
+		if body := handle.Params().At(2).Type(); body.String() != "devctl/internal/kinds/kind.State" {
+			all = append(all, body)
 		}
 	}
 	return all

@@ -43,10 +43,10 @@ type API struct {
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
 		{Method: http.MethodPut, Path: api.PathDeployment, Role: api.Admin, Handle: httpbody.WithJSON(h.putDeployment)},
-		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: h.putServices},
+		{Method: http.MethodPut, Path: api.PathServices, Role: api.Operator, Handle: server.WithState(h, h.putServices)},
 		{Method: http.MethodGet, Path: api.PathServices, Role: api.Previewer, Handle: h.getServices},
-		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Handle: h.postControl},
-		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Handle: h.postRollback},
+		{Method: http.MethodPost, Path: api.PathControl, Role: api.Operator, Handle: server.WithState(h, h.postControl)},
+		{Method: http.MethodPost, Path: api.PathRollback, Role: api.Operator, Handle: server.WithState(h, h.postRollback)},
 		{Method: http.MethodPut, Path: api.PathEnvironments, Role: api.Previewer, Handle: httpbody.WithJSON(h.putEnvironment)},
 		{Method: http.MethodPost, Path: api.PathHash, Role: api.Previewer, Handle: httpbody.WithJSON(h.postHash)},
 		{Method: http.MethodGet, Path: api.PathAssignments, Role: api.Admin, Handle: h.getAssignments},

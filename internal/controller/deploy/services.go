@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -31,10 +30,8 @@ var archiveSecret = regexp.MustCompile(`-(image|files)-[0-9a-f]{12}$`)
 
 // putServices replaces the services from Compose files, and nothing else. Operators may do this, so it does not trust what they
 // send.
-func (h API) putServices(w http.ResponseWriter, r *http.Request) error {
-	var req api.ServicesRequest
-	s, err := h.Request(r, &req)
-	if err := cmp.Or(err, checkBase(s, req.Base)); err != nil {
+func (h API) putServices(w http.ResponseWriter, r *http.Request, req api.ServicesRequest, s state.State) error {
+	if err := checkBase(s, req.Base); err != nil {
 		return err
 	}
 	secrets, err := h.admit(r.Context(), s, req)
@@ -83,10 +80,8 @@ func (h API) postHash(w http.ResponseWriter, r *http.Request, req api.HashReques
 }
 
 // postControl restarts, stops or starts services. Each is a deployment, so instances change in the usual order.
-func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
-	var req api.ControlRequest
-	s, err := h.Request(r, &req)
-	if err := cmp.Or(err, checkBase(s, req.Base)); err != nil {
+func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.ControlRequest, s state.State) error {
+	if err := checkBase(s, req.Base); err != nil {
 		return err
 	}
 	if !slices.Contains([]api.Action{api.Restart, api.Stop, api.Start}, req.Action) {
@@ -113,10 +108,8 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request) error {
 }
 
 // postRollback deploys the services of a release again. It is a deployment like any other, with the same order of changes.
-func (h API) postRollback(w http.ResponseWriter, r *http.Request) error {
-	var req api.RollbackRequest
-	s, err := h.Request(r, &req)
-	if err := cmp.Or(err, checkBase(s, req.Base)); err != nil {
+func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.RollbackRequest, s state.State) error {
+	if err := checkBase(s, req.Base); err != nil {
 		return err
 	}
 	all, err := history.Releases(r.Context(), h.Store, s)

@@ -20,12 +20,7 @@ import (
 )
 
 // postExec connects the client to a command on a node. The connection ends with the user's access.
-func (h Agents) postExec(w http.ResponseWriter, r *http.Request) error {
-	var req api.ExecRequest
-	s, err := h.Request(r, &req)
-	if err != nil {
-		return err
-	}
+func (h Agents) postExec(w http.ResponseWriter, r *http.Request, req api.ExecRequest, s state.State) error {
 	if r.Header.Get("Upgrade") != api.ExecProtocol || server.CertificateOf(r) == nil {
 		return kind.Refuse(http.StatusBadRequest, "", "this needs a certificate, and the header Upgrade: %s", api.ExecProtocol)
 	}

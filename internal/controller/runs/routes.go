@@ -22,24 +22,19 @@ type API struct{ server.Backend }
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Handle: h.postRun},
-		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Handle: h.putMark},
+		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Handle: server.WithState(h, h.postRun)},
+		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Handle: server.WithState(h, h.putMark)},
 	}
 }
 
 // postRun lets a service run once, now. It responds with the run.
-func (h API) postRun(w http.ResponseWriter, r *http.Request) error {
-	var req api.RunRequest
-	s, err := h.Request(r, &req)
-	if err != nil {
-		return err
-	}
+func (h API) postRun(w http.ResponseWriter, r *http.Request, req api.RunRequest, s state.State) error {
 	s = s.WithEnvironments()
 	if service := s.Deployment.Service(req.Service); service == nil || service.Trigger == nil {
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that ends by itself", req.Service)}
 	}
 	var run api.Run
-	err = store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {
+	err := store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {
 		// One run may wait behind a held one, whose command may have just ended.
 		due := slices.DeleteFunc(slices.Clone(all.Due), func(run api.Run) bool { return run.Service != req.Service })
 		if len(due) > 1 || len(due) == 1 && !due[0].Hold {
@@ -59,19 +54,14 @@ func (h API) postRun(w http.ResponseWriter, r *http.Request) error {
 }
 
 // putMark sets the state of a service that its watchers get.
-func (h API) putMark(w http.ResponseWriter, r *http.Request) error {
-	var req api.MarkRequest
-	s, err := h.Request(r, &req)
-	if err != nil {
-		return err
-	}
+func (h API) putMark(w http.ResponseWriter, r *http.Request, req api.MarkRequest, s state.State) error {
 	switch service := s.Deployment.Service(req.Service); {
 	case service == nil || service.Trigger != nil:
 		return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("there is no service %q that runs all the time", req.Service)}
 	case !slices.Contains([]string{api.MarkUp, api.MarkDown, api.MarkAuto}, req.State):
 		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("invalid state %q", req.State)}
 	}
-	err = store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {
+	err := store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {
 		if all.Marks == nil {
 			all.Marks = map[string]string{}
 		}

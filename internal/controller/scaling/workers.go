@@ -28,8 +28,8 @@ type API struct {
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Handle: h.putWorkers},
-		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Handle: h.putDrain},
+		{Method: http.MethodPut, Path: api.PathWorkers, Role: api.Admin, Handle: server.WithState(h, h.putWorkers)},
+		{Method: http.MethodPut, Path: api.PathDrain, Role: api.Admin, Handle: server.WithState(h, h.putDrain)},
 	}
 }
 
@@ -38,12 +38,7 @@ const parallelEnds = 8
 
 // putWorkers changes the number of elastic workers. The controller chooses which ones go, because the cloud does not
 // know what they do.
-func (h API) putWorkers(w http.ResponseWriter, r *http.Request) error {
-	var req api.WorkersRequest
-	s, err := h.Request(r, &req)
-	if err != nil {
-		return err
-	}
+func (h API) putWorkers(w http.ResponseWriter, r *http.Request, req api.WorkersRequest, s state.State) error {
 	if s.Deployment != nil && s.Deployment.Autoscale != nil {
 		return h.putFloor(w, r, s, req.Count)
 	}

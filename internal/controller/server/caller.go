@@ -91,16 +91,21 @@ func Refusals(status int) func(format string, args ...any) error {
 	return func(format string, args ...any) error { return kind.Refuse(status, "", format, args...) }
 }
 
-// Request decodes the body of a request into v, and returns the state to which it applies.
-func (b Backend) Request(r *http.Request, v any) (state.State, error) {
-	if err := httpbody.ReadJSON(r, v); err != nil {
-		return state.State{}, err
-	}
-	s, err := b.Read(r.Context())
-	if err != nil {
-		return state.State{}, b.Unavailable(r.Context(), err)
-	}
-	return s, nil
+// Reader is a Backend, or an API that has one.
+type Reader interface {
+	Read(context.Context) (state.State, error)
+	Unavailable(ctx context.Context, cause error) error
+}
+
+// WithState gives a handler the body of its request, and the state to which it applies.
+func WithState[T any](b Reader, handle func(http.ResponseWriter, *http.Request, T, state.State) error) httpbody.Handler {
+	return httpbody.WithJSON(func(w http.ResponseWriter, r *http.Request, body T) error {
+		s, err := b.Read(r.Context())
+		if err != nil {
+			return b.Unavailable(r.Context(), err)
+		}
+		return handle(w, r, body, s)
+	})
 }
 
 // maxCaller limits what a client can say about itself.

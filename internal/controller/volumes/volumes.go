@@ -29,18 +29,13 @@ type API struct{ server.Backend }
 // Routes returns its part of the controllers' API.
 func (h API) Routes() []kind.Route {
 	return []kind.Route{
-		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Handle: h.putVolume},
-		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Handle: h.putMove},
+		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Handle: server.WithState(h, h.putVolume)},
+		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Handle: server.WithState(h, h.putMove)},
 	}
 }
 
 // putVolume stores that a node has a volume, or that no node has it any longer.
-func (h API) putVolume(w http.ResponseWriter, r *http.Request) error {
-	var req api.VolumeRequest
-	s, err := h.Request(r, &req)
-	if err != nil {
-		return err
-	}
+func (h API) putVolume(w http.ResponseWriter, r *http.Request, req api.VolumeRequest, s state.State) error {
 	if node, _ := api.SplitLocation(s.Volumes[req.Name]); node != "" && node == req.Node { // the answer to an earlier attempt was lost
 		return server.Reply(w, struct{}{})
 	}
@@ -103,12 +98,7 @@ func (h API) storeVolume(ctx context.Context, s state.State, req api.VolumeReque
 }
 
 // putMove stores that volumes were copied to another node.
-func (h API) putMove(w http.ResponseWriter, r *http.Request) error {
-	var req api.MoveRequest
-	s, err := h.Request(r, &req)
-	if err != nil {
-		return err
-	}
+func (h API) putMove(w http.ResponseWriter, r *http.Request, req api.MoveRequest, s state.State) error {
 	if !allOn(s, req.Names, req.To) { // or the answer to an earlier attempt was lost
 		if err := checkMove(s, req); err != nil {
 			return &api.Error{Status: http.StatusConflict, Message: err.Error()}

@@ -32,9 +32,9 @@ type keeper struct {
 func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, all, wake.New()}
 	routes := []kind.Route{
-		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.postBackup},
-		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.getList},
-		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.getSecrets},
+		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Handle: k.WithState(k.postBackup)},
+		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},
+		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.WithState(k.getSecrets)},
 		{Method: http.MethodGet, Path: api.PathArchive, Role: api.Admin, Handle: k.getArchive},
 		{Method: http.MethodPost, Path: api.PathArchive, Role: api.Admin, Stream: true, Handle: k.postArchive},
 	}
@@ -71,11 +71,7 @@ func Init(ctx context.Context, store kind.Store) error {
 
 // postBackup creates a task for the leader to take a backup. It responds with the task. It replaces an older task that
 // still runs, because that one may have copied a part before the caller's last write.
-func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
-	s, err := k.Look(r.Context())
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k keeper) postBackup(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	if k.Backups(s.Deployment) == nil {
 		return backup.ErrNoPlace
 	}
@@ -83,7 +79,7 @@ func (k keeper) postBackup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var task api.BackupTask
-	err = Note(r.Context(), k.Store, func(b *api.BackupStatus) {
+	err := Note(r.Context(), k.Store, func(b *api.BackupStatus) {
 		begun := s.Time
 		if b.Backup.Running() && !b.Backup.Begun.Before(begun) { // the leader's clock may be ahead
 			begun = b.Backup.Begun.Add(time.Millisecond)

@@ -32,11 +32,8 @@ func (l *leader) rememberLast(ctx context.Context, s state) error {
 }
 
 // getList lists the latest backups that the controllers have taken.
-func (k keeper) getList(w http.ResponseWriter, r *http.Request) error {
-	s, err := k.sources.look(r.Context(), k.Controller)
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k keeper) getList(w http.ResponseWriter, r *http.Request, now kind.State) error {
+	s := k.sources.stateOf(now)
 	stored, err := k.List(r.Context(), earlierKey.String())
 	if err != nil {
 		return k.Unavailable(r.Context(), err)

@@ -35,11 +35,7 @@ func (all Sources) sealSecrets(ctx context.Context, c kind.Controller) (*api.Sea
 }
 
 // getSecrets returns them for a backup that devctl stores itself.
-func (k keeper) getSecrets(w http.ResponseWriter, r *http.Request) error {
-	s, err := k.Look(r.Context())
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k keeper) getSecrets(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	if err := kind.CheckRecovered(s.Deployment); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/pki"
 )
@@ -109,6 +110,17 @@ func (c Controller) Explain(ctx context.Context, err error) error {
 		return err
 	}
 	return c.Unavailable(ctx, err)
+}
+
+// WithState gives a handler the latest state.
+func (c Controller) WithState(handle func(http.ResponseWriter, *http.Request, State) error) httpbody.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		s, err := c.Look(r.Context())
+		if err != nil {
+			return c.Unavailable(r.Context(), err)
+		}
+		return handle(w, r, s)
+	}
 }
 
 // ErrNoSecret is in the error of Controller.Secret for a secret that does not exist.

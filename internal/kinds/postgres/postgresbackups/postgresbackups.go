@@ -57,7 +57,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	return kind.Keeper{
 		Key: key, Pass: k.pass, Work: k.work, Warnings: warnings,
 		Routes: []kind.Route{
-			{Method: http.MethodGet, Path: api.PathPostgresRanges, Role: api.Viewer, Handle: k.getRanges},
+			{Method: http.MethodGet, Path: api.PathPostgresRanges, Role: api.Viewer, Handle: k.WithState(k.getRanges)},
 			{Method: http.MethodPost, Path: api.PathPostgresMark, Role: api.Operator, Handle: k.postMark},
 			{Method: http.MethodGet, Path: api.PathPostgresBase, Role: api.Admin, Handle: k.getBase},
 			{Method: http.MethodPost, Path: api.PathPostgresRestore, Role: api.Admin, Stream: true, Handle: k.postRestore},

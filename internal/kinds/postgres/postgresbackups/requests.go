@@ -40,11 +40,7 @@ func (k keeper) look(ctx context.Context, name string) (kind.State, postgresserv
 	return s, one, err
 }
 
-func (k keeper) getRanges(w http.ResponseWriter, r *http.Request) error {
-	s, err := k.Look(r.Context())
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k keeper) getRanges(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	place := k.Backups(s.Deployment)
 	if place == nil {
 		return backup.ErrNoPlace

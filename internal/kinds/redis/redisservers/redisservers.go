@@ -38,7 +38,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
 			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Handle: k.putServer},
 			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.getServers},
-			{Method: http.MethodGet, Path: api.PathRedisList, Role: api.Viewer, Handle: k.getList},
+			{Method: http.MethodGet, Path: api.PathRedisList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.deleteServer},
 			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Admin, Handle: k.getServerData},
 			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Handle: k.postServerData},

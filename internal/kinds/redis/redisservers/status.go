@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/redis"
 )
@@ -45,11 +46,8 @@ func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
 }
 
 // getList describes all Redis servers for viewers, who do not even get the hashes of passwords.
-func (k *keeper) getList(w http.ResponseWriter, r *http.Request) error {
-	s, err := look(r.Context(), k.Controller)
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k *keeper) getList(w http.ResponseWriter, r *http.Request, now kind.State) error {
+	s := stateOf(now)
 	out := make([]api.RedisServerStatus, len(s.servers.All))
 	for i, one := range s.servers.All {
 		out[i] = s.serverStatus(one.RedisServer)

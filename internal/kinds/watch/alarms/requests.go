@@ -37,11 +37,7 @@ func (k *keeper) look(r *http.Request) (kind.State, error) {
 	return s, nil
 }
 
-func (k *keeper) getAlarms(w http.ResponseWriter, r *http.Request) error {
-	s, err := k.Look(r.Context())
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k *keeper) getAlarms(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	out := api.Alarms{Firing: []api.Alarm{}, Silences: []api.Silence{}, Rules: []string{}, Receivers: []string{}}
 	if out.Enabled = enabled(s.Deployment); out.Enabled {
 		out.Rules, out.Receivers, out.Grown = Names(*s.Deployment), receivers(*s.Deployment), Key.In(s.Values).Grown

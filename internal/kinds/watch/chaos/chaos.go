@@ -65,7 +65,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	return kind.Keeper{
 		Key: key, Secrets: []string{takeover.Secret}, Wakes: true,
 		Routes: []kind.Route{
-			{Method: http.MethodGet, Path: api.PathChaos, Role: api.Admin, Handle: k.getPlan},
+			{Method: http.MethodGet, Path: api.PathChaos, Role: api.Admin, Handle: k.WithState(k.getPlan)},
 			{Method: http.MethodPost, Path: api.PathChaos, Role: api.Admin, Handle: k.postFault},
 		},
 		Pass: func(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {

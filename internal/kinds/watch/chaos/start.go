@@ -20,11 +20,7 @@ const (
 	planHint = "`devctl chaos` shows what may end now."
 )
 
-func (k keeper) getPlan(w http.ResponseWriter, r *http.Request) error {
-	s, err := k.Look(r.Context())
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k keeper) getPlan(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	g, err := k.survey(r.Context(), s)
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
