@@ -13,7 +13,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -103,7 +102,7 @@ func connect(config Config, db *store.Store, authority pki.Pair) *controller {
 // Run serves the API and takes part in the election until ctx ends, then returns nil. It returns an error only if it
 // cannot start, for example because a certificate is missing or the address is in use.
 func Run(ctx context.Context, c Config) error {
-	at := func(port int) string { return net.JoinHostPort(c.Identity.Address, strconv.Itoa(port)) }
+	at := func(port int) string { return kind.HostPort(c.Identity.Address, port) }
 	l, err := net.Listen("tcp", cmp.Or(c.Listen, at(api.ControllerPort)))
 	if err != nil {
 		return fmt.Errorf("listen for the controller API: %w", err)

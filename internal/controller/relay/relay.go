@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -43,7 +41,7 @@ func (h Agents) Routes() []kind.Route {
 }
 
 // AgentAt returns the host and port of the agent with this address.
-func AgentAt(address string) string { return net.JoinHostPort(address, strconv.Itoa(api.AgentPort)) }
+func AgentAt(address string) string { return kind.HostPort(address, api.AgentPort) }
 
 // relayTimeout leaves time to send the error.
 const relayTimeout = server.RequestTimeout - store.Timeout

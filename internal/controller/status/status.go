@@ -6,10 +6,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"reflect"
 	"slices"
-	"strconv"
 	"time"
 
 	"devctl/api"
@@ -51,7 +49,7 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 	d := *s.Deployment
 	st.Endpoint = api.EndpointStatus{
 		Address: d.Endpoint.Address, Port: d.Balancer.Port,
-		StatsURL: fmt.Sprintf("%s://%s/stats", api.StatsScheme(d.Balancer.TLS), net.JoinHostPort(d.Endpoint.Address, strconv.Itoa(d.Balancer.StatsPort))),
+		StatsURL: fmt.Sprintf("%s://%s/stats", api.StatsScheme(d.Balancer.TLS), kind.HostPort(d.Endpoint.Address, d.Balancer.StatsPort)),
 	}
 	if holders := s.Holders(); len(holders) == 1 {
 		st.Endpoint.Holder = holders[0]

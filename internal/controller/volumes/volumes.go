@@ -74,7 +74,7 @@ func checkVolume(s state.State, req api.VolumeRequest) error {
 		}
 	case where != "":
 		return kind.Refuse(http.StatusConflict, "", "volume %s already exists on %s", req.Name, where)
-	case !slices.ContainsFunc(s.Deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.Node }):
+	case !kind.HasNode(s.Deployment.VolumeNodes(), req.Node):
 		return kind.Refuse(http.StatusBadRequest, "", "%s has no disk for volumes", req.Node)
 	}
 	return nil
@@ -128,7 +128,7 @@ func checkMove(s state.State, req api.MoveRequest) error {
 	if err := kinds.CheckMove(after, req.Names); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(s.Deployment.VolumeNodes(), func(n api.Identity) bool { return n.Name == req.To }) {
+	if !kind.HasNode(s.Deployment.VolumeNodes(), req.To) {
 		return fmt.Errorf("%s is not a %s with a disk for volumes", req.To, s.Deployment.VolumeHost())
 	}
 	after.Volumes = maps.Clone(s.Volumes)

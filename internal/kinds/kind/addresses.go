@@ -2,7 +2,9 @@ package kind
 
 import (
 	"cmp"
+	"net"
 	"slices"
+	"strconv"
 
 	"devctl/api"
 )
@@ -26,3 +28,6 @@ func (s State) Addresses(unit string) (out []string) {
 	}
 	return out
 }
+
+// HostPort returns host:port.
+func HostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

@@ -2,13 +2,16 @@
 package kind
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // Kind is a kind of service: what runs where, and what the controllers do for it. Any field may be missing, also in
@@ -78,6 +81,14 @@ func (all Nodes) Node(name string) (record api.NodeRecord, live bool) {
 func (all Nodes) Live(name string) bool {
 	_, live := all.Node(name)
 	return live
+}
+
+// RefuseOld returns an error for the first node that is too old. lack says what its devctl cannot do.
+func (all Nodes) RefuseOld(lack string, tooOld func(api.NodeRecord) bool) error {
+	if n, found := lists.Find(all, tooOld); found {
+		return fmt.Errorf("%s runs devctl %s, which %s", n.Name, n.Version, lack)
+	}
+	return nil
 }
 
 // Units are the states of units by live node, then by name. A missing unit is unknown, which is not the same as down.
@@ -176,4 +187,9 @@ func Bit(b bool) int {
 		return 1
 	}
 	return 0
+}
+
+// Best returns the first item with the lowest rank. Earlier numbers of a rank count more. There must be an item.
+func Best[T any, N cmp.Ordered](items []T, rank func(T) []N) T {
+	return slices.MinFunc(items, func(a, b T) int { return slices.Compare(rank(a), rank(b)) })
 }

@@ -10,12 +10,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
@@ -35,7 +33,7 @@ func Serve(ctx context.Context, address string, port int, handler http.Handler, 
 	if err != nil {
 		return err
 	}
-	l, err := tls.Listen("tcp", net.JoinHostPort(address, strconv.Itoa(port)), config)
+	l, err := tls.Listen("tcp", kind.HostPort(address, port), config)
 	if err != nil {
 		return err
 	}
@@ -72,7 +70,7 @@ func Accept(w http.ResponseWriter, r *http.Request) {
 
 // Send sends a Body to a node, and returns the answer.
 func Send(ctx context.Context, through http.RoundTripper, address string, port int, body io.Reader) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+net.JoinHostPort(address, strconv.Itoa(port)), body)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+kind.HostPort(address, port), body)
 	if err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func leastUseful(copies []api.PostgresCopy) api.PostgresCopy {
 	rank := func(c api.PostgresCopy) []int {
 		return []int{kind.Bit(c.State == api.CopyPrimary), kind.Bit(c.InSync()), -inZone(copies, c.Zone), -c.Number}
 	}
-	return slices.MinFunc(copies, func(a, b api.PostgresCopy) int { return slices.Compare(rank(a), rank(b)) })
+	return kind.Best(copies, rank)
 }
 
 // bestHost prefers another zone to all else, because a copy does not move later.
@@ -135,7 +135,7 @@ func bestHost(d api.Deployment, s api.PostgresServer, hosts []api.Identity) api.
 		away := slices.Contains(d.Drained, n.Name) || slices.Contains(d.Silent, n.Name)
 		return []int64{int64(inZone(s.Copies, n.Zone)), int64(kind.Bit(away)), capacity.Held(d, n.Name)}
 	}
-	return slices.MinFunc(hosts, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
+	return kind.Best(hosts, rank)
 }
 
 // freeNumber returns a number that no copy has, and whose volume does not exist.

@@ -96,7 +96,7 @@ func probe(node api.Identity, a api.Assignment) liveness.Probe {
 	case part(a) > 0 && a.Instance != nil:
 		port := postgres.APIPortOf(a.Instance.Ports[clientPort])
 		return func(ctx context.Context) error {
-			return health(ctx, net.JoinHostPort(node.Address, strconv.Itoa(port)))
+			return health(ctx, kind.HostPort(node.Address, port))
 		}
 	}
 	return nil

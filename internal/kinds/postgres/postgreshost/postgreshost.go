@@ -3,7 +3,6 @@
 package postgreshost
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 
@@ -84,13 +83,10 @@ func rights(_ api.Role, assigned []api.Assignment) (out []kind.Right) {
 }
 
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	for _, n := range nodes {
+	return nodes.RefuseOld("cannot run PostgreSQL", func(n api.NodeRecord) bool {
 		hosts := kind.HasNode(Hosts(after), n.Name)
-		if On(after) && !On(before) && n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain) {
-			return fmt.Errorf("%s runs devctl %s, which cannot run PostgreSQL", n.Name, n.Version)
-		}
-	}
-	return nil
+		return On(after) && !On(before) && n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain)
+	})
 }
 
 // part lets the copies of a server change one at a time. Each has all its data.

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -69,7 +67,7 @@ func attend(ctx context.Context, n kind.Node) error {
 		creds := redis.Credentials{User: api.RedisUserAdmin, Password: password}
 		for _, shard := range shards {
 			if local[shard] == nil {
-				at := net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(shard)))
+				at := kind.HostPort(n.Address, api.RedisPort(shard))
 				local[shard] = &redis.Local{Address: at, Folder: redis.DataFolder(shard)}
 			}
 		}

@@ -3,7 +3,6 @@ package rediscluster
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"strconv"
 	"time"
@@ -39,7 +38,7 @@ func yield(ctx context.Context, c kind.Call) error {
 	if err != nil {
 		return fmt.Errorf("read the password of Redis' admin: %w", err)
 	}
-	address := net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(shard)))
+	address := kind.HostPort(n.Address, api.RedisPort(shard))
 	heir, err := redis.Yield(ctx, address, redis.Credentials{User: api.RedisUserAdmin, Password: string(password)})
 	if err == nil && heir != "" {
 		c.Log.Info("handed over", "shard", shard, "to", heir)

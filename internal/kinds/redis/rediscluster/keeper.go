@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"devctl/api"
@@ -123,7 +121,7 @@ func Members(s kind.State) []redis.Member {
 		where, looked := copyOf(s, a)
 		out = append(out, redis.Member{
 			Node: n.Name, Zone: n.Zone, Shard: a.Shard,
-			Address: net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(a.Shard))),
+			Address: kind.HostPort(n.Address, api.RedisPort(a.Shard)),
 			Ready:   s.Units[a.Node][a.Unit].Ready(),
 			Reduced: where == api.CopyNone,
 			Unseen:  looked && where == "",

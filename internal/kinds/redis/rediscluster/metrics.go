@@ -2,7 +2,6 @@ package rediscluster
 
 import (
 	"context"
-	"net"
 	"strconv"
 
 	"devctl/api"
@@ -32,6 +31,6 @@ func measure(ctx context.Context, n kind.Node, a api.Assignment, to metric.Subje
 	if err != nil {
 		return err
 	}
-	at := net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(a.Shard)))
+	at := kind.HostPort(n.Address, api.RedisPort(a.Shard))
 	return redis.Measure(ctx, at, redis.Credentials{User: api.RedisUserAdmin, Password: password}, to.With("shard", strconv.Itoa(a.Shard)))
 }

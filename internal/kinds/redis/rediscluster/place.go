@@ -121,19 +121,17 @@ func (p *placement) fill() {
 // best returns the node for another member of the shard. It skips nodes that already have one. It prefers a zone
 // without a member of the shard, then a node with few members, then the next node in the ring.
 func (p *placement) best(shard int) (api.Identity, bool) {
-	var found api.Identity
-	var foundScore []int
-	for i, n := range p.pool {
-		if p.has(shard, n.Name) {
-			continue
-		}
-		distance := (i - p.home(shard) + len(p.pool)) % len(p.pool)
-		score := []int{p.inZone(shard, n.Zone), p.load(n.Name), distance}
-		if foundScore == nil || slices.Compare(score, foundScore) < 0 {
-			found, foundScore = n, score
-		}
+	free := lists.Filter(p.pool, func(n api.Identity) bool { return !p.has(shard, n.Name) })
+	if len(free) == 0 {
+		return api.Identity{}, false
 	}
-	return found, foundScore != nil
+	return kind.Best(free, func(n api.Identity) []int { return p.score(shard, n) }), true
+}
+
+// score ranks a node for a member of the shard. Lower is better.
+func (p *placement) score(shard int, n api.Identity) []int {
+	distance := (p.position(n.Name) - p.home(shard) + len(p.pool)) % len(p.pool)
+	return []int{p.inZone(shard, n.Zone), p.load(n.Name), distance}
 }
 
 // level moves new members from full nodes to emptier ones, if zones allow it. Placing one member after the other can
@@ -178,8 +176,7 @@ func (p *placement) trim() {
 					alone++
 					continue
 				}
-				distance := (p.position(m.node) - p.home(s) + len(p.pool)) % len(p.pool)
-				score := []int{p.inZone(s, n.Zone), p.load(n.Name), distance}
+				score := p.score(s, n)
 				if worst < 0 || slices.Compare(score, worstScore) > 0 {
 					worst, worstScore = i, score
 				}

@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -71,7 +69,7 @@ func renew(ctx context.Context, n kind.Node, a api.Assignment, files []api.File)
 	if err != nil {
 		return err
 	}
-	at := net.JoinHostPort(n.Address, strconv.Itoa(api.RedisPort(a.Shard)))
+	at := kind.HostPort(n.Address, api.RedisPort(a.Shard))
 	err = redis.Renew(ctx, at, redis.Credentials{User: api.RedisUserAdmin, Password: password}, files)
 	if refusal := redis.ReplyError(""); errors.As(err, &refusal) { // it does not accept this password either
 		return fmt.Errorf("%w: %w", kind.ErrRefused, err)

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"devctl/api"
@@ -92,7 +90,7 @@ func sentinelNodes(d api.Deployment, current []api.Assignment) []api.Identity {
 		return []int{kind.Bit(!runs[n.Name]), kind.Bit(away), kind.Bit(near)}
 	}
 	for len(nodes) > 0 && len(out) < api.Sentinels {
-		best := slices.MinFunc(nodes, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) })
+		best := kind.Best(nodes, rank)
 		out = append(out, best)
 		nodes = slices.DeleteFunc(nodes, func(n api.Identity) bool { return n.Name == best.Name })
 	}
@@ -108,7 +106,7 @@ func Sentinels(d api.Deployment, current []api.Assignment) (out []kind.Unit, add
 		files, dirs := redis.SentinelFiles(d.Servers[at].Manager)
 		a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Service: api.ServiceSentinel}
 		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: "replaces failed primaries of Redis servers"})
-		addresses = append(addresses, net.JoinHostPort(n.Address, strconv.Itoa(api.SentinelPort)))
+		addresses = append(addresses, kind.HostPort(n.Address, api.SentinelPort))
 	}
 	return out, addresses
 }

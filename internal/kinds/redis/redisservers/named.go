@@ -139,10 +139,7 @@ func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	if slices.ContainsFunc(before.Services, namesServer) || !slices.ContainsFunc(after.Services, namesServer) {
 		return nil
 	}
-	for _, n := range nodes {
-		if n.Role == api.RoleMain && version.Before(n.Version, "0.3.0") {
-			return fmt.Errorf("%s runs devctl %s, which does not know x-devctl.redis", n.Name, n.Version)
-		}
-	}
-	return nil
+	return nodes.RefuseOld("does not know x-devctl.redis", func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && version.Before(n.Version, "0.3.0")
+	})
 }

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -31,7 +29,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			if copies[a.Service] == nil {
 				copies[a.Service] = map[int]string{}
 			}
-			copies[a.Service][a.Instance.Number] = net.JoinHostPort(addresses[a.Node], strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
+			copies[a.Service][a.Instance.Number] = kind.HostPort(addresses[a.Node], a.Instance.Ports[redis.ServerPort])
 		}
 	}
 	var groups []redis.Group
@@ -92,7 +90,7 @@ func (s state) sentinels() (out []string) {
 		}
 		address := ""
 		if n, live := s.Node(a.Node); live && s.Units[a.Node][a.Unit].Ready() {
-			address = net.JoinHostPort(n.Address, strconv.Itoa(api.SentinelPort))
+			address = kind.HostPort(n.Address, api.SentinelPort)
 		}
 		out = append(out, address)
 	}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"devctl/api"
@@ -112,7 +111,7 @@ func (s state) copies(one api.RedisServer) map[int]string {
 			continue
 		}
 		if n, live := s.Node(a.Node); live {
-			out[a.Instance.Number] = net.JoinHostPort(n.Address, strconv.Itoa(a.Instance.Ports[redis.ServerPort]))
+			out[a.Instance.Number] = kind.HostPort(n.Address, a.Instance.Ports[redis.ServerPort])
 		}
 	}
 	return out

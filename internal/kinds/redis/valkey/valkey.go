@@ -73,10 +73,7 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 
 // supports refuses Valkey during an upgrade. An old controller that becomes the leader would start Redis on its files.
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	for _, n := range nodes {
-		if On(after) && !On(before) && version.Before(n.Version, "0.3.0") {
-			return fmt.Errorf("%s runs devctl %s, which cannot run Valkey", n.Name, n.Version)
-		}
-	}
-	return nil
+	return nodes.RefuseOld("cannot run Valkey", func(n api.NodeRecord) bool {
+		return On(after) && !On(before) && version.Before(n.Version, "0.3.0")
+	})
 }

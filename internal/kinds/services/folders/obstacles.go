@@ -68,11 +68,8 @@ func supports(_, after api.Deployment, nodes kind.Nodes) error {
 	if len(api.FolderNames(after.Services...)) == 0 {
 		return nil
 	}
-	for _, n := range nodes {
+	return nodes.RefuseOld("has no replicated folders", func(n api.NodeRecord) bool {
 		hosts := kind.HasNode(after.FolderNodes(), n.Name)
-		if n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain) {
-			return fmt.Errorf("%s runs devctl %s, which has no replicated folders", n.Name, api.FirstVersion)
-		}
-	}
-	return nil
+		return n.Version == api.FirstVersion && (hosts || n.Role == api.RoleMain)
+	})
 }

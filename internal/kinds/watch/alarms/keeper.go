@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -52,7 +50,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 func (k *keeper) managers(s kind.State) managers {
 	out := managers{transport: k.Nodes}
 	for _, address := range s.Addresses(api.AlertmanagerUnit) {
-		out.urls = append(out.urls, "https://"+net.JoinHostPort(address, strconv.Itoa(api.AlertmanagerPort)))
+		out.urls = append(out.urls, "https://"+kind.HostPort(address, api.AlertmanagerPort))
 	}
 	return out
 }

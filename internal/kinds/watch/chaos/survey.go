@@ -8,10 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -77,7 +75,7 @@ func (k keeper) ask(ctx context.Context, n api.NodeRecord, method, query string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	address := net.JoinHostPort(n.Address, strconv.Itoa(api.AgentPort))
+	address := kind.HostPort(n.Address, api.AgentPort)
 	req, err := http.NewRequestWithContext(ctx, method, "https://"+address+api.PathChaos+query, bytes.NewReader(body))
 	if err != nil {
 		return "", err

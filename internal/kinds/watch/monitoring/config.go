@@ -64,7 +64,7 @@ type scraper struct {
 type target struct{ Name, Address string }
 
 func targets(nodes []api.Identity, port int) []target {
-	return lists.Map(nodes, func(n api.Identity) target { return target{n.Name, hostPort(n.Address, port)} })
+	return lists.Map(nodes, func(n api.Identity) target { return target{n.Name, kind.HostPort(n.Address, port)} })
 }
 
 func (h host) prometheusConfig() string {

@@ -93,11 +93,9 @@ func ours(a api.Assignment) bool { return IsUnit(a.Unit) }
 func isService(name string) bool { return name == servicePrometheus || name == serviceAlertmanager }
 
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
-	old := slices.IndexFunc(nodes, func(n api.NodeRecord) bool { return n.Version == api.FirstVersion })
-	if old >= 0 && on(after) && !on(before) {
-		return fmt.Errorf("%s runs devctl %s, which has no metrics for %s", nodes[old].Name, api.FirstVersion, api.SettingMonitoring)
-	}
-	return nil
+	return nodes.RefuseOld("has no metrics for "+api.SettingMonitoring, func(n api.NodeRecord) bool {
+		return n.Version == api.FirstVersion && on(after) && !on(before)
+	})
 }
 
 func status(v kind.View) kind.Status {

@@ -170,7 +170,7 @@ func TestQueries(t *testing.T) {
 	}
 	write(t, dir, File{"ca.crt", l.Authority.Cert})
 	program.Start(t, "prometheus", "--config.file="+filepath.Join(dir, configFile), "--web.config.file="+filepath.Join(dir, webFile),
-		"--web.listen-address="+hostPort("127.0.46.2", api.PrometheusPort), "--storage.tsdb.path="+filepath.Join(dir, "data"))
+		"--web.listen-address="+kind.HostPort("127.0.46.2", api.PrometheusPort), "--storage.tsdb.path="+filepath.Join(dir, "data"))
 
 	controller := must(l.Authority.Issue(pki.Profile{CommonName: "root", Client: true}, s.Time))
 	relay := newKeeper(kind.Controller{

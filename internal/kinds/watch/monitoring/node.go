@@ -50,7 +50,7 @@ func ready(ctx context.Context, unit, address string) error {
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+hostPort(address, portOf(unit))+"/-/ready", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+kind.HostPort(address, portOf(unit))+"/-/ready", nil)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func hosts(d api.Deployment, current []api.Assignment) []api.Identity {
 		}
 	}
 	for range min(copies, len(workers)) {
-		chosen = append(chosen, slices.MinFunc(workers, func(a, b api.Identity) int { return slices.Compare(rank(a), rank(b)) }))
+		chosen = append(chosen, kind.Best(workers, rank))
 	}
 	return slices.DeleteFunc(workers, func(n api.Identity) bool { return !slices.Contains(chosen, n) })
 }

@@ -59,7 +59,7 @@ func (q queries) relay(w http.ResponseWriter, r *http.Request) error {
 	}
 	err = errors.New("none of their workers sends heartbeats")
 	for _, address := range s.Addresses(api.PrometheusUnit) {
-		if err = q.ask(r.Context(), w, hostPort(address, api.PrometheusPort), path+"?"+r.Form.Encode()); err == nil {
+		if err = q.ask(r.Context(), w, kind.HostPort(address, api.PrometheusPort), path+"?"+r.Form.Encode()); err == nil {
 			return nil
 		}
 	}

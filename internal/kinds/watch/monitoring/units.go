@@ -2,8 +2,6 @@ package monitoring
 
 import (
 	"fmt"
-	"net"
-	"strconv"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -77,14 +75,14 @@ func (h host) alertmanager() kind.Unit {
 	}
 	p.files = append(p.files, File{gossipFile, render("gossip", credentialsOf(unit))})
 	p.args = append(p.args,
-		"--cluster.listen-address="+hostPort(h.Address, gossipPort), "--cluster.advertise-address="+hostPort(h.Address, gossipPort),
+		"--cluster.listen-address="+kind.HostPort(h.Address, gossipPort), "--cluster.advertise-address="+kind.HostPort(h.Address, gossipPort),
 		"--cluster.tls-config="+units.Config(unit, gossipFile),
 		"--cluster.peer-timeout=5s",                                 // how long the second one leaves an alarm to the first one
 		"--cluster.probe-interval=5s", "--cluster.probe-timeout=3s", // if a busy peer counts as lost, both send
 	)
 	for _, peer := range h.all {
 		if peer.Name != h.Name {
-			p.args = append(p.args, "--cluster.peer="+hostPort(peer.Address, gossipPort))
+			p.args = append(p.args, "--cluster.peer="+kind.HostPort(peer.Address, gossipPort))
 		}
 	}
 	return h.run(p)
@@ -97,7 +95,7 @@ func (h host) run(p server) kind.Unit {
 		Image: ref, Entrypoint: p.entrypoint, EnvFile: units.Config(p.unit, units.EnvironmentFile), Grace: 20,
 		Args: append([]string{
 			"--config.file=" + units.Config(p.unit, configFile), "--web.config.file=" + units.Config(p.unit, webFile),
-			"--web.listen-address=" + hostPort(h.Address, portOf(p.unit)),
+			"--web.listen-address=" + kind.HostPort(h.Address, portOf(p.unit)),
 		}, p.args...),
 		Reads: []string{units.Config(p.unit), authorityFile}, Writes: []string{units.Data(p.unit)},
 	}.Service()
@@ -126,5 +124,3 @@ func portOf(unit string) int {
 	}
 	return api.AlertmanagerPort
 }
-
-func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

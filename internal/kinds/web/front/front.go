@@ -50,12 +50,9 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 
 // supports refuses sites while a main node would leave them out when it leads.
 func supports(_, after api.Deployment, nodes kind.Nodes) error {
-	for _, n := range nodes {
-		if n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after) {
-			return fmt.Errorf("%s runs devctl %s, which would ignore x-devctl.host", n.Name, api.FirstVersion)
-		}
-	}
-	return nil
+	return nodes.RefuseOld("would ignore x-devctl.host", func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after)
+	})
 }
 
 // Workers can read these secrets. Services cannot name them.
