@@ -181,9 +181,8 @@ func (l *leader) forgetMachines(ctx context.Context, s *state.State) error {
 	if len(stale) == 0 {
 		return nil
 	}
-	err := store.Update(ctx, l, discovery.DrainedKey, func(stored *map[string]string) error {
+	err := store.Change(ctx, l, discovery.DrainedKey, func(stored *map[string]string) {
 		maps.DeleteFunc(*stored, func(node, machine string) bool { return stale[node] == machine })
-		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("forget the drains of old machines: %w", err)

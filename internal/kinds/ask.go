@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 )
@@ -21,11 +22,8 @@ func Keepers(c kind.Controller) (out []kind.Keeper) {
 }
 
 // Agents returns what an agent does for the kinds.
-func Agents() (out []kind.Agent) {
-	for _, k := range All {
-		out = append(out, k.Agent)
-	}
-	return out
+func Agents() []kind.Agent {
+	return lists.Map(All, func(k kind.Kind) kind.Agent { return k.Agent })
 }
 
 // CheckSupported refuses a change of the deployment for which a node is too old. before is nil for a new stack.
@@ -105,12 +103,7 @@ func Passwords() map[string]kind.Password {
 
 // Rights returns what the kinds let a node do in etcd. It may contain a right twice.
 func Rights(node string, role api.Role, assignments []api.Assignment) (out []kind.Right) {
-	var assigned []api.Assignment
-	for _, a := range assignments {
-		if a.Node == node {
-			assigned = append(assigned, a)
-		}
-	}
+	assigned := lists.Filter(assignments, func(a api.Assignment) bool { return a.Node == node })
 	for _, k := range All {
 		if k.Access.Rights != nil {
 			out = append(out, k.Access.Rights(role, assigned)...)

@@ -136,9 +136,8 @@ func (h API) postAccess(w http.ResponseWriter, r *http.Request) error {
 		Access:      api.Access{Name: req.Name, Role: req.Role, SSHKeys: keys, Created: now.UTC().Truncate(time.Second), Expires: now.Add(validity).UTC().Truncate(time.Second)},
 		Certificate: api.HashOf(string(block.Bytes)), Issuer: h.issuer(),
 	}
-	err = store.Update(r.Context(), h, discovery.AccessKey, func(all *[]granted) error {
+	err = store.Change(r.Context(), h, discovery.AccessKey, func(all *[]granted) {
 		*all = append(slices.DeleteFunc(*all, func(old granted) bool { return old.Name == p.Name || !now.Before(old.Expires) }), p)
-		return nil
 	})
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
@@ -164,11 +163,10 @@ func (h API) deleteAccess(w http.ResponseWriter, r *http.Request) error {
 		return h.Nodes.Revoke(w, r, name)
 	}
 	found := false
-	err := store.Update(r.Context(), h, discovery.AccessKey, func(all *[]granted) error {
+	err := store.Change(r.Context(), h, discovery.AccessKey, func(all *[]granted) {
 		before := len(*all)
 		*all = slices.DeleteFunc(*all, func(p granted) bool { return p.Name == name })
 		found = len(*all) < before
-		return nil
 	})
 	if err != nil {
 		return h.Unavailable(r.Context(), err)

@@ -116,9 +116,8 @@ func (h API) storeEnvironments(ctx context.Context, s state.State, all []api.Env
 
 // retryTasks lets the failed tasks of an environment run again.
 func (h API) retryTasks(ctx context.Context, e api.Environment) error {
-	return store.Update(ctx, h, discovery.RunsKey, func(r *state.Runs) error {
+	return store.Change(ctx, h, discovery.RunsKey, func(r *state.Runs) {
 		maps.DeleteFunc(r.Last, func(task string, last api.RunResult) bool { return e.Has(task) && last.Error != "" })
-		return nil
 	})
 }
 

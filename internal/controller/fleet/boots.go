@@ -61,9 +61,8 @@ func checkBoots(ctx context.Context, term *store.Term, machines Machines, since 
 	live := lists.Map(s.Nodes, func(n api.NodeRecord) string { return n.ID })
 	var hung string
 	// Store the decision first. If this controller fails now, the next leader makes the same pause.
-	err = store.Update(ctx, term, discovery.BootsKey, func(b *boots) error {
+	err = store.Change(ctx, term, discovery.BootsKey, func(b *boots) {
 		hung = b.next(running, live, since, now)
-		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("store which machines have joined: %w", err)

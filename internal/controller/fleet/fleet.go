@@ -226,11 +226,10 @@ func (r *repair) move(ctx context.Context, f Fleet, n api.Identity, address stri
 		}
 	}
 	r.Log.Info("a node has a new machine", "node", n.Name, "address", address)
-	return store.Update(ctx, r, discovery.DeploymentKey, func(d *api.Deployment) error {
+	return store.Change(ctx, r, discovery.DeploymentKey, func(d *api.Deployment) {
 		if i := slices.Index(d.Nodes, n); i >= 0 {
 			d.Nodes[i].Address = address
 		}
-		return nil
 	})
 }
 

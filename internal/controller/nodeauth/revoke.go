@@ -64,7 +64,7 @@ func (reg *Registry) Revoke(w http.ResponseWriter, r *http.Request, name string)
 	renew := r.URL.Query().Get("renew") == "true"
 	var now state.Revocations
 	var users []string // whose certificates end
-	err = store.Update(r.Context(), reg, discovery.RevokedKey, func(all *state.Revocations) error {
+	err = store.Change(r.Context(), reg, discovery.RevokedKey, func(all *state.Revocations) {
 		if *all == nil {
 			*all = state.Revocations{}
 		}
@@ -80,7 +80,6 @@ func (reg *Registry) Revoke(w http.ResponseWriter, r *http.Request, name string)
 		}
 		one.Count, one.Out, one.Address = one.Count+1, !renew, address
 		(*all)[name], now = one, *all
-		return nil
 	})
 	if err == nil {
 		err = reg.endRevoked(r.Context(), now, users)
@@ -106,12 +105,11 @@ func (reg *Registry) endRevoked(ctx context.Context, all state.Revocations, user
 	if len(users) == 0 {
 		return nil
 	}
-	return store.Update(ctx, reg, discovery.RevokedKey, func(stored *state.Revocations) error {
+	return store.Change(ctx, reg, discovery.RevokedKey, func(stored *state.Revocations) {
 		for _, user := range users {
 			one := (*stored)[state.NodeOf(user)]
 			one.Ended = time.Now().UTC()
 			(*stored)[state.NodeOf(user)] = one
 		}
-		return nil
 	})
 }

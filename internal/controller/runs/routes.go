@@ -61,14 +61,13 @@ func (h API) putMark(w http.ResponseWriter, r *http.Request, req api.MarkRequest
 	case !slices.Contains([]string{api.MarkUp, api.MarkDown, api.MarkAuto}, req.State):
 		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("invalid state %q", req.State)}
 	}
-	err := store.Update(r.Context(), h, discovery.RunsKey, func(all *state.Runs) error {
+	err := store.Change(r.Context(), h, discovery.RunsKey, func(all *state.Runs) {
 		if all.Marks == nil {
 			all.Marks = map[string]string{}
 		}
 		if all.Marks[req.Service] = req.State; req.State == api.MarkAuto {
 			delete(all.Marks, req.Service)
 		}
-		return nil
 	})
 	if err != nil {
 		return h.Unavailable(r.Context(), err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
@@ -38,10 +39,9 @@ func Keep(ctx context.Context, term *store.Term, s *state.State) ([]api.Event, e
 		return nil, nil
 	}
 	var news []api.Event
-	err := store.Update(ctx, term, discovery.RunsKey, func(r *state.Runs) error {
+	err := store.Change(ctx, term, discovery.RunsKey, func(r *state.Runs) {
 		next, news = Next(*r, *s, term.Now())
 		*r = next
-		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store which services have to run once: %w", err)
@@ -86,13 +86,12 @@ func removeEnded(r *state.Runs, s state.State, now time.Time) []api.Event {
 		if service == nil || service.Trigger == nil {
 			return true
 		}
-		at := slices.IndexFunc(s.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
+		a, assigned := lists.Find(s.Assignments, func(a api.Assignment) bool { return a.Once() && a.Instance.Run == run.Number })
 		// Such a run may hang, and must not hold back its own correction.
 		outdated := service.Trigger.Once() && !run.Hold && !state.IsVersion(*service, run.Version)
-		if at < 0 {
+		if !assigned {
 			return outdated
 		}
-		a := s.Assignments[at]
 		u, known := s.Units[a.Node][a.Unit]
 		if !known || u.Hash != a.Hash || !u.Ready() && u.Active != "failed" || units.IsHalted(a.Text) {
 			return outdated

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
@@ -55,11 +56,10 @@ func addWatchers(r *state.Runs, s state.State, now time.Time) []api.Event {
 		if elastic := s.Told.Nodes[a.Node].Elastic; elastic != nil { // a lost one is no longer among them
 			nodes = append(slices.Clip(nodes), *elastic)
 		}
-		at := slices.IndexFunc(nodes, func(n api.Identity) bool { return n.Name == a.Node })
-		if at < 0 {
+		node, found := lists.Find(nodes, func(n api.Identity) bool { return n.Name == a.Node })
+		if !found {
 			continue
 		}
-		node := nodes[at]
 		for _, name := range watchers {
 			if len(r.Due) >= maxDue {
 				news = append(news, api.Event{Level: kind.Error, Message: fmt.Sprintf("%s does not run for a change of %s: %d runs are waiting", name, a.Unit, len(r.Due))})

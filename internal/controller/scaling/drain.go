@@ -37,13 +37,12 @@ func (h API) putDrain(w http.ResponseWriter, r *http.Request, req api.DrainReque
 
 // drain stores which machine of a node is drained, or none if the ID is empty. It updates s.
 func (h API) drain(ctx context.Context, s *state.State, n api.NodeRecord) error {
-	err := store.Update(ctx, h, discovery.DrainedKey, func(stored *map[string]string) error {
+	err := store.Change(ctx, h, discovery.DrainedKey, func(stored *map[string]string) {
 		s.Drains = map[string]string{}
 		maps.Copy(s.Drains, *stored)
 		s.Drains[n.Name] = n.ID
 		maps.DeleteFunc(s.Drains, func(name, id string) bool { return id == "" || !s.Expects(name) })
 		*stored = s.Drains
-		return nil
 	})
 	if err != nil {
 		return h.Unavailable(ctx, err)

@@ -122,11 +122,10 @@ func (h API) putFloor(w http.ResponseWriter, r *http.Request, s state.State, cou
 		return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("the deployment allows %d to %d workers, not %d", limits.Min, limits.Max, count),
 			Hint: "Change nodes.worker in the spec, then `devctl up`."}
 	}
-	err := store.Update(r.Context(), h, discovery.ScalingKey, func(stored *state.Scaling) error {
+	err := store.Change(r.Context(), h, discovery.ScalingKey, func(stored *state.Scaling) {
 		if stored.Floor = count; count == limits.Min {
 			stored.Floor = 0 // so that a lower minimum in the spec counts later
 		}
-		return nil
 	})
 	if err != nil {
 		return h.Unavailable(r.Context(), err)

@@ -71,11 +71,10 @@ func (t *Taker) Run(ctx context.Context) error {
 		}
 		if !noted {
 			// If etcd does not take it, the next check tries again.
-			noted = kind.Backups.Update(ctx, t.Keys(), func(b *api.BackupStatus) error {
+			noted = kind.Backups.Change(ctx, t.Keys(), func(b *api.BackupStatus) {
 				if b.SnapshotProblem = failure; taken > 0 {
 					b.Snapshot = last
 				}
-				return nil
 			}) == nil
 		}
 	}
@@ -191,10 +190,7 @@ func (p Places) Of(d *api.Deployment) (backup.Place, Place) {
 
 // backupKey returns the stack's key for backups. The first call creates it.
 func (p Places) backupKey(ctx context.Context) (string, error) {
-	if err := p.CreateSecret(ctx, api.SecretBackupKey); err != nil {
-		return "", err
-	}
-	return p.Secret(ctx, api.SecretBackupKey)
+	return kind.Controller{Secret: p.Secret, CreateSecret: p.CreateSecret}.BackupKey(ctx)
 }
 
 // ForBackups returns where the stack stores backups, or nil for nowhere.

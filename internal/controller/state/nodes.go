@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
 )
@@ -54,9 +55,7 @@ func (s *State) identity(n api.NodeRecord) (api.Identity, string) {
 
 // Around returns the live nodes, and the elastic workers that are silent but still expected.
 func (s State) Around() (live, silent []api.Identity) {
-	for _, n := range s.Nodes {
-		live = append(live, n.Identity)
-	}
+	live = lists.Map(s.Nodes, func(n api.NodeRecord) api.Identity { return n.Identity })
 	for _, name := range slices.Sorted(maps.Keys(s.Told.Nodes)) {
 		if elastic := s.Told.Nodes[name].Elastic; elastic != nil {
 			silent = append(silent, *elastic)
@@ -134,14 +133,11 @@ const MissedBeat = 4 * time.Second
 // ends. If another node has taken the address since and still sends heartbeats, the claim of the killed node no longer
 // counts.
 func (s State) Holders() []string {
-	var claims []api.NodeRecord
+	claims := lists.Filter(s.Nodes, func(n api.NodeRecord) bool { return n.HoldsEndpoint })
 	var latest time.Time
-	for _, n := range s.Nodes {
-		if n.HoldsEndpoint {
-			claims = append(claims, n)
-			if n.LastHeartbeat.After(latest) {
-				latest = n.LastHeartbeat
-			}
+	for _, n := range claims {
+		if n.LastHeartbeat.After(latest) {
+			latest = n.LastHeartbeat
 		}
 	}
 	var out []string

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/passwords"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
@@ -114,11 +115,8 @@ func (s State) ForKeepers(now time.Time) kind.State {
 		Time: now, Deployment: s.WithEnvironments().Deployment, Nodes: s.Nodes, Assignments: s.Assignments, Units: s.Units, Volumes: s.Volumes,
 		Spares: s.Spares, Values: s.Values, Secrets: s.Secrets, Target: s.Target,
 		Sorted: func() (api.Deployment, []api.Assignment) { return plan.Sorted(s.Target(), s.Assignments) },
-		Pending: func() (out []api.Assignment) {
-			for _, op := range s.Operations() {
-				out = append(out, op.Assignment)
-			}
-			return out
+		Pending: func() []api.Assignment {
+			return lists.Map(s.Operations(), func(op plan.Operation) api.Assignment { return op.Assignment })
 		},
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/sshkeys"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -71,7 +72,7 @@ func NodeProblems(s state.State, missing []api.Identity, now time.Time) []string
 		}
 	}
 	if e := s.Deployment.Workers; e != nil {
-		live := len(slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.NodeRecord) bool { return n.Role != api.RoleWorker }))
+		live := lists.Count(s.Nodes, func(n api.NodeRecord) bool { return n.Role == api.RoleWorker })
 		if live < e.Min {
 			out = append(out, fmt.Sprintf("%d of at least %d workers are running", live, e.Min))
 		}

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/etcd/discovery"
 )
@@ -66,10 +67,7 @@ func (db *Store) readAssignments(ctx context.Context, keys []*mvccpb.KeyValue, r
 // fetch calls use for each of the keys, as of a revision.
 func (db *Store) fetch(ctx context.Context, keys []string, revision int64, use func(*mvccpb.KeyValue) error) error {
 	for some := range slices.Chunk(keys, MaxChanges) {
-		var reads []clientv3.Op
-		for _, key := range some {
-			reads = append(reads, clientv3.OpGet(key, clientv3.WithRev(revision)))
-		}
+		reads := lists.Map(some, func(key string) clientv3.Op { return clientv3.OpGet(key, clientv3.WithRev(revision)) })
 		resp, err := db.Etcd.Txn(ctx).Then(reads...).Commit()
 		if err != nil {
 			return fmt.Errorf("read the cluster's state: %w", err)

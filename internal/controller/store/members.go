@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
@@ -79,12 +80,8 @@ func (db *Store) mainAt(address string) string {
 	if err != nil {
 		return address
 	}
-	for _, m := range db.Mains {
-		if m.Address == u.Hostname() {
-			return m.Name
-		}
-	}
-	return address
+	main, _ := lists.Find(db.Mains, func(m api.Peer) bool { return m.Address == u.Hostname() })
+	return cmp.Or(main.Name, address)
 }
 
 // Votes returns how many members have a vote, and how many of them are healthy.

@@ -81,6 +81,11 @@ func Update[T any](ctx context.Context, w Writer, key string, change func(*T) er
 	return kind.Key[T](key).Update(ctx, w.Keys(conditions...), change)
 }
 
+// Change is Update for a change that cannot fail.
+func Change[T any](ctx context.Context, w Writer, key string, change func(*T)) error {
+	return kind.Key[T](key).Change(ctx, w.Keys(), change)
+}
+
 // Keys returns a store that only writes while the conditions hold.
 func (db *Store) Keys(conditions ...clientv3.Cmp) kind.Store {
 	once := func(ctx context.Context, key string, change func([]byte) ([]byte, error)) (conflict bool, err error) {

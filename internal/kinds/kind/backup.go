@@ -57,3 +57,20 @@ func (c Controller) BackupKeys(ctx context.Context) backup.Keys {
 		return key, err
 	}
 }
+
+// BackupKey returns the stack's key for backups. The first call creates it.
+func (c Controller) BackupKey(ctx context.Context) (string, error) {
+	if err := c.CreateSecret(ctx, api.SecretBackupKey); err != nil {
+		return "", err
+	}
+	return c.Secret(ctx, api.SecretBackupKey)
+}
+
+// CheckRecovered refuses a request to a stack that still waits for the data of a backup. d may be nil.
+func CheckRecovered(d *api.Deployment) error {
+	if d == nil || d.Backups.Recovering == "" {
+		return nil
+	}
+	return &api.Error{Status: http.StatusConflict, Message: "the stack still waits for the data of backup " + d.Backups.Recovering,
+		Hint: "Run `devctl recover` again to continue, or `devctl destroy` to give up."}
+}

@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/base/wake"
 	"devctl/internal/pki"
 )
 
@@ -38,6 +39,16 @@ type Keeper struct {
 	Warnings func(s State) []string
 	// Latest is set if users change the state through Routes, so that no file describes it.
 	Latest *Latest
+}
+
+// WakeIf returns a Pass that only wakes the keeper's Work, whenever the state has some.
+func WakeIf(work wake.Signal, due func(State) bool) func(context.Context, Leader, State) ([]api.Event, error) {
+	return func(_ context.Context, _ Leader, s State) ([]api.Event, error) {
+		if due(s) {
+			work.Send()
+		}
+		return nil, nil
+	}
 }
 
 // Visitor is a user with a session in the console.

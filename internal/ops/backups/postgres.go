@@ -54,10 +54,7 @@ func ArchivePostgres(ctx context.Context, s ops.Stack, name string) {
 	if err != nil && ctx.Err() == nil {
 		s.Say("warning: the backups may lack the last commits of PostgreSQL: %s.", err)
 	}
-	for _, server := range st.Postgres {
-		if !isArchived(st, server) || server.Name != name {
-			continue
-		}
+	if server, found := findPostgres(st, name); found && isArchived(st, server) {
 		if err := flushPostgres(ctx, s, server); err != nil && ctx.Err() == nil {
 			s.Say("warning: the backups may lack the last commits of PostgreSQL server %s: %s.", server.Name, err)
 		}

@@ -32,14 +32,6 @@ const (
 	patience   = 30 * time.Second // before a failure is a problem
 )
 
-// pass wakes work if there are servers.
-func (k keeper) pass(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
-	if len(running(s)) > 0 {
-		k.due.Send()
-	}
-	return nil, nil
-}
-
 func (k keeper) work(ctx context.Context, l kind.Leader) error {
 	return k.due.Serve(ctx, func() { archiveAll(ctx, l) })
 }

@@ -55,7 +55,8 @@ type keeper struct {
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, wake.New()}
 	return kind.Keeper{
-		Key: key, Pass: k.pass, Work: k.work, Warnings: warnings,
+		Key: key, Work: k.work, Warnings: warnings,
+		Pass: kind.WakeIf(k.due, func(s kind.State) bool { return len(running(s)) > 0 }),
 		Routes: []kind.Route{
 			{Method: http.MethodGet, Path: api.PathPostgresRanges, Role: api.Viewer, Handle: k.WithState(k.getRanges)},
 			{Method: http.MethodPost, Path: api.PathPostgresMark, Role: api.Operator, Handle: k.postMark},

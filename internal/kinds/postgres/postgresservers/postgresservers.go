@@ -13,6 +13,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -60,10 +61,7 @@ type List struct {
 
 // AddTo implements kind.Part.
 func (all List) AddTo(d *api.Deployment) {
-	d.Postgres = nil
-	for _, s := range all.All {
-		d.Postgres = append(d.Postgres, s.PostgresServer)
-	}
+	d.Postgres = lists.Map(all.All, func(s Server) api.PostgresServer { return s.PostgresServer })
 }
 
 // Find returns the server with a name, unless it is deleted.

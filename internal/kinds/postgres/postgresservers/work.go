@@ -112,8 +112,7 @@ func replicated(s Server) bool {
 
 // replicaCanCome reports whether the nodes of two copies respond.
 func replicaCanCome(now kind.State, s Server) bool {
-	count := lists.Count(s.Copies, func(c api.PostgresCopy) bool { return now.Live(c.Node) })
-	return count > 1
+	return lists.Count(s.Copies, func(c api.PostgresCopy) bool { return now.Live(c.Node) }) > 1
 }
 
 // recopy gives a replica new data if it cannot catch up. primary is the address of the primary's node.

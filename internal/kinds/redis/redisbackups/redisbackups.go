@@ -24,7 +24,8 @@ type keeper struct {
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c, wake.New()}
 	return kind.Keeper{
-		Pass: k.pass, Work: k.work,
+		Pass:     kind.WakeIf(k.due, func(s kind.State) bool { return stateOf(s).restoreDue() }),
+		Work:     k.work,
 		Warnings: func(s kind.State) []string { return stateOf(s).problems() },
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRestore, Role: api.Admin, Handle: httpbody.WithJSON(k.postRestore)},
@@ -32,14 +33,6 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodPost, Path: api.PathKeys, Role: api.Admin, Stream: true, Handle: k.postKeys},
 		},
 	}
-}
-
-// pass wakes the loop if a restore is due.
-func (k keeper) pass(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
-	if stateOf(s).restoreDue() {
-		k.due.Send()
-	}
-	return nil, nil
 }
 
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {

@@ -191,10 +191,5 @@ func (s *sightings) update(shards []int, found map[int]api.RedisInstance) []api.
 		}
 	}
 	s.last, s.misses = last, misses
-	var out []api.RedisInstance
-	for _, instance := range last {
-		out = append(out, instance)
-	}
-	slices.SortFunc(out, func(a, b api.RedisInstance) int { return cmp.Compare(a.Shard, b.Shard) })
-	return out
+	return slices.SortedFunc(maps.Values(last), func(a, b api.RedisInstance) int { return cmp.Compare(a.Shard, b.Shard) })
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
@@ -134,9 +134,6 @@ func Members(s kind.State) []redis.Member {
 // the member.
 func copyOf(s kind.State, a api.Assignment) (where string, known bool) {
 	n, _ := s.Node(a.Node)
-	i := slices.IndexFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
-	if i < 0 {
-		return "", false
-	}
-	return n.Redis[i].Copy, true
+	member, known := lists.Find(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
+	return member.Copy, known
 }

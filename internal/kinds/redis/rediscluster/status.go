@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
@@ -136,12 +137,7 @@ func lagging(v kind.View) []string {
 }
 
 func line(v kind.View, lags bool) kind.Line {
-	replicas := -v.Deployment.Redis.Shards
-	for _, a := range v.Assignments {
-		if a.Shard > 0 {
-			replicas++
-		}
-	}
+	replicas := lists.Count(v.Assignments, func(a api.Assignment) bool { return a.Shard > 0 }) - v.Deployment.Redis.Shards
 	level, text := kind.Info, ""
 	switch r := Key.In(v.Values).Status(); {
 	case r.State == "none":

@@ -37,13 +37,7 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 		}
 		delete(s.Volumes, volume)
 	}
-	gone := func(one server) bool {
-		if !one.Deleted {
-			return false
-		}
-		runs := slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Service == one.Service() && !a.Once() })
-		return !runs && !s.hasData(one)
-	}
+	gone := func(one server) bool { return one.Deleted && len(s.assigned(one.RedisServer)) == 0 && !s.hasData(one) }
 	expired := func(one server) bool { return !one.Deleted && !one.Expires.IsZero() && !clock.Before(one.Expires) }
 	if !slices.ContainsFunc(s.servers.All, func(one server) bool { return gone(one) || expired(one) || one.Manager == "" }) {
 		return nil
@@ -52,7 +46,7 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 	if err != nil {
 		return fmt.Errorf("update the Redis servers: %w", err)
 	}
-	err = Key.Update(ctx, l.Store, func(all *List) error {
+	err = Key.Change(ctx, l.Store, func(all *List) {
 		all.All = slices.DeleteFunc(all.All, func(one server) bool {
 			// One that was requested in the meantime has not run yet.
 			return slices.Contains(s.servers.All, one) && gone(one)
@@ -61,7 +55,6 @@ func keepServers(ctx context.Context, l kind.Leader, s *state) error {
 			all.All[i].Deleted, all.All[i].Manager = all.All[i].Deleted || expired(all.All[i]), hash
 		}
 		s.servers = *all
-		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("update the Redis servers: %w", err)

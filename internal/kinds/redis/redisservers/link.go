@@ -41,7 +41,7 @@ func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
 		return fmt.Errorf("create the services' Redis servers: %w", err)
 	}
 	var stored List
-	err = Key.Update(ctx, l.Store, func(all *List) error {
+	err = Key.Change(ctx, l.Store, func(all *List) {
 		all.arrange(d, func(req api.RedisServerRequest) server {
 			one := newServer(req, s.Time)
 			one.apply(req)
@@ -54,7 +54,6 @@ func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
 			}
 		}
 		stored = *all
-		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("store the services' Redis servers: %w", err)

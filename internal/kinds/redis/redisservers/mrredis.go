@@ -11,8 +11,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/sync/errgroup"
-
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/redis"
@@ -44,7 +42,7 @@ func (all List) instance(name string) (server, bool) {
 // resolve returns the name of the server that a user means: its own, or else the one that a client of mr-redis gave it.
 func (all List) resolve(name string) string {
 	one, found := all.instance(name)
-	if name == "" || !found || slices.ContainsFunc(all.All, func(other server) bool { return other.Name == name }) {
+	if name == "" || !found || all.index(name) >= 0 {
 		return name
 	}
 	return one.Name
@@ -56,8 +54,7 @@ func (i instances) Find(ctx context.Context, name string) (*mrredis.Instance, er
 		return nil, err
 	}
 	if one, found := s.servers.instance(name); found {
-		out := i.describe(ctx, s, one)
-		return &out, nil
+		return new(i.describe(ctx, s, one)), nil
 	}
 	if at := slices.IndexFunc(s.servers.Gone, func(old mrredis.Instance) bool { return old.Name == name }); at >= 0 {
 		return &s.servers.Gone[at], nil
@@ -73,23 +70,13 @@ func (i instances) All(ctx context.Context) ([]mrredis.Instance, error) {
 	running := slices.DeleteFunc(slices.Clone(s.servers.All), func(one server) bool {
 		return one.Instance == "" || !s.serves(one.RedisServer)
 	})
-	out := make([]mrredis.Instance, len(running))
-	var g errgroup.Group
-	g.SetLimit(readers)
-	for n, one := range running {
-		g.Go(func() error {
-			out[n] = i.describe(ctx, s, one)
-			return nil
-		})
-	}
-	return out, g.Wait()
+	return askAll(running, readers, func(one server) mrredis.Instance { return i.describe(ctx, s, one) }), nil
 }
 
 // serves reports whether a server's primary runs. It may not have the last change yet: for the clients, only a new server is CREATING.
 func (s state) serves(one api.RedisServer) bool {
-	service := one.Service()
-	return !one.Deleted && slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
-		return a.Service == service && !a.Once() && a.Instance.Number == max(1, one.Primary) && s.Units[a.Node][a.Unit].Ready()
+	return !one.Deleted && slices.ContainsFunc(s.assigned(one), func(a api.Assignment) bool {
+		return a.Instance.Number == max(1, one.Primary) && s.Units[a.Node][a.Unit].Ready()
 	})
 }
 

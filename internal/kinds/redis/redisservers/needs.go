@@ -2,11 +2,14 @@ package redisservers
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
 
@@ -15,21 +18,29 @@ const askedAtOnce = 32
 
 // needing returns the servers with replicas that cannot do without a node now. Their Problem says why.
 func (s state) needing(ctx context.Context, node string) []api.RedisServerStatus {
-	out := make([]api.RedisServerStatus, len(s.servers.All))
-	var all errgroup.Group
-	all.SetLimit(askedAtOnce)
-	for i, one := range s.servers.All {
-		if one.Deleted || one.Copies() == 1 {
-			continue
+	all := askAll(s.servers.All, askedAtOnce, func(one server) (st api.RedisServerStatus) {
+		if !one.Deleted && one.Copies() != 1 {
+			st = s.serverStatus(one.RedisServer)
+			st.Problem = s.whyNeeded(ctx, one.RedisServer, node)
 		}
+		return st
+	})
+	return slices.DeleteFunc(all, func(st api.RedisServerStatus) bool { return st.Problem == "" })
+}
+
+// askAll returns an answer for each server. It asks a limited number of them at the same time.
+func askAll[T any](servers []server, limit int, ask func(server) T) []T {
+	out := make([]T, len(servers))
+	var all errgroup.Group
+	all.SetLimit(limit)
+	for i, one := range servers {
 		all.Go(func() error {
-			out[i] = s.serverStatus(one.RedisServer)
-			out[i].Problem = s.whyNeeded(ctx, one.RedisServer, node)
+			out[i] = ask(one)
 			return nil
 		})
 	}
 	_ = all.Wait() // none fails
-	return slices.DeleteFunc(out, func(st api.RedisServerStatus) bool { return st.Problem == "" })
+	return out
 }
 
 // whyNeeded describes a copy on another node that does not run or is not in sync, or returns "". It asks the copies themselves,
@@ -38,18 +49,9 @@ func (s state) needing(ctx context.Context, node string) []api.RedisServerStatus
 // A node whose own copy does not run is not needed. Replacing it may be the repair.
 func (s state) whyNeeded(ctx context.Context, one api.RedisServer, node string) string {
 	runs := func(a api.Assignment) bool { return s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready() }
-	var others []api.Assignment
-	service, serves := one.Service(), false
-	for _, a := range s.Assignments {
-		switch {
-		case a.Service != service || a.Once():
-		case a.Node == node:
-			serves = serves || runs(a)
-		default:
-			others = append(others, a)
-		}
-	}
-	if !serves {
+	assigned := s.assigned(one)
+	others := lists.Filter(assigned, func(a api.Assignment) bool { return a.Node != node })
+	if !slices.ContainsFunc(assigned, func(a api.Assignment) bool { return a.Node == node && runs(a) }) {
 		return ""
 	}
 	addresses := s.copies(one)
@@ -68,4 +70,20 @@ func (s state) whyNeeded(ctx context.Context, one api.RedisServer, node string) 
 		}
 	}
 	return ""
+}
+
+// Problems describes the servers with a copy that does not run or is not in sync. It asks the copies of those with replicas.
+func Problems(ctx context.Context, now kind.State) []string {
+	s := stateOf(now)
+	out := askAll(s.servers.All, askedAtOnce, func(one server) string {
+		st := s.serverStatus(one.RedisServer)
+		if st.Problem == "" && one.Copies() > 1 {
+			st.Problem = s.whyNeeded(ctx, one.RedisServer, st.Node)
+		}
+		if st.Problem != "" && !one.Deleted {
+			return fmt.Sprintf("Redis server %s: %s", one.Name, st.Problem)
+		}
+		return ""
+	})
+	return slices.DeleteFunc(out, func(problem string) bool { return problem == "" })
 }

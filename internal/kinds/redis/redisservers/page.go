@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/redis"
 	"devctl/internal/redis/getaredis"
 	"devctl/internal/redis/mrredis"
@@ -126,19 +127,12 @@ func (v visitors) reachable(ctx context.Context, s state, one server) (err error
 
 // grant adds a server for a visitor, if the limits allow it.
 func (all *List) grant(one *server, limits api.PageSpec) error {
-	total, own := 0, 0
-	for _, other := range all.All {
-		if other.Caller != "" && !other.Deleted {
-			total++
-			if other.Caller == one.Caller {
-				own++
-			}
-		}
-	}
+	granted := lists.Filter(all.All, func(other server) bool { return other.Caller != "" && !other.Deleted })
+	own := lists.Count(granted, func(other server) bool { return other.Caller == one.Caller })
 	switch {
 	case own >= limits.PerCaller:
 		return getaredis.ErrCallerLimit
-	case total >= limits.Total:
+	case len(granted) >= limits.Total:
 		return getaredis.ErrNoRoom
 	}
 	all.Started++
@@ -150,13 +144,12 @@ func (v visitors) Usage(ctx context.Context, port int, password string) (*getare
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(s.servers.All, func(one server) bool {
+	one, found := lists.Find(s.servers.All, func(one server) bool {
 		return one.Port == port && !one.Deleted && one.Caller != "" && subtle.ConstantTimeCompare([]byte(one.Password), []byte(password)) == 1
 	})
-	if at < 0 {
+	if !found {
 		return nil, nil
 	}
-	one := s.servers.All[at]
 	info, _ := s.info(ctx, one.RedisServer, 1) // the visitor may use all of its connections
 	return &getaredis.Usage{Used: info.Number("used_memory"), Memory: one.Memory, Expires: one.Expires}, nil
 }

@@ -100,8 +100,7 @@ func (s state) sentinels() (out []string) {
 // hasSuccessor reports whether a copy that stays could take over now. Without one, a handover would only pause the clients, and keep
 // the copies that leave from replacing a failed primary.
 func (s state) hasSuccessor(one api.RedisServer) bool {
-	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
-		return a.Service == one.Service() && !a.Once() && a.Instance.Number <= 1+one.Replicas &&
-			s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready()
+	return slices.ContainsFunc(s.assigned(one), func(a api.Assignment) bool {
+		return a.Instance.Number <= 1+one.Replicas && s.Live(a.Node) && s.Units[a.Node][a.Unit].Ready()
 	})
 }

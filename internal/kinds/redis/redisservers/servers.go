@@ -100,12 +100,8 @@ func (k *keeper) updateServer(ctx context.Context, s state, one *server, req api
 
 // silentHost returns a node that has a copy of the server and does not respond, or "" if there is none.
 func (s state) silentHost(one api.RedisServer) string {
-	for _, a := range s.Assignments {
-		if a.Service == one.Service() && !a.Once() && !s.Live(a.Node) {
-			return a.Node
-		}
-	}
-	return ""
+	silent, _ := lists.Find(s.assigned(one), func(a api.Assignment) bool { return !s.Live(a.Node) })
+	return silent.Node
 }
 
 // apply sets the memory, the engine and the replicas that a request names.
@@ -351,4 +347,14 @@ func (all *List) discard(name string) error {
 
 func noServer(name string) error {
 	return kind.Refuse(http.StatusNotFound, "`devctl redis list` shows all.", "there is no Redis server %q", name)
+}
+
+// Resize sets the memory of a server, with the same checks as for a user's request.
+func Resize(ctx context.Context, c kind.Controller, now kind.State, name string, memory int64) error {
+	k, s := &keeper{Controller: c}, stateOf(now)
+	one, err := s.servers.find(name)
+	if err != nil {
+		return err
+	}
+	return k.updateServer(ctx, s, &one, api.RedisServerRequest{Name: name, Memory: memory})
 }

@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/valkey"
 	"devctl/internal/redis"
@@ -61,12 +62,9 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 		st.TLS = one.TLSWith(s.Deployment.Balancer)
 	}
 	config := redis.Server(one, "").Files[0].Content
-	service, copies, ready := one.Service(), 0, 0
-	for _, a := range s.Assignments {
-		if a.Service != service || a.Once() {
-			continue
-		}
-		copies++
+	assigned := s.assigned(one)
+	copies, ready := len(assigned), 0
+	for _, a := range assigned {
 		primary := a.Instance.Number == max(1, one.Primary)
 		if primary {
 			st.Node = a.Node
@@ -103,13 +101,16 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 	return st
 }
 
+// assigned returns the units of a server's copies.
+func (s state) assigned(one api.RedisServer) []api.Assignment {
+	service := one.Service()
+	return lists.Filter(s.Assignments, func(a api.Assignment) bool { return a.Service == service && !a.Once() })
+}
+
 // copies returns the addresses (host:port) of a server's copies on nodes that respond, by their numbers.
 func (s state) copies(one api.RedisServer) map[int]string {
-	out, service := map[int]string{}, one.Service()
-	for _, a := range s.Assignments {
-		if a.Service != service || a.Once() {
-			continue
-		}
+	out := map[int]string{}
+	for _, a := range s.assigned(one) {
 		if n, live := s.Node(a.Node); live {
 			out[a.Instance.Number] = kind.HostPort(n.Address, a.Instance.Ports[redis.ServerPort])
 		}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // databaseFolders are where well-known images keep files that only one process may write, and only in their order.
@@ -31,8 +33,6 @@ func DatabaseIn(image string, environment map[string]*string, target string) str
 	overlaps := func(folder string) bool {
 		return within(target, folder) || within(folder, target) && path.Clean(target) != "/data" // many other images use /data
 	}
-	if at := slices.IndexFunc(known, overlaps); at >= 0 {
-		return known[at]
-	}
-	return ""
+	folder, _ := lists.Find(known, overlaps)
+	return folder
 }

@@ -40,10 +40,8 @@ func runs(d api.Deployment, p *schedule.Schedule, current []api.Assignment) []ki
 		if len(run.Args) > 0 {
 			i.Service.Command = slices.Concat(i.Service.Command, run.Args)
 		}
-		i.Service.Environment = maps.Clone(i.Service.Environment)
-		if i.Service.Environment == nil {
-			i.Service.Environment = map[string]string{}
-		}
+		i.Service.Environment = map[string]string{}
+		maps.Copy(i.Service.Environment, service.Environment)
 		for name, value := range variables(d.Stack, run) {
 			// They contain log lines and labels of other services. The agent must not fill in secrets there.
 			i.Service.Environment[name] = strings.ReplaceAll(value, "${", "$ {")

@@ -2,14 +2,13 @@ package folders
 
 import (
 	"context"
-	"encoding/json"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/jsonfile"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
 )
@@ -35,7 +34,7 @@ func readReports(pattern string) (out []api.FolderReport) {
 	files, _ := filepath.Glob(filepath.Join(pattern, units.FolderReportFile)) // the pattern is valid
 	for _, file := range files {
 		var report api.FolderReport
-		if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &report) == nil { // its unit may just have stopped
+		if jsonfile.Read(file, &report) == nil { // its unit may just have stopped
 			out = append(out, report)
 		}
 	}

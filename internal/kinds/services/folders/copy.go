@@ -146,7 +146,8 @@ func (k *keeper) publish(s settings, state syncthing.State) error {
 	r := api.FolderReport{
 		Name: k.name, Device: state.Device, Complete: k.disk.has(api.FolderMark), Closed: s.Closing && state.Scanned, FolderContent: k.last.FolderContent,
 		Lag:    api.FolderLag{Changes: state.NeedChanges, Bytes: state.NeedBytes, Seconds: int(time.Since(k.caughtUp).Seconds())},
-		Synced: shortDevices(state.Synced), Apart: shortDevices(state.Apart), Error: api.Tail(cmp.Or(state.Error, k.mirrored.problem), maxText),
+		Synced: lists.Map(state.Synced, api.ShortDevice), Apart: lists.Map(state.Apart, api.ShortDevice),
+		Error: api.Tail(cmp.Or(state.Error, k.mirrored.problem), maxText),
 	}
 	r.Files, r.Bytes = state.Files, state.Bytes
 	if k.mirrorIsBehind() {
@@ -172,8 +173,4 @@ func (k *keeper) write(r api.FolderReport) error {
 	}
 	k.last = r
 	return jsonfile.Write(filepath.Join(k.runDir, units.FolderReportFile), r)
-}
-
-func shortDevices(devices []string) []string {
-	return lists.Map(devices, api.ShortDevice)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/schedule"
 	"devctl/units"
@@ -127,10 +128,8 @@ func (r round) home(f api.Folder) string {
 	now, _ := api.SplitLocation(r.d.Volumes[f.Name])
 	nodes := r.d.FolderNodes()
 	first := func(is func(node string) bool) string {
-		if at := slices.IndexFunc(nodes, func(n api.Identity) bool { return is(n.Name) }); at >= 0 {
-			return nodes[at].Name
-		}
-		return ""
+		found, _ := lists.Find(nodes, func(n api.Identity) bool { return is(n.Name) })
+		return found.Name
 	}
 	if at := slices.IndexFunc(r.current, func(a api.Assignment) bool { return a.Instance != nil && slices.Contains(a.Instance.Volumes, f.Name) }); at >= 0 {
 		return r.current[at].Node
@@ -144,7 +143,7 @@ func (r round) home(f api.Folder) string {
 	if ready := first(func(node string) bool { return f.On(node).Ready() }); ready != "" {
 		return ready
 	}
-	if first(func(node string) bool { return node == now }) != "" {
+	if kind.HasNode(nodes, now) {
 		return now
 	}
 	return first(r.canStore)

@@ -1,6 +1,7 @@
 package volumebackups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -61,11 +62,8 @@ func mayLack(saved, other api.FolderReport) bool {
 
 // obstacle returns what keeps these files away. It returns "" if they are only on their way, as always in a busy folder.
 func obstacle(saved, other api.FolderReport) string {
-	switch {
-	case slices.Contains(other.Apart, api.ShortDevice(saved.Device)):
+	if slices.Contains(other.Apart, api.ShortDevice(saved.Device)) {
 		return "the copies are not connected"
-	case other.Error != "":
-		return other.Error
 	}
-	return saved.Error
+	return cmp.Or(other.Error, saved.Error)
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -122,4 +123,17 @@ func (r repository) handOver(w io.Writer, snapshot string) error {
 		return err
 	}
 	return errors.Join(packed.Close(), os.WriteFile(r.path(sentFile), []byte(snapshot), 0o600))
+}
+
+// HasFiles reports whether a folder exists and is not empty.
+func HasFiles(folder string) (bool, error) {
+	f, err := os.Open(folder)
+	if err == nil {
+		defer f.Close()
+		_, err = f.Readdirnames(1)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }

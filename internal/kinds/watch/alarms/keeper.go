@@ -77,10 +77,9 @@ func (k *keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.E
 	if k.question.Store(q); same(before, next) {
 		return nil, nil
 	}
-	err := Key.Update(ctx, l.Store, func(stored *Record) error { // a user may have changed it since
+	err := Key.Change(ctx, l.Store, func(stored *Record) { // a user may have changed it since
 		next, o = stored.next(s, heard)
 		*stored = next
-		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store alarms: %w", err)

@@ -68,12 +68,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodGet, Path: api.PathChaos, Role: api.Admin, Handle: k.WithState(k.getPlan)},
 			{Method: http.MethodPost, Path: api.PathChaos, Role: api.Admin, Handle: k.postFault},
 		},
-		Pass: func(_ context.Context, _ kind.Leader, s kind.State) ([]api.Event, error) {
-			if key.In(s.Values).Fault.Open() || len(dueIn(s)) > 0 {
-				due.Send()
-			}
-			return nil, nil
-		},
+		Pass: kind.WakeIf(due, func(s kind.State) bool { return key.In(s.Values).Fault.Open() || len(dueIn(s)) > 0 }),
 		Work: func(ctx context.Context, l kind.Leader) error {
 			return (&leader{keeper: keeper{l.Controller}}).work(ctx, due)
 		},

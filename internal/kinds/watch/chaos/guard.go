@@ -111,12 +111,11 @@ func (g guard) refusals(t api.ChaosTarget, held []holding) (out []string) {
 	out = slices.Concat(out, g.lastFolders(t, func(string) bool { return true }), g.tooOld(t))
 	cloud := facts.Of(g.deployment.Endpoint.Platform)
 	for _, name := range t.Nodes {
-		at := slices.IndexFunc(g.deployment.Nodes, func(n api.Identity) bool { return n.Name == name })
-		if at < 0 || slices.Contains(g.deployment.Drained, name) {
+		node, found := lists.Find(g.deployment.Nodes, func(n api.Identity) bool { return n.Name == name })
+		if !found || slices.Contains(g.deployment.Drained, name) {
 			out = append(out, name+" is drained or leaves the stack, so it may not come back")
 			continue
 		}
-		node := g.deployment.Nodes[at]
 		if cloud.Name != "" && !cloud.Slots && !g.fleet && node.Role != api.RoleWorker {
 			out = append(out, fmt.Sprintf("nothing replaces %s if it is lost: the controllers lack the secret %s", name, facts.FleetToken))
 		}

@@ -115,10 +115,7 @@ func recheck(ctx context.Context, l kind.Leader) error {
 	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, signin.RecheckPause) {
 		v, err := k.Look(ctx)
 		if err == nil && len(v.Guards) > 0 && !advanced { // etcd may have been restored
-			err = k.Change(ctx, func(all *signin.Sessions) error {
-				all.Advance(v.Now)
-				return nil
-			})
+			err = Key.Change(ctx, l.Store, func(all *signin.Sessions) { all.Advance(v.Now) })
 			advanced = err == nil
 		}
 		ended, failed := signin.Recheck(ctx, k)

@@ -64,10 +64,7 @@ func (k keeper) postLink(w http.ResponseWriter, r *http.Request) error {
 		return kind.Refuse(http.StatusBadRequest, "", "%.80q is not a host with a login that admits %s: use one of %s", host, user.Name, strings.Join(open, ", "))
 	}
 	var link api.Link
-	err = k.Change(r.Context(), func(all *signin.Sessions) error {
-		link = all.AddLink(v.Site, user, host, v.Now)
-		return nil
-	})
+	err = Key.Change(r.Context(), k.c.Store, func(all *signin.Sessions) { link = all.AddLink(v.Site, user, host, v.Now) })
 	if err != nil {
 		return k.c.Unavailable(r.Context(), err)
 	}
@@ -86,10 +83,9 @@ func (k keeper) postLogout(w http.ResponseWriter, r *http.Request) error {
 	}
 	matches := func(name string) bool { return req.All || strings.EqualFold(name, req.Name) }
 	var out api.LogoutResponse
-	err := k.Change(r.Context(), func(all *signin.Sessions) error {
+	err := Key.Change(r.Context(), k.c.Store, func(all *signin.Sessions) {
 		out.Sessions = len(all.End(func(one signin.Session) bool { return matches(one.Name) }))
 		all.Links = slices.DeleteFunc(all.Links, func(l signin.Link) bool { return matches(l.Access.Name) })
-		return nil
 	})
 	if err == nil && req.All {
 		err = setSecret(r.Context(), k.c.Store, signin.SecretKey, rand.Text())
