@@ -7,8 +7,6 @@ package plan
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -201,8 +199,7 @@ func sealed(a api.Assignment) api.Assignment {
 	if err != nil {
 		panic("plan: an assignment is plain data: " + err.Error())
 	}
-	sum := sha256.Sum256(text)
-	a.Hash = hex.EncodeToString(sum[:])
+	a.Hash = api.HashOf(string(text))
 	return a
 }
 

@@ -55,7 +55,7 @@ func TestServersNeedANode(t *testing.T) {
 		t.Helper()
 		poll.Until(t, "the answer about "+node, func() error {
 			w := httptest.NewRecorder()
-			if err := k.getServers(w, httptest.NewRequest(http.MethodGet, "/?needing="+node, nil)); err != nil {
+			if err := k.WithState(k.getServers)(w, httptest.NewRequest(http.MethodGet, "/?needing="+node, nil)); err != nil {
 				return err
 			}
 			var got []api.RedisServerStatus

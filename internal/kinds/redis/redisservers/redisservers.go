@@ -37,9 +37,9 @@ func newKeeper(c kind.Controller) kind.Keeper {
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
 			{Method: http.MethodPut, Path: api.PathRedis, Role: api.Operator, Handle: k.putServer},
-			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.getServers},
+			{Method: http.MethodGet, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.getServers)},
 			{Method: http.MethodGet, Path: api.PathRedisList, Role: api.Viewer, Handle: k.WithState(k.getList)},
-			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.deleteServer},
+			{Method: http.MethodDelete, Path: api.PathRedis, Role: api.Operator, Handle: k.WithState(k.deleteServer)},
 			{Method: http.MethodGet, Path: api.PathRedisData, Role: api.Admin, Handle: k.getServerData},
 			{Method: http.MethodPost, Path: api.PathRedisData, Role: api.Admin, Stream: true, Handle: k.postServerData},
 		},

@@ -311,12 +311,8 @@ func (s state) checkRoom(all *List, req api.RedisServer) error {
 }
 
 // deleteServer marks a Redis server as deleted. The leader then deletes its data.
-func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request) error {
+func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	name := r.URL.Query().Get("name")
-	s, err := look(r.Context(), k.Controller)
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
 	if s.Deployment != nil {
 		if user := userOf(s.Target(), name); user != "" {
 			return kind.Refuse(http.StatusConflict, "Remove its line x-devctl.redis, and run `devctl deploy`.",

@@ -19,11 +19,8 @@ import (
 )
 
 // getServers describes one Redis server with its password, or all without, or those that need a node.
-func (k *keeper) getServers(w http.ResponseWriter, r *http.Request) error {
-	s, err := look(r.Context(), k.Controller)
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
+func (k *keeper) getServers(w http.ResponseWriter, r *http.Request, now kind.State) error {
+	s := stateOf(now)
 	if node := r.URL.Query().Get("needing"); node != "" {
 		return httpbody.OK(w, s.needing(r.Context(), node))
 	}

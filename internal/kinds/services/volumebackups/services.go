@@ -54,8 +54,8 @@ func (s services) prepare(ctx context.Context, users []user) error {
 // fences matches the fence of each singleton. It must continue during a pause, or systemd kills the unit.
 const fences = "^" + api.Daemon + " fence "
 
-// PausedScript is paused for a shell, because most nodes run no server for jobs. It pauses the units in the shell's
-// arguments during a script. It fails if one of them did not wait: a health check may have given up.
+// PausedScript does in a shell what paused does, because most nodes run no server for jobs. It pauses the units in
+// the shell's arguments during a script. It fails if one of them did not wait: a health check may have given up.
 func PausedScript(script string) string {
 	return `pids() { systemctl show --property=MainPID --value "$@"; }
 [ $# = 0 ] || { before=$(pids "$@"); trap 'systemctl kill --signal=CONT "$@"' EXIT; systemctl kill --signal=STOP "$@"; }

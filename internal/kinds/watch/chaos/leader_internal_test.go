@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/api/takeover"
 	"devctl/internal/kinds/kind"
 )
@@ -110,7 +111,8 @@ func (w *world) pass(minutes int) (told string) {
 }
 
 func (w *world) post(body string) error {
-	return w.elect().postFault(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, api.PathChaos, strings.NewReader(body)))
+	post := httpbody.WithJSON(w.elect().postFault)
+	return post(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, api.PathChaos, strings.NewReader(body)))
 }
 
 func TestOneMachinePerGroupAndWorkingDay(t *testing.T) {

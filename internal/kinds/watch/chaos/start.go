@@ -28,11 +28,7 @@ func (k keeper) getPlan(w http.ResponseWriter, r *http.Request, s kind.State) er
 	return httpbody.OK(w, g.plan())
 }
 
-func (k keeper) postFault(w http.ResponseWriter, r *http.Request) error {
-	var req api.FaultRequest
-	if err := httpbody.ReadJSON(r, &req); err != nil {
-		return err
-	}
+func (k keeper) postFault(w http.ResponseWriter, r *http.Request, req api.FaultRequest) error {
 	least, most := int(api.MinDowntime.Seconds()), int(api.MaxDowntime.Seconds())
 	if req.ID == "" || len(req.ID) > maxID || req.Scope != api.ScopeInstance && (req.Seconds < least || req.Seconds > most) {
 		return kind.Refuse(http.StatusBadRequest, "", "a fault needs an id of up to %d bytes, and from %d to %d seconds", maxID, least, most)
