@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/base/version"
@@ -44,7 +45,7 @@ func (d Dir) unused(name string) error {
 
 // Write stores one file, counted from 0. The backup exists only after Finish.
 func (d Dir) Write(ctx context.Context, name string, number int, file io.Reader) (kept File, err error) {
-	// A request that broke off may be served late, and prepare would then remove the backup that has started since.
+	// A request that broke off starts no backup: if its clock was ahead, prepare would remove the current one.
 	in := bufio.NewReader(file)
 	if _, err := in.Peek(1); err != nil && !errors.Is(err, io.EOF) {
 		return File{}, fmt.Errorf("write a backup: %w", err)
@@ -74,7 +75,7 @@ func (d Dir) Write(ctx context.Context, name string, number int, file io.Reader)
 // unfinished is the prefix of files that are still being written.
 const unfinished = ".shard-"
 
-// prepare creates the folder of a backup. It removes what unfinished backups have left.
+// prepare creates the folder of a backup. It removes what earlier, unfinished backups have left.
 func (d Dir) prepare(name string) error {
 	if err := d.unused(name); err != nil {
 		return err
@@ -88,7 +89,7 @@ func (d Dir) prepare(name string) error {
 	if err := os.Chmod(string(d), 0o700); err != nil {
 		return fmt.Errorf("close the folder of backups: %w", err)
 	}
-	if err := d.clean(); err != nil {
+	if err := d.clean(name); err != nil {
 		return err
 	}
 	if err := os.Mkdir(filepath.Join(string(d), name), 0o700); err != nil {
@@ -103,17 +104,23 @@ func (d Dir) started(name string) bool {
 	return err == nil
 }
 
-// clean removes every folder without a description.
-func (d Dir) clean() error {
+// abandonedAfter is how long the folder of an unfinished backup may stay unchanged, whatever time its name claims.
+const abandonedAfter = 24 * time.Hour
+
+// clean removes the unfinished backups that started before the current one, and abandoned ones.
+// Later ones stay: a request may be served late, while the next backup is being written.
+func (d Dir) clean(current string) error {
 	entries, err := os.ReadDir(string(d))
 	if err != nil {
 		return fmt.Errorf("look for unfinished backups: %w", err)
 	}
 	for _, e := range entries {
-		if _, err := Begun(e.Name()); err != nil {
+		if d.unused(e.Name()) != nil { // complete, or not a backup
 			continue
 		}
-		if _, err := os.Stat(d.info(e.Name())); errors.Is(err, fs.ErrNotExist) {
+		folder, err := e.Info()
+		abandoned := err == nil && time.Since(folder.ModTime()) > abandonedAfter
+		if e.Name() < current || abandoned { // names sort by time
 			if err := os.RemoveAll(filepath.Join(string(d), e.Name())); err != nil {
 				return fmt.Errorf("remove an unfinished backup: %w", err)
 			}

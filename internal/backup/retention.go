@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -39,8 +40,11 @@ func (d Dir) Prune(rule Rule, added string) error {
 		if err := os.Remove(d.info(old.Name)); err != nil {
 			return fmt.Errorf("remove an old backup: %w", err)
 		}
+		if err := os.RemoveAll(filepath.Join(string(d), old.Name)); err != nil {
+			return fmt.Errorf("remove an old backup: %w", err)
+		}
 	}
-	return errors.Join(d.clean(), d.pruneLog(rule))
+	return errors.Join(d.clean(added), d.pruneLog(rule))
 }
 
 // lastCopies returns the names of the backups that last had data of the cluster, and of each part that one of the

@@ -96,3 +96,36 @@ func TestAbortedWriteKeepsTheNextBackup(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLateBackupKeepsTheNextOne(t *testing.T) {
+	t.Parallel()
+	dir, next := backup.Dir(t.TempDir()), backup.Info{Name: backup.Name(noon), Time: noon}
+	file, err := dir.Write(t.Context(), next.Name, 0, strings.NewReader(noKeys))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := dir.Prune(backup.Rule{Keep: 1}, ""); err != nil { // as the server does before a first file
+		t.Fatal(err)
+	}
+	take(t, dir, noon.Add(-time.Minute), 1)
+	next.Shards = []backup.File{file}
+	if err := dir.Finish(t.Context(), next); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAbandonedBackupOfAWrongClockIsRemoved(t *testing.T) {
+	t.Parallel()
+	dir, ahead := backup.Dir(t.TempDir()), backup.Name(noon.AddDate(9, 0, 0))
+	if _, err := dir.Write(t.Context(), ahead, 0, strings.NewReader(noKeys)); err != nil {
+		t.Fatal(err)
+	}
+	folder, long := filepath.Join(string(dir), ahead), time.Now().Add(-25*time.Hour)
+	if err := os.Chtimes(folder, long, long); err != nil {
+		t.Fatal(err)
+	}
+	write(t, dir, noon)
+	if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("its folder stays: %v", err)
+	}
+}
