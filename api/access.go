@@ -123,9 +123,7 @@ func (c *Client) Grant(ctx context.Context, req AccessRequest) (AccessResponse, 
 
 // Access lists who has access.
 func (c *Client) Access(ctx context.Context) ([]Access, error) {
-	var out []Access
-	err := c.call(ctx, http.MethodGet, PathAccess, nil, &out)
-	return out, wrap("list who has access", err)
+	return ask[[]Access](ctx, c, "list who has access", http.MethodGet, PathAccess, nil)
 }
 
 // Revoke ends the access of a user or a node. With renew, the machine of the node may join again at once.

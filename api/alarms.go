@@ -108,16 +108,12 @@ func (c AlarmChange) State() string {
 
 // Alarms returns the alarms that fire now.
 func (c *Client) Alarms(ctx context.Context) (Alarms, error) {
-	var out Alarms
-	err := c.call(ctx, http.MethodGet, PathAlarms, nil, &out)
-	return out, wrap("get alarms", err)
+	return ask[Alarms](ctx, c, "get alarms", http.MethodGet, PathAlarms, nil)
 }
 
 // Silence stops the messages and actions of alarms for a while.
 func (c *Client) Silence(ctx context.Context, req SilenceRequest) (Silence, error) {
-	var out Silence
-	err := c.call(ctx, http.MethodPut, PathSilences, req, &out)
-	return out, wrap("silence "+req.Name, err)
+	return ask[Silence](ctx, c, "silence "+req.Name, http.MethodPut, PathSilences, req)
 }
 
 // EndSilence ends a silence early.
@@ -127,9 +123,7 @@ func (c *Client) EndSilence(ctx context.Context, id string) error {
 
 // TestAlarm raises the alarm Test for a minute.
 func (c *Client) TestAlarm(ctx context.Context) (TestAlarmResponse, error) {
-	var out TestAlarmResponse
-	err := c.call(ctx, http.MethodPost, PathTestAlarm, struct{}{}, &out)
-	return out, wrap("send a test alarm", err)
+	return ask[TestAlarmResponse](ctx, c, "send a test alarm", http.MethodPost, PathTestAlarm, struct{}{})
 }
 
 // Shrink removes the instances that alarms have added to a service.

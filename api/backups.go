@@ -149,16 +149,12 @@ type RestoreRequest struct {
 
 // Backup starts a backup and returns the task. The backup has all writes from before the call. Status shows the progress.
 func (c *Client) Backup(ctx context.Context) (BackupTask, error) {
-	var out BackupTask
-	err := c.call(ctx, http.MethodPost, PathBackup, struct{}{}, &out)
-	return out, wrap("take a backup", err)
+	return ask[BackupTask](ctx, c, "take a backup", http.MethodPost, PathBackup, struct{}{})
 }
 
 // Restore starts to restore the keys of a backup and returns the task. Status shows the progress.
 func (c *Client) Restore(ctx context.Context, req RestoreRequest) (BackupTask, error) {
-	var out BackupTask
-	err := c.call(ctx, http.MethodPost, PathRestore, req, &out)
-	return out, wrap("restore a backup", err)
+	return ask[BackupTask](ctx, c, "restore a backup", http.MethodPost, PathRestore, req)
 }
 
 // Shard returns the data of one shard, counted from 0, as a Redis file. The file ends with a checksum.

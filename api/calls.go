@@ -76,9 +76,7 @@ func RefusedField(err error) string {
 // Workers sets the number of workers in the cloud's group. It returns when the cloud accepts the number, before the
 // workers start.
 func (c *Client) Workers(ctx context.Context, req WorkersRequest) (WorkersResponse, error) {
-	var out WorkersResponse
-	err := c.call(ctx, http.MethodPut, PathWorkers, req, &out)
-	return out, wrap("scale workers", err)
+	return ask[WorkersResponse](ctx, c, "scale workers", http.MethodPut, PathWorkers, req)
 }
 
 // Volume sets which worker has a volume.
@@ -88,9 +86,7 @@ func (c *Client) Volume(ctx context.Context, req VolumeRequest) error {
 
 // Run starts a run of a service that ends by itself.
 func (c *Client) Run(ctx context.Context, req RunRequest) (Run, error) {
-	var out Run
-	err := c.call(ctx, http.MethodPost, PathRun, req, &out)
-	return out, wrap("run "+req.Service, err)
+	return ask[Run](ctx, c, "run "+req.Service, http.MethodPost, PathRun, req)
 }
 
 // Mark sets the state of a service that its watchers get.
@@ -100,31 +96,24 @@ func (c *Client) Mark(ctx context.Context, req MarkRequest) error {
 
 // Assignments returns what the nodes must run now.
 func (c *Client) Assignments(ctx context.Context) (Assigned, error) {
-	var out Assigned
-	err := c.call(ctx, http.MethodGet, PathAssignments+"?"+SharedQuery, nil, &out)
+	out, err := ask[Assigned](ctx, c, "get assignments", http.MethodGet, PathAssignments+"?"+SharedQuery, nil)
 	out.Unpack()
-	return out, wrap("get assignments", err)
+	return out, err
 }
 
 // Status returns the status of the stack.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	var out Status
-	err := c.call(ctx, http.MethodGet, PathStatus, nil, &out)
-	return out, wrap("get status", err)
+	return ask[Status](ctx, c, "get status", http.MethodGet, PathStatus, nil)
 }
 
 // Health returns the health of the controller that last answered, or else of the first one that does.
 func (c *Client) Health(ctx context.Context) (Health, error) {
-	var out Health
-	err := c.call(ctx, http.MethodGet, PathHealth, nil, &out)
-	return out, wrap("get health", err)
+	return ask[Health](ctx, c, "get health", http.MethodGet, PathHealth, nil)
 }
 
 // Join requests a certificate for a new node.
 func (c *Client) Join(ctx context.Context, req JoinRequest) (JoinResponse, error) {
-	var out JoinResponse
-	err := c.call(ctx, http.MethodPost, PathJoin, req, &out)
-	return out, wrap("join as "+strconv.Quote(req.Name), err)
+	return ask[JoinResponse](ctx, c, "join as "+strconv.Quote(req.Name), http.MethodPost, PathJoin, req)
 }
 
 // Snapshot writes a snapshot of etcd to w and returns its revision. The snapshot ends with a hash that proves it is

@@ -120,14 +120,10 @@ type Crash struct {
 
 // ChaosPlan asks which faults may start now. It changes nothing.
 func (c *Client) ChaosPlan(ctx context.Context) (ChaosPlan, error) {
-	var out ChaosPlan
-	err := c.call(ctx, http.MethodGet, PathChaos, nil, &out)
-	return out, wrap("plan a fault", err)
+	return ask[ChaosPlan](ctx, c, "plan a fault", http.MethodGet, PathChaos, nil)
 }
 
 // StartFault starts a fault, which ends by itself. Status.Fault shows its progress.
 func (c *Client) StartFault(ctx context.Context, req FaultRequest) (Fault, error) {
-	var out Fault
-	err := c.call(ctx, http.MethodPost, PathChaos, req, &out)
-	return out, wrap("start the fault", err)
+	return ask[Fault](ctx, c, "start the fault", http.MethodPost, PathChaos, req)
 }

@@ -89,6 +89,12 @@ func wrap(action string, err error) error {
 	return fmt.Errorf("%s: %w", action, err)
 }
 
+// ask is call for a request with an answer. action names it in errors.
+func ask[T any](ctx context.Context, c *Client, action, method, path string, in any) (out T, err error) {
+	err = c.call(ctx, method, path, in, &out)
+	return out, wrap(action, err)
+}
+
 // temporary marks an error that another controller, or a later attempt, may not have.
 type temporary struct{ error }
 

@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"net/netip"
+
+	"devctl/internal/base/lists"
 )
 
 // PortRange is one port, or several in a row.
@@ -49,8 +51,5 @@ type Destination struct {
 
 // CIDRs returns To as text.
 func (d Destination) CIDRs() (out []string) {
-	for _, to := range d.To {
-		out = append(out, to.String())
-	}
-	return out
+	return lists.Map(d.To, netip.Prefix.String)
 }

@@ -123,9 +123,7 @@ type EnvironmentFailure struct {
 
 // Environments lists the stack's environments.
 func (c *Client) Environments(ctx context.Context) ([]EnvironmentStatus, error) {
-	var out []EnvironmentStatus
-	err := c.call(ctx, http.MethodGet, PathEnvironments, nil, &out)
-	return out, wrap("list environments", err)
+	return ask[[]EnvironmentStatus](ctx, c, "list environments", http.MethodGet, PathEnvironments, nil)
 }
 
 // DeployEnvironment creates or changes an environment. It returns before the services run.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -64,8 +65,5 @@ func (c *Client) follow(ctx context.Context, endpoint string, last *int64, f fun
 	if cause := context.Cause(ctx); errors.Is(cause, errQuiet) {
 		return temporary{fmt.Errorf("follow events of %s: %w", endpoint, cause)}
 	}
-	if err := lines.Err(); err != nil {
-		return temporary{fmt.Errorf("follow events of %s: %w", endpoint, err)}
-	}
-	return temporary{fmt.Errorf("follow events of %s: %w", endpoint, io.ErrUnexpectedEOF)}
+	return temporary{fmt.Errorf("follow events of %s: %w", endpoint, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))}
 }

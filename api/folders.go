@@ -1,6 +1,10 @@
 package api
 
-import "slices"
+import (
+	"slices"
+
+	"devctl/internal/base/lists"
+)
 
 // Limits of replicated folders. Each one has a process on every node with a disk, and a part of that node's heartbeat.
 const (
@@ -44,10 +48,8 @@ func (c FolderCopy) Ready() bool { return c.Complete && !c.Away }
 
 // On returns the copy of a node, or the zero value.
 func (f Folder) On(node string) FolderCopy {
-	if at := slices.IndexFunc(f.Copies, func(c FolderCopy) bool { return c.Node == node }); at >= 0 {
-		return f.Copies[at]
-	}
-	return FolderCopy{}
+	found, _ := lists.Find(f.Copies, func(c FolderCopy) bool { return c.Node == node })
+	return found
 }
 
 // Folders are the replicated folders of a stack.
@@ -55,10 +57,8 @@ type Folders []Folder
 
 // Named returns one of them, or the zero value.
 func (all Folders) Named(name string) Folder {
-	if at := slices.IndexFunc(all, func(f Folder) bool { return f.Name == name }); at >= 0 {
-		return all[at]
-	}
-	return Folder{}
+	found, _ := lists.Find(all, func(f Folder) bool { return f.Name == name })
+	return found
 }
 
 // AddTo adds them to a deployment.
@@ -106,10 +106,7 @@ func ShortDevice(device string) string { return device[:min(len(device), 7)] }
 
 // Folder returns the node's report about a replicated folder.
 func (r NodeRecord) Folder(name string) (report FolderReport, found bool) {
-	if at := slices.IndexFunc(r.Folders, func(f FolderReport) bool { return f.Name == name }); at >= 0 {
-		return r.Folders[at], true
-	}
-	return FolderReport{}, false
+	return lists.Find(r.Folders, func(f FolderReport) bool { return f.Name == name })
 }
 
 // FolderContent is what a copy contains.

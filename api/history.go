@@ -91,21 +91,15 @@ func (v ServiceVersions) Since(before ServiceVersions) []string {
 
 // Control restarts, stops or starts services. Like Deploy, it returns before the nodes have done it.
 func (c *Client) Control(ctx context.Context, req ControlRequest) (DeployResponse, error) {
-	var out DeployResponse
-	err := c.call(ctx, http.MethodPost, PathControl, req, &out)
-	return out, wrap(string(req.Action)+" services", err)
+	return ask[DeployResponse](ctx, c, string(req.Action)+" services", http.MethodPost, PathControl, req)
 }
 
 // Releases returns the releases that RollBack can return to.
 func (c *Client) Releases(ctx context.Context) (History, error) {
-	var out History
-	err := c.call(ctx, http.MethodGet, PathHistory, nil, &out)
-	return out, wrap("get the history", err)
+	return ask[History](ctx, c, "get the history", http.MethodGet, PathHistory, nil)
 }
 
 // RollBack deploys the services of a release again.
 func (c *Client) RollBack(ctx context.Context, req RollbackRequest) (DeployResponse, error) {
-	var out DeployResponse
-	err := c.call(ctx, http.MethodPost, PathRollback, req, &out)
-	return out, wrap("roll back", err)
+	return ask[DeployResponse](ctx, c, "roll back", http.MethodPost, PathRollback, req)
 }

@@ -56,14 +56,10 @@ type LogoutResponse struct {
 
 // LoginLink creates a link for a user. An earlier link of this user no longer works.
 func (c *Client) LoginLink(ctx context.Context, req LinkRequest) (Link, error) {
-	var out Link
-	err := c.call(ctx, http.MethodPost, PathLoginLink, req, &out)
-	return out, wrap("create a link for "+req.Name, err)
+	return ask[Link](ctx, c, "create a link for "+req.Name, http.MethodPost, PathLoginLink, req)
 }
 
 // Logout ends sessions.
 func (c *Client) Logout(ctx context.Context, req LogoutRequest) (LogoutResponse, error) {
-	var out LogoutResponse
-	err := c.call(ctx, http.MethodPost, PathLogout, req, &out)
-	return out, wrap("sign out", err)
+	return ask[LogoutResponse](ctx, c, "sign out", http.MethodPost, PathLogout, req)
 }

@@ -8,10 +8,11 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // MaxPostgresServers is how many PostgreSQL servers a stack can have. Their copies share what a node may send to etcd.
@@ -110,24 +111,17 @@ func (s PostgresServer) Owns(volume string) bool { return s.CopyOf(volume) > 0 }
 
 // Copy returns the copy with this number.
 func (s PostgresServer) Copy(number int) (PostgresCopy, bool) {
-	return s.findCopy(func(c PostgresCopy) bool { return c.Number == number })
+	return lists.Find(s.Copies, func(c PostgresCopy) bool { return c.Number == number })
 }
 
 // CopyOn returns the copy on a node.
 func (s PostgresServer) CopyOn(node string) (PostgresCopy, bool) {
-	return s.findCopy(func(c PostgresCopy) bool { return c.Node == node })
+	return lists.Find(s.Copies, func(c PostgresCopy) bool { return c.Node == node })
 }
 
 // Primary returns the copy that takes writes.
 func (s PostgresServer) Primary() (PostgresCopy, bool) {
-	return s.findCopy(func(c PostgresCopy) bool { return c.State == CopyPrimary })
-}
-
-func (s PostgresServer) findCopy(fits func(PostgresCopy) bool) (PostgresCopy, bool) {
-	if at := slices.IndexFunc(s.Copies, fits); at >= 0 {
-		return s.Copies[at], true
-	}
-	return PostgresCopy{}, false
+	return lists.Find(s.Copies, func(c PostgresCopy) bool { return c.State == CopyPrimary })
 }
 
 // HasDatabase reports whether a database and its user exist in the server's data.
@@ -138,10 +132,8 @@ func (s PostgresServer) HasDatabase(name string) bool {
 
 // Database returns the database with this name, or the zero value.
 func (s PostgresServer) Database(name string) PostgresDatabase {
-	if at := slices.IndexFunc(s.Databases, func(db PostgresDatabase) bool { return db.Name == name }); at >= 0 {
-		return s.Databases[at]
-	}
-	return PostgresDatabase{}
+	found, _ := lists.Find(s.Databases, func(db PostgresDatabase) bool { return db.Name == name })
+	return found
 }
 
 // Problem says what the server lacks, or returns "".
@@ -151,7 +143,7 @@ func (s PostgresServer) Problem() string {
 	} else if !found {
 		return "it has no primary"
 	}
-	if c, found := s.findCopy(func(c PostgresCopy) bool { return !c.InSync() }); found {
+	if c, found := lists.Find(s.Copies, func(c PostgresCopy) bool { return !c.InSync() }); found {
 		return fmt.Sprintf("its copy on %s is %s", c.Node, c.State)
 	}
 	if len(s.Copies) != 1+s.Replicas {
@@ -239,30 +231,25 @@ type SwitchoverRequest struct {
 
 // CreatePostgres requests a PostgreSQL server. It returns before the server runs.
 func (c *Client) CreatePostgres(ctx context.Context, req PostgresRequest) (PostgresAccess, error) {
-	var out PostgresAccess
-	err := c.call(ctx, http.MethodPost, PathPostgres+"?request="+rand.Text(), req, &out) // a controller recognizes a repeated request
-	return out, wrap("create PostgreSQL server", err)
+	path := PathPostgres + "?request=" + rand.Text() // a controller recognizes a repeated request
+	return ask[PostgresAccess](ctx, c, "create PostgreSQL server", http.MethodPost, path, req)
 }
 
 // UpdatePostgres changes a PostgreSQL server. It returns before the copies have changed.
 func (c *Client) UpdatePostgres(ctx context.Context, req PostgresRequest) (PostgresAccess, error) {
-	var out PostgresAccess
-	err := c.call(ctx, http.MethodPut, PathPostgres, req, &out)
-	return out, wrap("update PostgreSQL server", err)
+	return ask[PostgresAccess](ctx, c, "update PostgreSQL server", http.MethodPut, PathPostgres, req)
 }
 
 // Postgres describes a SERVER or a SERVER/DATABASE. Status lists all servers.
 func (c *Client) Postgres(ctx context.Context, name string) (PostgresAccess, error) {
-	var out PostgresAccess
-	err := c.call(ctx, http.MethodGet, PathPostgres+"?name="+url.QueryEscape(name), nil, &out)
-	return out, wrap("find PostgreSQL server", err)
+	path := PathPostgres + "?name=" + url.QueryEscape(name)
+	return ask[PostgresAccess](ctx, c, "find PostgreSQL server", http.MethodGet, path, nil)
 }
 
 // RotatePostgres replaces the password of a SERVER or a SERVER/DATABASE. It returns before the new one works.
 func (c *Client) RotatePostgres(ctx context.Context, name string) (PostgresAccess, error) {
-	var out PostgresAccess
-	err := c.call(ctx, http.MethodPost, PathPostgresPassword+"?name="+url.QueryEscape(name), struct{}{}, &out)
-	return out, wrap("replace the password", err)
+	path := PathPostgresPassword + "?name=" + url.QueryEscape(name)
+	return ask[PostgresAccess](ctx, c, "replace the password", http.MethodPost, path, struct{}{})
 }
 
 // Switchover asks a replica to become the primary. It returns before that has happened.

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // Paths for the backups of PostgreSQL servers.
@@ -74,12 +76,8 @@ func (b PostgresBackups) Summary(now time.Time) string {
 
 // BackupsOfPostgres returns the state of a server's backups. It is empty until the leading controller has looked at them.
 func (st Status) BackupsOfPostgres(server string) PostgresBackups {
-	for _, b := range st.PostgresBackups {
-		if b.Server == server {
-			return b
-		}
-	}
-	return PostgresBackups{}
+	found, _ := lists.Find(st.PostgresBackups, func(b PostgresBackups) bool { return b.Server == server })
+	return found
 }
 
 // PostgresRanges returns the times that can be restored, oldest first. The server may be deleted. "" stands for all servers.

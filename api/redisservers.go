@@ -190,23 +190,19 @@ type RedisServerStatus struct {
 
 // CreateRedis requests a Redis server. It returns before the server runs.
 func (c *Client) CreateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
-	var out RedisServerStatus
-	err := c.call(ctx, http.MethodPost, PathRedis+"?request="+url.QueryEscape(cmp.Or(req.ID, rand.Text())), req, &out)
-	return out, wrap("create Redis server "+req.Name, err)
+	path := PathRedis + "?request=" + url.QueryEscape(cmp.Or(req.ID, rand.Text()))
+	return ask[RedisServerStatus](ctx, c, "create Redis server "+req.Name, http.MethodPost, path, req)
 }
 
 // UpdateRedis changes the memory of a Redis server. It returns before the server has restarted.
 func (c *Client) UpdateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
-	var out RedisServerStatus
-	err := c.call(ctx, http.MethodPut, PathRedis, req, &out)
-	return out, wrap("update Redis server "+req.Name, err)
+	return ask[RedisServerStatus](ctx, c, "update Redis server "+req.Name, http.MethodPut, PathRedis, req)
 }
 
 // RedisServers describes the Redis server with the given name, or all without their passwords if it is empty.
 func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerStatus, error) {
-	var out []RedisServerStatus
-	err := c.call(ctx, http.MethodGet, PathRedis+"?name="+url.QueryEscape(name), nil, &out)
-	return out, wrap("find the Redis servers", err)
+	path := PathRedis + "?name=" + url.QueryEscape(name)
+	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers", http.MethodGet, path, nil)
 }
 
 // ServersNeeding returns the Redis servers that have a copy on the node, and another one that does not run or is not in sync.

@@ -281,17 +281,15 @@ func ServiceHash(key []byte, text string) string {
 
 // Hash returns the ServiceHash of a text with the stack's key, which only the controllers and admins have.
 func (c *Client) Hash(ctx context.Context, text string) (string, error) {
-	var out HashResponse
-	err := c.call(ctx, http.MethodPost, PathHash, HashRequest{text}, &out)
-	return out.Hash, wrap("name a secret", err)
+	out, err := ask[HashResponse](ctx, c, "name a secret", http.MethodPost, PathHash, HashRequest{text})
+	return out.Hash, err
 }
 
 // Services returns what Assignments does, without Redis.
 func (c *Client) Services(ctx context.Context) (Assigned, error) {
-	var out Assigned
-	err := c.call(ctx, http.MethodGet, PathServices+"?"+SharedQuery, nil, &out)
+	out, err := ask[Assigned](ctx, c, "get the stack's services", http.MethodGet, PathServices+"?"+SharedQuery, nil)
 	out.Unpack()
-	return out, wrap("get the stack's services", err)
+	return out, err
 }
 
 // DeployServices is Deploy for the services from Compose files only.
@@ -319,7 +317,5 @@ type DrainResponse struct {
 
 // Drain lets instances leave a worker. Repeat it to see which are left.
 func (c *Client) Drain(ctx context.Context, req DrainRequest) (DrainResponse, error) {
-	var out DrainResponse
-	err := c.call(ctx, http.MethodPut, PathDrain, req, &out)
-	return out, wrap("drain "+req.Node, err)
+	return ask[DrainResponse](ctx, c, "drain "+req.Node, http.MethodPut, PathDrain, req)
 }

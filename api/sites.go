@@ -3,6 +3,8 @@ package api
 import (
 	"cmp"
 	"slices"
+
+	"devctl/internal/base/lists"
 )
 
 // Ports of the endpoint that all sites share.
@@ -57,10 +59,7 @@ func (s *Service) AddSitePorts() {
 
 // URLs returns those of the service's sites.
 func (s Service) URLs() (out []string) {
-	for _, site := range s.Sites {
-		out = append(out, site.URL())
-	}
-	return out
+	return lists.Map(s.Sites, Site.URL)
 }
 
 // Hosts returns the hosts of all sites, sorted, each once.

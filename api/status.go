@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"devctl/internal/base/lists"
+)
 
 // Status is the response of GET /v1/status.
 type Status struct {
@@ -92,13 +96,7 @@ type NodeStatus struct {
 
 // ReadyUnits returns how many units of the node are ready.
 func (n NodeStatus) ReadyUnits() int {
-	ready := 0
-	for _, u := range n.Units {
-		if u.Ready() {
-			ready++
-		}
-	}
-	return ready
+	return lists.Count(n.Units, UnitStatus.Ready)
 }
 
 // EtcdStatus is the state of etcd.

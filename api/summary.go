@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"devctl/internal/base/lists"
 )
 
 // A node may only write a few KB per second to etcd, however many instances it runs.
@@ -38,7 +40,7 @@ func (u UnitStatus) instance() bool { return IsInstance(u.Name) }
 func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int64) (listed []UnitStatus, rest *Summary) {
 	covered := func(u UnitStatus) bool { return u.instance() || assigned[u.Name].Auxiliary }
 	listed = slices.DeleteFunc(slices.Clone(units), covered)
-	others, instances, understood := len(listed), 0, assigned == nil
+	others, understood := len(listed), assigned == nil
 	for a := range maps.Values(assigned) {
 		understood = understood || a.Summaries
 	}
@@ -47,14 +49,11 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 		if covered(u) {
 			units[i].Message = Tail(u.Message, maxMessage)
 		}
-		if u.instance() {
-			instances++
-		}
 	}
 	if len(units)-others <= maxListed || !understood {
 		return units, nil
 	}
-	rest = &Summary{Revision: revision, Count: instances, Exceptions: map[string][]byte{}}
+	rest = &Summary{Revision: revision, Count: lists.Count(units, UnitStatus.instance), Exceptions: map[string][]byte{}}
 	for _, u := range failedFirst(units) {
 		a, wanted := assigned[u.Name]
 		switch {

@@ -60,7 +60,5 @@ func (u NodeUsage) Since(before NodeUsage) (Load, bool) {
 
 // Usage returns a reading of each node that answers, by its name.
 func (c *Client) Usage(ctx context.Context) (map[string]NodeUsage, error) {
-	var out map[string]NodeUsage
-	err := c.call(ctx, http.MethodGet, PathUsage, nil, &out)
-	return out, wrap("get the use of the nodes", err)
+	return ask[map[string]NodeUsage](ctx, c, "get the use of the nodes", http.MethodGet, PathUsage, nil)
 }

@@ -37,6 +37,5 @@ func (c *Client) VolumeJob(ctx context.Context, open func() (io.ReadCloser, erro
 
 // BackupKey returns the key that encrypts the backups of volumes.
 func (c *Client) BackupKey(ctx context.Context) (key string, err error) {
-	err = c.call(ctx, http.MethodGet, PathBackupKey, nil, &key)
-	return key, wrap("get the key of the backups", err)
+	return ask[string](ctx, c, "get the key of the backups", http.MethodGet, PathBackupKey, nil)
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -191,10 +190,7 @@ func (r *reader) storage(storage object) {
 	}
 	for _, key := range []string{"disks", "filesystems", "luks", "raid"} {
 		for _, d := range storage.list(key) {
-			name := d.text("device")
-			if name == "" {
-				name = d.text("name")
-			}
+			name := cmp.Or(d.text("device"), d.text("name"))
 			r.put(Part{Kind: Disk, Name: strings.TrimSuffix(key, "s") + " " + name, Attributes: flat(d)})
 		}
 	}
@@ -278,7 +274,7 @@ func content(resource object) contents {
 		return c
 	}
 	sum := sha256.Sum256(data)
-	c.attributes = append(c.attributes, Attribute{Name: "content", Value: fmt.Sprintf("%d bytes, sha256 %s", len(data), hex.EncodeToString(sum[:6]))})
+	c.attributes = append(c.attributes, Attribute{Name: "content", Value: fmt.Sprintf("%d bytes, sha256 %x", len(data), sum[:6])})
 	return c
 }
 

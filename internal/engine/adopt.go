@@ -50,7 +50,11 @@ func (s *Stack) Adopt(ctx context.Context, found []Existing) error {
 	if err != nil {
 		return fail(err)
 	}
-	after, urns, err := with(before, found)
+	var urns []string
+	after, err := rewritten(before, func(known []stateResource, saved []savedResource) []savedResource {
+		saved, urns = adopted(known, saved, found)
+		return saved
+	})
 	if err != nil {
 		return fail(err)
 	}
@@ -67,15 +71,7 @@ func (s *Stack) Adopt(ctx context.Context, found []Existing) error {
 	return err
 }
 
-// with adds resources to an exported state. It only sets their IDs, so that a refresh reads everything else.
-func with(exported []byte, found []Existing) (state []byte, urns []string, err error) {
-	state, err = rewritten(exported, func(known []stateResource, saved []savedResource) []savedResource {
-		saved, urns = adopted(known, saved, found)
-		return saved
-	})
-	return state, urns, err
-}
-
+// adopted adds resources to a state. It only sets their IDs, so that a refresh reads everything else.
 func adopted(known []stateResource, resources []savedResource, found []Existing) (_ []savedResource, urns []string) {
 	stack := resource.URN(root(known).URN)
 	var all []string

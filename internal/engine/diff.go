@@ -196,10 +196,7 @@ func canonical(v any) string {
 	case nil:
 		return ""
 	case []any:
-		var all []string
-		for _, element := range v {
-			all = append(all, canonical(element))
-		}
+		all := lists.Map(v, canonical)
 		slices.Sort(all)
 		return strings.Join(all, "\n")
 	case map[string]any:

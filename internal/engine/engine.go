@@ -183,7 +183,7 @@ func (s *Stack) workspace(ctx context.Context, create bool) (*auto.Stack, error)
 
 // localWorkspace returns the Automation API with devctl's folders and command.
 func (s *Stack) localWorkspace(ctx context.Context) (auto.Workspace, error) {
-	dir := s.home.stack(s.options.Project, s.options.Stack)
+	dir := s.dir()
 	if err := s.home.prepare(dir, s.options); err != nil {
 		return nil, err
 	}
@@ -199,19 +199,21 @@ func (s *Stack) localWorkspace(ctx context.Context) (auto.Workspace, error) {
 	return w, nil
 }
 
+// dir returns the folder of the stack's workspace.
+func (s *Stack) dir() string { return s.home.stack(s.options.Project, s.options.Stack) }
+
 // Exists reports whether the stack has a state, even an empty one.
 func (s *Stack) Exists() bool { return s.backend.exists(s.options.Stack) }
 
 // Remove deletes the state of a stack without resources. Values from SetSecret and the logs of its runs are kept.
 func (s *Stack) Remove(ctx context.Context) error {
-	w, err := s.existing(ctx)
-	if err != nil {
+	if _, err := s.workspace(ctx, false); err != nil {
 		return err
 	}
 	if err := s.backend.unlock(s.options.Stack); err != nil {
 		return err
 	}
-	if _, err := s.pulumi(ctx, w, nil, "stack", "rm", "--yes", "--preserve-config", "--stack", s.options.Stack); err != nil {
+	if _, err := s.pulumi(ctx, s.dir(), nil, "stack", "rm", "--yes", "--preserve-config", "--stack", s.options.Stack); err != nil {
 		return fmt.Errorf("remove stack %q: %w", s.options.Stack, err)
 	}
 	s.backend.learn(false)
@@ -224,7 +226,7 @@ func (s *Stack) Remove(ctx context.Context) error {
 // Forget deletes what this machine stores about a stack that has no state: the imported secrets and the location of the
 // state. The logs of its runs are kept.
 func (s *Stack) Forget() error {
-	if err := os.RemoveAll(s.home.stack(s.options.Project, s.options.Stack)); err != nil {
+	if err := os.RemoveAll(s.dir()); err != nil {
 		return fmt.Errorf("forget stack %q: %w", s.options.Stack, err)
 	}
 	return nil

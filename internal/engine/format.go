@@ -27,7 +27,7 @@ func (b files) checkFormat(stack string) error {
 }
 
 func (s *Stack) secretsFormatFile() string {
-	return filepath.Join(s.home.stack(s.options.Project, s.options.Stack), "format")
+	return filepath.Join(s.dir(), "format")
 }
 
 // markSecretsFormat stores the format of the imported secrets.

@@ -138,18 +138,23 @@ func (o Options) AsBefore() (Options, error) {
 // backend returns the backend that this machine last used for a stack, as in Options.Backend. known is false if it
 // never used one.
 func (h home) backend(project, stack string) (backend string, known bool, err error) {
-	data, err := os.ReadFile(h.projectFile(project, stack))
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", false, nil
-	}
 	var file projectFile
-	if err == nil {
-		err = yaml.Unmarshal(data, &file)
-	}
-	if err != nil {
+	if known, err = readYAML(h.projectFile(project, stack), &file); err != nil {
 		return "", false, fmt.Errorf("find the state of stack %q: %w", stack, err)
 	}
-	return file.Backend.URL, true, nil
+	return file.Backend.URL, known, nil
+}
+
+// readYAML decodes a file. It leaves into as it is if the file does not exist.
+func readYAML(path string, into any) (found bool, err error) {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, yaml.Unmarshal(data, into)
 }
 
 // prepare creates the missing folders, the passphrase and the project file of a stack.

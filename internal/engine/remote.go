@@ -11,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 )
 
 const (
@@ -233,18 +231,11 @@ func (s *Stack) checkSecretsProvider() error {
 
 // secretsProvider returns what encrypts the secrets of a stack, or "" if this machine does not know it.
 func (h home) secretsProvider(project, stack string) (string, error) {
-	data, err := os.ReadFile(h.config(project, stack))
-	if errors.Is(err, os.ErrNotExist) {
-		return "", nil
-	}
 	var file struct {
 		Provider string `yaml:"secretsprovider"`
 		Salt     string `yaml:"encryptionsalt"`
 	}
-	if err == nil {
-		err = yaml.Unmarshal(data, &file)
-	}
-	if err != nil {
+	if _, err := readYAML(h.config(project, stack), &file); err != nil {
 		return "", fmt.Errorf("read the secrets provider of stack %q: %w", stack, err)
 	}
 	if file.Provider == "" && file.Salt != "" {

@@ -10,6 +10,7 @@ import (
 
 	"devctl/components"
 	"devctl/internal/base/jsonfile"
+	"devctl/internal/base/lists"
 )
 
 // stateResource is a resource as Pulumi stores it.
@@ -40,12 +41,8 @@ func (b files) resources(stack string) ([]stateResource, error) {
 
 // root returns the resource of the stack itself, which has its outputs. It is zero in an empty state.
 func root(resources []stateResource) stateResource {
-	for _, r := range resources {
-		if r.Type == string(resource.RootStackType) {
-			return r
-		}
-	}
-	return stateResource{}
+	found, _ := lists.Find(resources, func(r stateResource) bool { return r.Type == string(resource.RootStackType) })
+	return found
 }
 
 const providerPrefix = "pulumi:providers:"

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
-	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/jsonfile"
@@ -22,12 +21,11 @@ import (
 // Pulumi's configuration, such as digitalocean:token. The program and the providers read it there. If the stack does
 // not exist, it creates an empty one.
 func (s *Stack) SetSecret(ctx context.Context, key, value string, now time.Time) error {
-	stack, err := s.workspace(ctx, true)
-	if err != nil {
+	if _, err := s.workspace(ctx, true); err != nil {
 		return err
 	}
 	// Use stdin, because all users of this machine can read arguments.
-	_, err = s.pulumi(ctx, stack.Workspace(), strings.NewReader(value), "config", "set", "--secret", "--stack", s.options.Stack, "--", key)
+	_, err := s.pulumi(ctx, s.dir(), strings.NewReader(value), "config", "set", "--secret", "--stack", s.options.Stack, "--", key)
 	if err != nil {
 		return fmt.Errorf("set secret %s: %w", key, err)
 	}
@@ -46,11 +44,10 @@ func (s *Stack) Secret(ctx context.Context, key string) (string, error) {
 	if _, found := set[key]; !found {
 		return "", nil
 	}
-	w, err := s.existing(ctx)
-	if err != nil {
+	if _, err := s.workspace(ctx, false); err != nil {
 		return "", err
 	}
-	value, err := s.pulumi(ctx, w, nil, "config", "get", "--stack", s.options.Stack, "--", key)
+	value, err := s.pulumi(ctx, s.dir(), nil, "config", "get", "--stack", s.options.Stack, "--", key)
 	if err != nil {
 		return "", fmt.Errorf("read secret %s: %w", key, err)
 	}
@@ -68,11 +65,10 @@ func (s *Stack) ReopenSecrets(ctx context.Context) error {
 
 // RemoveSecret deletes a value saved by SetSecret, also after the stack was removed.
 func (s *Stack) RemoveSecret(ctx context.Context, key string) error {
-	stack, err := s.workspace(ctx, true)
-	if err != nil {
+	if _, err := s.workspace(ctx, true); err != nil {
 		return err
 	}
-	if _, err := s.pulumi(ctx, stack.Workspace(), nil, "config", "rm", "--stack", s.options.Stack, "--", key); err != nil {
+	if _, err := s.pulumi(ctx, s.dir(), nil, "config", "rm", "--stack", s.options.Stack, "--", key); err != nil {
 		return fmt.Errorf("remove secret %s: %w", key, err)
 	}
 	return s.noteSecret(key, func(times map[string]time.Time) { delete(times, key) })
@@ -100,20 +96,17 @@ func (s *Stack) imported(ctx context.Context, stack *auto.Stack) (map[string]str
 // Secrets returns the keys saved by SetSecret and when they were set. The time is zero if it is unknown. It only reads
 // files.
 func (s *Stack) Secrets() (map[string]time.Time, error) {
-	data, err := os.ReadFile(s.home.config(s.options.Project, s.options.Stack))
-	if errors.Is(err, fs.ErrNotExist) {
-		return map[string]time.Time{}, nil
-	}
 	var file struct {
 		Config map[string]struct {
 			Secure string `yaml:"secure"`
 		} `yaml:"config"`
 	}
-	if err == nil {
-		err = yaml.Unmarshal(data, &file)
-	}
+	found, err := readYAML(s.home.config(s.options.Project, s.options.Stack), &file)
 	if err != nil {
 		return nil, fmt.Errorf("list secrets of stack %q: %w", s.options.Stack, err)
+	}
+	if !found {
+		return map[string]time.Time{}, nil
 	}
 	times, err := s.secretTimes()
 	if err != nil {
@@ -129,7 +122,7 @@ func (s *Stack) Secrets() (map[string]time.Time, error) {
 }
 
 func (s *Stack) secretTimesFile() string {
-	return filepath.Join(s.home.stack(s.options.Project, s.options.Stack), "secrets.json")
+	return filepath.Join(s.dir(), "secrets.json")
 }
 
 func (s *Stack) secretTimes() (map[string]time.Time, error) {

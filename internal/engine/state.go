@@ -122,14 +122,6 @@ func reveal(v any) (plain any, secret bool, err error) {
 	return v, secret, nil
 }
 
-func (s *Stack) existing(ctx context.Context) (auto.Workspace, error) {
-	stack, err := s.workspace(ctx, false)
-	if err != nil {
-		return nil, err
-	}
-	return stack.Workspace(), nil
-}
-
 // StackInfo is one stack of the backend.
 type StackInfo struct {
 	Name       string

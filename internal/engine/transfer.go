@@ -10,7 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/pulumi/pulumi/sdk/v3/go/auto"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 
 	"devctl/internal/base/atomicfile"
@@ -21,7 +20,7 @@ func (s *Stack) Export(ctx context.Context) ([]byte, error) {
 	if !s.Exists() {
 		return nil, fmt.Errorf("stack %q: %w", s.options.Stack, ErrNoStack)
 	}
-	data, err := s.exportRaw(ctx, s.home.stack(s.options.Project, s.options.Stack))
+	data, err := s.exportRaw(ctx, s.dir())
 	if err != nil {
 		return nil, fmt.Errorf("export stack %q: %w", s.options.Stack, err)
 	}
@@ -30,16 +29,12 @@ func (s *Stack) Export(ctx context.Context) ([]byte, error) {
 
 // exportRaw is the API's method without --show-secrets. It does not check whether the stack exists.
 func (s *Stack) exportRaw(ctx context.Context, dir string) ([]byte, error) {
-	return s.pulumiIn(ctx, dir, nil, "stack", "export", "--stack", s.options.Stack)
+	return s.pulumi(ctx, dir, nil, "stack", "export", "--stack", s.options.Stack)
 }
 
 // pulumi runs a CLI command that the Automation API does not support as needed. The error contains the command's error
 // message.
-func (s *Stack) pulumi(ctx context.Context, w auto.Workspace, stdin io.Reader, args ...string) ([]byte, error) {
-	return s.pulumiIn(ctx, w.WorkDir(), stdin, args...)
-}
-
-func (s *Stack) pulumiIn(ctx context.Context, dir string, stdin io.Reader, args ...string) ([]byte, error) {
+func (s *Stack) pulumi(ctx context.Context, dir string, stdin io.Reader, args ...string) ([]byte, error) {
 	ctx, cancel := s.limit(ctx)
 	defer cancel()
 	stdout, stderr, _, err := s.command.Run(ctx, dir, stdin, nil, nil, []string{"PULUMI_HOME=" + s.home.pulumi()}, args...)
@@ -138,15 +133,14 @@ func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error)
 			}
 		}()
 	}
-	stack, err := s.workspace(ctx, true)
-	if err != nil {
+	if _, err := s.workspace(ctx, true); err != nil {
 		return err
 	}
 	args := []string{"stack", "import", "--stack", s.options.Stack}
 	if force {
 		args = append(args, "--force")
 	}
-	if _, err := s.pulumi(ctx, stack.Workspace(), bytes.NewReader(data), args...); err != nil {
+	if _, err := s.pulumi(ctx, s.dir(), bytes.NewReader(data), args...); err != nil {
 		return fmt.Errorf("import stack %q: %w", s.options.Stack, err)
 	}
 	return nil
@@ -155,11 +149,10 @@ func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error)
 // Unlock removes all locks of the stack, no matter who holds them. Use it if the processes are dead and devctl cannot
 // know this.
 func (s *Stack) Unlock(ctx context.Context) error {
-	w, err := s.existing(ctx)
-	if err != nil {
+	if _, err := s.workspace(ctx, false); err != nil {
 		return err
 	}
-	if _, err := s.pulumi(ctx, w, nil, "cancel", "--yes", "--stack", s.options.Stack); err != nil {
+	if _, err := s.pulumi(ctx, s.dir(), nil, "cancel", "--yes", "--stack", s.options.Stack); err != nil {
 		return fmt.Errorf("unlock stack %q: %w", s.options.Stack, err)
 	}
 	return nil

@@ -18,11 +18,7 @@ func (ca Pair) Limited(hosts []string, addresses []netip.Addr, now time.Time) (s
 	if len(hosts) == 0 || len(addresses) == 0 { // an empty list permits everything
 		return "", errors.New("limit authority: it needs a host and an address")
 	}
-	full, err := ca.certificate()
-	if err != nil {
-		return "", fmt.Errorf("read authority: %w", err)
-	}
-	key, err := ca.privateKey()
+	full, key, err := ca.parse()
 	if err != nil {
 		return "", fmt.Errorf("read authority: %w", err)
 	}

@@ -3,6 +3,7 @@
 package pki
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -54,11 +55,7 @@ func newAuthority(subject pkix.Name, now time.Time) (Pair, error) {
 // Extend returns the authority with a new certificate for the same key and name. Machines with the old one and machines
 // with the new one accept each other's certificates.
 func (ca Pair) Extend(now time.Time) (Pair, error) {
-	old, err := ca.certificate()
-	if err != nil {
-		return Pair{}, fmt.Errorf("read authority: %w", err)
-	}
-	key, err := ca.privateKey()
+	old, key, err := ca.parse()
 	if err != nil {
 		return Pair{}, fmt.Errorf("read authority: %w", err)
 	}
@@ -141,11 +138,7 @@ func (ca Pair) Sign(csrPEM string, p Profile, now time.Time) (certPEM string, er
 }
 
 func (ca Pair) certify(public any, p Profile, now time.Time) (string, error) {
-	issuer, err := ca.certificate()
-	if err != nil {
-		return "", fmt.Errorf("read authority: %w", err)
-	}
-	issuerKey, err := ca.privateKey()
+	issuer, issuerKey, err := ca.parse()
 	if err != nil {
 		return "", fmt.Errorf("read authority: %w", err)
 	}
@@ -164,11 +157,7 @@ func (ca Pair) certify(public any, p Profile, now time.Time) (string, error) {
 
 // template leaves out the serial number, because CreateCertificate generates a random one.
 func (p Profile) template(latest, now time.Time) *x509.Certificate {
-	validity := p.Validity
-	if validity == 0 {
-		validity = leafValidity
-	}
-	end := now.Add(validity)
+	end := now.Add(cmp.Or(p.Validity, leafValidity))
 	if end.After(latest) {
 		end = latest
 	}
@@ -254,6 +243,15 @@ func (p Pair) certificate() (*x509.Certificate, error) {
 		return nil, fmt.Errorf("parse certificate: %w", err)
 	}
 	return cert, nil
+}
+
+func (p Pair) parse() (*x509.Certificate, *ecdsa.PrivateKey, error) {
+	cert, err := p.certificate()
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := p.privateKey()
+	return cert, key, err
 }
 
 func (p Pair) privateKey() (*ecdsa.PrivateKey, error) {

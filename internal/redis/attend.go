@@ -259,12 +259,7 @@ func (o observation) alone() bool {
 
 // primary returns the address of a replica's primary.
 func (o observation) primary() string {
-	for _, n := range o.nodes {
-		if n.id == o.self.primaryID {
-			return n.address
-		}
-	}
-	return ""
+	return o.node(o.self.primaryID).address
 }
 
 // offsetOf asks a member for its replication offset.

@@ -174,21 +174,13 @@ func (p *picture) failover() []step {
 // A restarted primary can also know a wrong epoch. It connects to the last address of the ID. If an empty member answers
 // there, Redis 7.0 takes its epoch for that of the ID (getNodeFromLinkAndMsg in cluster.c).
 func (p *picture) electable(replica Member, id string) bool {
-	votes, known := 0, p.seen[replica.Address].epochOf(id)
+	votes, known := 0, p.seen[replica.Address].node(id).epoch
 	for _, m := range p.joined() {
-		if o := p.seen[m.Address]; o.owns() && o.epochOf(id) <= known {
+		if o := p.seen[m.Address]; o.owns() && o.node(id).epoch <= known {
 			votes++
 		}
 	}
 	return votes*2 > len(p.owned)
-}
-
-// epochOf returns the epoch of the ID that the member knows.
-func (o observation) epochOf(id string) uint64 {
-	if i := slices.IndexFunc(o.nodes, func(n node) bool { return n.id == id }); i >= 0 {
-		return o.nodes[i].epoch
-	}
-	return 0
 }
 
 // name returns the name of a primary for messages.
@@ -202,12 +194,11 @@ func (p *picture) name(owner primary) string {
 // voters returns how many primaries with slots respond, and how many there are.
 func (p *picture) voters() (alive, all int) {
 	for id := range p.owned {
-		all++
 		if m, ok := p.byID[id]; ok && p.seen[m.Address].self.primary {
 			alive++
 		}
 	}
-	return alive, all
+	return alive, len(p.owned)
 }
 
 // open lets primaries serve copies that no other member has. This is needed in a new shard, and in a shard whose

@@ -60,14 +60,11 @@ func (f *Follower) subscribe(ctx context.Context, sentinels []string) {
 	ctx, stop := context.WithCancel(ctx)
 	news := wake.New()
 	f.sentinels, f.news, f.stop = sentinels, news, stop
-	report := func() {
-		news.Send()
-	}
 	for _, address := range sentinels {
 		go func() {
 			for ctx.Err() == nil {
-				listen(ctx, address, report)
-				report()
+				listen(ctx, address, news.Send)
+				news.Send()
 				_ = backoff.Sleep(ctx, deafFollowPause)
 			}
 		}()

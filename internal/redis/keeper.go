@@ -32,7 +32,7 @@ func (k *Keeper) note(p *picture, now time.Time) {
 		k.led = map[string]reign{}
 	}
 	for id, m := range p.byID {
-		if o := p.seen[m.Address]; o.self.primary && len(o.self.slots) > 0 || first && p.formed {
+		if o := p.seen[m.Address]; o.owns() || first && p.formed {
 			k.led[id] = reign{now, o.run}
 		}
 	}

@@ -121,18 +121,20 @@ func (p *picture) shards() int {
 
 // joined returns the answering members that are part of the cluster. They own slots or know which members do.
 func (p *picture) joined() []Member {
-	var out []Member
-	for _, m := range p.members {
-		if o, ok := p.answers(m); ok && slices.ContainsFunc(o.nodes, func(n node) bool { return len(n.slots) > 0 }) {
-			out = append(out, m)
-		}
-	}
-	return out
+	return lists.Filter(p.members, func(m Member) bool {
+		return slices.ContainsFunc(p.seen[m.Address].nodes, func(n node) bool { return len(n.slots) > 0 })
+	})
 }
 
 // knows reports whether the member has an entry for the ID that is more than a handshake.
 func (o observation) knows(id string) bool {
 	return slices.ContainsFunc(o.nodes, func(n node) bool { return n.id == id && !n.handshake })
+}
+
+// node returns its view of a member, or the zero value.
+func (o observation) node(id string) node {
+	found, _ := lists.Find(o.nodes, func(n node) bool { return n.id == id })
+	return found
 }
 
 // meets reports whether the member knows the other member or is about to.
@@ -186,11 +188,9 @@ func (p *picture) primaryOf(shard int) (primary, bool) {
 // addressOf returns the last known address of an ID.
 func (p *picture) addressOf(id string) string {
 	for _, m := range p.members {
-		if o, ok := p.answers(m); ok {
-			for _, n := range o.nodes {
-				if n.id == id && n.address != "" {
-					return n.address
-				}
+		for _, n := range p.seen[m.Address].nodes {
+			if n.id == id && n.address != "" {
+				return n.address
 			}
 		}
 	}
@@ -209,13 +209,10 @@ func (p *picture) at(address string) string {
 
 // followers returns the answering members that replicate the given ID.
 func (p *picture) followers(id string) []Member {
-	var out []Member
-	for _, m := range p.members {
-		if o, ok := p.answers(m); ok && !o.self.primary && o.self.primaryID == id {
-			out = append(out, m)
-		}
-	}
-	return out
+	return lists.Filter(p.members, func(m Member) bool {
+		o, ok := p.answers(m)
+		return ok && !o.self.primary && o.self.primaryID == id
+	})
 }
 
 // replaced reports whether the place of a dead ID was taken. Another member answers at its address, or no member is

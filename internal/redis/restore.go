@@ -194,9 +194,7 @@ func (r *Restorer) ask(ctx context.Context) (map[string][]slotRange, error) {
 	}
 	var errs []error
 	for _, address := range r.Members {
-		c := newClient(address, r.Creds)
-		replies, err := c.do(ctx, command{"CLUSTER", "NODES"})
-		c.Close()
+		replies, err := once(ctx, address, r.Creds, command{"CLUSTER", "NODES"})
 		var nodes []node
 		if err == nil {
 			nodes, err = parseNodes(replies[0])

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 )
 
 // Group is a Redis server with replicas, as its Sentinels must know it.
@@ -206,11 +207,7 @@ func askAll(ctx context.Context, sentinels []string, password string, commands .
 
 // viewsOf returns what each Sentinel knows about one server.
 func viewsOf(known []map[string]view, name string) []view {
-	out := make([]view, len(known))
-	for i, masters := range known {
-		out[i] = masters[name]
-	}
-	return out
+	return lists.Map(known, func(masters map[string]view) view { return masters[name] })
 }
 
 // parseMasters reads the answer to SENTINEL MASTERS: a name and a value for each field, and "name" is the first field of a server.

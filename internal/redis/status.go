@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // status returns the current status of the cluster. The state is:
@@ -27,18 +28,10 @@ func (p *picture) status() api.RedisStatus {
 		s, alive := p.shardStatus(shard)
 		lost = lost || !alive
 		out.Shards = append(out.Shards, s)
-		for _, r := range s.Replicas {
-			if r.InSync {
-				out.Replicas++
-			}
-		}
+		out.Replicas += lists.Count(s.Replicas, func(r api.ShardMember) bool { return r.InSync })
 	}
 	out.SlotsAssigned, out.Resharding = p.assigned(), p.resharding()
-	for _, m := range p.members {
-		if o, ok := p.answers(m); ok && o.self.primary && len(o.self.slots) > 0 {
-			out.Primaries++
-		}
-	}
+	out.Primaries = lists.Count(p.members, func(m Member) bool { return p.seen[m.Address].owns() })
 	out.State = p.state(out.SlotsAssigned, lost)
 	out.Problems = slices.Concat(p.blockers(), p.memberProblems(), p.shardProblems(), p.disagreements(), p.reshardProblems())
 	if from, to, ok := p.lopsided(); ok {

@@ -2,9 +2,12 @@ package redis
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // An election needs a majority of the primaries. If half of them are gone for good, there will never be one again, so replicas take
@@ -23,7 +26,8 @@ func (p *picture) takeoverObstacle(replica Member, from primary) string {
 	// A silent primary of any shard may still take writes, because it can count those that vanished as reachable. The new majority
 	// would replace it.
 	alive, all := p.voters()
-	if gone := p.vanishedPrimaries(); alive+gone < all || !p.vanished(from.id) {
+	gone := lists.Count(slices.Collect(maps.Keys(p.owned)), p.vanished) // they can never vote again
+	if alive+gone < all || !p.vanished(from.id) {
 		if gone*2 < all {
 			return fmt.Sprintf("a majority of the primaries is back (%d of %d respond)", alive, all)
 		}
@@ -41,22 +45,11 @@ func (p *picture) takeoverObstacle(replica Member, from primary) string {
 		}
 	}
 	for _, o := range p.seen {
-		if o.epochOf(from.id) > p.seen[replica.Address].epoch { // the old primary would keep its slots
+		if o.node(from.id).epoch > p.seen[replica.Address].epoch { // the old primary would keep its slots
 			return "it knows the current epoch"
 		}
 	}
 	return ""
-}
-
-// vanishedPrimaries counts the primaries with slots that can never vote again.
-func (p *picture) vanishedPrimaries() int {
-	count := 0
-	for id := range p.owned {
-		if p.vanished(id) {
-			count++
-		}
-	}
-	return count
 }
 
 // hasMemberAt reports whether a member is expected at the address.

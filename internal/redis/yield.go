@@ -34,7 +34,7 @@ func Yield(ctx context.Context, address string, creds Credentials) (heir string,
 		case slow(err):
 		case err != nil:
 			return "", fmt.Errorf("read the status of %s: %w", address, err)
-		case !o.self.primary || len(o.self.slots) == 0:
+		case !o.owns():
 			return heir, nil
 		case time.Since(asked) > yieldAgain:
 			var replica string

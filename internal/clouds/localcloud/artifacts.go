@@ -88,14 +88,7 @@ func (c *Cloud) HasArtifacts(ctx context.Context, nodeImage, store string) (bool
 	if err != nil || !exists {
 		return false, err
 	}
-	err = c.call(ctx, fmt.Sprintf("look for volume %q", store), func(ctx context.Context) error {
-		_, err := c.docker.VolumeInspect(ctx, store)
-		return err
-	})
-	if errdefs.IsNotFound(err) {
-		return false, nil
-	}
-	return err == nil, err
+	return c.hasVolume(ctx, fmt.Sprintf("look for volume %q", store), store)
 }
 
 // ensureImages builds the missing images, the slow ones in parallel. base is the parent of those that have none of their own.

@@ -1,11 +1,9 @@
 package localcloud
 
 import (
-	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 
 	"devctl/api"
@@ -37,17 +35,8 @@ func (c *Cloud) authority(ctx context.Context, stack string) (pki.Pair, error) {
 func (c *Cloud) readPKI(ctx context.Context, n Node, name string) (string, error) {
 	const maxSize = 64 << 10
 	var text []byte
-	err := c.call(ctx, "read "+name+" on "+n.Name, func(ctx context.Context) error {
-		packed, _, err := c.docker.CopyFromContainer(ctx, n.ID, path.Join(api.PKIDir, name))
-		if err != nil {
-			return err
-		}
-		defer packed.Close()
-		files := tar.NewReader(packed)
-		if _, err := files.Next(); err != nil {
-			return err
-		}
-		text, err = io.ReadAll(io.LimitReader(files, maxSize))
+	err := c.call(ctx, "read "+name+" on "+n.Name, func(ctx context.Context) (err error) {
+		text, err = c.readFile(ctx, n.ID, path.Join(api.PKIDir, name), maxSize)
 		return err
 	})
 	return string(text), err

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
@@ -81,16 +80,7 @@ func Backups(ctx context.Context, stack string) ([]backup.Info, error) {
 
 // RemoveBackups removes the volume with the stack's backups. No container may use it. It does nothing if there is no volume.
 func RemoveBackups(ctx context.Context, stack string) error {
-	c, err := Connect()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return c.call(ctx, "remove the backups of stack "+stack, func(ctx context.Context) error {
-		err := c.docker.VolumeRemove(ctx, BackupVolume(stack), false)
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
+	return withCloud(func(c *Cloud) error {
+		return c.removeVolume(ctx, "remove the backups of stack "+stack, BackupVolume(stack))
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 	"golang.org/x/sync/errgroup"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/driver/process"
 )
 
@@ -28,17 +29,15 @@ func (c *Cloud) exec(ctx context.Context, stack, node string, o ExecOptions) (ex
 	if err != nil {
 		return 0, err
 	}
-	for _, n := range nodes {
-		if n.Name != node {
-			continue
-		}
-		if !n.Running {
-			return 0, fmt.Errorf("node %q of stack %q is not running; run `devctl up -s %s` to bring it back", node, stack, stack)
-		}
-		exit, err := c.execIn(ctx, n.ID, throughShell(o, node))
-		return exit, c.explain(ctx, fmt.Sprintf("run %q on node %s", strings.Join(o.Argv, " "), node), err)
+	n, found := lists.Find(nodes, func(n Node) bool { return n.Name == node })
+	if !found {
+		return 0, fmt.Errorf("stack %q has no node %q; run `devctl status -s %s` to see its nodes", stack, node, stack)
 	}
-	return 0, fmt.Errorf("stack %q has no node %q; run `devctl status -s %s` to see its nodes", stack, node, stack)
+	if !n.Running {
+		return 0, fmt.Errorf("node %q of stack %q is not running; run `devctl up -s %s` to bring it back", node, stack, stack)
+	}
+	exit, err = c.execIn(ctx, n.ID, throughShell(o, node))
+	return exit, c.explain(ctx, fmt.Sprintf("run %q on node %s", strings.Join(o.Argv, " "), node), err)
 }
 
 // throughShell runs the command through a shell. If the command does not exist, the result is the usual exit code 127

@@ -2,8 +2,6 @@ package localcloud
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,8 +40,7 @@ type Group struct {
 func (g Group) Fingerprint(node api.Identity) string {
 	// Encoding these types cannot fail.
 	parts, _ := json.Marshal([]any{node, g.Network, g.Image, g.Store, g.Config, g.Secrets})
-	sum := sha256.Sum256(parts)
-	return hex.EncodeToString(sum[:])[:12]
+	return api.HashOf(string(parts))[:12]
 }
 
 // Converge changes the machines of a group to their desired state. It returns the existing machines, even with an
@@ -406,8 +403,4 @@ func (c *Cloud) removeVolumes(ctx context.Context, stack string, role api.Role) 
 		}
 		return nil
 	})
-}
-
-func sortNodes(nodes []Node) {
-	slices.SortStableFunc(nodes, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 }

@@ -33,11 +33,8 @@ type helperSpec struct {
 
 // findHelper returns the stack's helper with this role, or nil if there is none.
 func (c *Cloud) findHelper(ctx context.Context, stack, role string) (*helper, error) {
-	var found []container.Summary
-	err := c.call(ctx, fmt.Sprintf("look for the %s of stack %s", role, stack), func(ctx context.Context) (err error) {
-		found, err = c.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: ofRole(stack, api.Role(role))})
-		return err
-	})
+	options := container.ListOptions{All: true, Filters: ofRole(stack, api.Role(role))}
+	found, err := query(ctx, c, fmt.Sprintf("look for the %s of stack %s", role, stack), c.docker.ContainerList, options)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}

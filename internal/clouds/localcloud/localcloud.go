@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
 
@@ -152,6 +153,23 @@ func (c *Cloud) call(ctx context.Context, action string, request func(context.Co
 	limited, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return c.explain(ctx, action, request(limited))
+}
+
+// query is call for a single request with an answer.
+func query[In, Out any](ctx context.Context, c *Cloud, action string,
+	request func(context.Context, In) (Out, error), in In) (Out, error) {
+	limited, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	found, err := request(limited, in)
+	return found, c.explain(ctx, action, err)
+}
+
+// ignoreNotFound drops the error for something that is already gone.
+func ignoreNotFound(err error) error {
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
 }
 
 // explain wraps the error of a request.

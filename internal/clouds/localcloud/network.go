@@ -41,11 +41,8 @@ func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 // checkNoDisks returns an error if the disks of a stack have outlived its machines, as after `docker system prune` of a stopped stack.
 // New machines would delete them, or not know which one has the volume of a service.
 func (c *Cloud) checkNoDisks(ctx context.Context, stack string) error {
-	var disks volume.ListResponse
-	err := c.call(ctx, "list the volumes of stack "+stack, func(ctx context.Context) (err error) {
-		disks, err = c.docker.VolumeList(ctx, volume.ListOptions{Filters: labelled(stackLabel(stack))})
-		return err
-	})
+	options := volume.ListOptions{Filters: labelled(stackLabel(stack))}
+	disks, err := query(ctx, c, "list the volumes of stack "+stack, c.docker.VolumeList, options)
 	if err != nil || !slices.ContainsFunc(disks.Volumes, func(v *volume.Volume) bool {
 		return v.Labels[labelRole] != "" || strings.HasPrefix(v.Name, api.ResourceName(stack, "volumes"))
 	}) {
@@ -90,11 +87,8 @@ func (c *Cloud) EnsureNetwork(ctx context.Context, stack, cidr string) error {
 
 // FindNetwork returns the CIDR of the stack's network, or "" if it has none.
 func (c *Cloud) FindNetwork(ctx context.Context, stack string) (cidr string, err error) {
-	var networks []network.Summary
-	err = c.call(ctx, "look for the network of stack "+stack, func(ctx context.Context) (err error) {
-		networks, err = c.docker.NetworkList(ctx, network.ListOptions{Filters: labelled(stackLabel(stack))})
-		return err
-	})
+	options := network.ListOptions{Filters: labelled(stackLabel(stack))}
+	networks, err := query(ctx, c, "look for the network of stack "+stack, c.docker.NetworkList, options)
 	if err != nil {
 		return "", err
 	}
@@ -187,14 +181,12 @@ func subnets(n network.Summary) []netip.Prefix {
 // stackNetworks returns the networks of all stacks, by stack.
 func (c *Cloud) stackNetworks(ctx context.Context) (map[string]netip.Prefix, error) {
 	all := map[string]netip.Prefix{}
-	err := c.call(ctx, "list the networks of stacks", func(ctx context.Context) error {
-		networks, err := c.docker.NetworkList(ctx, network.ListOptions{Filters: labelled(labelStack)})
-		for _, n := range networks {
-			for _, prefix := range subnets(n) {
-				all[n.Labels[labelStack]] = prefix
-			}
+	options := network.ListOptions{Filters: labelled(labelStack)}
+	networks, err := query(ctx, c, "list the networks of stacks", c.docker.NetworkList, options)
+	for _, n := range networks {
+		for _, prefix := range subnets(n) {
+			all[n.Labels[labelStack]] = prefix
 		}
-		return err
-	})
+	}
 	return all, err
 }

@@ -1,9 +1,7 @@
 package localcloud
 
 import (
-	"archive/tar"
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +17,7 @@ import (
 
 	"devctl/api"
 	"devctl/ignition"
+	"devctl/images"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/version"
 )
@@ -86,7 +85,7 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 		}
 		return nil
 	})
-	sortNodes(nodes)
+	slices.SortStableFunc(nodes, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	return nodes, err
 }
 
@@ -159,7 +158,11 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 		return "", err
 	}
 	err = c.call(ctx, "copy the Ignition config to node "+node.Name, func(ctx context.Context) error {
-		return c.docker.CopyToContainer(ctx, id, "/", secretFile(machineConfig, config), container.CopyToContainerOptions{})
+		packed, err := archive([]images.File{{Name: strings.TrimPrefix(machineConfig, "/"), Mode: 0o600, Data: config}})
+		if err != nil {
+			return err
+		}
+		return c.docker.CopyToContainer(ctx, id, "/", packed, container.CopyToContainerOptions{})
 	})
 	if err != nil {
 		if removeErr := c.removeContainer(context.WithoutCancel(ctx), id); removeErr != nil {
@@ -168,17 +171,6 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 		return "", err
 	}
 	return id, nil
-}
-
-// secretFile packs a file that only root can read.
-func secretFile(path string, data []byte) io.Reader {
-	var packed bytes.Buffer
-	w := tar.NewWriter(&packed)
-	// Writing to a buffer cannot fail, and the header is valid.
-	_ = w.WriteHeader(&tar.Header{Name: strings.TrimPrefix(path, "/"), Mode: 0o600, Size: int64(len(data)), ModTime: time.Unix(0, 0)})
-	_, _ = w.Write(data)
-	_ = w.Close()
-	return &packed
 }
 
 func (c *Cloud) startNode(ctx context.Context, name, id string) error {
@@ -234,10 +226,7 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 		}
 		// An interrupted run has renamed it, and may have left an incomplete container.
 		err = c.docker.ContainerRemove(ctx, name, container.RemoveOptions{})
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
+		return ignoreNotFound(err)
 	})
 	if err != nil {
 		return "", err
@@ -420,10 +409,7 @@ func (c *Cloud) stopNode(ctx context.Context, node api.Identity, id string) erro
 	limited, cancel := context.WithTimeout(ctx, grace+callTimeout)
 	defer cancel()
 	err := c.docker.ContainerStop(limited, id, container.StopOptions{Timeout: new(int(grace.Seconds()))})
-	if errdefs.IsNotFound(err) {
-		return nil
-	}
-	return c.explain(ctx, "stop node "+node.Name, err)
+	return c.explain(ctx, "stop node "+node.Name, ignoreNotFound(err))
 }
 
 // removeContainer removes a container with its anonymous volumes, whatever its state.
@@ -435,10 +421,7 @@ func (c *Cloud) removeContainer(ctx context.Context, id string) error {
 		if errdefs.IsConflict(err) {
 			return c.waitRemoved(ctx, id)
 		}
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
+		return ignoreNotFound(err)
 	})
 }
 
@@ -449,10 +432,7 @@ func (c *Cloud) waitRemoved(ctx context.Context, id string) error {
 	case <-removed:
 		return nil
 	case err := <-failed:
-		if errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
+		return ignoreNotFound(err)
 	}
 }
 

@@ -1,11 +1,10 @@
 package localcloud
 
 import (
-	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 
 	"github.com/docker/docker/api/types/container"
 )
@@ -24,15 +23,7 @@ func (c *Cloud) PackageList(ctx context.Context, stack, ref string) (list []byte
 			return err
 		}
 		defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), created.ID)) }()
-		packed, _, err := c.docker.CopyFromContainer(ctx, created.ID, packageList)
-		if err != nil {
-			return err
-		}
-		defer packed.Close()
-		files := tar.NewReader(packed)
-		if _, err = files.Next(); err == nil {
-			list, err = io.ReadAll(files)
-		}
+		list, err = c.readFile(ctx, created.ID, packageList, math.MaxInt64)
 		return err
 	})
 	return list, err

@@ -14,11 +14,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
+
+	"devctl/internal/base/lists"
 )
 
 const (
@@ -121,16 +122,9 @@ func (c *Cloud) checkInotify(ctx context.Context, args PreflightArgs, info syste
 
 // nodesOfOthers counts the running nodes of other stacks on this machine.
 func (c *Cloud) nodesOfOthers(ctx context.Context, stack string) (others int, err error) {
-	err = c.call(ctx, "list the nodes on this machine", func(ctx context.Context) error {
-		all, err := c.docker.ContainerList(ctx, container.ListOptions{Filters: labelled(labelNode)})
-		for _, found := range all {
-			if found.Labels[labelStack] != stack {
-				others++
-			}
-		}
-		return err
-	})
-	return others, err
+	options := container.ListOptions{Filters: labelled(labelNode)}
+	all, err := query(ctx, c, "list the nodes on this machine", c.docker.ContainerList, options)
+	return lists.Count(all, func(found container.Summary) bool { return found.Labels[labelStack] != stack }), err
 }
 
 // crowded returns an error if the kernel's limit does not allow that many nodes together with those of other stacks.
@@ -153,7 +147,6 @@ func crowded(nodes, others int, cgroups, limit string) error {
 
 // checkEngine checks that Docker responds and is new enough.
 func (c *Cloud) checkEngine(ctx context.Context) error {
-	var ping types.Ping
 	limited, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	ping, err := c.docker.Ping(limited)
@@ -183,11 +176,7 @@ type claim struct {
 
 // networkClaims lists the address ranges of Docker's networks: the stack's own and all others.
 func (c *Cloud) networkClaims(ctx context.Context, stack string) (own, others []claim, err error) {
-	var networks []network.Summary
-	err = c.call(ctx, "list Docker's networks", func(ctx context.Context) (err error) {
-		networks, err = c.docker.NetworkList(ctx, network.ListOptions{})
-		return err
-	})
+	networks, err := query(ctx, c, "list Docker's networks", c.docker.NetworkList, network.ListOptions{})
 	for _, n := range networks {
 		by := fmt.Sprintf("Docker's network %q", n.Name)
 		if other := n.Labels[labelStack]; other != "" {

@@ -48,11 +48,7 @@ type proxySpec struct {
 
 // containers lists running and stopped containers, the newest first.
 func (c *Cloud) containers(ctx context.Context, selector filters.Args) (found []container.Summary, err error) {
-	err = c.call(ctx, "list containers", func(ctx context.Context) error {
-		found, err = c.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: selector})
-		return err
-	})
-	return found, err
+	return query(ctx, c, "list containers", c.docker.ContainerList, container.ListOptions{All: true, Filters: selector})
 }
 
 // findProxies returns the proxies of a role by stack. After an interrupted replacement, the newer one counts.
@@ -170,13 +166,10 @@ func (c *Cloud) proxyImage(ctx context.Context, load func() (*images.Set, error)
 
 // newestImage returns the latest version of one of devctl's images, or "".
 func (c *Cloud) newestImage(ctx context.Context, name string) (ref string, err error) {
-	err = c.call(ctx, "look for image "+name, func(ctx context.Context) error {
-		named := filters.NewArgs(filters.Arg("reference", "localhost/devctl/"+name))
-		found, err := c.docker.ImageList(ctx, image.ListOptions{Filters: named})
-		if len(found) > 0 && len(found[0].RepoTags) > 0 {
-			ref = found[0].RepoTags[0]
-		}
-		return err
-	})
+	named := filters.NewArgs(filters.Arg("reference", "localhost/devctl/"+name))
+	found, err := query(ctx, c, "look for image "+name, c.docker.ImageList, image.ListOptions{Filters: named})
+	if len(found) > 0 && len(found[0].RepoTags) > 0 {
+		ref = found[0].RepoTags[0]
+	}
 	return ref, err
 }

@@ -3,7 +3,6 @@ package localcloud
 import (
 	"context"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
 	"devctl/api"
@@ -21,14 +20,7 @@ func (g Group) firstMain(node api.Identity) bool {
 }
 
 func (c *Cloud) hasEtcdVolume(ctx context.Context, stack string) (has bool, err error) {
-	err = c.call(ctx, "look for volume "+etcdVolume(stack), func(ctx context.Context) error {
-		_, err := c.docker.VolumeInspect(ctx, etcdVolume(stack))
-		if has = err == nil; errdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
-	})
-	return has, err
+	return c.hasVolume(ctx, "look for volume "+etcdVolume(stack), etcdVolume(stack))
 }
 
 // etcdMounts returns the volume with etcd's data, if the node has one.
@@ -69,10 +61,5 @@ func (c *Cloud) outgrow(ctx context.Context, g Group, s step) error {
 }
 
 func (c *Cloud) removeEtcdVolume(ctx context.Context, stack string) error {
-	return c.call(ctx, "remove volume "+etcdVolume(stack), func(ctx context.Context) error {
-		if err := c.docker.VolumeRemove(ctx, etcdVolume(stack), false); !errdefs.IsNotFound(err) {
-			return err
-		}
-		return nil
-	})
+	return c.removeVolume(ctx, "remove volume "+etcdVolume(stack), etcdVolume(stack))
 }

@@ -11,12 +11,7 @@ type Slots struct{ Stack string }
 
 // Machine returns the ID of a node's container, or "" if it has none.
 func (s Slots) Machine(ctx context.Context, node api.Identity) (id, state string, err error) {
-	c, err := Connect()
-	if err != nil {
-		return "", "", err
-	}
-	defer c.Close()
-	nodes, err := c.Nodes(ctx, s.Stack, node.Role)
+	nodes, err := fromCloud(func(c *Cloud) ([]Node, error) { return c.Nodes(ctx, s.Stack, node.Role) })
 	for _, n := range nodes {
 		if n.Name == node.Name {
 			return n.ID, map[bool]string{true: "running", false: "stopped"}[n.Running], nil

@@ -52,12 +52,7 @@ func LatestKeys(ctx context.Context, stack string) (keys *snapshot.Latest, err e
 // MainNodes returns the names of the existing main nodes and how many of them run. A machine that has never been ready does
 // not count: it may have no data, and wait for a quorum.
 func MainNodes(ctx context.Context, stack string) (names []string, running int, err error) {
-	c, err := Connect()
-	if err != nil {
-		return nil, 0, err
-	}
-	defer c.Close()
-	nodes, err := c.Nodes(ctx, stack, api.RoleMain)
+	nodes, err := fromCloud(func(c *Cloud) ([]Node, error) { return c.Nodes(ctx, stack, api.RoleMain) })
 	for _, n := range nodes {
 		names = append(names, n.Name)
 		if n.Running && n.Ready {

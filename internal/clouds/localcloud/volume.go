@@ -27,6 +27,18 @@ func stackVolume(stack, name, target string, readOnly bool) mount.Mount {
 	}
 }
 
+func (c *Cloud) hasVolume(ctx context.Context, action, name string) (bool, error) {
+	_, err := query(ctx, c, action, c.docker.VolumeInspect, name)
+	return err == nil, ignoreNotFound(err)
+}
+
+// removeVolume also succeeds if the volume does not exist.
+func (c *Cloud) removeVolume(ctx context.Context, action, name string) error {
+	return c.call(ctx, action, func(ctx context.Context) error {
+		return ignoreNotFound(c.docker.VolumeRemove(ctx, name, false))
+	})
+}
+
 // readVolume reads a file, or all files in a folder, from a volume. It uses a container that never starts.
 func readVolume(ctx context.Context, stack string, m mount.Mount, what string, each func(name string, r io.Reader) error) (err error) {
 	c, err := Connect()
@@ -81,6 +93,20 @@ func (c *Cloud) readMounted(ctx context.Context, id string, m mount.Mount, what 
 			}
 		}
 	})
+}
+
+// readFile reads at most limit bytes of a file in a container.
+func (c *Cloud) readFile(ctx context.Context, id, file string, limit int64) ([]byte, error) {
+	packed, _, err := c.docker.CopyFromContainer(ctx, id, file)
+	if err != nil {
+		return nil, err
+	}
+	defer packed.Close()
+	files := tar.NewReader(packed)
+	if _, err := files.Next(); err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(files, limit))
 }
 
 // createReader creates a container with the volume. Docker requires an image, but any image will do.

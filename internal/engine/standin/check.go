@@ -46,7 +46,7 @@ func (f *findings) object(path string, fields map[string]*field, values property
 		}
 		// All inputs of the choice have this rule. Only the first one reports the problem.
 		if choice := rule.ExactlyOne; len(choice) > 0 && choice[0] == name {
-			if n := count(choice, given); n != 1 {
+			if n := lists.Count(choice, given); n != 1 {
 				f.fail(at, "%d of %s are given; give exactly one", n, list(choice))
 			}
 		}
@@ -179,7 +179,3 @@ func kindOf(v property.Value) string {
 }
 
 func list(names []string) string { return strings.Join(names, ", ") }
-
-func count(names []string, has func(string) bool) int {
-	return lists.Count(names, has)
-}

@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,9 +53,7 @@ type Presence struct {
 // Run sends heartbeats until ctx ends, then writes what has changed a last time, and returns the cause. It logs failures and retries forever, unless Denied ends
 // it.
 func (p *Presence) Run(ctx context.Context) error {
-	if p.TTL == 0 {
-		p.TTL = TTL
-	}
+	p.TTL = cmp.Or(p.TTL, TTL)
 	interval := p.TTL * 3 / 10
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 500 * time.Millisecond}
 	timer := time.NewTimer(0)

@@ -10,6 +10,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"devctl/internal/base/backoff"
 )
 
 const (
@@ -35,30 +37,25 @@ func Promote(ctx context.Context, c Config) error {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}
-	timer := time.NewTimer(0)
-	defer timer.Stop()
+	var pause time.Duration
 	var last string // the last error, so that each is logged once
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-timer.C:
-		}
+	for backoff.Sleep(ctx, pause) == nil {
 		promoted, err := c.promote(ctx, self, others)
 		if err != nil {
 			if err.Error() != last && ctx.Err() == nil {
 				c.Log.Info("etcd member is not a voter yet", "reason", err)
 			}
 			last = err.Error()
-			timer.Reset(learnerInterval)
+			pause = learnerInterval
 			continue
 		}
 		last = ""
 		if promoted {
 			c.Log.Info("etcd member is a voter now")
 		}
-		timer.Reset(voterInterval)
+		pause = voterInterval
 	}
+	return context.Cause(ctx)
 }
 
 // promote returns nil if the member is a voter, and whether it has just become one. It keeps no connection, because the

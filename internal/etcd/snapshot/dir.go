@@ -91,10 +91,7 @@ func (d Dir) info(name string) string { return filepath.Join(string(d), InfoDir,
 
 // List describes all snapshots, newest first. A folder that does not exist has none.
 func (d Dir) List() ([]Info, error) {
-	return list(os.DirFS(filepath.Join(string(d), InfoDir)))
-}
-
-func list(infos fs.FS) ([]Info, error) {
+	infos := os.DirFS(filepath.Join(string(d), InfoDir))
 	entries, err := fs.ReadDir(infos, ".")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list snapshots: %w", err)

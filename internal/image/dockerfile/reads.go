@@ -3,6 +3,7 @@ package dockerfile
 import (
 	"cmp"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/moby/buildkit/frontend/dockerfile/parser"
@@ -32,10 +33,8 @@ func reads(node *parser.Node) (patterns []string) {
 
 // copied is reads for COPY and ADD.
 func copied(node *parser.Node) (patterns []string) {
-	for _, flag := range node.Flags {
-		if strings.HasPrefix(flag, "--from=") {
-			return nil
-		}
+	if slices.ContainsFunc(node.Flags, func(flag string) bool { return strings.HasPrefix(flag, "--from=") }) {
+		return nil
 	}
 	sources := words(node)
 	for _, source := range sources[:max(0, len(sources)-1)] {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -113,10 +114,8 @@ type action func(context.Context, Instances) (int, string)
 // route returns what a request asks for, or nil if there is no such path. A slash at the end does not matter.
 func route(r *http.Request) action {
 	words := strings.Split(strings.TrimSuffix(r.URL.Path, "/"), "/")
-	for _, word := range words[1:] {
-		if word == "" {
-			return nil
-		}
+	if slices.Contains(words[1:], "") {
+		return nil
 	}
 	is := func(method string, count int, verb string) bool {
 		return r.Method == method && len(words) == count && words[1] == "v1" && words[2] == verb

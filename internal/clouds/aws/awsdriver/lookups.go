@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dns "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/aws"
 )
 
@@ -32,12 +33,8 @@ func (a Account) ProfileTag(ctx context.Context, profile, key string) (string, e
 }
 
 func valueOf(tags []iamtypes.Tag, key string) string {
-	for _, tag := range tags {
-		if sdk.ToString(tag.Key) == key {
-			return sdk.ToString(tag.Value)
-		}
-	}
-	return ""
+	tag, _ := lists.Find(tags, func(tag iamtypes.Tag) bool { return sdk.ToString(tag.Key) == key })
+	return sdk.ToString(tag.Value)
 }
 
 // addresses returns the addresses in a name's A record. There are none if the record or the zone is missing or cannot be read.

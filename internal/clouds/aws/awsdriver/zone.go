@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dns "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/aws"
 	"devctl/internal/clouds/driver"
 	"devctl/stacks"
@@ -46,9 +47,6 @@ func valuesOf(set dns.ResourceRecordSet) string {
 	if set.AliasTarget != nil {
 		return "alias of " + sdk.ToString(set.AliasTarget.DNSName)
 	}
-	var values []string
-	for _, r := range set.ResourceRecords {
-		values = append(values, sdk.ToString(r.Value))
-	}
+	values := lists.Map(set.ResourceRecords, func(r dns.ResourceRecord) string { return sdk.ToString(r.Value) })
 	return strings.Join(values, ", ")
 }

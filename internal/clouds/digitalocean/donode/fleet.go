@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	sdk "github.com/aws/aws-sdk-go-v2/aws"
-
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/internal/clouds/aws"
@@ -34,12 +32,9 @@ func fleetAt(url string, spaces func(region string) string) fleet.Open {
 		if err := json.Unmarshal([]byte(secret), &access); err != nil {
 			return nil, fmt.Errorf("read the secret %s: %w", facts.FleetSecret, err)
 		}
-		f := dropletFleet{registry: "s3://" + access.Bucket + "/" + access.Registry, spaces: aws.Client{
-			Region: access.Region, Endpoint: func(string) string { return spaces(access.Region) },
-			Credentials: sdk.CredentialsProviderFunc(func(context.Context) (sdk.Credentials, error) {
-				return sdk.Credentials{AccessKeyID: access.AccessKey, SecretAccessKey: access.SecretKey}, nil
-			}),
-		}}
+		client := digitalocean.Spaces(access.Region, access.AccessKey, access.SecretKey)
+		client.Endpoint = func(string) string { return spaces(access.Region) }
+		f := dropletFleet{registry: "s3://" + access.Bucket + "/" + access.Registry, spaces: client}
 		text, err := f.read(ctx, facts.FleetObject)
 		if err != nil {
 			return nil, err
