@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"devctl/api"
@@ -38,10 +37,9 @@ plain backup "$@" --type=full --start-fast --no-archive-check --compress-type=zs
 func (b *bench) postgresBackups() (section, error) {
 	s := section{
 		title: "Backup and restore of PostgreSQL",
-		text: "`devctl backup save` and `devctl backup restore` for a server with one copy, against pgBackRest with a repository on\n" +
+		text: "`devctl backup save` and `devctl backup restore` for a server without replicas, against pgBackRest with a repository on\n" +
 			"the same disk. devctl also encrypts the data, moves it through a controller, and after a restore starts the server.\n" +
-			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.\n" +
-			"Linux starts a child's count at the size of its parent, so the figure for devctl is only an upper bound.",
+			"Memory is the highest resident size: of devctl in this command, and of any controller so far. Each row is one run.",
 		head: []string{"", "data", "devctl", "pgBackRest", "ratio", "bound", "", "memory of devctl", "of a controller"},
 	}
 	err := b.withPostgres(func(database) error {
@@ -122,9 +120,29 @@ func (b *bench) measureDevctl(args []string) (took time.Duration, memory float64
 	}
 	cmd := exec.CommandContext(b.ctx, binary, append([]string{"--stack", stackName}, args...)...)
 	cmd.Dir, cmd.Env = b.dir, append(os.Environ(), "DEVCTL_HOME="+b.home())
+	var out strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &out
 	begun := time.Now()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return 0, 0, fmt.Errorf("devctl %v: %w\n%s", args, err, out)
+	if err := cmd.Start(); err != nil {
+		return 0, 0, err
 	}
-	return time.Since(begun), float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) * 1.024 / 1000, nil
+	memory = peakMemory(cmd.Process.Pid)
+	if err := cmd.Wait(); err != nil {
+		return 0, 0, fmt.Errorf("devctl %v: %w\n%s", args, err, &out)
+	}
+	return time.Since(begun), memory, nil
+}
+
+// peakMemory follows a child until it ends, and returns its highest resident size in MB. The figure that wait returns
+// would start at the size of this process.
+func peakMemory(pid int) (peak float64) {
+	const field = "VmHWM:"
+	for range time.Tick(20 * time.Millisecond) {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		if err != nil || !strings.Contains(string(status), field) {
+			break
+		}
+		peak = megabytes(string(status), field)
+	}
+	return peak
 }
