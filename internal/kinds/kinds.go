@@ -2,7 +2,7 @@
 package kinds
 
 import (
-	"devctl/internal/kinds/backups"
+	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresbackups"
 	"devctl/internal/kinds/postgres/postgreshost"
@@ -52,11 +52,39 @@ var All = []kind.Kind{
 	chaos.Kind,
 }
 
-// BackupSources fill each backup, in the order of its files. Stored backups depend on that order.
-var BackupSources = backups.Sources{
-	redisbackups.Source,
-	redisservers.Source,
-	backups.Archives,
-	postgresbackups.Source,
-	volumebackups.Source,
+// Only one kind answers each of the questions below, so kind.Kind has no hook for them.
+
+// RollBack returns the services of an earlier deployment, with what must stay as it is now.
+func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(earlier, now) }
+
+// Lacks returns what a service waits for before it serves all its data, or "".
+func Lacks(st api.Status) string { return rediscluster.Lacks(st) }
+
+// Reserves returns the bytes of memory that an assignment takes before services get any.
+func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.Reserves(d, a) }
+
+// Dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
+func Dispensable(unit string) bool { return api.IsInstance(unit) || monitoring.IsUnit(unit) }
+
+// Grown returns how many instances a service has after alarms have added some.
+func Grown(d api.Deployment, s api.Service) int {
+	return alarms.Instances(d, s, d.Scaled.Grown[s.Name])
+}
+
+// Balances reports whether an assignment makes its node a load balancer.
+func Balances(a api.Assignment) bool { return balancer.Runs(a) }
+
+// Adapt returns an assignment without what this node cannot run, and the reason, which becomes the unit's message.
+func Adapt(a api.Assignment) (_ api.Assignment, reason string) { return routes.Adapt(a) }
+
+// ServiceOf returns the service that an assignment is part of. An older devctl did not name it.
+func ServiceOf(a api.Assignment) string {
+	switch {
+	case a.Service != "":
+		return a.Service
+	case a.Shard > 0:
+		return api.ServiceRedis
+	default:
+		return api.ServiceBalancer
+	}
 }

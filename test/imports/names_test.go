@@ -150,19 +150,14 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestGeneralCodeImportsNoProduct checks that it reaches products only through the list of kinds. Containers and
-// environments are not products: they are what users deploy, so the controller calls them directly.
+// TestGeneralCodeImportsNoProduct checks that it reaches products only through the list of kinds.
 func TestGeneralCodeImportsNoProduct(t *testing.T) {
 	t.Parallel()
 	ofProduct := regexp.MustCompile(
 		`^devctl/internal/(redis|postgres|proxy/(haproxy|keepalived|signin)|kinds/(redis|postgres|services|web|watch))\b`)
-	deployed := regexp.MustCompile(`^devctl/internal/kinds/services/(containers|environments)$`)
 	for name, p := range packages(t) {
 		isGeneral := slices.ContainsFunc(general, func(place string) bool { return matches("internal/"+place, name) })
 		for _, imported := range p.Imports {
-			if matches("internal/controller/...", name) && deployed.MatchString(imported) {
-				continue
-			}
 			if isGeneral && !strings.HasSuffix(name, "test") && ofProduct.MatchString(imported) {
 				t.Errorf("%s imports %s: ask internal/kinds instead", name, imported)
 			}

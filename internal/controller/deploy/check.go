@@ -13,7 +13,6 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/services/containers"
 )
 
 func checkDeployment(stack string, req api.DeployRequest) error {
@@ -76,7 +75,7 @@ func checkSize(before *api.Deployment, after api.Deployment) error {
 	if _, had := countNodes(before); nodes > max(api.MaxNodes, had) {
 		return fmt.Errorf("the deployment has %d nodes, must have at most %d", nodes, api.MaxNodes)
 	}
-	return containers.CheckCounts(before, after)
+	return kinds.CheckCounts(before, after)
 }
 
 // checkBase refuses to change a part of the deployment if there is none, or if the request does not name it.

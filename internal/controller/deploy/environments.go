@@ -17,15 +17,14 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/containers"
-	"devctl/internal/kinds/services/environments"
 )
 
 // putEnvironment creates or changes an environment. It leaves the deployment and its history as they are.
 func (h API) putEnvironment(w http.ResponseWriter, r *http.Request, req api.EnvironmentRequest) error {
-	req.Services = environments.Reduce(req.Services)
+	req.Services = kinds.ForEnvironment(req.Services)
 	for range store.Attempts {
 		stored, err := h.tryEnvironment(r.Context(), req, server.RoleOf(r))
 		if err != nil {
@@ -54,7 +53,7 @@ func (h API) tryEnvironment(ctx context.Context, req api.EnvironmentRequest, rol
 			return false, err
 		}
 	}
-	all, e, err := environments.Key.In(s.Values).With(req, s.Now(h.Self.Name, time.Now()))
+	all, e, err := kinds.WithEnvironment(s.Target(), req, s.Now(h.Self.Name, time.Now()))
 	if err == nil {
 		err = checkEnvironment(s, req, all)
 	}
@@ -79,18 +78,18 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 		}
 	}
 	for name := range req.Secrets {
-		if !containers.SecretName.MatchString(name) {
+		if !kinds.IsServiceSecret(name) {
 			return kind.Refuse(http.StatusBadRequest, "", "%.80q is not a secret of a service", name)
 		}
 	}
 	before := s.Target()
-	if err := environments.CheckServers(before, req.Services); err != nil {
+	if err := kinds.CheckEnvironment(before, req.Services); err != nil {
 		return err
 	}
 	after := before
 	after.Services, after.Environments = before.OwnServices(), all
 	after = after.WithEnvironments()
-	if err := containers.CheckCounts(&before, after); err != nil {
+	if err := kinds.CheckCounts(&before, after); err != nil {
 		return kind.Refuse(http.StatusConflict, "`devctl env list` shows the other environments.", "%v", err)
 	}
 	if obstacles := plan.Obstacles(after, s.Assignments); len(obstacles) > 0 {
@@ -104,7 +103,7 @@ func (h API) storeEnvironments(ctx context.Context, s state.State, all []api.Env
 	if err := h.forgetSecrets(ctx, state.Encode(s.Deployment), s); err != nil {
 		return false, err
 	}
-	puts := []clientv3.Op{clientv3.OpPut(environments.Key.String(), state.Encode(all))}
+	puts := []clientv3.Op{clientv3.OpPut(kind.EnvironmentsKey, state.Encode(all))}
 	for name, value := range secrets {
 		// A new value has a new name. So a secret that exists stays as it is: the stack's own services may use it.
 		key := discovery.SecretKey(name)
@@ -123,5 +122,5 @@ func (h API) retryTasks(ctx context.Context, e api.Environment) error {
 
 // sameEnvironments is the condition that the environments are still those of the state.
 func sameEnvironments(s state.State) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(environments.Key.String()), "<", s.Revision+1)
+	return clientv3.Compare(clientv3.ModRevision(kind.EnvironmentsKey), "<", s.Revision+1)
 }

@@ -17,7 +17,6 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/containers"
 )
 
 // errNotDeployed refuses what needs a deployment by an admin.
@@ -48,7 +47,7 @@ func (h API) admit(ctx context.Context, s state.State, req api.ServicesRequest) 
 	s = s.WithEnvironments()
 	problems := kinds.Refusals(*s.Deployment, req.Services)
 	for name := range req.Secrets {
-		if !containers.SecretName.MatchString(name) {
+		if !kinds.IsServiceSecret(name) {
 			problems = append(problems, fmt.Sprintf("%q is not a secret of a service", name))
 		} else if archiveSecret.MatchString(name) {
 			problems = append(problems, fmt.Sprintf("%q is named like the URL of an image: use a name that does not end in \"image\" or \"files\"", name))

@@ -14,8 +14,8 @@ import (
 	"devctl/internal/base/suggest"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/services/containers"
 	"devctl/units"
 )
 
@@ -80,7 +80,7 @@ func ownService(s state.State, node, unit string) (api.Service, error) {
 	if at < 0 {
 		return api.Service{}, kind.Refuse(http.StatusConflict, "", "%.80q on %.80q is not one of your services", unit, node)
 	}
-	return containers.AsAssigned(*s.Deployment.Service(s.Assignments[at].Service), s.Assignments[at]), nil
+	return kinds.AsAssigned(*s.Deployment.Service(s.Assignments[at].Service), s.Assignments[at]), nil
 }
 
 // dialExec returns a connection at which the agent with this address waits for a command.

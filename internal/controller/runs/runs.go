@@ -16,7 +16,6 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/services/containers"
 	"devctl/units"
 )
 
@@ -140,7 +139,7 @@ func addScheduled(r *state.Runs, s state.State, now time.Time) {
 		if service.Trigger == nil || service.Trigger.Schedule == "" {
 			continue
 		}
-		times, err := containers.ParseSchedule(service.Trigger.Schedule)
+		times, err := kinds.Times(*service.Trigger)
 		if err != nil { // devctl has checked it
 			continue
 		}

@@ -15,9 +15,9 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/passwords"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/environments"
 	"devctl/internal/pki"
 )
 
@@ -95,7 +95,7 @@ func (s *State) Apply(ops ...plan.Operation) {
 }
 
 // Environments returns all environments, the oldest first.
-func (s State) Environments() []api.Environment { return environments.Key.In(s.Values) }
+func (s State) Environments() []api.Environment { return kinds.Environments(s.Values) }
 
 // InEnvironment reports whether a service belongs to one.
 func (s State) InEnvironment(service string) bool {

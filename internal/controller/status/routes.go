@@ -16,7 +16,6 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/environments"
 )
 
 // API answers viewers.
@@ -134,7 +133,7 @@ func (h API) getEnvironments(w http.ResponseWriter, r *http.Request) error {
 func environmentStatus(s state.State, e api.Environment) api.EnvironmentStatus {
 	st := api.EnvironmentStatus{Name: e.Name, Expires: e.Expires, URLs: []string{}, Services: []string{}}
 	if e.Removing {
-		st.State, st.Waiting = api.EnvironmentRemoving, environments.Remains(e, s.ForKeepers(time.Time{}))
+		st.State, st.Waiting = api.EnvironmentRemoving, kinds.Remains(e, s.ForKeepers(time.Time{}))
 		return st
 	}
 	ops := s.Operations()

@@ -20,7 +20,6 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/plan"
-	"devctl/internal/kinds/services/containers"
 )
 
 // API changes where volumes are.
@@ -53,7 +52,7 @@ func (h API) putVolume(w http.ResponseWriter, r *http.Request, req api.VolumeReq
 func checkVolume(s state.State, req api.VolumeRequest) error {
 	where := s.Volumes[req.Name]
 	switch {
-	case !containers.VolumeName.MatchString(req.Name):
+	case !kinds.IsVolumeName(req.Name):
 		return kind.Refuse(http.StatusBadRequest, "", "invalid name of a volume %q", req.Name)
 	case s.Deployment == nil:
 		return kind.Refuse(http.StatusConflict, "", "nothing is deployed yet")

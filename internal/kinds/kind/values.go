@@ -14,6 +14,9 @@ type Key[T any] string
 // Backups contains the status of backups, and of the controllers' snapshots of etcd.
 const Backups Key[api.BackupStatus] = api.KeyRoot + "backups"
 
+// EnvironmentsKey contains the environments. Controllers write it together with the secrets of their services.
+const EnvironmentsKey = api.KeyRoot + "environments"
+
 // Decoder is a Key of any type.
 type Decoder interface {
 	fmt.Stringer

@@ -17,8 +17,8 @@ import (
 // Kind is the environments of a stack.
 var Kind = kind.Kind{Units: discards, Keeper: newKeeper, Admission: kind.Admission{Obstacles: obstacles}}
 
-// Key contains the environments. Controllers write it together with the secrets of their services.
-const Key kind.Key[List] = api.KeyRoot + "environments"
+// Key contains the environments.
+const Key kind.Key[List] = kind.EnvironmentsKey
 
 // List contains all environments, the oldest first.
 type List []api.Environment

@@ -6,52 +6,32 @@ import (
 	"slices"
 	"time"
 
+	"github.com/robfig/cron/v3"
+
 	"devctl/api"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/redis/rediscluster"
-	"devctl/internal/kinds/services/routes"
+	"devctl/internal/kinds/services/containers"
+	"devctl/internal/kinds/services/environments"
 	"devctl/internal/kinds/watch/alarms"
-	"devctl/internal/kinds/watch/monitoring"
 	"devctl/internal/kinds/web/balancer"
-	"devctl/internal/kinds/web/login"
 )
 
-// Only one kind answers each of the questions below, so kind.Kind has no hook for them.
+// The controllers ask these questions, so that they need not know which kind answers.
 
-// RollBack returns the services of an earlier deployment, with what must stay as it is now.
-func RollBack(earlier, now []api.Service) []api.Service { return login.KeepAuth(earlier, now) }
+// IsServiceSecret reports whether users may set a secret of this name for their services.
+func IsServiceSecret(name string) bool { return containers.SecretName.MatchString(name) }
 
-// Lacks returns what a service waits for before it serves all its data, or "".
-func Lacks(st api.Status) string { return rediscluster.Lacks(st) }
+// IsVolumeName reports whether a volume may have this name.
+func IsVolumeName(name string) bool { return containers.VolumeName.MatchString(name) }
 
-// Reserves returns the bytes of memory that an assignment takes before services get any.
-func Reserves(d *api.Deployment, a api.Assignment) int64 { return rediscluster.Reserves(d, a) }
+// Times returns when a task with this trigger runs. It fails for one without a valid schedule.
+func Times(t api.Trigger) (cron.Schedule, error) { return containers.ParseSchedule(t.Schedule) }
 
-// Dispensable reports whether a stack is healthy without a unit. A service can break the monitoring with its metrics.
-func Dispensable(unit string) bool { return api.IsInstance(unit) || monitoring.IsUnit(unit) }
+// CheckCounts refuses too many instances or ports. old is nil for a new stack.
+func CheckCounts(old *api.Deployment, d api.Deployment) error { return containers.CheckCounts(old, d) }
 
-// Grown returns how many instances a service has after alarms have added some.
-func Grown(d api.Deployment, s api.Service) int {
-	return alarms.Instances(d, s, d.Scaled.Grown[s.Name])
-}
-
-// Balances reports whether an assignment makes its node a load balancer.
-func Balances(a api.Assignment) bool { return balancer.Runs(a) }
-
-// Adapt returns an assignment without what this node cannot run, and the reason, which becomes the unit's message.
-func Adapt(a api.Assignment) (_ api.Assignment, reason string) { return routes.Adapt(a) }
-
-// ServiceOf returns the service that an assignment is part of. An older devctl did not name it.
-func ServiceOf(a api.Assignment) string {
-	switch {
-	case a.Service != "":
-		return a.Service
-	case a.Shard > 0:
-		return api.ServiceRedis
-	default:
-		return api.ServiceBalancer
-	}
-}
+// AsAssigned returns a service as one of its units runs it.
+func AsAssigned(s api.Service, a api.Assignment) api.Service { return containers.AsAssigned(s, a) }
 
 // Placement returns what the load balancers must know about other nodes. addresses are by node.
 func Placement(sorted []api.Assignment, addresses map[string]string) api.Placement {
@@ -93,3 +73,22 @@ func CheckMove(d api.Deployment, names []string) error {
 	}
 	return nil
 }
+
+// Environments returns the value of kind.EnvironmentsKey.
+func Environments(v kind.Values) []api.Environment { return environments.Key.In(v) }
+
+// ForEnvironment returns the services of a project without what only the stack's own may have.
+func ForEnvironment(project []api.Service) []api.Service { return environments.Reduce(project) }
+
+// WithEnvironment returns the environments of d after a request, and the requested one.
+func WithEnvironment(d api.Deployment, req api.EnvironmentRequest, now time.Time) ([]api.Environment, api.Environment, error) {
+	return environments.List(d.Environments).With(req, now)
+}
+
+// CheckEnvironment refuses services that need something which would outlive their environment.
+func CheckEnvironment(d api.Deployment, s []api.Service) error {
+	return environments.CheckServers(d, s)
+}
+
+// Remains says what the removal of an environment waits for, or returns "".
+func Remains(e api.Environment, s kind.State) string { return environments.Remains(e, s) }
