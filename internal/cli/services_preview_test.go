@@ -4,7 +4,10 @@ import (
 	"os"
 	"testing"
 
+	"devctl/api"
+	"devctl/images"
 	"devctl/internal/cli/clitest"
+	"devctl/stacks"
 	"devctl/test/size"
 )
 
@@ -30,4 +33,18 @@ func TestOfflinePreviewOfServices(t *testing.T) {
 	for _, args := range [][]string{{"preview", "--offline"}, {"preview", "--against", base}} {
 		clitest.WantWords(t, w.Run(args...).Want(t, 0).Out, "What changes in your services", "Not compared: your services", "backups.keep")
 	}
+}
+
+// TestPreviewAgainstFewerImages adds the first database. Local nodes only get its image when they are replaced.
+func TestPreviewAgainstFewerImages(t *testing.T) {
+	t.Parallel()
+	text, home := clitest.ExampleSpecs["local"]+"  devctl:services: [team.yaml]\n", t.TempDir()
+	base, w := paperWorld(t, "local", text, home), paperWorld(t, "local", text, home)
+	base.Write("stacks/team.yaml", "services: {web: {image: web}}")
+	w.Write("stacks/team.yaml", "services: {web: {image: web, x-devctl: {postgres: main}}}")
+	w.Session.Images = func() (*images.Set, error) {
+		spec := stacks.Spec{Composed: []api.Service{{Postgres: "main"}}}
+		return spec.Images(clitest.PaperImages())
+	}
+	clitest.WantWords(t, w.Run("preview", "--against", base.Dir).Want(t, 0).Out, "replaced one by one")
 }

@@ -97,11 +97,9 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 		o.Backend, o.SecretsProvider, o.SaveOnce = "", "", true
 	}
 	s.Home = o.Home
-	baseSet := set
-	if base != nil && (base.Packages.String() != spec.Packages.String() || !reflect.DeepEqual(base.RoleImages(), spec.RoleImages())) {
-		if baseSet, err = base.Images(set); err != nil {
-			return nil, err
-		}
+	baseSet, err := in.baseImages()
+	if err != nil {
+		return nil, err
 	}
 	if o.Providers, err = s.serve(ctx, serving, o, baseSet, base != nil); err != nil {
 		return nil, err
@@ -137,6 +135,18 @@ func Open(ctx context.Context, in Options) (_ *Stack, err error) {
 	}
 	s.Stack, err = engine.Open(ctx, program(spec, set))
 	return s, err
+}
+
+// baseImages returns the images of the spec to compare with. Its services may need others, such as PostgreSQL.
+func (in Options) baseImages() (*images.Set, error) {
+	if in.Base == nil {
+		return in.Images, nil
+	}
+	base, spec := in.Services.ForImages(in.Base), in.Services.ForImages(in.Spec)
+	if base.Packages.String() == spec.Packages.String() && reflect.DeepEqual(base.RoleImages(), spec.RoleImages()) {
+		return in.Images, nil
+	}
+	return base.Images(in.Images)
 }
 
 // Compare runs the preview. The engine of the previewer is this stack.
