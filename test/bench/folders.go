@@ -17,7 +17,7 @@ const (
 	maxArrival  = 2.0 // seconds
 )
 
-// folders measures how long a file takes to reach the copies of a replicated folder.
+// folders measures how long a file takes to reach the replicas of a replicated folder.
 func (b *bench) folders() (section, error) {
 	s := section{
 		title: "Replicated folders",
@@ -34,7 +34,7 @@ func (b *bench) folders() (section, error) {
 	}
 	arrivals := make([]time.Duration, folderFiles)
 	for _, node := range []string{"worker-2", "worker-3"} {
-		// A copy keeps the time of the write. Its last change of status is when it got its name.
+		// A replica keeps the time of the write. Its last change of status is when it got its name.
 		out, err := b.onNode(node, enter+fmt.Sprintf(`for i in $(seq %d); do timeout 60 sh -c "until [ -e $i ]; do sleep 0.1; done"; stat -c '%%.6Y %%.6Z' $i; done`, folderFiles))
 		if err != nil {
 			return s, err
@@ -50,7 +50,7 @@ func (b *bench) folders() (section, error) {
 	}
 	usual, slowest := median(arrivals), slices.Max(arrivals)
 	s.rows = [][]string{
-		append([]string{"a small file reaches all copies, median", seconds(usual)}, atMost(usual.Seconds(), maxArrival)...),
+		append([]string{"a small file reaches all replicas, median", seconds(usual)}, atMost(usual.Seconds(), maxArrival)...),
 		append([]string{"the slowest file", seconds(slowest)}, atMost(slowest.Seconds(), maxArrival)...),
 	}
 	return s, errors.Join(b.destroy(), b.spec())

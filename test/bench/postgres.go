@@ -63,7 +63,7 @@ func (b *bench) withPostgres(measure func(db database) error, flags ...string) (
 func (b *bench) postgresFailover() (section, error) {
 	s := section{
 		title: "Failover of PostgreSQL",
-		text: fmt.Sprintf("The longest time without a commit, for a client that commits every %s through the server's address. The server has three copies\n"+
+		text: fmt.Sprintf("The longest time without a commit, for a client that commits every %s through the server's address. The server has three members\n"+
 			"and synchronous commits. A lost machine comes back after the failover. The table shows the median and the worst of %d runs.", askPause, healRuns),
 		head: []string{"fault", "commits resume: median", "worst", "bound", ""},
 	}
@@ -84,7 +84,7 @@ func (b *bench) postgresFailover() (section, error) {
 		} {
 			var pauses []time.Duration
 			for range healRuns {
-				err := b.until("all copies are in sync", func() bool {
+				err := b.until("all members are in sync", func() bool {
 					db, _ = b.postgres("show") // the controller that was asked may be busy
 					return db.State == "running" && client.servedSince(time.Now().Add(-time.Second))
 				})
@@ -147,12 +147,12 @@ listen postgres
     default-server check-ssl verify none
 `
 
-// postgresThroughput compares the server's address with a minimal HAProxy in front of the same copies.
+// postgresThroughput compares the server's address with a minimal HAProxy in front of the same members.
 func (b *bench) postgresThroughput() (section, error) {
 	s := section{
 		title: "Throughput of PostgreSQL",
 		text: fmt.Sprintf("Transactions per second of `pgbench` with TLS, through the server's address and through a minimal hand-written HAProxy on the same node.\n"+
-			"Both lead to the same three copies. A turn takes %d seconds. The ratio is that of all turns, with its standard error.", pgbenchTime),
+			"Both lead to the same three members. A turn takes %d seconds. The ratio is that of all turns, with its standard error.", pgbenchTime),
 		head: []string{"transactions", "clients at once", "turns", "ours", "minimal HAProxy", "ratio", "bound", ""},
 	}
 	err := b.withPostgres(func(db database) error {

@@ -23,7 +23,7 @@ const fillRows = `CREATE TABLE IF NOT EXISTS noise (a text);
 INSERT INTO noise SELECT (SELECT string_agg(md5(n || '.' || i), '') FROM generate_series(1, 30) i)
 FROM generate_series(1, %d * 977) n; CHECKPOINT`
 
-// The scripts of plain pgBackRest run in the copy's container, with their own repository. $0 is the server's data.
+// The scripts of plain pgBackRest run in the primary's container, with their own repository. $0 is the server's data.
 const (
 	plainCommand = `plain() { pgbackrest --no-config --stanza=plain --repo1-path=/data/plain/repo --log-level-file=off "$@"; }
 set -e; `
