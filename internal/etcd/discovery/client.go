@@ -29,6 +29,9 @@ const callTimeout = 2 * time.Second
 // buffer is the size, in bytes, of the buffers of a connection.
 const buffer = 4096
 
+// window is how many bytes a member may send before the client confirms them.
+const window = 1 << 20
+
 // Endpoints returns the URLs of etcd on the main nodes.
 func Endpoints(mains []api.Peer) []string {
 	out := make([]string, len(mains))
@@ -62,6 +65,8 @@ func Dial(endpoints []string, tls *tls.Config) (*clientv3.Client, error) {
 		DialOptions: []grpc.DialOption{
 			// gRPC's own buffers are 32 KiB each, for each of the members. Our messages are small.
 			grpc.WithReadBufferSize(buffer), grpc.WithWriteBufferSize(buffer),
+			// Without fixed windows, gRPC measures the connection with a ping after each answer.
+			grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 			grpc.WithChainUnaryInterceptor(askAgain),
 			// By default, gRPC waits 1 s after the first failure and up to two minutes later. On a machine that boots, etcd
 			// starts just after its first client.

@@ -152,10 +152,12 @@ func (p *Presence) renew(ctx context.Context) error {
 	if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(p.lease)}); err != nil {
 		return fmt.Errorf("renew lease: %w", err)
 	}
+	_ = stream.CloseSend() // Recv reports failures
 	resp, err := stream.Recv()
 	if err != nil {
 		return fmt.Errorf("renew lease: %w", rpctypes.Error(err))
 	}
+	_, _ = stream.Recv() // the end of the stream; etcd logs a warning for each one that is cancelled
 	if resp.TTL <= 0 {
 		return fmt.Errorf("renew lease: %w", rpctypes.ErrLeaseNotFound)
 	}
