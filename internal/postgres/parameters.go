@@ -50,7 +50,7 @@ var bounds = map[string]struct{ min, max float64 }{
 
 var (
 	parameterName  = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}(\.[a-z_][a-z0-9_]{0,62}){0,2}$`)
-	parameterValue = regexp.MustCompile(`^[ -~]{0,500}$`)
+	parameterValue = regexp.MustCompile(`^[ -~]*$`)
 	// PostgreSQL would read a number with a leading zero as octal.
 	quantity = regexp.MustCompile(`^(-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?) ?([a-zA-Z]*)$`)
 	scales   = []map[string]float64{
@@ -83,7 +83,7 @@ func (all catalog) check(name, value string) error {
 	switch {
 	case !parameterName.MatchString(name), !known && !custom:
 		return errors.New("PostgreSQL has no such setting" + suggest.Hint(name, slices.Sorted(maps.Keys(all))))
-	case !parameterValue.MatchString(value):
+	case len(value) > 500, !parameterValue.MatchString(value):
 		return errors.New("must have up to 500 printable ASCII characters")
 	case name == "jit":
 		return errors.New("the image has no compiler for queries")
