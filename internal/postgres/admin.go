@@ -28,6 +28,20 @@ func (a Admin) LacksWAL(ctx context.Context, primary string, position int64) (bo
 	return len(rows) > 0, err
 }
 
+// advanceWAL writes a record that changes nothing, if the next one would start behind the header of a new page.
+const advanceWAL = "SELECT pg_log_standby_snapshot() WHERE pg_current_wal_insert_lsn() > pg_current_wal_lsn()"
+
+// AdvanceWAL lets a former primary finish its start. After pg_rewind, it replays up to the position of the primary's
+// next record. If that is in a new segment, it waits for this record, and an idle primary never writes one.
+func (a Admin) AdvanceWAL(ctx context.Context, primary string) error {
+	s, err := a.Connect(ctx, primary)
+	if err != nil {
+		return err
+	}
+	defer s.Close(ctx)
+	return s.exec(ctx, advanceWAL)
+}
+
 // Recopy lets the replica on the node with this address delete its data, and copy the primary's. Patroni refuses this on the primary,
 // and while there is none.
 func (a Admin) Recopy(ctx context.Context, client http.RoundTripper, transport api.Transport, replica string) error {

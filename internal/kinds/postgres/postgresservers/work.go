@@ -95,7 +95,7 @@ func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
 	node, _ := now.Node(primary.Node)
 	admin := s.admin()
 	for _, c := range s.Copies {
-		if err := r.recopy(ctx, now, admin, cluster, c, node.Address); err != nil {
+		if err := r.catchUp(ctx, now, admin, cluster, c, node.Address); err != nil {
 			return fmt.Errorf("repair the copy on %s: %w", c.Node, err)
 		}
 	}
@@ -115,8 +115,8 @@ func replicaCanCome(now kind.State, s Server) bool {
 	return lists.Count(s.Copies, func(c api.PostgresCopy) bool { return now.Live(c.Node) }) > 1
 }
 
-// recopy gives a replica new data if it cannot catch up. primary is the address of the primary's node.
-func (r repairs) recopy(ctx context.Context, now kind.State, admin postgres.Admin, cluster postgres.Cluster, c api.PostgresCopy, primary string) (err error) {
+// catchUp helps a replica that is stalled, if need be with new data. primary is the address of the primary's node.
+func (r repairs) catchUp(ctx context.Context, now kind.State, admin postgres.Admin, cluster postgres.Cluster, c api.PostgresCopy, primary string) (err error) {
 	volume := admin.Server.Volume(c.Number)
 	position, stalled := cluster.Stalled(c.Number)
 	node, live := now.Node(c.Node)
@@ -126,7 +126,11 @@ func (r repairs) recopy(ctx context.Context, now kind.State, admin postgres.Admi
 	}
 	r.stalled[volume] = r.stalled[volume].next(position, time.Now())
 	hopeless := time.Since(r.stalled[volume].since) > startPatience
-	if position > 0 && !hopeless {
+	switch {
+	case hopeless:
+	case position == 0:
+		err = admin.AdvanceWAL(ctx, primary)
+	default:
 		hopeless, err = admin.LacksWAL(ctx, primary, position)
 	}
 	if err != nil || !hopeless {

@@ -1,0 +1,78 @@
+package postgres_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"devctl/images"
+	"devctl/internal/clouds/localcloud"
+	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/postgres"
+	"devctl/test/poll"
+	"devctl/test/program"
+	"devctl/test/size"
+)
+
+// rewind lets a replica take over, and rewinds the old primary just after the new one has ended a segment. The
+// background writer is stopped, because it logs a record after pg_switch_wal, though none after archive_timeout.
+const rewind = `cd /data
+initdb --no-sync --data-checksums --set wal_keep_size=200MB --set autovacuum=off old
+pg_ctl start -D old -l old.log -o '-p 5001'
+pg_basebackup -p 5001 -D new --write-recovery-conf --checkpoint=fast --no-sync
+pg_ctl start -D new -l new.log
+pg_ctl promote -D new
+psql -p 5001 -c 'CREATE TABLE lost ()'
+pg_ctl stop -D old
+kill -STOP $(psql -Atc "SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'")
+psql -c CHECKPOINT -c 'SELECT pg_switch_wal()'
+pg_rewind --no-sync -D old --source-server dbname=postgres --write-recovery-conf
+pg_ctl start --no-wait -D old -l old.log -o '-p 5001'`
+
+func TestRewoundPrimaryStarts(t *testing.T) {
+	size.Long(t, "it builds the image")
+	t.Parallel()
+	container := startContainer(t)
+	program.Must(t, "docker", "exec", container, "sh", "-ec", rewind)
+	query := func(port, sql string) (string, error) {
+		return program.Output("docker", "exec", container, "psql", "-p", port, "-Atc", sql)
+	}
+	await := func(what, port, sql string) {
+		poll.Until(t, what, func() error {
+			got, err := query(port, sql)
+			if err == nil && strings.TrimSpace(got) != "t" {
+				err = fmt.Errorf("got %q", got)
+			}
+			return err
+		})
+	}
+	await("the old primary has all WAL", "5432", "SELECT replay_lsn = pg_current_wal_lsn() FROM pg_stat_replication")
+	if _, err := query("5001", "SELECT 1"); err == nil {
+		t.Fatal("the old primary has started by itself")
+	}
+	if _, err := query("5432", postgres.AdvanceWAL); err != nil {
+		t.Fatal(err)
+	}
+	await("it is a replica", "5001", "SELECT pg_is_in_recovery()")
+}
+
+// startContainer returns a container of PostgreSQL's image, in which no server runs yet.
+func startContainer(t *testing.T) string {
+	extra := images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(nil), Suite: images.Trixie}
+	image, err := images.Standalone(extra, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cloud, err := localcloud.Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cloud.Close()
+	if err := cloud.BuildImages(t.Context(), *image.Base, []images.Image{image}, func(string) {}); err != nil {
+		t.Fatal(err)
+	}
+	id := program.Must(t, "docker", "run", "--detach", "--init", "--network=none", "--entrypoint=sleep", image.Ref, "infinity")
+	id = strings.TrimSpace(id)
+	t.Cleanup(func() { program.Must(t, "docker", "rm", "--force", id) })
+	return id
+}
