@@ -114,8 +114,12 @@ func instanceOf(e api.Environment, current []api.Assignment) (api.Assignment, bo
 // serverOf returns a Redis server of an environment, or "". The servers' keeper deletes it with its volumes, before the
 // other volumes go.
 func serverOf(e api.Environment, d api.Deployment) string {
-	server, _ := lists.Find(d.Servers, func(s api.RedisServer) bool { return s.Environment == e.Name })
-	return server.Name
+	for _, s := range d.Servers {
+		if s.Environment == e.Name {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // volumesOf returns the volumes of an environment, also those that only its earlier versions had.
