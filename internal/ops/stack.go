@@ -5,6 +5,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -52,11 +53,17 @@ func Ask[T any](ctx context.Context, question func(context.Context) (T, error)) 
 	return question(asked)
 }
 
-// Visible returns the assignments that the user's role may see.
+// Visible returns the assignments that the user's role may see, for commands on containers and volumes.
 func (s Stack) Visible(ctx context.Context) (api.Assigned, error) {
 	now, err := s.API.Assignments(ctx)
 	if Refused(err, http.StatusForbidden) {
-		return s.API.Services(ctx)
+		now, err = s.API.Services(ctx)
+	}
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
+		// A previewer may read them, but the command's next request needs more.
+		if start, found := strings.CutSuffix(refusal.Message, string(api.Previewer)); found {
+			return now, &api.Error{Status: refusal.Status, Message: start + string(api.Operator), Hint: refusal.Hint}
+		}
 	}
 	return now, err
 }
