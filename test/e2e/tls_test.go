@@ -120,6 +120,7 @@ func TestPlainStackGetsTLS(t *testing.T) {
 		return err
 	})
 	s.must(t, "up", "--yes")
+	s.healthy(t, s.nodes) // up does not wait for TLS while a replica catches up
 	s.onlyTLS(t)
 	visitor.end()
 	if n := refused.Load(); n > 0 {

@@ -49,3 +49,15 @@ func TestNext(t *testing.T) {
 		}
 	}
 }
+
+func TestUpWaitsUnlessAServerLacksSomething(t *testing.T) {
+	t.Parallel()
+	for replica, waits := range map[string]bool{api.CopyReplica: true, api.CopySyncing: false, api.CopyDown: false} {
+		server := api.PostgresServer{Copies: []api.PostgresCopy{{State: api.CopyPrimary}, {State: replica}}}
+		server.Replicas = 1
+		st := status(kind.View{Deployment: api.Deployment{Transport: api.TransportServers, Postgres: []api.PostgresServer{server}}})
+		if len(st.Problems)+len(st.Warnings) != 1 || (len(st.Problems) == 1) != waits {
+			t.Errorf("beside a member that is %s: got %+v, want a problem: %v, or else a warning", replica, st, waits)
+		}
+	}
+}
