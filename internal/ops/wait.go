@@ -94,20 +94,28 @@ func (s Stack) Pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// WaitResumed waits until a stack whose machines have just started is healthy. At first, etcd still has the heartbeats
-// from before the stop, so each node must send another one.
+// Heartbeats has the first heartbeat that was seen of each node. When etcd starts, it still has the records from before
+// its stop, also of machines that are gone. Their age does not tell, because the clocks may differ.
+type Heartbeats map[string]time.Time
+
+// Renewed reports whether each node of the status has sent another heartbeat since it was first seen.
+func (first Heartbeats) Renewed(st api.Status) bool {
+	for _, n := range st.Nodes {
+		if _, seen := first[n.Name]; !seen {
+			first[n.Name] = n.LastHeartbeat
+		}
+	}
+	return !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.LastHeartbeat.Equal(first[n.Name]) })
+}
+
+// WaitResumed waits until a stack whose machines have just started is healthy.
 func (s Stack) WaitResumed(ctx context.Context, timeout time.Duration) (api.Status, error) {
-	first := map[string]time.Time{}
+	beats := Heartbeats{}
+	starts := func(n api.NodeStatus) bool { return n.Starting > 0 }
 	return s.Wait(ctx, Condition{
 		Who: "stack " + s.Name, Until: "it is healthy", Timeout: timeout,
 		Fits: func(st api.Status) bool {
-			for _, n := range st.Nodes {
-				if _, seen := first[n.Name]; !seen {
-					first[n.Name] = n.LastHeartbeat
-				}
-			}
-			starts := func(n api.NodeStatus) bool { return n.LastHeartbeat.Equal(first[n.Name]) || n.Starting > 0 }
-			return st.Deployed == "" || st.Healthy && !slices.ContainsFunc(st.Nodes, starts)
+			return beats.Renewed(st) && st.Healthy && !slices.ContainsFunc(st.Nodes, starts) || st.Deployed == ""
 		},
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -237,24 +236,16 @@ func packFile(file, data string) error {
 }
 
 // waitRecovered waits until the stack is healthy after etcd was restored. It only counts new heartbeats, because the
-// snapshot contains old ones. Heartbeats in the first answer count as old: the clocks of this machine and the nodes may
-// differ. seen receives each status before that.
+// snapshot contains old ones. seen receives each status before that.
 func waitRecovered(ctx context.Context, s ops.Stack, mains int, seen func(api.Status)) (last api.Status, err error) {
 	limited, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
-	var old map[string]time.Time // heartbeats by node
+	beats := ops.Heartbeats{}
 	for {
 		st, err := s.API.Status(limited)
 		if err == nil {
 			last = st
-			if old == nil {
-				old = map[string]time.Time{}
-				for _, n := range st.Nodes {
-					old[n.Name] = n.LastHeartbeat
-				}
-			}
-			stale := slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.LastHeartbeat.Equal(old[n.Name]) })
-			if st.Healthy && st.Settled && !stale && st.Etcd.Healthy == mains {
+			if beats.Renewed(st) && st.Healthy && st.Settled && st.Etcd.Healthy == mains {
 				return st, nil
 			}
 			seen(st)

@@ -78,11 +78,13 @@ func SilentOnlyMain(ctx context.Context, c ops.Observer, last *stacks.Outputs, n
 // StatusToRoll is Status, but waits for a single main node. An interrupted roll may just have ended its machine.
 func StatusToRoll(ctx context.Context, s ops.Stack, spec *stacks.Spec, timeout time.Duration) (api.Status, error) {
 	st, err := s.Status(ctx)
-	if err == nil || ctx.Err() != nil || len(spec.Mains()) > 1 {
+	if ctx.Err() != nil || spec.Nodes.Main.Count > 1 {
 		return st, err
 	}
-	s.Say("The only main node does not respond. Waiting up to %s for it.", timeout)
-	st, err = s.Wait(ctx, ops.Condition{Until: "the main node responds", Timeout: timeout, Fits: func(api.Status) bool { return true }})
+	if err != nil {
+		s.Say("The only main node does not respond. Waiting up to %s for it.", timeout)
+	}
+	st, err = s.Wait(ctx, ops.Condition{Who: "roll", Until: "the main node responds", Timeout: timeout, Fits: ops.Heartbeats{}.Renewed})
 	return st, ops.WithNext(err, "%s replaces its machine", "roll main-1")
 }
 

@@ -11,6 +11,7 @@ import (
 	"devctl/internal/api/takeover"
 	"devctl/internal/ops/machines"
 	"devctl/internal/ops/opstest"
+	"devctl/stacks"
 )
 
 // claiming are controllers that record which machines are taken over.
@@ -51,5 +52,19 @@ func TestRollWaitsForItsTurn(t *testing.T) {
 		if !strings.Contains(opstest.Explained(err), c.err) || ended != (c.err == "") || strings.Join(fake.claims, " ") != c.claims {
 			t.Errorf("%s: claimed %q and ended %q: %v", name, fake.claims, cloud.ended, err)
 		}
+	}
+}
+
+func TestRollIgnoresTheRecordOfTheOnlyMainsLastMachine(t *testing.T) {
+	t.Parallel()
+	with := func(id string, beat int64) api.Status {
+		return api.Status{Healthy: true, Nodes: []api.NodeStatus{{Name: "main-1", ID: id, LastHeartbeat: time.Unix(beat, 0)}}}
+	}
+	gone := with("i-old", 1)
+	stack, _ := opstest.StackOf(&opstest.Controllers{Statuses: []api.Status{gone, gone, gone, with("i-new", 30)}})
+	spec := &stacks.Spec{}
+	spec.Nodes.Main.Count = 1
+	if st, err := machines.StatusToRoll(t.Context(), stack, spec, time.Minute); err != nil || st.Nodes[0].ID != "i-new" {
+		t.Errorf("got %+v, %v; want the new machine", st.Nodes, err)
 	}
 }
