@@ -109,7 +109,7 @@ func FromServer(address string) (Source, error) {
 // ddCounts reports the progress that dd prints.
 type ddCounts func(int64)
 
-var ddCount = regexp.MustCompile(`[\r\n](\d+) bytes`)
+var ddCount = regexp.MustCompile(`(\d+) bytes`)
 
 func (report ddCounts) Write(p []byte) (int, error) {
 	for _, found := range ddCount.FindAllSubmatch(p, -1) {
