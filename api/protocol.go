@@ -58,9 +58,10 @@ type Health struct {
 
 // Error is the body of every response that is not a success.
 type Error struct {
-	Status  int    `json:"-"` // HTTP status code
-	Message string `json:"error"`
-	Hint    string `json:"hint,omitempty"` // what to do next
+	Status  int        `json:"-"` // HTTP status code
+	Message string     `json:"error"`
+	Hint    string     `json:"hint,omitempty"` // what to do next
+	Role    AccessRole `json:"role,omitempty"` // the caller's role, if the route needs a higher one
 }
 
 // Error returns the message, and the hint on its own line.

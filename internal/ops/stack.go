@@ -59,11 +59,9 @@ func (s Stack) Visible(ctx context.Context) (api.Assigned, error) {
 	if Refused(err, http.StatusForbidden) {
 		now, err = s.API.Services(ctx)
 	}
-	if refusal, ok := errors.AsType[*api.Error](err); ok {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Role != "" {
 		// A previewer may read them, but the command's next request needs more.
-		if start, found := strings.CutSuffix(refusal.Message, string(api.Previewer)); found {
-			return now, &api.Error{Status: refusal.Status, Message: start + string(api.Operator), Hint: refusal.Hint}
-		}
+		refusal.Message = fmt.Sprintf("you have the role %s, but this needs the role %s", refusal.Role, api.Operator)
 	}
 	return now, err
 }
