@@ -19,7 +19,7 @@ const (
 	healRuns = 5
 	healTime = 2 * time.Minute // time limit for healing
 
-	lookPause = 200 * time.Millisecond // between two checks of the status
+	lookPause = 200 * time.Millisecond // between two checks of the status, or of the primaries
 	askPause  = 10 * time.Millisecond  // between two requests of a client
 
 	maxMove   = 1 * time.Second // for the virtual IP to move
@@ -82,9 +82,10 @@ func (b *bench) heal() (section, error) {
 		title: "Time to heal",
 		text: fmt.Sprintf("*Served again* is the longest time that one of four clients got no answer. Three of them each write to one shard and only know the\n"+
 			"virtual IP. The fourth opens a new connection to the virtual IP for each request. Each client sends a request every %s.\n"+
+			"The writers ask for the primaries after %s, because go-redis would otherwise wait for the lost node.\n"+
 			"\n"+
 			"*Healthy* is the time from the fault until `devctl status` reports a healthy stack with all nodes. The table shows the median and\n"+
-			"the worst of %d runs. Bounds are for the worst.", askPause, healRuns),
+			"the worst of %d runs. Bounds are for the worst.", askPause, lookPause, healRuns),
 		head: []string{"fault", "served again: median", "worst", "bound", "", "healthy: median", "worst"},
 	}
 	if err := b.stand(); err != nil {
@@ -186,6 +187,7 @@ func startClients(ctx context.Context, a access) *clients {
 	cluster := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: []string{a.endpoint()}, Username: a.Username, Password: a.Password,
 		DialTimeout: 300 * time.Millisecond, DialerRetries: 1, ReadTimeout: 500 * time.Millisecond,
+		ClusterStateReloadInterval: lookPause,
 	})
 	context.AfterFunc(ctx, func() { _ = cluster.Close() })
 	for _, key := range thirds {

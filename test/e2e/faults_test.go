@@ -357,7 +357,7 @@ func (s *stack) writable(t *testing.T, what string) {
 	poll.Until(t, what, func() error {
 		for i := range keys {
 			if err := c.Set(t.Context(), fmt.Sprintf("writable-%d", i), i, 0).Err(); err != nil {
-				c.ReloadState(t.Context()) // by itself it only reloads every ten seconds
+				c.ReloadState(t.Context()) // by itself it only reloads once a minute
 				return err
 			}
 		}
