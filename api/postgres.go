@@ -144,10 +144,10 @@ func (s PostgresServer) Problem() string {
 		return "it has no primary"
 	}
 	if c, found := lists.Find(s.Copies, func(c PostgresCopy) bool { return !c.InSync() }); found {
-		return fmt.Sprintf("its copy on %s is %s", c.Node, c.State)
+		return fmt.Sprintf("its member on %s is %s", c.Node, c.State)
 	}
 	if len(s.Copies) != 1+s.Replicas {
-		return fmt.Sprintf("it has %d copies, and should have %d", len(s.Copies), 1+s.Replicas)
+		return fmt.Sprintf("it has %d members, and should have %d", len(s.Copies), 1+s.Replicas)
 	}
 	for _, db := range s.Databases {
 		if !s.HasDatabase(db.Name) {

@@ -45,5 +45,5 @@ func (d *Deployment) RoomHint() string {
 	case cloud.Anonymous:
 		more = fmt.Sprintf("run `devctl scale data %d`", len(d.VolumeNodes())+1)
 	}
-	return "Ask for less memory, or delete a server. To add a node for new copies, " + more + "."
+	return "Ask for less memory, or delete a server. To add a node for new members, " + more + "."
 }

@@ -65,8 +65,8 @@ func Replicated(d api.Deployment, volume string) bool {
 // CheckMove refuses to move volumes whose kind places them itself.
 func CheckMove(d api.Deployment, names []string) error {
 	if slices.ContainsFunc(d.Postgres, func(p api.PostgresServer) bool { return slices.ContainsFunc(names, p.Owns) }) {
-		return errors.New("a copy of a PostgreSQL server does not move: " +
-			"`devctl postgres update NAME --replicas N` adds and removes copies")
+		return errors.New("a member of a PostgreSQL server does not move: " +
+			"`devctl postgres update NAME --replicas N` adds and removes members")
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return Replicated(d, name) }) {
 		return fmt.Errorf("volume %s is replicated, so each %s has a copy and nothing has to move", names[0], d.VolumeHost())

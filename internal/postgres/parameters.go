@@ -140,7 +140,7 @@ func CheckSize(s api.PostgresServer) error {
 	locks := get("max_locks_per_transaction", "64", "") + get("max_pred_locks_per_transaction", "64", "")
 	shared := int64(pages*(8<<10) + get("max_connections", defaultConnections, "")*(connectionBytes+locks*lockBytes))
 	if shared > s.Memory*6/10 {
-		return fmt.Errorf("buffers, connections and locks would take %d MiB, which is over 60%% of a copy's %d MiB",
+		return fmt.Errorf("buffers, connections and locks would take %d MiB, which is over 60%% of a member's %d MiB",
 			shared>>20, s.Memory>>20)
 	}
 	return nil

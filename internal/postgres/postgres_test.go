@@ -111,8 +111,8 @@ func TestSettings(t *testing.T) {
 		now    Cluster
 		want   string
 	}{
-		"one copy":                     {1, false, strict, "off false"},
-		"two copies":                   {2, false, voters, "quorum false"},
+		"one member":                   {1, false, strict, "off false"},
+		"two members":                  {2, false, voters, "quorum false"},
 		"three, before a replica runs": {3, false, cluster(), "quorum false"},
 		"three":                        {3, false, voters, "quorum true"},
 		"three, when both are lost":    {3, false, strict, "quorum true"},

@@ -270,7 +270,7 @@ func HandOver(ctx context.Context, sentinels []string, password, name, primary s
 	// The Sentinels would also choose an old primary that has just returned, although it lacks the latest writes.
 	staying, err := caughtUp(ctx, creds, primary, staying)
 	if err != nil {
-		return fmt.Errorf("let another copy of %s take over: %w", name, err)
+		return fmt.Errorf("let another member of %s take over: %w", name, err)
 	}
 	for _, address := range leaving {
 		if _, err := once(ctx, address, creds, command{"CONFIG", "SET", "replica-priority", "0"}); err != nil {
@@ -303,7 +303,7 @@ func pauseAndFailOver(ctx context.Context, sentinels []string, password, name, p
 	if !replaced && unpause == nil {
 		_, unpause = once(ctx, primary, creds, command{"CLIENT", "UNPAUSE"})
 	}
-	return errors.Join(fmt.Errorf("let another copy of %s take over: %w", name, err), unpause)
+	return errors.Join(fmt.Errorf("let another member of %s take over: %w", name, err), unpause)
 }
 
 // catchUp is how long a replica has to get the latest writes of its primary.
@@ -339,7 +339,7 @@ func caughtUp(ctx context.Context, creds Credentials, primary string, copies []s
 		}
 	}
 	if len(ready) == 0 {
-		return nil, errors.New("no copy that stays responds")
+		return nil, errors.New("no member that stays responds")
 	}
 	return ready, nil
 }

@@ -42,7 +42,7 @@ func (s *shop) copies(t *testing.T) []api.PostgresCopy {
 		State  string
 		Copies []api.PostgresCopy
 	}
-	s.waitStatus(t, "all copies are in sync", func(st api.Status) error {
+	s.waitStatus(t, "all members are in sync", func(st api.Status) error {
 		for _, p := range st.Postgres {
 			if p.Name == "shop" && p.Problem() != "" {
 				return fmt.Errorf("%s: %+v", p.Problem(), p.Copies)
@@ -75,7 +75,7 @@ func (s *shop) primary(t *testing.T) (primary, replica api.NodeStatus) {
 func (s *shop) failsOver(t *testing.T, old api.NodeStatus) {
 	t.Helper()
 	begun := time.Now()
-	poll.Until(t, "another copy takes commits", func() error {
+	poll.Until(t, "another member takes commits", func() error {
 		at, err := query(s.url, "INSERT INTO commits VALUES (-1, -1) RETURNING host(inet_server_addr())")
 		if err == nil && at[0] == old.Address {
 			err = fmt.Errorf("%s still does", old.Name)
@@ -160,11 +160,11 @@ func TestPostgres(t *testing.T) {
 		s.refuses(t, "needs its own worker", "postgres", "update", "shop", "--replicas", "3")
 		s.refuses(t, "has only", "postgres", "update", "shop", "--memory", "2000GiB")
 		s.refuses(t, "pg_dump", "postgres", "update", "shop", "--version", "18")
-		s.refuses(t, "has no copy on", "postgres", "switchover", "shop", "--to", "main-1")
+		s.refuses(t, "has no member on", "postgres", "switchover", "shop", "--to", "main-1")
 		s.refuses(t, "uses PostgreSQL server shop", "postgres", "delete", "shop", "--yes")
 		s.prints(t, "No changes", "up", "--yes")
 	})
-	s.step(t, "a switchover, and a restart of each copy", func(t *testing.T, _ *stack) {
+	s.step(t, "a switchover, and a restart of each member", func(t *testing.T, _ *stack) {
 		_, replica := s.primary(t)
 		s.prints(t, "primary on "+replica.Name, "postgres", "switchover", "shop", "--to", replica.Name)
 		s.must(t, "postgres", "update", "shop", "--memory", "400MiB")
@@ -216,7 +216,7 @@ func TestPostgres(t *testing.T) {
 		s.must(t, "postgres", "update", "shop", "--async=false")
 		s.sql(t, "SHOW synchronous_standby_names", "ANY 1")
 	})
-	s.step(t, "one of two copies continues alone", func(t *testing.T, _ *stack) {
+	s.step(t, "one of two members continues alone", func(t *testing.T, _ *stack) {
 		s.must(t, "postgres", "update", "shop", "--replicas", "1")
 		primary, _ := s.primary(t)
 		resume := stopCopy(t, primary)

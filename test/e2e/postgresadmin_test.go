@@ -96,7 +96,7 @@ func TestPostgresAdministration(t *testing.T) {
 		s.sql(t, "CREATE EXTENSION pg_stat_statements; SELECT count(*) > 0 FROM pg_stat_statements", "t")
 		s.sql(t, "CREATE EXTENSION pg_cron; SELECT extname FROM pg_extension", "pg_cron")
 	})
-	t.Run("settings reach all copies", func(t *testing.T) {
+	t.Run("settings reach all members", func(t *testing.T) {
 		update := func(args ...string) []string { return append([]string{"postgres", "update", "shop"}, args...) }
 		s.refuses(t, "endanger", update("--set", "archive_command=true")...)
 		s.refuses(t, "invalid value", update("--set", "TimeZone=Moon")...)

@@ -206,7 +206,7 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 		g.Notice, g.Why = NoticeOutage, "clients need the endpoint's new address"
 	}
 	if servers := b.in.Deployment.switching(api.Role(name), replaced); len(servers) > 0 && g.Notice != NoticeDataLoss {
-		why := "on " + firstFew(servers) + ", commits pause for some seconds while another copy takes over"
+		why := "on " + firstFew(servers) + ", commits pause for some seconds while another member takes over"
 		g.Why = strings.TrimPrefix(g.Why+"; "+why, "; ")
 		if NoticeFailover.worse(g.Notice) {
 			g.Notice = NoticeFailover

@@ -182,7 +182,7 @@ func deploymentNotice(configs []Config, replicas int) (Notice, string) {
 			case p.Kind == diff.File && strings.Contains(p.Name, units.ServicesProxyName): // it reloads them
 			case strings.Contains(p.Name, units.RelayName): // it follows the services
 			case p.Kind == diff.Unit && p.Op != diff.Removed && api.IsPostgres(p.Name):
-				notice, because = NoticeReconnect, "PostgreSQL's copies restart one at a time: commits pause for some seconds, and clients reconnect"
+				notice, because = NoticeReconnect, "PostgreSQL's members restart one at a time: commits pause for some seconds, and clients reconnect"
 			case p.Kind == kindService, strings.Contains(p.Name, api.InstancePrefix): // a service may have any name
 			default:
 				notice, because = restartNotice(p, replicas)

@@ -26,7 +26,7 @@ func TestCommands(t *testing.T) {
 	}{
 		{"list", 0, "There are no PostgreSQL servers yet"},
 		{"show shop", 0, "postgresql://shop:xxxxx@"},
-		{"show shop", 0, "its copy on worker-2 is down"},
+		{"show shop", 0, "its member on worker-2 is down"},
 		{"show shop -o json", 0, `"state": "degraded"`},
 		{"show shop --show-secrets", 0, "postgresql://shop:hidden@"},
 		{"show other", 1, "there is no PostgreSQL server other"},

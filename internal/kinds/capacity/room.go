@@ -138,7 +138,7 @@ func NoRoom(d api.Deployment, current []api.Assignment, s api.RedisServer) strin
 	}
 	what := fmt.Sprintf("no %s has %d MiB free", d.VolumeHost(), s.Memory/mib)
 	if s.Copies() > 1 {
-		what = fmt.Sprintf("the %ss have no room for %d copies of %d MiB", d.VolumeHost(), s.Copies(), s.Memory/mib)
+		what = fmt.Sprintf("the %ss have no room for %d members of %d MiB", d.VolumeHost(), s.Copies(), s.Memory/mib)
 	}
 	return what + ": " + strings.Join(free, ", ")
 }

@@ -57,7 +57,7 @@ func TestPostgresChanges(t *testing.T) {
 			d.Postgres[0].Copies[0].State, d.Postgres[0].Copies[1].State = api.CopyDown, api.CopyPrimary
 		}},
 		"a minor version":     {change: minor, want: []string{"put 2 @2", "put 3 @3", "put 1 @1"}},
-		"while a copy lags":   {change: minor, lagging: []string{"shop_postgres"}},
+		"while a member lags": {change: minor, lagging: []string{"shop_postgres"}},
 		"the line is removed": {change: func(d *api.Deployment) { d.Services[0].Postgres = "" }, want: []string{"put web-1 @1"}},
 		"a missing database":  {change: func(d *api.Deployment) { d.Services[0].Postgres = "shop/reports" }},
 		"a restore": {change: func(d *api.Deployment) { d.Postgres[0].Archive = "later" }, lagging: []string{"shop_postgres"},

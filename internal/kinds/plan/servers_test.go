@@ -30,7 +30,7 @@ func TestRoom(t *testing.T) {
 		{"large", 800, 0, "worker-2"},
 		{"apart", 200, 2, "worker-2 worker-3 worker-1"}, // the other zone comes before the fuller worker
 		{"too-large", 900, 0, "no worker has 900 MiB free: worker-1 has 500 MiB, worker-2 has 0 MiB, worker-3 has 800 MiB"},
-		{"too-many", 600, 1, "the workers have no room for 2 copies of 600 MiB: worker-1 has 500 MiB, worker-2 has 0 MiB, worker-3 has 800 MiB"},
+		{"too-many", 600, 1, "the workers have no room for 2 members of 600 MiB: worker-1 has 500 MiB, worker-2 has 0 MiB, worker-3 has 800 MiB"},
 		{"last", 500, 0, "worker-1"},
 	} {
 		s := api.RedisServer{Name: tc.name, Memory: tc.memory * mib, Replicas: tc.replicas}
@@ -69,7 +69,7 @@ func TestReplicaIsApart(t *testing.T) {
 		want   string // the workers of the copies, or the refusal
 	}{
 		"silent":  {func(d *api.Deployment) { d.Silent = []string{"worker-2"} }, "worker-1 worker-2"},
-		"full":    {func(d *api.Deployment) { d.Sizes["worker-2"] = 50 * mib }, "the workers have no room for 2 copies of 100 MiB: worker-1 has 1000 MiB, worker-2 has 50 MiB"},
+		"full":    {func(d *api.Deployment) { d.Sizes["worker-2"] = 50 * mib }, "the workers have no room for 2 members of 100 MiB: worker-1 has 1000 MiB, worker-2 has 50 MiB"},
 		"drained": {func(d *api.Deployment) { d.Drained = []string{"worker-2"} }, "worker-1 worker-1"},
 	} {
 		d := running(2)

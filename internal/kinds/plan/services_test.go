@@ -126,9 +126,9 @@ func TestServices(t *testing.T) {
 			"put sentinel.service on main-3: replaces failed primaries of Redis servers",
 			"put services-proxy.service on worker-1: leads to the stack's own services",
 			"put services-proxy.service on worker-2: leads to the stack's own services",
-			"put app-cache_redis-1.service on worker-1: copy 1 of 3",
-			"put app-cache_redis-2.service on worker-2: copy 2 of 3",
-			"put app-cache_redis-3.service on worker-1: copy 3 of 3",
+			"put app-cache_redis-1.service on worker-1: member 1 of 3",
+			"put app-cache_redis-2.service on worker-2: member 2 of 3",
+			"put app-cache_redis-3.service on worker-1: member 3 of 3",
 		}},
 		"its last copy is the primary": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 3}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 3}), nil},
 		"it needs no replicas": {requested(api.RedisServer{Name: "cache", Port: 30000, Replicas: 2, Primary: 1}), requested(api.RedisServer{Name: "cache", Port: 30000, Primary: 1}), []string{
@@ -165,7 +165,7 @@ func TestServices(t *testing.T) {
 		"a Redis server": {running(2), requested(api.RedisServer{Name: "cache", Port: 30000}), []string{
 			"put services-proxy.service on worker-1: leads to the stack's own services",
 			"put services-proxy.service on worker-2: leads to the stack's own services",
-			"put app-cache_redis-1.service on worker-1: copy 1 of 1",
+			"put app-cache_redis-1.service on worker-1: member 1 of 1",
 		}},
 		"a deleted Redis server runs": {requested(api.RedisServer{Name: "cache"}), requested(api.RedisServer{Name: "cache", Deleted: true}), []string{
 			"delete app-cache_redis-1.service on worker-1: the deployment no longer places it there",

@@ -115,13 +115,13 @@ func TestRollsWaitForCopies(t *testing.T) {
 			return guard.WaitSpared(t.Context(), s, opstest.Spec(t), nil, []guard.Loss{{Name: node.Name, Together: true}})
 		},
 	} {
-		behind := api.RedisServerStatus{RedisServer: api.RedisServer{Name: "cache"}, Problem: "its copy on data-2 is not in sync"}
+		behind := api.RedisServerStatus{RedisServer: api.RedisServer{Name: "cache"}, Problem: "its member on data-2 is not in sync"}
 		c := &opstest.Controllers{Statuses: append(slices.Repeat([]api.Status{with("i-1")}, polls+1), with("i-new")), Needing: slices.Repeat([]api.RedisServerStatus{behind}, polls)}
 		stack, shown := opstest.StackOf(c)
 		if err := replace(stack); err != nil || len(c.Needing) > 0 {
 			t.Errorf("%s continued %d answers early: %v", name, len(c.Needing), err)
 		}
-		if !slices.Contains(*shown, "data-1: waiting until it can be replaced safely:\n  Redis server cache needs data-1: its copy on data-2 is not in sync") {
+		if !slices.Contains(*shown, "data-1: waiting until it can be replaced safely:\n  Redis server cache needs data-1: its member on data-2 is not in sync") {
 			t.Errorf("%s says %q", name, *shown)
 		}
 	}

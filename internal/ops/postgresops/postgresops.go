@@ -52,7 +52,7 @@ func Await(ctx context.Context, s ops.Stack, name, endpoint string, timeout time
 			return err.Error()
 		}
 		if problem := now.Problem(); (problem != "" || !now.Applied) && len(now.Awaits) == 0 {
-			return cmp.Or(problem, "its copies change one at a time")
+			return cmp.Or(problem, "its members change one at a time")
 		}
 		return unreachable(ctx, s, now, endpoint)
 	})
@@ -83,7 +83,7 @@ func Switchover(ctx context.Context, s ops.Stack, name, node, endpoint string, t
 	if node == "" {
 		at := slices.IndexFunc(now.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyReplica })
 		if at < 0 {
-			return now, ops.WithNext(fmt.Errorf("switch the primary of %s: it has no replica that is in sync", name), "%s lists its copies", "postgres show "+name)
+			return now, ops.WithNext(fmt.Errorf("switch the primary of %s: it has no replica that is in sync", name), "%s lists its members", "postgres show "+name)
 		}
 		node = now.Copies[at].Node
 	}
@@ -101,7 +101,7 @@ func Switchover(ctx context.Context, s ops.Stack, name, node, endpoint string, t
 		}
 		for _, c := range before.Copies {
 			if same, _ := now.Copy(c.Number); c.InSync() && !same.InSync() {
-				return "the copy on " + c.Node + " does not follow yet"
+				return "the member on " + c.Node + " does not follow yet"
 			}
 		}
 		return unreachable(ctx, s, now, endpoint)
@@ -154,7 +154,7 @@ func Delete(ctx context.Context, s ops.Stack, server api.PostgresServer, timeout
 		for _, c := range server.Copies {
 			n, _ := ops.NodeOf(st, c.Node)
 			if slices.ContainsFunc(n.Units, func(u api.UnitStatus) bool { return u.Name == postgres.UnitName(server, c.Number) }) {
-				return "its copy on " + c.Node + " still runs"
+				return "its member on " + c.Node + " still runs"
 			}
 			if slices.Contains(st.Lost(), c.Node) {
 				lost = append(lost, c.Node)

@@ -40,7 +40,7 @@ func servers(d api.Deployment, _ []api.Assignment) (out []kind.Unit) {
 		if slices.ContainsFunc(d.Postgres, func(s api.PostgresServer) bool { _, here := s.CopyOn(n.Name); return here }) {
 			unit := units.PostgresBackups(n.Address)
 			a := api.Assignment{Node: n.Name, Unit: unit.Name, Text: unit.Text, Service: api.ServicePostgresBackups}
-			out = append(out, kind.Unit{Assignment: a, Reason: "backs up the node's copies of PostgreSQL"})
+			out = append(out, kind.Unit{Assignment: a, Reason: "backs up the node's members of PostgreSQL"})
 		}
 	}
 	return out

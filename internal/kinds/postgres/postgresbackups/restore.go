@@ -151,7 +151,7 @@ func (k keeper) awaitCopy(ctx context.Context, name string) (s kind.State, j job
 		if s, one, err = k.look(ctx, name); err != nil {
 			return s, j, one, err
 		}
-		err = errors.New("it has no copies")
+		err = errors.New("it has no members")
 		for _, state := range []string{api.CopyReplica, api.CopyPrimary, api.CopySyncing, api.CopyDown} {
 			for _, c := range slices.DeleteFunc(slices.Clone(one.Copies), func(c api.PostgresCopy) bool { return c.State != state }) {
 				j = job{Step: checkVolume, Server: one.PostgresServer, Copy: c}
@@ -161,7 +161,7 @@ func (k keeper) awaitCopy(ctx context.Context, name string) (s kind.State, j job
 			}
 		}
 		if time.Now().After(end) || backoff.Sleep(ctx, time.Second) != nil {
-			return s, j, one, fmt.Errorf("no copy of the server can take the data: %w", err)
+			return s, j, one, fmt.Errorf("no member of the server can take the data: %w", err)
 		}
 	}
 }

@@ -54,9 +54,9 @@ func TestArrange(t *testing.T) {
 		"more nodes":             {withShop(stack("abc"), -1, primary), "shop:32000 shop 1@1 2@2 3@3"},
 		"chosen replicas":        {withShop(stack("abc"), 0, primary), "shop:32000 shop 1@1"},
 		"the primary stays":      {withShop(stack("abc"), 0, replica, replica, primary), "shop:32000 shop 3@3"},
-		"a broken copy goes":     {withShop(stack("abc"), 1, down, primary, replica), "shop:32000 shop 2@2 3@3"},
+		"a broken member goes":   {withShop(stack("abc"), 1, down, primary, replica), "shop:32000 shop 2@2 3@3"},
 		"none goes without lead": {withShop(stack("abc"), 0, down, replica, replica), "shop:32000 shop 1@1 2@2 3@3"},
-		"a silent node keeps its copy": {
+		"a silent node keeps its member": {
 			changed(withShop(stack("abca"), 2, down, primary, replica), func(d *api.Deployment) { d.Silent = []string{"worker-1"} }), "shop:32000 shop 1@1 2@2 3@3"},
 		"a node leaves, and its volume still exists": {changed(withShop(stack("abca"), 2, replica, primary, replica), func(d *api.Deployment) {
 			d.Nodes, d.Volumes = d.Nodes[1:], map[string]string{d.Postgres[0].Volume(1): "worker-1"}
@@ -97,7 +97,7 @@ func TestObstacles(t *testing.T) {
 		"another version":      {changed(withShop(stack("a"), 0, primary), func(d *api.Deployment) { d.Postgres[0].Version-- }), "has data of version 16"},
 		"fewer nodes":          {withShop(stack("ab"), -1, replica, replica, primary), ""},
 		"too few nodes":        {withShop(stack("ab"), 2, primary, replica, replica), "--replicas 1"},
-		"the data would leave": {withShop(stack("a"), -1, down, primary), "no copy that is in sync"},
+		"the data would leave": {withShop(stack("a"), -1, down, primary), "no member that is in sync"},
 		"a service has its port": {changed(stack("a", ""), func(d *api.Deployment) {
 			d.Services[0].Ports = []api.ServicePort{{Target: 80, Published: 32010}}
 		}), "publishes port 32010"},

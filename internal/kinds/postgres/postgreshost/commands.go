@@ -26,7 +26,7 @@ import (
 
 var commands = []kind.Command{
 	{Use: "postgres-bridge MAINS", Help: "lead the Patronis of this node to etcd (nodes with volumes)", Run: runBridge},
-	{Use: "await-postgres ADDRESS", Help: "wait until a copy of a PostgreSQL server runs (nodes with volumes)", Run: await},
+	{Use: "await-postgres ADDRESS", Help: "wait until a member of a PostgreSQL server runs (nodes with volumes)", Run: await},
 	{Use: "release-postgres UNIT NAME", Help: "let a replica take over from a primary that has ended (nodes with volumes)", Run: release},
 }
 

@@ -60,7 +60,7 @@ func unfit(d api.Deployment, s api.PostgresServer) string {
 		return fmt.Sprintf("has data of version %d, and this devctl runs version %d (use the devctl that created it to dump its data)", s.Version, postgres.Version)
 	case len(rest) == len(s.Copies):
 	case s.Founder == 0 && !slices.ContainsFunc(rest, api.PostgresCopy.InSync):
-		return fmt.Sprintf("would keep no copy that is in sync (`devctl postgres update %s --replicas N` adds copies)", s.Name)
+		return fmt.Sprintf("would keep no member that is in sync (`devctl postgres update %s --replicas N` adds members)", s.Name)
 	case !s.Grows && hosts <= s.Replicas:
 		return fmt.Sprintf("needs %d %ss (run `devctl postgres update %s --replicas %d` first)", 1+s.Replicas, d.VolumeHost(), s.Name, max(0, hosts-1))
 	}

@@ -66,7 +66,7 @@ func shared(d api.Deployment, n api.Identity) []kind.Unit {
 	if disk := d.Disks[n.Name].ID; disk != "" {
 		bridge.Needs = units.DiskName(disk)
 	}
-	const reason = "a copy of a PostgreSQL server needs it"
+	const reason = "a member of a PostgreSQL server needs it"
 	out := []kind.Unit{{Assignment: bridge, Reason: reason}}
 	if d.Images.Source != "" {
 		image := units.Image(Image, d.Images.Ref(Image), d.Images.Source)
@@ -86,7 +86,7 @@ func copyUnit(d api.Deployment, s api.PostgresServer, number int, n api.Identity
 	if d.Images.Source != "" {
 		a.Needs = ImageUnit
 	}
-	return kind.Unit{Assignment: a, Reason: "a copy of PostgreSQL server " + s.Name}
+	return kind.Unit{Assignment: a, Reason: "a member of PostgreSQL server " + s.Name}
 }
 
 // clientPort is the key of a copy's port among the ports of its instance.
@@ -109,7 +109,7 @@ func discards(d api.Deployment, s api.PostgresServer, current []api.Assignment) 
 		}
 		node, _ := api.SplitLocation(d.Volumes[volume])
 		unit := units.Discard(volume, user, d.Disks[node].ID)
-		out = append(out, kind.Once(node, volume, unit, fmt.Sprintf("PostgreSQL server %s no longer has this copy", s.Name)))
+		out = append(out, kind.Once(node, volume, unit, fmt.Sprintf("PostgreSQL server %s no longer has this member", s.Name)))
 	}
 	return out
 }

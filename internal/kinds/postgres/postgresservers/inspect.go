@@ -105,7 +105,7 @@ func (i *inspector) inspect(ctx context.Context, name string) error {
 	next, due := cluster.NextRestart(s.PostgresServer)
 	whole := !slices.ContainsFunc(s.Copies, lags)
 	if due && !whole {
-		found.warn("some settings need a restart, which waits until all copies are in sync")
+		found.warn("some settings need a restart, which waits until all members are in sync")
 	}
 	ready := failed == nil && whole && loaded && applied(now, s)
 	err = errors.Join(incomplete, failed, i.store(ctx, s, found, ready && !due && !pending))

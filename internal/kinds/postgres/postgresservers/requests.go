@@ -89,12 +89,12 @@ func checkLimits(d api.Deployment, s Server) error {
 	case s.Version != postgres.Version:
 		return kind.Refuse(http.StatusBadRequest, "", "this devctl only runs PostgreSQL %d, not %d", postgres.Version, s.Version)
 	case s.Memory < minMemory || s.Memory > maxMemory:
-		return kind.Refuse(http.StatusBadRequest, "", "a copy cannot have %d MiB of memory, only %d MiB to %d GiB", s.Memory>>20, minMemory>>20, maxMemory>>30)
+		return kind.Refuse(http.StatusBadRequest, "", "a member cannot have %d MiB of memory, only %d MiB to %d GiB", s.Memory>>20, minMemory>>20, maxMemory>>30)
 	case s.Replicas < 0 || s.Replicas > maxReplicas:
 		return kind.Refuse(http.StatusBadRequest, "", "a PostgreSQL server cannot have %d replicas, only 0 to %d", s.Replicas, maxReplicas)
 	case s.Replicas >= hosts:
 		return kind.Refuse(http.StatusConflict, "Ask for fewer replicas, or add nodes to the spec and run `devctl up`.",
-			"each of the %d copies needs its own %s, and the stack has %d", 1+s.Replicas, d.VolumeHost(), hosts)
+			"each of the %d members needs its own %s, and the stack has %d", 1+s.Replicas, d.VolumeHost(), hosts)
 	}
 	if err := postgres.CheckSize(s.PostgresServer); err != nil {
 		return kind.Refuse(http.StatusBadRequest, "Change the settings, or ask for more with --memory.", "%v", err)
@@ -115,7 +115,7 @@ func (all *List) place(now kind.State, name string) error {
 	for _, c := range s.Copies {
 		if lack := capacity.Lack(d, current, c.Node); lack > 0 && capacity.Held(d, c.Node) > capacity.Held(before, c.Node) {
 			return kind.Refuse(http.StatusConflict, "Ask for less with --memory, or use larger machines.",
-				"%s has only %d MiB for a copy of %d MiB", c.Node, max(0, s.Memory-lack)>>20, s.Memory>>20)
+				"%s has only %d MiB for a member of %d MiB", c.Node, max(0, s.Memory-lack)>>20, s.Memory>>20)
 		}
 	}
 	return nil
@@ -169,7 +169,7 @@ func (k keeper) put(w http.ResponseWriter, r *http.Request, req api.PostgresRequ
 		}
 		if _, leads := s.Primary(); !leads && s.Founder == 0 && req.Replicas != nil && *req.Replicas < s.Replicas {
 			return kind.Refuse(http.StatusConflict, fmt.Sprintf("Try again when `devctl postgres show %s` lists a primary.", s.Name),
-				"PostgreSQL server %s has no primary now, so any copy may have its last commits", s.Name)
+				"PostgreSQL server %s has no primary now, so any member may have its last commits", s.Name)
 		}
 		s.apply(req)
 		if err := checkLimits(*now.Deployment, *s); err != nil {
@@ -262,15 +262,15 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request, req api.Switc
 	if err != nil {
 		return err
 	}
-	hint := fmt.Sprintf("`devctl postgres show %s` lists its copies.", s.Name)
+	hint := fmt.Sprintf("`devctl postgres show %s` lists its members.", s.Name)
 	primary, leads := s.Primary()
 	switch next, exists := s.CopyOn(req.Node); {
 	case !exists:
-		return kind.Refuse(http.StatusBadRequest, hint, "PostgreSQL server %s has no copy on %.80q", s.Name, req.Node)
+		return kind.Refuse(http.StatusBadRequest, hint, "PostgreSQL server %s has no member on %.80q", s.Name, req.Node)
 	case !leads:
 		return kind.Refuse(http.StatusConflict, hint, "PostgreSQL server %s has no primary that could hand over", s.Name)
 	case !next.InSync():
-		return kind.Refuse(http.StatusConflict, hint, "the copy of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
+		return kind.Refuse(http.StatusConflict, hint, "the member of %s on %s is %s, so it cannot take over", s.Name, next.Node, next.State)
 	case next != primary:
 		// After an error, the next inspection adopts the settings.
 		_ = withPrimary(r.Context(), now, s, func(ctx context.Context, session postgres.Session) error {

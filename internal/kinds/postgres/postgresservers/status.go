@@ -32,7 +32,7 @@ func status(v kind.View) (st kind.Status) {
 			st.Warnings = append(st.Warnings, subject+": "+warning)
 		}
 		if s.LockedOut {
-			st.Warnings = append(st.Warnings, subject+": a password that its copies need was changed in SQL; devctl sets it again")
+			st.Warnings = append(st.Warnings, subject+": a password that its members need was changed in SQL; devctl sets it again")
 		}
 		primary, leads := s.Primary()
 		if !leads || slices.ContainsFunc(s.Copies, lags) {

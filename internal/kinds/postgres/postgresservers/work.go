@@ -96,7 +96,7 @@ func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
 	admin := s.admin()
 	for _, c := range s.Copies {
 		if err := r.catchUp(ctx, now, admin, cluster, c, node.Address); err != nil {
-			return fmt.Errorf("repair the copy on %s: %w", c.Node, err)
+			return fmt.Errorf("repair the member on %s: %w", c.Node, err)
 		}
 	}
 	// The first clients of a server wait for a replica, if one can come. Their commits would otherwise be on one disk.

@@ -22,8 +22,8 @@ var Kind = kind.Kind{
 	Health:    kind.Health{Metrics: metrics},
 	Agent:     kind.Agent{Probe: probe, Measure: measure, Renews: renews, Renew: renew},
 	Commands: []kind.Command{
-		{Use: "join UNIT", Help: "make a copy of a Redis server on request its primary or a replica (workers)", Run: join},
-		{Use: "step-aside UNIT VOLUME", Help: "let another copy take over from one that has crashed and lost its data (workers)", Run: stepAside},
+		{Use: "join UNIT", Help: "make a member of a Redis server on request its primary or a replica (workers)", Run: join},
+		{Use: "step-aside UNIT VOLUME", Help: "let another member take over from one that has crashed and lost its data (workers)", Run: stepAside},
 	},
 }
 

@@ -44,7 +44,7 @@ func copyUnit(server api.RedisServer, i schedule.Instance) kind.Unit {
 	files := []api.File{redis.At(i.Service.Files[0], address)}
 	files[0].Path = path.Join(api.ServicesDir, unit.Name, units.InstanceFile(0))
 	files = append(files, redis.JoinFile(unit.Name, server.Group, address))
-	return kind.Unit{Assignment: i.Assignment(unit, files), Image: i.Service.Image, Reason: fmt.Sprintf("copy %d of %d", i.Number, i.Service.Instances)}
+	return kind.Unit{Assignment: i.Assignment(unit, files), Image: i.Service.Image, Reason: fmt.Sprintf("member %d of %d", i.Number, i.Service.Instances)}
 }
 
 // awaitsReplica reports whether this is the only assigned copy of a durable server that should have more. With its new

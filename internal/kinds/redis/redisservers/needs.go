@@ -56,7 +56,7 @@ func (s state) whyNeeded(ctx context.Context, one api.RedisServer, node string) 
 	}
 	addresses := s.copies(one)
 	for _, a := range others {
-		subject := "its copy on " + a.Node
+		subject := "its member on " + a.Node
 		if !runs(a) {
 			return subject + " does not run"
 		}

@@ -69,17 +69,17 @@ func TestServersNeedANode(t *testing.T) {
 		})
 	}
 
-	expect("worker-1", "its copy on worker-2 is not in sync") // it calls itself a primary
+	expect("worker-1", "its member on worker-2 is not in sync") // it calls itself a primary
 	send(2, "REPLICAOF", host, ports[1])
-	expect("worker-1", "its copy on worker-2 is not in sync") // the primary delays the copy
+	expect("worker-1", "its member on worker-2 is not in sync") // the primary delays the copy
 	expect("worker-2", "")
 	expect("worker-3", "")
 	send(1, "CONFIG", "SET", "repl-diskless-sync-delay", "0")
 	expect("worker-1", "")
 	killReplica()
-	expect("worker-1", "its copy on worker-2 does not respond")
+	expect("worker-1", "its member on worker-2 does not respond")
 	now.Units["worker-2"]["copy"] = api.UnitStatus{Active: "failed"}
-	expect("worker-1", "its copy on worker-2 does not run")
+	expect("worker-1", "its member on worker-2 does not run")
 	now.Units["worker-1"]["copy"] = api.UnitStatus{Active: "failed"}
 	expect("worker-1", "")
 }

@@ -57,7 +57,7 @@ func keepReplicas(ctx context.Context, l kind.Leader, s *state) ([]api.Event, er
 			}
 			moved[one.Hash] = number
 			if one.Primary > 0 {
-				news = append(news, api.Event{Level: kind.Info, Message: fmt.Sprintf("Redis server %s has another primary: copy %d", one.Name, number)})
+				news = append(news, api.Event{Level: kind.Info, Message: fmt.Sprintf("Redis server %s has another primary: member %d", one.Name, number)})
 			}
 		}
 		if primary := primaries[one.Group]; slices.Contains(leaving, primary) && s.hasSuccessor(one.RedisServer) {

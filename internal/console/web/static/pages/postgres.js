@@ -22,7 +22,7 @@ export function Postgres({ stack }) {
     Version: (server) => server.version,
     Address: (server) => code(`${stack.endpoint.address}:${server.port}`),
     Memory: (server) => bytes(server.memory),
-    Copies: copies,
+    Members: copies,
   };
   const hint = "`devctl postgres create NAME` creates one.";
   return html`
@@ -41,7 +41,7 @@ export function PostgresServer({ stack, name }) {
     Databases: list(server.databases?.map((database) => database.name)),
     Replication: server.replicas > 0 && (server.async ? "asynchronous" : "synchronous"),
     Created: ago(server.created),
-    Copies: copies(server),
+    Members: copies(server),
     "Restorable times": backups && restorable(backups),
   };
   return html`
