@@ -64,8 +64,9 @@ func (b *bench) method() (string, error) {
 	kernel, _, _ := strings.Cut(info.KernelVersion, "-") // the rest says who built it
 	return fmt.Sprintf(heading+`Method
 
-`+"`make bench`"+` generates this page: do not edit it. It takes more than an hour, and needs a machine that does nothing else.
-`+"`go run ./test/bench -o docs/reference/benchmarks.md PART...`"+` replaces single sections.
+`+"`make bench`"+` generates this page: do not edit it. It takes two to three hours, and needs a machine that does nothing else.
+`+"`go run ./test/bench -o docs/reference/benchmarks.md PART...`"+` replaces single sections. These may come from
+processors of different speeds, so only compare times within a section.
 
 The machine has %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
 
