@@ -62,6 +62,7 @@ func (s Stack) Visible(ctx context.Context) (api.Assigned, error) {
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Role != "" {
 		// A previewer may read them, but the command's next request needs more.
 		refusal.Message = fmt.Sprintf("you have the role %s, but this needs the role %s", refusal.Role, api.Operator)
+		return now, refusal
 	}
 	return now, err
 }
