@@ -2,6 +2,7 @@ package relay
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -53,6 +54,9 @@ func TestCommandsOfOperators(t *testing.T) {
 		command, err := commandFor(s, c.req, api.Operator)
 		if got := fmt.Sprintf("%q %v", command.Argv, err); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s, want %s", c.req, got, c.want)
+		}
+		if refusal, ok := errors.AsType[*api.Error](err); strings.Contains(c.want, "role") && (!ok || refusal.Role != api.Operator) {
+			t.Errorf("%+v: got %#v, want a refusal with the caller's role", c.req, err)
 		}
 	}
 }
