@@ -96,6 +96,7 @@ func (r Replay) replay(ctx context.Context, run Runner, target ...string) error 
 	recovery := []string{
 		"--hot_standby=off", "--recovery_target_action=promote", "--recovery_target_timeline=" + timeline,
 		"--restore_command=" + archiveGet + " %f %p",
+		"--recovery_prefetch=off", "--max_wal_size=64MB", "--checkpoint_completion_target=0", // so few segments are on the disk
 	}
 	return run.script(ctx, replayScript, slices.Concat(standalone, recovery, target)...)
 }
