@@ -130,7 +130,9 @@ func (b bridge) keepAlive(w http.ResponseWriter, r *http.Request) {
 	var req pb.LeaseKeepAliveRequest
 	stream, err := open(b, r, &req, pb.NewLeaseClient(b.conn).LeaseKeepAlive)
 	if err == nil {
+		_ = stream.CloseSend() // Recv reports failures
 		err = relay(w, stream.Recv)
+		_, _ = stream.Recv() // the end of the stream; etcd logs a warning for each one that is cancelled
 	}
 	if err != nil {
 		fail(w, err)
