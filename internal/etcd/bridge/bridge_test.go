@@ -30,7 +30,11 @@ type world struct {
 
 func start(t *testing.T) world {
 	t.Helper()
-	w := world{member: etcdtest.Start(t)}
+	w := world{member: etcdtest.New(t, "main-1")}
+	w.member.Secure(etcdtest.NewAuthority(t)) // as on a node: with TLS, etcd serves streams in another way
+	w.member.Env = []string{"ETCD_INITIAL_CLUSTER=" + etcdtest.InitialCluster(w.member)}
+	w.member.Start()
+	w.member.WaitHealthy()
 	w.etcd = etcdtest.Dial(t, w.member)
 	w.Server = httptest.NewServer(bridge.New(w.etcd, func(name string) (bridge.Account, bool) { return own, name == own.Name }))
 	t.Cleanup(w.Close)
@@ -130,6 +134,19 @@ func TestWatchSeesDeleteIf(t *testing.T) {
 		if !lines.Scan() || !strings.HasPrefix(lines.Text(), `{"result":`) || !strings.Contains(lines.Text(), want) {
 			t.Errorf("got %q, want %q", lines.Text(), want)
 		}
+	}
+}
+
+// Each Patroni renews its lease every second.
+func TestRenewalsLogNoWarnings(t *testing.T) {
+	t.Parallel()
+	w := start(t)
+	w.call(t, token, "lease/grant", `{"TTL": 600, "ID": 7}`)
+	for range 20 {
+		w.call(t, token, "lease/keepalive", `{"ID": "7"}`)
+	}
+	if log := w.member.Log(); strings.Contains(log, "failed to write status") {
+		t.Errorf("etcd has logged:\n%s", log)
 	}
 }
 
