@@ -64,7 +64,7 @@ func (b *bench) method() (string, error) {
 	kernel, _, _ := strings.Cut(info.KernelVersion, "-") // the rest says who built it
 	return fmt.Sprintf(heading+`Method
 
-`+"`make bench`"+` generates this page: do not edit it. It takes two to three hours, and needs a machine that does nothing else.
+`+"`make bench`"+` generates this page: do not edit it. It takes two to five hours, and needs a machine that does nothing else.
 `+"`go run ./test/bench -o docs/reference/benchmarks.md PART...`"+` replaces single sections. These may come from
 processors of different speeds, so only compare times within a section.
 
