@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/subtle"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,6 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"devctl/internal/etcd/discovery"
 )
 
 // maxRequest is the size of the largest request, in bytes.
@@ -48,14 +49,14 @@ func (find Accounts) owner(token string) (Account, bool) {
 }
 
 type bridge struct {
-	conn     *grpc.ClientConn
+	members  *clientv3.Client
 	accounts Accounts
 }
 
 // New returns a bridge to the members of a client. It passes no headers on: etcd would take some of them for another identity.
 func New(members *clientv3.Client, accounts Accounts) http.Handler {
-	b := bridge{members.ActiveConnection(), accounts}
-	kv, leases := pb.NewKVClient(b.conn), pb.NewLeaseClient(b.conn)
+	b, conn := bridge{members, accounts}, members.ActiveConnection()
+	kv, leases := pb.NewKVClient(conn), pb.NewLeaseClient(conn)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q}`, version.Version)
@@ -63,29 +64,37 @@ func New(members *clientv3.Client, accounts Accounts) http.Handler {
 	mux.HandleFunc("POST /v3/cluster/member/list", func(w http.ResponseWriter, r *http.Request) { // clients only reach the bridge
 		fmt.Fprintln(w, encode(&pb.MemberListResponse{Members: []*pb.Member{{ClientURLs: []string{"http://" + r.Host}}}}))
 	})
-	mux.HandleFunc("POST /v3/auth/authenticate", b.authenticate)
+	mux.Handle("POST /v3/auth/authenticate", handler(b.authenticate))
 	mux.Handle("POST /v3/kv/range", unary(b, kv.Range))
 	mux.Handle("POST /v3/kv/put", unary(b, kv.Put))
 	mux.Handle("POST /v3/kv/deleterange", unary(b, kv.DeleteRange))
 	mux.Handle("POST /v3/kv/txn", unary(b, kv.Txn))
 	mux.Handle("POST /v3/lease/grant", unary(b, leases.LeaseGrant))
-	mux.HandleFunc("POST /v3/lease/keepalive", b.keepAlive)
-	mux.HandleFunc("POST /v3/watch", b.watch)
+	mux.Handle("POST /v3/lease/keepalive", handler(b.keepAlive))
+	mux.Handle("POST /v3/watch", handler(b.watch))
 	return http.MaxBytesHandler(mux, maxRequest)
 }
 
-func (b bridge) authenticate(w http.ResponseWriter, r *http.Request) {
+// handler serves a call, which fails at once at a member without a leader.
+type handler func(http.ResponseWriter, *http.Request) error
+
+func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := h(w, r.WithContext(clientv3.WithRequireLeader(r.Context()))); err != nil {
+		fail(w, err)
+	}
+}
+
+func (b bridge) authenticate(w http.ResponseWriter, r *http.Request) error {
 	var req pb.AuthenticateRequest
 	if err := decode(r, &req); err != nil {
-		fail(w, err)
-		return
+		return err
 	}
 	a, known := b.accounts.owner(Account{Name: req.Name, Password: req.Password}.token())
 	if !known {
-		fail(w, rpctypes.ErrGRPCAuthFailed)
-		return
+		return rpctypes.ErrGRPCAuthFailed
 	}
 	fmt.Fprintln(w, encode(&pb.AuthenticateResponse{Token: a.token()}))
+	return nil
 }
 
 // admit reads a request, and refuses it unless its sender may use all its keys.
@@ -110,68 +119,55 @@ type message[T any] interface {
 }
 
 // unary serves a call with one answer.
-func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		req := Request(new(T))
 		if err := b.admit(r, req); err != nil {
-			fail(w, err)
-			return
+			return err
 		}
-		answer, err := call(clientv3.WithRequireLeader(r.Context()), req)
-		if err != nil {
-			fail(w, err)
-			return
+		answer, err := call(r.Context(), req)
+		if err == nil {
+			fmt.Fprintln(w, encode(answer))
 		}
-		fmt.Fprintln(w, encode(answer))
+		return err
 	}
 }
 
-func (b bridge) keepAlive(w http.ResponseWriter, r *http.Request) {
+func (b bridge) keepAlive(w http.ResponseWriter, r *http.Request) error {
 	var req pb.LeaseKeepAliveRequest
-	stream, err := open(b, r, &req, pb.NewLeaseClient(b.conn).LeaseKeepAlive)
+	if err := b.admit(r, &req); err != nil {
+		return err
+	}
+	answer, err := discovery.RenewLease(r.Context(), b.members, clientv3.LeaseID(req.ID))
 	if err == nil {
-		_ = stream.CloseSend() // Recv reports failures
-		err = relay(w, stream.Recv)
-		_, _ = stream.Recv() // the end of the stream; etcd logs a warning for each one that is cancelled
+		relay(w, answer)
 	}
-	if err != nil {
-		fail(w, err)
-	}
+	return err
 }
 
-func (b bridge) watch(w http.ResponseWriter, r *http.Request) {
+func (b bridge) watch(w http.ResponseWriter, r *http.Request) error {
 	var req pb.WatchRequest
-	stream, err := open(b, r, &req, pb.NewWatchClient(b.conn).Watch)
-	if err != nil {
-		fail(w, err)
-		return
+	if err := b.admit(r, &req); err != nil {
+		return err
 	}
-	for relay(w, stream.Recv) == nil { // after the end, the client reads all keys again
-	}
-}
-
-// open starts a stream, which ends with the request.
-func open[Request proto.Message, Stream interface{ Send(Request) error }](b bridge, r *http.Request, req Request, call func(context.Context, ...grpc.CallOption) (Stream, error)) (stream Stream, err error) {
-	if err := b.admit(r, req); err != nil {
-		return stream, err
-	}
-	if stream, err = call(clientv3.WithRequireLeader(r.Context())); err != nil {
-		return stream, err
-	}
-	if err := stream.Send(req); !errors.Is(err, io.EOF) { // otherwise the first answer has the reason
-		return stream, err
-	}
-	return stream, nil
-}
-
-// relay passes the next answer of a stream on.
-func relay[Answer proto.Message](w http.ResponseWriter, receive func() (Answer, error)) error {
-	answer, err := receive()
+	stream, err := pb.NewWatchClient(b.members.ActiveConnection()).Watch(r.Context())
 	if err != nil {
 		return err
 	}
+	_ = stream.Send(&req) // a failure ends the stream
+	for {
+		answer, err := stream.Recv()
+		if err != nil {
+			return nil // after the end, the client reads all keys again
+		}
+		relay(w, answer)
+	}
+}
+
+// relay passes an answer of a stream on.
+func relay(w http.ResponseWriter, answer proto.Message) {
 	fmt.Fprintf(w, "{\"result\":%s}\n", encode(answer))
-	return http.NewResponseController(w).Flush()
+	_ = http.NewResponseController(w).Flush() // if the client is gone, its request ends the stream
 }
 
 func decode(r *http.Request, into proto.Message) error {

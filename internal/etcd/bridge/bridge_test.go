@@ -30,11 +30,7 @@ type world struct {
 
 func start(t *testing.T) world {
 	t.Helper()
-	w := world{member: etcdtest.New(t, "main-1")}
-	w.member.Secure(etcdtest.NewAuthority(t)) // as on a node: with TLS, etcd serves streams in another way
-	w.member.Env = []string{"ETCD_INITIAL_CLUSTER=" + etcdtest.InitialCluster(w.member)}
-	w.member.Start()
-	w.member.WaitHealthy()
+	w := world{member: etcdtest.StartSecure(t, etcdtest.NewAuthority(t))} // as on a node: with TLS, etcd serves streams in another way
 	w.etcd = etcdtest.Dial(t, w.member)
 	w.Server = httptest.NewServer(bridge.New(w.etcd, func(name string) (bridge.Account, bool) { return own, name == own.Name }))
 	t.Cleanup(w.Close)

@@ -262,10 +262,7 @@ func TestPresenceRegistersAgainAfterEtcdWasAway(t *testing.T) {
 func TestPresenceOfAStranger(t *testing.T) {
 	t.Parallel()
 	authority := etcdtest.NewAuthority(t)
-	m := etcdtest.New(t, "main-1")
-	m.Secure(authority)
-	m.Start()
-	m.WaitHealthy()
+	m := etcdtest.StartSecure(t, authority)
 	etcdtest.EnableAuth(t, etcdtest.Dial(t, m))
 	cli, err := discovery.Dial([]string{m.Client}, authority.Client("data-1"))
 	if err != nil {

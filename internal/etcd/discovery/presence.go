@@ -140,28 +140,31 @@ func (p *Presence) grant(ctx context.Context) error {
 
 func (p *Presence) forget() { p.lease, p.written = clientv3.NoLease, nil }
 
-// renew renews the lease once, on its own stream. The client's KeepAlive would stay with a member that hangs for over
-// 10 s, and lose the lease. Its KeepAliveOnce would spin while no member responds.
 func (p *Presence) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	stream, err := pb.NewLeaseClient(p.Client.ActiveConnection()).LeaseKeepAlive(ctx)
-	if err != nil {
-		return fmt.Errorf("renew lease: %w", err)
-	}
-	if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(p.lease)}); err != nil {
-		return fmt.Errorf("renew lease: %w", err)
-	}
-	_ = stream.CloseSend() // Recv reports failures
-	resp, err := stream.Recv()
+	resp, err := RenewLease(ctx, p.Client, p.lease)
 	if err != nil {
 		return fmt.Errorf("renew lease: %w", rpctypes.Error(err))
 	}
-	_, _ = stream.Recv() // the end of the stream; etcd logs a warning for each one that is cancelled
 	if resp.TTL <= 0 {
 		return fmt.Errorf("renew lease: %w", rpctypes.ErrLeaseNotFound)
 	}
 	return nil
+}
+
+// RenewLease renews a lease once, on its own stream, and returns gRPC's errors. The client's KeepAlive would stay with a member
+// that hangs for over 10 s, and lose the lease. Its KeepAliveOnce would spin while no member responds.
+func RenewLease(ctx context.Context, cli *clientv3.Client, lease clientv3.LeaseID) (*pb.LeaseKeepAliveResponse, error) {
+	stream, err := pb.NewLeaseClient(cli.ActiveConnection()).LeaseKeepAlive(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(lease)}) // Recv reports the failures of both
+	_ = stream.CloseSend()
+	resp, err := stream.Recv()
+	_, _ = stream.Recv() // the end of the stream; etcd logs a warning for each one that is cancelled
+	return resp, err
 }
 
 // write updates etcd to what Keys returns, in one transaction.

@@ -15,11 +15,7 @@ import (
 // changed.
 func TestWritesWhileUsersChange(t *testing.T) {
 	t.Parallel()
-	m := etcdtest.New(t, "main-1")
-	m.Secure(etcdtest.NewAuthority(t))
-	m.Env = []string{"ETCD_INITIAL_CLUSTER=" + m.Name + "=" + m.Peer, "ETCD_INITIAL_CLUSTER_STATE=new"}
-	m.Start()
-	m.WaitHealthy()
+	m := etcdtest.StartSecure(t, etcdtest.NewAuthority(t))
 	cli, err := discovery.Dial([]string{m.Client}, m.TLS)
 	if err != nil {
 		t.Fatal(err)

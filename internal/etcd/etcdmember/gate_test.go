@@ -46,10 +46,7 @@ var flood = flag.Duration("flood", 0, "how long TestFloodDisturbsNobody writes; 
 func TestFloodDisturbsNobody(t *testing.T) {
 	t.Parallel()
 	authority := etcdtest.NewAuthority(t)
-	m := etcdtest.New(t, "main-1")
-	m.Secure(authority)
-	m.Start()
-	m.WaitHealthy()
+	m := etcdtest.StartSecure(t, authority)
 	root := etcdtest.Dial(t, m)
 	for _, node := range []string{"data-1", "data-2"} {
 		if _, err := root.RoleAdd(t.Context(), node); err != nil {

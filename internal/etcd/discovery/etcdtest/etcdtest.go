@@ -56,6 +56,16 @@ func Start(t testing.TB) *Member {
 	return m
 }
 
+// StartSecure is Start for a member that requires certificates of the authority.
+func StartSecure(t testing.TB, a *Authority) *Member {
+	t.Helper()
+	m := New(t, "main-1")
+	m.Secure(a)
+	m.Start()
+	m.WaitHealthy()
+	return m
+}
+
 // New prepares a member without starting it. The member stops when the test ends.
 func New(t testing.TB, name string) *Member {
 	t.Helper()
