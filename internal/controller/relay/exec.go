@@ -53,8 +53,7 @@ func (h Agents) postExec(w http.ResponseWriter, r *http.Request, req api.ExecReq
 func commandFor(s state.State, req api.ExecRequest, role api.AccessRole) (out execstream.Command, err error) {
 	var service api.Service
 	if (req.Action == api.ExecOnNode || len(req.Env) > 0) && role != api.Admin {
-		return out, &api.Error{Status: http.StatusForbidden, Role: role, Hint: "Ask an admin of the stack for another role.",
-			Message: "a command on a node needs the role " + string(api.Admin)}
+		return out, kind.RefuseRole(role, "a command on a node needs the role %s", api.Admin)
 	}
 	if req.Action != api.ExecOnNode {
 		if service, err = ownService(s, req.Node, req.Unit); err != nil {

@@ -120,8 +120,7 @@ func (m *Router) dispatch(w http.ResponseWriter, r *http.Request) error {
 		return &api.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("the certificate of %q may not use %s", holder, rt.Path)}
 	}
 	if rt.Role != "" && !role.Includes(rt.Role) {
-		return &api.Error{Status: http.StatusForbidden, Role: role, Hint: "Ask an admin of the stack for another role.",
-			Message: fmt.Sprintf("%s has the role %s, but this needs the role %s", strings.TrimPrefix(holder, api.UserPrefix), role, rt.Role)}
+		return kind.RefuseRole(role, "%s has the role %s, but this needs the role %s", strings.TrimPrefix(holder, api.UserPrefix), role, rt.Role)
 	}
 	if at < 0 {
 		w.Header().Set("Allow", strings.Join(methods, ", "))

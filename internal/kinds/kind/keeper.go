@@ -86,6 +86,11 @@ func Refuse(status int, hint, format string, args ...any) error {
 	return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
+// RefuseRole returns the error for a user whose role does not allow a request.
+func RefuseRole(has api.AccessRole, format string, args ...any) error {
+	return &api.Error{Status: http.StatusForbidden, Role: has, Message: fmt.Sprintf(format, args...), Hint: "Ask an admin of the stack for another role."}
+}
+
 // Controller is what a keeper can use on any controller.
 type Controller struct {
 	Log *slog.Logger
