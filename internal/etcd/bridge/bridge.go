@@ -76,11 +76,11 @@ func New(members *clientv3.Client, accounts Accounts) http.Handler {
 }
 
 // handler serves a call, which fails at once at a member without a leader.
-type handler func(http.ResponseWriter, *http.Request) error
-
-func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if err := h(w, r.WithContext(clientv3.WithRequireLeader(r.Context()))); err != nil {
-		fail(w, err)
+func handler(serve func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := serve(w, r.WithContext(clientv3.WithRequireLeader(r.Context()))); err != nil {
+			fail(w, err)
+		}
 	}
 }
 
@@ -119,8 +119,8 @@ type message[T any] interface {
 }
 
 // unary serves a call with one answer.
-func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
+func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) http.HandlerFunc {
+	return handler(func(w http.ResponseWriter, r *http.Request) error {
 		req := Request(new(T))
 		if err := b.admit(r, req); err != nil {
 			return err
@@ -130,7 +130,7 @@ func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(
 			fmt.Fprintln(w, encode(answer))
 		}
 		return err
-	}
+	})
 }
 
 func (b bridge) keepAlive(w http.ResponseWriter, r *http.Request) error {
