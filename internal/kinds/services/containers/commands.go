@@ -2,25 +2,13 @@ package containers
 
 import (
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"net"
-	"net/netip"
-	"os"
-	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
-	"devctl/internal/base/backoff"
-	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
-	"devctl/units"
 )
 
 var commands = []kind.Command{
@@ -43,153 +31,4 @@ func loaded(ctx context.Context, _ kind.Call) error {
 	ctx, cancel := context.WithTimeout(ctx, loadedTimeout)
 	defer cancel()
 	return haproxy.Loaded(ctx)
-}
-
-// awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.
-const awaitPause = 200 * time.Millisecond
-
-// awaitURL returns when a URL first answers as expected. It stays silent, because the agent reports why a check fails.
-func awaitURL(ctx context.Context, c kind.Call) error {
-	for liveness.Fetch(ctx, c.Args[0], c.Args[1]) != nil {
-		if err := backoff.Sleep(ctx, awaitPause); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// awaitPort keeps an instance without a check from counting as ready before it listens. Otherwise the next one would stop too early.
-// It only waits while another instance listens: many programs never open the ports of their image.
-func awaitPort(ctx context.Context, c kind.Call) error {
-	own := strings.Split(c.Args[0], ",")
-	var asked time.Time
-	for !listens(ctx, own) && !crashed() {
-		if time.Since(asked) > 5*time.Second {
-			config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no others
-			if asked = time.Now(); !listens(ctx, haproxy.Neighbours(string(config), own)) {
-				break
-			}
-		}
-		if err := backoff.Sleep(ctx, awaitPause); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// listens reports whether one of the addresses (host:port) accepts a connection.
-func listens(ctx context.Context, addresses []string) bool {
-	return slices.ContainsFunc(addresses, func(address string) bool {
-		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
-		if err == nil {
-			_ = conn.Close() // nothing was sent
-		}
-		return err == nil
-	})
-}
-
-// drainTime is how long open connections can delay a stop, unless the unit allows more. In this time, the proxies have noticed that
-// an instance refuses new ones.
-const drainTime = 3 * time.Second
-
-// drain runs before a container is stopped. It refuses new connections, so the proxies give them to another instance, and lets the
-// open ones finish. The rule ends with the container's network.
-func drain(ctx context.Context, c kind.Call) error {
-	if crashed() {
-		return nil
-	}
-	pid, err := containerProcess(ctx, c)
-	if err != nil {
-		return err
-	}
-	const rules = "table inet drain { chain input { type filter hook input priority 0; iif != lo " + newConnection + " reject with tcp reset; }; }"
-	if _, err := c.Output(ctx, "nsenter", "--net", "--target="+pid, "nft", rules); err != nil {
-		return err
-	}
-	limit, _ := time.ParseDuration(c.Getenv(units.DrainVariable)) // 0 if it is not set
-	return waitIdle(ctx, pid, max(limit, drainTime), func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
-}
-
-// containerProcess returns the ID of the first process in the unit's container. It is the child of the unit's main
-// process. podman knows it too, but is slow to start.
-func containerProcess(ctx context.Context, c kind.Call) (string, error) {
-	child, _ := c.Output(ctx, "pgrep", "--parent", os.Getenv("MAINPID"))
-	if hasOwnNetwork(child) { // after the container has ended, the child is podman
-		return child, nil
-	}
-	return c.Output(ctx, "podman", "--log-level=error", "inspect", "--format={{.State.Pid}}", c.Args[0])
-}
-
-// hasOwnNetwork reports whether pid is one process, and in another network namespace than this one.
-func hasOwnNetwork(pid string) bool {
-	ours, errOurs := os.Readlink("/proc/self/ns/net")
-	theirs, errTheirs := os.Readlink("/proc/" + pid + "/ns/net")
-	return errOurs == nil && errTheirs == nil && ours != theirs
-}
-
-// crashed reports whether the unit of this command has lost its process.
-func crashed() bool {
-	pid, err := strconv.Atoi(os.Getenv("MAINPID"))
-	return err != nil || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
-}
-
-const newConnection = "tcp flags & (syn | ack) == syn"
-
-// leave runs before keepalived gives up the endpoint's address, which breaks all connections to it. Clients of the stack's own
-// services first finish their requests. New connections get no answer, so their kernels try again, and reach the next holder.
-func leave(ctx context.Context, c kind.Call) error {
-	n, err := c.Node()
-	config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no ports
-	ports := haproxy.Published(string(config))
-	if err != nil || len(ports) == 0 || crashed() {
-		return err
-	}
-	rules := fmt.Sprintf("table inet leave { set ports { type inet_service; timeout %s; elements = { %s }; }; chain input { type filter hook input priority 0; "+
-		"ip daddr != { %s, %s } tcp dport @ports %s drop; }; }", 2*drainTime, strings.Join(ports, ", "), n.Address, units.ServiceNetwork, newConnection)
-	if _, err := c.Output(ctx, "nft", "table inet leave; delete table inet leave; "+rules); err != nil {
-		return err
-	}
-	// After a reload, HAProxy closes each HTTP connection when it is between two requests.
-	if _, err := c.Output(ctx, "podman", "kill", "--signal=USR2", strings.TrimSuffix(units.ServicesProxyName, ".service")); err != nil {
-		return err
-	}
-	return waitIdle(ctx, "self", drainTime, func(local netip.AddrPort) bool {
-		inside := local.Addr().String() == n.Address || netip.MustParsePrefix(units.ServiceNetwork).Contains(local.Addr())
-		return !inside && slices.Contains(ports, fmt.Sprint(local.Port()))
-	})
-}
-
-// waitIdle waits for a limited time until the network of a process has no clients at the addresses that count.
-func waitIdle(ctx context.Context, pid string, limit time.Duration, counts func(netip.AddrPort) bool) error {
-	for begun := time.Now(); time.Since(begun) < limit; {
-		four, _ := os.ReadFile("/proc/" + pid + "/net/tcp") // a process that has ended has no clients
-		six, _ := os.ReadFile("/proc/" + pid + "/net/tcp6")
-		if !slices.ContainsFunc(accepted(string(four)+string(six)), counts) {
-			break
-		}
-		if err := backoff.Sleep(ctx, 100*time.Millisecond); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// accepted returns the local addresses of the clients' connections in the kernel's table of TCP sockets. Nodes only have IPv4.
-func accepted(table string) (open []netip.AddrPort) {
-	const established, synReceived, closeWait, listening = "01", "03", "08", "0A"
-	listens := map[uint16]bool{}
-	for line := range strings.Lines(table) {
-		fields := append(strings.Fields(line), "", "", "", "")
-		host, port, _ := strings.Cut(fields[1], ":")
-		number, _ := strconv.ParseUint(host[max(0, len(host)-8):], 16, 32)
-		at, _ := strconv.ParseUint(port, 16, 16)
-		switch fields[3] {
-		case listening:
-			listens[uint16(at)] = true
-		case established, synReceived, closeWait:
-			address, _ := netip.AddrFromSlice(binary.NativeEndian.AppendUint32(nil, uint32(number)))
-			open = append(open, netip.AddrPortFrom(address, uint16(at)))
-		}
-	}
-	return slices.DeleteFunc(open, func(local netip.AddrPort) bool { return !listens[local.Port()] })
 }

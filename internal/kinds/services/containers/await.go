@@ -1,0 +1,58 @@
+package containers
+
+import (
+	"context"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/internal/base/backoff"
+	"devctl/internal/base/liveness"
+	"devctl/internal/kinds/kind"
+	"devctl/internal/proxy/haproxy"
+)
+
+// awaitPause is shorter than the pause between the agent's first checks. So a port is open when the agent calls its instance ready.
+const awaitPause = 200 * time.Millisecond
+
+// awaitURL returns when a URL first answers as expected. It stays silent, because the agent reports why a check fails.
+func awaitURL(ctx context.Context, c kind.Call) error {
+	for liveness.Fetch(ctx, c.Args[0], c.Args[1]) != nil {
+		if err := backoff.Sleep(ctx, awaitPause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitPort keeps an instance without a check from counting as ready before it listens. Otherwise the next one would stop too early.
+// It only waits while another instance listens: many programs never open the ports of their image.
+func awaitPort(ctx context.Context, c kind.Call) error {
+	own := strings.Split(c.Args[0], ",")
+	var asked time.Time
+	for !listens(ctx, own) && !crashed() {
+		if time.Since(asked) > 5*time.Second {
+			config, _ := os.ReadFile(haproxy.ServicesConfig) // without it, there are no others
+			if asked = time.Now(); !listens(ctx, haproxy.Neighbours(string(config), own)) {
+				break
+			}
+		}
+		if err := backoff.Sleep(ctx, awaitPause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listens reports whether one of the addresses (host:port) accepts a connection.
+func listens(ctx context.Context, addresses []string) bool {
+	return slices.ContainsFunc(addresses, func(address string) bool {
+		conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+		if err == nil {
+			_ = conn.Close() // nothing was sent
+		}
+		return err == nil
+	})
+}
