@@ -10,7 +10,7 @@ import (
 // TestPromotion deploys the images of one stack on another, from a machine whose Docker lacks them.
 func TestPromotion(t *testing.T) {
 	t.Parallel()
-	staging, prod := newStack(t, "e2estaging", "198.18.46.0/24"), newStack(t, "e2eprod", "198.18.47.0/24")
+	staging, prod := newStack(t, "e2etested", "198.18.46.0/24"), newStack(t, "e2epromoted", "198.18.47.0/24")
 	staging.home = prod.home
 	const dockerfile = "FROM scratch\nLABEL test=promotion\nCOPY app /app\nENTRYPOINT [\"/app\"]\n"
 	forget := func() {
