@@ -42,6 +42,8 @@ type ControlRequest struct {
 type RollbackRequest struct {
 	Number int    `json:"number"` // of a Release
 	Base   string `json:"base"`   // as in a ServicesRequest
+	// RunTasks means that the release's Tasks run as in a deployment. Otherwise they count as finished.
+	RunTasks bool `json:"runTasks,omitempty"`
 }
 
 // History is the response of GET /v1/history.
@@ -56,6 +58,8 @@ type Release struct {
 	Number   int             `json:"number"`
 	Time     time.Time       `json:"time,omitzero"` // unknown if an older devctl deployed it
 	Services ServiceVersions `json:"services"`
+	// Tasks names the services that run once. Controllers before 0.4 leave it out, and run them in each rollback.
+	Tasks []string `json:"tasks,omitempty"`
 	// Changes are those since the release before it, if that one is still kept.
 	Changes []ServiceChange `json:"changes,omitempty"`
 }

@@ -99,6 +99,8 @@ type Trigger struct {
 	Watches  []string `json:"watches,omitempty"`  // names of services
 	Timeout  int      `json:"timeout"`            // seconds for each attempt
 	Attempts int      `json:"attempts"`           // until a run has failed
+	// Seed means that it fills an environment with data. After one success there, no later version runs.
+	Seed bool `json:"seed,omitempty"`
 	// Alarm is set if alarms run it.
 	Alarm *AlarmTrigger `json:"alarm,omitempty"`
 }

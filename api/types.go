@@ -372,6 +372,8 @@ type Assigned struct {
 	Deployed    string       `json:"deployed"`             // revision of the desired deployment, "" if none
 	Assignments []Assignment `json:"assignments"`          // sorted by node, then unit
 	Deployment  *Deployment  `json:"deployment,omitempty"` // the desired one, nil if none
+	// Succeeded has the version of each task's last successful run. A deployment does not run that version again.
+	Succeeded map[string]string `json:"succeeded,omitempty"`
 	// Live are the nodes with fresh heartbeats. Silent are missing elastic workers that may still return. Both are
 	// needed to calculate what a deployment changes.
 	Live    []Identity        `json:"live"`
