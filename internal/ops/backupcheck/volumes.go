@@ -34,7 +34,7 @@ func (b Backup) volumePart(v backup.Volume) part {
 		},
 		export: func(ctx context.Context, to target) error {
 			return b.withVolume(ctx, v, func(c container) error {
-				return to.writeFile(c.pack(ctx, volumeFiles, "--xattrs"))
+				return to.writeFile(c.pack(ctx, volumeFiles, "--xattrs", "--sparse"))
 			})
 		},
 	}
@@ -51,7 +51,8 @@ func (b Backup) withVolume(ctx context.Context, v backup.Volume, use func(contai
 	}
 	restore := process.Options{Env: []string{"RESTIC_PASSWORD=" + key}, Argv: []string{
 		"restic", "--repo=" + resticRepo, "--no-cache", "--no-lock", "--quiet",
-		"restore", "--verify", "--target=" + resticTarget, "--", v.Snapshot,
+		"restore", "--verify", "--sparse", "--exclude-xattr=security.selinux",
+		"--target=" + resticTarget, "--", v.Snapshot,
 	}}
 	return b.withContainer(ctx, imageOf(volumebackups.Kind, volumebackups.Setting), func(c container) error {
 		if err := c.unpack(ctx, repository, resticRepo, "--gzip"); err != nil {

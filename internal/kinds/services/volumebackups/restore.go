@@ -55,7 +55,10 @@ func (n *node) staged(v backup.Volume) string {
 
 // stage restores a snapshot next to its volume.
 func (n *node) stage(ctx context.Context, key string, v backup.Volume, work string) error {
-	if _, err := n.restic.run(ctx, key, work, "", "restore", "--no-lock", "--verify", "--target=/work/restored", v.Snapshot); err != nil {
+	// restic would try to delete the labels of SELinux that a backup from another system lacks.
+	_, err := n.restic.run(ctx, key, work, "", "restore", "--no-lock", "--verify", "--sparse",
+		"--exclude-xattr=security.selinux", "--target=/work/restored", v.Snapshot)
+	if err != nil {
 		return err
 	}
 	if err := n.flush(ctx); err != nil {

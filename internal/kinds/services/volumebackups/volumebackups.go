@@ -8,6 +8,7 @@ import (
 	"embed"
 
 	"devctl/api"
+	"devctl/images"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
@@ -37,7 +38,10 @@ var Kind = kind.Kind{
 			if !On(d) {
 				return nil
 			}
-			return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources}, {Name: image, Role: api.RoleData, Sources: sources}}
+			return []kind.Image{ // the restic of Debian 12 cannot restore sparse files
+				{Name: image, Role: api.RoleWorker, Sources: sources, Suite: images.Trixie},
+				{Name: image, Role: api.RoleData, Sources: sources, Suite: images.Trixie},
+			}
 		},
 		Ports: ports,
 	},
