@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"devctl/internal/base/lists"
 )
@@ -15,9 +16,23 @@ const (
 
 // Site is a name at which clients reach a service with HTTPS.
 type Site struct {
-	Host string `json:"host"`           // in lower case
+	Host string `json:"host"`           // in lower case; may be a wildcard
 	Path string `json:"path,omitempty"` // like /api, and all below it; "" is the whole host
 	Port int    `json:"port,omitempty"` // in the container; 0: see Service.PortOf
+	// Certificate is the placeholder of the user's certificate for the host, with its key. Without it, the stack gets one.
+	Certificate string `json:"certificate,omitempty"`
+}
+
+// WildcardPrefix starts a host that stands for all names with one more label, as in a certificate.
+const WildcardPrefix = "*."
+
+// IsWildcard reports whether a host is like *.example.com.
+func IsWildcard(host string) bool { return strings.HasPrefix(host, WildcardPrefix) }
+
+// WildcardOf returns the wildcard that includes a host.
+func WildcardOf(host string) string {
+	_, parent, _ := strings.Cut(host, ".")
+	return WildcardPrefix + parent
 }
 
 // String returns the site as users write it.
@@ -46,6 +61,11 @@ func (s Service) PortOf(site Site) int {
 // HasPort reports whether other services reach this TCP port of the container.
 func (s Service) HasPort(target int) bool {
 	return slices.ContainsFunc(s.Ports, func(p ServicePort) bool { return p.Target == target })
+}
+
+// HasSiteAt reports whether a site leads to this port of the container.
+func (s Service) HasSiteAt(target int) bool {
+	return slices.ContainsFunc(s.Sites, func(site Site) bool { return s.PortOf(site) == target })
 }
 
 // AddSitePorts adds the ports that only the sites of the service name.

@@ -119,6 +119,9 @@ func (d Description) addUnits(s api.Service) {
 func (d Description) addEntrances(s api.Service) {
 	for _, site := range s.Sites {
 		d.extend("host", site.String()+suffix(site.Port > 0, fmt.Sprintf(" (port %d)", site.Port)))
+		if site.Certificate != "" {
+			d["host_certificate."+site.Host] = site.Certificate
+		}
 	}
 	for i, p := range slices.Concat(s.Ports, s.UDP) {
 		port := strconv.Itoa(p.Target) + suffix(i >= len(s.Ports), "/udp") + suffix(p.HTTP, "/http") + suffix(p.HTTP2, "2")
