@@ -248,6 +248,8 @@ type ServiceStatus struct {
 	Stopped   bool          `json:"stopped,omitempty"` // by a user; Instances is then 0
 	// Environment names the one that it belongs to, if any.
 	Environment string `json:"environment,omitempty"`
+	// Expires is when the stack removes that environment.
+	Expires time.Time `json:"expires,omitzero"`
 	// These are for a service that does not run all the time.
 	Trigger *Trigger   `json:"trigger,omitempty"`
 	Running *Run       `json:"running,omitempty"` // the current run
