@@ -43,6 +43,8 @@ func (i ServiceImages) Of(e Engine) string {
 type ServerLink struct {
 	Server       string `json:"redis,omitempty"`
 	ServerEngine Engine `json:"redisEngine,omitempty"` // empty if any will do
+
+	ServerSettings RedisSettings `json:"redisSettings,omitzero"`
 }
 
 // redisServerName matches the names of Redis servers. They are parts of the names of containers and volumes.

@@ -58,6 +58,11 @@ type RedisServer struct {
 	// Restoring is the name of a backup of which it only has a part so far.
 	Restoring string `json:"restoring,omitempty"`
 	Engine    Engine `json:"engine,omitempty"`
+	// Settings are from requests. ServiceSettings are from the services that name it, and come first.
+	Settings        RedisSettings `json:"settings,omitzero"`
+	ServiceSettings RedisSettings `json:"serviceSettings,omitzero"`
+	// Full means that it has almost no free memory, and no key that it may evict.
+	Full bool `json:"full,omitempty"`
 	// Linked is set once the services that name it can connect.
 	Linked bool `json:"linked,omitempty"`
 	// Environment names the one with which it is deleted, if any.
@@ -78,6 +83,8 @@ type SavedServer struct {
 	Instance string `json:"instance,omitempty"`
 	PerNode  int    `json:"perNode,omitempty"`
 	Engine   Engine `json:"engine,omitempty"`
+
+	Settings RedisSettings `json:"settings,omitzero"`
 }
 
 // Saved returns the servers that belong into a backup: all but those that are deleted, or end by themselves.
@@ -87,7 +94,7 @@ func Saved(all []RedisServer) []SavedServer {
 		if !s.Deleted && !s.FromPage() && s.Environment == "" {
 			out = append(out, SavedServer{
 				Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable,
-				Instance: s.Instance, PerNode: s.PerNode, Engine: s.Engine,
+				Instance: s.Instance, PerNode: s.PerNode, Engine: s.Engine, Settings: s.Settings,
 			})
 		}
 	}
@@ -163,6 +170,8 @@ type RedisServerRequest struct {
 	Replicas *int   `json:"replicas,omitempty"` // copies in addition to the first one
 	Durable  bool   `json:"durable,omitempty"`  // only for POST
 	Engine   Engine `json:"engine,omitempty"`   // a new server gets that of the stack
+
+	Settings RedisSettings `json:"settings,omitzero"`
 	// ID lets a controller recognize a POST that is repeated because its answer was lost. It is sent as ?request=ID.
 	ID string `json:"-"`
 }
@@ -181,6 +190,7 @@ type RedisServerStatus struct {
 	Node     string `json:"node,omitempty"`     // where it runs, or its primary
 	Problem  string `json:"problem,omitempty"`  // why it or one of its replicas does not run
 	Password string `json:"password,omitempty"` // only in the answer about one server
+	Used     int64  `json:"used,omitempty"`     // bytes of its Memory; only in that answer too
 	// ReplicaNodes are the nodes of its replicas.
 	ReplicaNodes []string `json:"replicaNodes,omitempty"`
 	TLS          string   `json:"tls,omitempty"` // see RedisServer.TLSWith

@@ -95,7 +95,8 @@ type Service struct {
 // Trigger says when a service runs that ends by itself: at fixed times, or when instances of other services go up or down.
 // Without either, each version of it runs once.
 type Trigger struct {
-	Schedule string   `json:"schedule,omitempty"` // five cron fields, in UTC
+	Schedule string   `json:"schedule,omitempty"` // five cron fields
+	TimeZone string   `json:"timeZone,omitempty"` // of the schedule; empty means UTC
 	Watches  []string `json:"watches,omitempty"`  // names of services
 	Timeout  int      `json:"timeout"`            // seconds for each attempt
 	Attempts int      `json:"attempts"`           // until a run has failed
