@@ -22,6 +22,8 @@ type Service struct {
 	Copies *[]Copy
 	// Mounted is that image of the same service, or nil.
 	Mounted *Service
+	// Inputs are the images that must be built before this one, or nil.
+	Inputs *[]Service
 
 	Origin     *api.Origin // what From, or the names in the Dockerfile, stand for; nil means the images of this machine
 	Dockerfile string      // the text to build instead of Build's, with digests for its bases
@@ -47,6 +49,12 @@ type Build struct {
 	Args       map[string]string
 	// Counts reports whether a file or folder of the context is part of the hash. If it is nil, all are.
 	Counts func(name string) bool
+
+	Services []string               // its service, and the others that have the same build
+	Contexts map[string]Input       // by their names in the Dockerfile
+	Others   map[string]*Build      // of the project's other services, by the names of their images
+	Secrets  map[string]BuildSecret // by their IDs in the Dockerfile
+	Hidden   []string               // files with secrets, which are never part of the context
 }
 
 // ServicesRepository is the start of the names of all images of the stack's own services.

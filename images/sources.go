@@ -78,7 +78,7 @@ type source struct {
 
 // read describes the settings of a build, and its context.
 func (b Build) read(withGit bool) (head string, sources []source, err error) {
-	head = fmt.Sprintf("%q %q\n", b.Target, b.Inline)
+	head = fmt.Sprintf("%q %q\n", b.Target, b.Inline) + b.describeInputs()
 	for _, name := range slices.Sorted(maps.Keys(b.Args)) {
 		head += fmt.Sprintf("%q %q\n", name, b.Args[name])
 	}
@@ -180,7 +180,7 @@ func copyFile(to, from string, info fs.FileInfo) error {
 	return cmp.Or(err, out.Chmod(checkedOut(usualUmask)(info.Mode())), out.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// walk visits everything in the context that .dockerignore does not name.
+// walk visits everything in the context that is neither hidden nor in .dockerignore.
 func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error {
 	ignored, err := b.ignored()
 	if err != nil {
@@ -190,6 +190,7 @@ func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error
 	if err != nil {
 		return err
 	}
+	hidden := b.hiddenPaths()
 	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, unreadable error) error {
 		name, err := filepath.Rel(root, path)
 		if err != nil || name == "." {
@@ -202,6 +203,8 @@ func (b Build) walk(visit func(name, path string, info fs.FileInfo) error) error
 		case skip && entry.IsDir() && !ignored.Exclusions(): // otherwise a later pattern may include something in it
 			return filepath.SkipDir
 		case skip: // it need not be readable, as the data of a database next to the sources
+			return nil
+		case slices.Contains(hidden, path):
 			return nil
 		case unreadable != nil:
 			return unreadable
