@@ -111,6 +111,7 @@ type EnvironmentStatus struct {
 	URLs     []string            `json:"urls"`
 	Services []string            `json:"services"`
 	Waiting  string              `json:"waiting,omitempty"` // for what, in words
+	Pending  []string            `json:"pending,omitempty"` // services that are not yet ready, finished or stopped
 	Failure  *EnvironmentFailure `json:"failure,omitempty"`
 }
 
