@@ -120,6 +120,8 @@ type EnvironmentFailure struct {
 	Service  string `json:"service"`
 	Log      string `json:"log"`      // its last lines
 	Patience int    `json:"patience"` // that of the service; 0 for a task, which does not start again
+	// Crashes is as in a UnitStatus, or 0 while the service may be waiting for another one.
+	Crashes int `json:"crashes,omitempty"`
 }
 
 // Environments lists the stack's environments.

@@ -190,6 +190,8 @@ type Instance struct {
 	// Listens are the service's ports. Clients still use them after the service has left the Compose file, until the
 	// others work.
 	Listens []ServicePort `json:"listens,omitempty"`
+	// SitePorts are the ports in the container to which hosts lead. It is only ready when all accept connections.
+	SitePorts []int `json:"sitePorts,omitempty"`
 	// Volumes are the names of its volumes.
 	Volumes []string `json:"volumes,omitempty"`
 	// Folders are the names of its replicated folders.
@@ -234,19 +236,25 @@ type Rollback struct {
 	Deployed string `json:"deployed"` // its revision
 	Unit     string `json:"unit"`     // the instance that failed
 	Node     string `json:"node"`
-	Log      string `json:"log"` // its last lines
+	Log      string `json:"log"` // the lines that say why
+	// Service is that of the unit. Controllers before 0.4.0 do not name it.
+	Service string `json:"service,omitempty"`
 }
 
 // ServiceStatus is the state of one of the stack's own services.
 type ServiceStatus struct {
 	Name      string        `json:"name"`
 	Instances int           `json:"instances"` // wanted
-	Ready     int           `json:"ready"`     // of these, with the latest version
+	Ready     int           `json:"ready"`     // of these
 	Ports     []ServicePort `json:"ports,omitempty"`
 	UDP       []ServicePort `json:"udp,omitempty"`
 	URLs      []string      `json:"urls,omitempty"`    // of its sites
 	Marked    string        `json:"marked,omitempty"`  // MarkUp or MarkDown, if watchers get this instead of the real state
 	Stopped   bool          `json:"stopped,omitempty"` // by a user; Instances is then 0
+	// Outdated is how many of the ready instances have yet to be replaced.
+	Outdated int `json:"outdated,omitempty"`
+	// Pending is an instance or a run of the latest version that is not ready, or whose published ports are closed.
+	Pending *UnitStatus `json:"pending,omitempty"`
 	// Environment names the one that it belongs to, if any.
 	Environment string `json:"environment,omitempty"`
 	// Expires is when the stack removes that environment.

@@ -56,8 +56,9 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 	rest = &Summary{Revision: revision, Count: lists.Count(units, UnitStatus.instance), Exceptions: map[string][]byte{}}
 	for _, u := range failedFirst(units) {
 		a, wanted := assigned[u.Name]
+		asAssigned := u.Hash == a.Hash && u.Sub != SubClosed
 		switch {
-		case !covered(u), u.Ready() && (!wanted || u.Hash == a.Hash):
+		case !covered(u), u.Ready() && (!wanted || asAssigned):
 		case u.Message != "" && len(listed)-others < maxExplained:
 			listed = append(listed, u)
 		default:
@@ -123,7 +124,7 @@ func (s *Summary) Settles() bool {
 	}
 	moving := 0
 	for state, sums := range s.Exceptions {
-		if !strings.HasPrefix(state, "failed ") {
+		if !strings.HasPrefix(state, "failed ") && state != "active "+SubClosed {
 			moving += len(sums) / crc32.Size
 		}
 	}

@@ -82,7 +82,18 @@ type UnitStatus struct {
 	Hash string `json:"hash,omitempty"`
 	// Message says why the unit is not active: the error, then the last lines of its journal.
 	Message string `json:"message,omitempty"`
+	// Cause says in one sentence what is wrong with an instance of a service. It is also the last line of Message.
+	Cause string `json:"cause,omitempty"`
+	// Crashes is how often in a row an instance that is not ready has ended by itself.
+	Crashes int `json:"crashes,omitempty"`
 }
+
+// Values of UnitStatus.Sub that agents add to those of systemd, for instances that run.
+const (
+	SubPort     = "port"     // not ready: the port of its clients does not accept connections
+	SubLoopback = "loopback" // failed: only the container itself can reach that port
+	SubClosed   = "closed"   // ready, although its ports are closed
+)
 
 // Ready reports whether the unit is active.
 func (u UnitStatus) Ready() bool { return u.Active == "active" }
