@@ -78,6 +78,8 @@ func AskHidden(ctx context.Context, d *Session, prompt string) (string, error) {
 }
 
 func askWith(ctx context.Context, d *Session, prompt string, read func() (string, error)) (string, error) {
+	resume := pauseTimeLimit(ctx)
+	defer resume()
 	fmt.Fprint(d.Streams.Err, prompt)
 	type answer struct {
 		line string

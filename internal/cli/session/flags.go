@@ -77,7 +77,7 @@ func AddTimeout(cmd *cobra.Command, timeout *time.Duration, value time.Duration,
 }
 
 // WithTimeout gives --timeout to a command that copies data. It has no default, because the data can have any size.
-// At the limit, the command cleans up as it does after Ctrl-C.
+// At the limit, the command cleans up as it does after Ctrl-C. The time at a prompt does not count.
 func WithTimeout(cmd *cobra.Command) *cobra.Command {
 	var timeout time.Duration
 	AddTimeout(cmd, &timeout, 0, "time limit for the command; without it, there is none")
@@ -86,7 +86,7 @@ func WithTimeout(cmd *cobra.Command) *cobra.Command {
 		if timeout == 0 {
 			return run(cmd, args)
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+		ctx, cancel := withTimeLimit(cmd.Context(), timeout)
 		defer cancel()
 		cmd.SetContext(ctx)
 		err := run(cmd, args)
