@@ -45,9 +45,6 @@ the role admin.`,
 		ValidArgsFunction: session.CompleteTargets(d),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			argv := args[1:]
-			if argv[0] == "--" {
-				argv = argv[1:]
-			}
 			target, err := findTarget(cmd, d, args[0])
 			switch {
 			case err != nil:
@@ -62,8 +59,7 @@ the role admin.`,
 		},
 	}
 	cmd.Flags().StringVarP(&user, "user", "u", "", "run as this user; in a container also UID or USER:GROUP")
-	cmd.Flags().SetInterspersed(false) // flags after NODE belong to the command
-	return cmd
+	return d.PassAfterName(cmd)
 }
 
 func NewRunCommand(d *session.Session) *cobra.Command {
@@ -92,15 +88,10 @@ until it has ended.`,
 				run := func(s ops.Stack, _ *stacks.Outputs) error { return instances.RunTask(cmd.Context(), s, args[0]) }
 				return d.WithStack(cmd.Context(), run)
 			}
-			argv := args[1:]
-			if argv[0] == "--" {
-				argv = argv[1:]
-			}
-			return runOnce(cmd.Context(), d, args[0], argv)
+			return runOnce(cmd.Context(), d, args[0], args[1:])
 		},
 	}
-	cmd.Flags().SetInterspersed(false)
-	return cmd
+	return d.PassAfterName(cmd)
 }
 
 // runOnce runs argv in a new container of a service.

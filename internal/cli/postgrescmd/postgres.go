@@ -135,8 +135,7 @@ runs on the primary's node.`,
 		},
 	}
 	cmd.Flags().BoolVar(&superuser, "superuser", false, "log in as the superuser, for example to create roles")
-	cmd.Flags().SetInterspersed(false) // flags after NAME belong to psql
-	return cmd
+	return d.PassAfterName(cmd)
 }
 
 // findPrimary fails unless a SERVER or a SERVER/DATABASE can be used now.
@@ -164,9 +163,6 @@ func runConnect(ctx context.Context, d *session.Session, name string, superuser 
 	user := server.Database
 	if superuser {
 		user = postgres.Superuser
-	}
-	if len(args) > 0 && args[0] == "--" {
-		args = args[1:]
 	}
 	enter := nodecmd.EnterContainer(d, postgres.Container(server.PostgresServer, primary.Number), "--env=PGUSER="+user, "--env=PGDATABASE="+server.Database)
 	return nodecmd.RunOnNode(ctx, d, primary.Node, slices.Concat(enter, []string{"psql"}, args))

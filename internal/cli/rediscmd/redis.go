@@ -79,6 +79,9 @@ It does not need redis-cli, and does not show the password in arguments or proce
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := d.RefuseLateStack(cmd, args[1:]); err != nil {
+				return err
+			}
 			return runRedisSend(cmd.Context(), d, to, format, args)
 		},
 	}

@@ -196,8 +196,7 @@ runs on the server's node.`,
 			})
 		},
 	}
-	cmd.Flags().SetInterspersed(false) // flags after NAME belong to redis-cli
-	return cmd
+	return d.PassAfterName(cmd)
 }
 
 func newRedisDeleteCommand(d *session.Session) *cobra.Command {
