@@ -66,7 +66,8 @@ func Summarize(problems []Problem) (lines []string) {
 // SpecError contains all problems of a spec file, in line order.
 type SpecError struct {
 	Problems []Problem
-	Next     string // what helps, if the file is not a spec
+	Next     string    // what helps, if the file is not a spec
+	Notes    []Problem // are not mistakes, but may explain the problems
 }
 
 // Error returns lines for the problems, and one that says what to do next.
@@ -74,6 +75,9 @@ func (e *SpecError) Error() string {
 	var b strings.Builder
 	for _, p := range Summarize(e.Problems) {
 		fmt.Fprintln(&b, p)
+	}
+	for _, note := range Summarize(e.Notes) {
+		fmt.Fprintln(&b, "note:", note)
 	}
 	if e.Next != "" {
 		return b.String() + e.Next

@@ -11,6 +11,5 @@ func TestOperatingRefusesBadArguments(t *testing.T) {
 	w := clitest.NewWorld(t)
 	w.Run("rollback", "last").Want(t, 2, `"last" is not the number of a release`)
 	w.Run("logs", "main-1", "--since", "soon").Want(t, 2, `--since does not take "soon"`)
-	w.Run("logs", "main-1", "--since", "1h", "-n", "3").Want(t, 2, "either --since or --lines")
 	w.Run("deploy", "web").Want(t, 2, "names no Compose files")
 }

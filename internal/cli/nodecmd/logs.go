@@ -31,6 +31,7 @@ type logsOptions struct {
 	follow bool
 	lines  int
 	since  time.Time
+	all    bool // all lines since then, not only the last ones
 }
 
 // journals are the logs of a stack's nodes.
@@ -68,13 +69,12 @@ Otherwise, the controllers get them.`,
 			if !cmd.Flags().Changed("since") {
 				return nil
 			}
-			if cmd.Flags().Changed("lines") {
-				return session.Usagef(cmd, "use either --since or --lines")
-			}
+			opts.all = !cmd.Flags().Changed("lines")
 			var ok bool
 			if opts.since, ok = parseSince(since, d.Now()); !ok {
 				return session.Usagef(cmd, "--since does not take %q: use an age such as 10m or 48h, or a time such as 2026-01-31T08:00:00Z", since)
 			}
+			opts.since = opts.since.Truncate(time.Second) // as in the lines
 			return nil
 		},
 		ValidArgsFunction: completeLogs(d),
@@ -114,6 +114,11 @@ func runLogs(ctx context.Context, d *session.Session, opts logsOptions, args []s
 // names returns the names of the services, and then those of the units.
 func (j journals) names() []string {
 	return append(slices.Compact(slices.Sorted(slices.Values(session.ServiceNames(j.services)))), j.units...)
+}
+
+// isTask reports whether a name is that of a service that ends by itself.
+func (j journals) isTask(name string) bool {
+	return slices.ContainsFunc(j.services, func(s compose.Service) bool { return s.Name == name && s.Trigger != nil })
 }
 
 // unknown returns the index of the first name that is neither a service nor a unit, or -1.
@@ -188,7 +193,7 @@ func deployedJournals(ctx context.Context, d *session.Session) (from journals, e
 // wrong if it has no logs.
 func nodeLogs(ctx context.Context, d *session.Session, opts logsOptions, from journals, node string, units []string) error {
 	var printed bool
-	out := &prefixWriter{mu: new(sync.Mutex), w: d.Streams.Out, printed: &printed}
+	out := &prefixWriter{mu: new(sync.Mutex), w: d.Streams.Out, printed: &printed, since: opts.since}
 	code, err := from.read(ctx, from.request(opts, node, units), out, d.Streams.Err)
 	out.flush()
 	if err := logsError(ctx, d, node, code, err); err != nil || printed || opts.follow || opts.lines == 0 || !opts.since.IsZero() || len(units) == 0 {
@@ -226,6 +231,7 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		}
 		g.Go(func() {
 			out := &prefixWriter{mu: &mu, w: page, printed: &printed, prefix: fmt.Sprintf("%-*s | ", width, node)}
+			out.since = opts.since
 			var complaint bytes.Buffer
 			code, err := from.read(ctx, from.request(opts, node, units), out, &complaint)
 			out.flush()
@@ -259,15 +265,21 @@ func unitLogs(ctx context.Context, d *session.Session, opts logsOptions, from jo
 		return nil
 	case len(failed) > 0:
 		return failed[0]
-	case !opts.since.IsZero():
+	case !opts.since.IsZero() || opts.lines == 0:
 		return nil
+	case len(units) == 1 && from.isTask(units[0]):
+		err := fmt.Errorf("task %s has no log, because it has not run on the stack's current nodes", units[0])
+		return ops.WithNext(err, "%s shows when it runs, and %s runs it now", "service show "+units[0], "run "+units[0])
 	}
 	return ops.WithNext(fmt.Errorf("no node of stack %q has a log of %s", from.stack, strings.Join(units, ", ")), d.Command("status")+" shows the units")
 }
 
 // request asks for the log lines of the named units and services on a node.
 func (j journals) request(opts logsOptions, node string, names []string) api.LogsRequest {
-	req := api.LogsRequest{Node: node, Lines: opts.lines, Since: opts.since, Follow: opts.follow}
+	req := api.LogsRequest{Node: node, Lines: opts.lines, Follow: opts.follow}
+	if opts.all { // nodes take either a time or a number: with both, prefixWriter drops the older lines
+		req.Since = opts.since
+	}
 	for _, unit := range names {
 		if i := slices.Index(session.ServiceNames(j.services), unit); i >= 0 {
 			req.Units = append(req.Units, units.Patterns(j.services[i].Service)...)
@@ -325,7 +337,8 @@ type prefixWriter struct {
 	w       io.Writer
 	printed *bool
 	prefix  string
-	rest    []byte // the incomplete line
+	since   time.Time // lines are dropped until one is at least this new
+	rest    []byte    // the incomplete line
 }
 
 func (p *prefixWriter) Write(data []byte) (int, error) {
@@ -338,13 +351,27 @@ func (p *prefixWriter) Write(data []byte) (int, error) {
 	defer func() { p.rest = append([]byte(nil), p.rest[end+1:]...) }()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	*p.printed = true
 	for line := range bytes.Lines(lines) {
+		if !p.since.IsZero() && timeOfLine(line).Before(p.since) {
+			continue
+		}
+		*p.printed, p.since = true, time.Time{}
 		if _, err := p.w.Write(append([]byte(p.prefix), bytes.Map(harmless, line)...)); err != nil {
 			return 0, err
 		}
 	}
 	return len(data), nil
+}
+
+// timeOfLine returns the time with which a line of a journal starts, or the zero time if it continues a message.
+func timeOfLine(line []byte) time.Time {
+	word, _, _ := strings.Cut(string(line), " ")
+	for _, layout := range []string{"2006-01-02T15:04:05-0700", time.RFC3339} { // it depends on systemd's version
+		if at, err := time.Parse(layout, word); err == nil {
+			return at
+		}
+	}
+	return time.Time{}
 }
 
 // harmless removes the characters with which a node could control the terminal.

@@ -80,3 +80,26 @@ func TestLogsOfNothing(t *testing.T) {
 	w.Run("logs", "data-1", "haproxy").Want(t, 1, "error: data-1 has no log of haproxy\n")
 	w.Run("logs", "data-1", "crond", "-n", "0").Want(t, 0)
 }
+
+func TestLastLinesSinceATime(t *testing.T) {
+	t.Parallel()
+	for _, zone := range []string{"+0000", "+00:00"} {
+		older := "2026-01-01T07:59:59" + zone + " old\n    continued\n"
+		newer := "2026-01-01T08:00:00" + zone + " new\n    continued\n"
+		w := clitest.NewWorld(t)
+		nodes := &clitest.FakeNodes{Out: map[string]string{"data-1": older + newer}}
+		w.Local.Exec = nodes.Exec
+		r := w.Run("logs", "data-1", "--since", "2026-01-01T08:00:00Z", "-n", "2").Want(t, 0)
+		if r.Out != newer || !strings.HasSuffix(nodes.Calls[0], "--lines=2") {
+			t.Errorf("the node ran %q, and stdout is:\n%s", nodes.Calls, r.Out)
+		}
+	}
+}
+
+func TestLogsOfATaskThatHasNotRun(t *testing.T) {
+	t.Parallel()
+	w, _ := clitest.WithServices(t)
+	w.Write("stacks/team.yaml", `services: {nightly: {image: a, x-devctl: {schedule: "0 3 * * *"}}}`)
+	w.Local.Exec = (&clitest.FakeNodes{}).Exec
+	w.Run("logs", "nightly").Want(t, 1, "task nightly has no log, because it has not run", "devctl run nightly")
+}

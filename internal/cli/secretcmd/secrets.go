@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,7 +59,9 @@ set. Set the missing ones before you run "devctl up".`,
 	return cmd
 }
 
-func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, format output.Format) error {
+// writeSecrets prints the secrets of a stack. If keys are given, a table only has their rows.
+func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, format output.Format,
+	keys ...string) error {
 	views, err := d.SecretsOf(spec).List(ctx)
 	if err != nil {
 		return err
@@ -68,6 +71,12 @@ func writeSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, fo
 		return err
 	}
 	views = append(views, variables...)
+	if format == output.Table && len(keys) > 0 {
+		views = lists.Filter(views, func(v secrets.Secret) bool { return slices.Contains(keys, v.Key) })
+		if len(views) == 0 {
+			return nil
+		}
+	}
 	s := d.OutStyle()
 	g := output.NewGrid("KEY", "FROM", "SET", "FOR")
 	for _, v := range views {
@@ -136,9 +145,9 @@ func setSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, in i
 	if err := setVariables(ctx, d, spec, in.variables); err != nil {
 		return err
 	}
-	values := in.own
+	values, keys := in.own, session.SortedKeys(in.variables)
 	if len(values) == 0 {
-		return writeSecrets(ctx, d, spec, format)
+		return writeSecrets(ctx, d, spec, format, keys...)
 	}
 	state, err := d.State(ctx, spec.Stack, false)
 	if err != nil {
@@ -148,9 +157,10 @@ func setSecrets(ctx context.Context, d *session.Session, spec *stacks.Spec, in i
 		if err := state.SetSecret(ctx, value.Secret.Config, value.Value, d.Now()); err != nil {
 			return ops.WithNext(fmt.Errorf("%s set; then: %w", ops.Count(i, "secret was", "secrets were"), err), "run the command again")
 		}
+		keys = append(keys, value.Secret.Key)
 	}
 	d.Say("Set %s of stack %s. %s applies the change.", ops.Count(len(values), "secret", "secrets"), spec.Stack, d.Command("up"))
-	return writeSecrets(ctx, d, spec, format)
+	return writeSecrets(ctx, d, spec, format, keys...)
 }
 
 func newSecretsSetCommand(d *session.Session) *cobra.Command {
@@ -237,7 +247,7 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 		if err := removeVariable(d, spec, key); err != nil {
 			return err
 		}
-		return writeSecrets(ctx, d, spec, format)
+		return writeSecrets(ctx, d, spec, format, key)
 	}
 	secret, err := spec.FindSecret(key)
 	if err != nil {
@@ -259,7 +269,7 @@ func runSecretsRemove(cmd *cobra.Command, d *session.Session, key string, format
 	} else {
 		d.Say("%s was not imported for stack %s on this machine.", key, spec.Stack)
 	}
-	return writeSecrets(ctx, d, spec, format)
+	return writeSecrets(ctx, d, spec, format, key)
 }
 
 func newSecretsExampleCommand(d *session.Session) *cobra.Command {

@@ -83,6 +83,9 @@ func (d *Session) Explain(err error) {
 		for _, problem := range stacks.Summarize(spec.Problems) {
 			fmt.Fprintf(w, "  %s\n", problem)
 		}
+		for _, note := range stacks.Summarize(spec.Notes) {
+			fmt.Fprintf(w, "note: %s\n", note)
+		}
 		if spec.Next != "" {
 			fmt.Fprintln(w, style.Bold("next: ")+spec.Next)
 			return

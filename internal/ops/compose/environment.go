@@ -171,13 +171,23 @@ func ParseVariables(text string) (map[string]string, error) {
 	return values, nil
 }
 
-// lineWith returns the number of the first line that refers to a variable.
+// lineWith returns the number of the line that starts the first entry that refers to a variable. It asks the parser,
+// because a dollar sign in single quotes or in a comment refers to nothing.
 func lineWith(text, name string) int {
 	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		alone := strings.TrimPrefix(strings.TrimSpace(line), "export ") == name
-		if alone || strings.Contains(line, "$"+name) || strings.Contains(line, "${"+name) {
-			return i + 1
+	start := 0
+	for end := range lines {
+		refers := false
+		entry := strings.Join(lines[start:end+1], "\n") + "\n"
+		_, err := parseDotEnv(entry, nil, func(used string) (string, bool) {
+			refers = refers || used == name
+			return "set", true
+		})
+		if refers {
+			return start + 1
+		}
+		if err == nil { // otherwise, a quoted value continues in the next line
+			start = end + 1
 		}
 	}
 	return len(lines)

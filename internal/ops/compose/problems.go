@@ -31,7 +31,15 @@ func (d document) resolve(name string) string {
 
 // err returns the problems, in the order of the files.
 func (l *reader) err() error {
-	return &stacks.SpecError{Problems: slices.Compact(inOrder(slices.Concat(l.suspects, l.problems))), Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+	wrong := &stacks.SpecError{Next: "docs/reference/compose.md lists the keys that devctl obeys"}
+	for _, p := range slices.Compact(inOrder(slices.Concat(l.suspects, l.problems))) {
+		if slices.Contains(l.notes, p) {
+			wrong.Notes = append(wrong.Notes, p)
+		} else {
+			wrong.Problems = append(wrong.Problems, p)
+		}
+	}
+	return wrong
 }
 
 func inOrder(all []stacks.Problem) []stacks.Problem {

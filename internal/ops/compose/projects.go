@@ -32,6 +32,7 @@ func readProjects(spec *stacks.Spec, env []string, vault *Vault) (all projects) 
 		services, err := l.load(spec)
 		all.services, all.notes, all.lacks = append(all.services, services...), append(all.notes, l.notes...), all.lacks || l.lacks
 		if more, ok := errors.AsType[*stacks.SpecError](err); ok {
+			mistakes.Notes = append(mistakes.Notes, more.Notes...)
 			mistakes.Problems, mistakes.Next = append(mistakes.Problems, more.Problems...), more.Next
 		} else if err != nil {
 			all.err = err

@@ -4,9 +4,11 @@ package instances
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -131,7 +133,7 @@ func hold(ctx context.Context, s ops.Stack, name string) (api.Assignment, error)
 func RunTask(ctx context.Context, s ops.Stack, name string) error {
 	run, err := s.API.Run(ctx, api.RunRequest{Service: name})
 	if err != nil {
-		return ops.WithNext(err, "%s lists the services, and %s runs a command in a new container of one that runs all the time", "status", "run "+name+" -- COMMAND")
+		return explainRefusedRun(name, err)
 	}
 	s.Show.Start("Running " + name)
 	for {
@@ -155,4 +157,17 @@ func RunTask(ctx context.Context, s ops.Stack, name string) error {
 			return ops.WithNext(ctx.Err(), name+" continues: %s shows its output", "logs "+name+" -f")
 		}
 	}
+}
+
+// explainRefusedRun adds the next step to the error of a task that did not start.
+func explainRefusedRun(name string, err error) error {
+	refusal, refused := errors.AsType[*api.Error](err)
+	switch {
+	case refused && refusal.Status == http.StatusConflict:
+		return ops.WithNext(err, "%s follows that run", "logs "+name+" -f")
+	case refused && refusal.Status == http.StatusNotFound:
+		const next = "%s lists the services, and %s runs a command in a new container of one that runs all the time"
+		return ops.WithNext(err, next, "status", "run "+name+" -- COMMAND")
+	}
+	return ops.WithNext(err, "%s shows its runs", "service show "+name)
 }
