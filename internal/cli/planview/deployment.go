@@ -52,8 +52,8 @@ func (d *Deployment) group(replicas int) (Group, bool) {
 		g.Steps = d.steps(successors)
 	}
 	g.Notice, g.Why = deploymentNotice(g.Configs, replicas)
-	if names := d.interrupted(); len(names) > 0 && NoticeReconnect.worse(g.Notice) {
-		g.Notice, g.Why = NoticeReconnect, "clients of "+strings.Join(names, ", ")+" reconnect, and wait while the only instance restarts"
+	if notice, why := d.interruption(); notice.worse(g.Notice) {
+		g.Notice, g.Why = notice, why
 	}
 	if why := cmp.Or(lockout(d.EntranceBefore, d.EntranceAfter), closedPort(d.ServicesBefore, d.ServicesAfter), closedHost(d.ServicesBefore, d.ServicesAfter)); why != "" {
 		g.Notice, g.Why = NoticeOutage, why

@@ -59,6 +59,7 @@ const (
 	NoticeReconnect Notice = "reconnect" // clients must reconnect once or twice
 	NoticePause     Notice = "pause"     // some keys reject writes for less than a second
 	NoticeFailover  Notice = "failover"  // some keys reject writes for some seconds
+	NoticeStall     Notice = "stall"     // clients of a service wait while it restarts
 	NoticeOutage    Notice = "outage"    // the endpoint does not respond for a while, or gets a new address
 	NoticeDataLoss  Notice = "data-loss" // data is deleted, or a service no longer gets it
 	// NoticeProtection means that a login, a backup or a limit is gone or weaker.
@@ -66,7 +67,8 @@ const (
 )
 
 var notices = []Notice{
-	NoticeNothing, NoticeAccess, NoticeReconnect, NoticePause, NoticeFailover, NoticeProtection, NoticeOutage, NoticeDataLoss,
+	NoticeNothing, NoticeAccess, NoticeReconnect, NoticePause, NoticeFailover, NoticeStall,
+	NoticeProtection, NoticeOutage, NoticeDataLoss,
 }
 
 func (n Notice) worse(than Notice) bool {

@@ -229,6 +229,7 @@ func (m Machines) title() string {
 func (n Notice) text() string {
 	return map[Notice]string{
 		NoticeNothing: "nothing", NoticeAccess: "nothing, unless they lose access", NoticeReconnect: "a reconnect", NoticePause: "a short pause",
+		NoticeStall:    "stalled requests",
 		NoticeFailover: "a failover", NoticeOutage: "an outage", NoticeDataLoss: "loss of data",
 		NoticeProtection: "less protection",
 	}[n]

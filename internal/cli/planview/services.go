@@ -37,18 +37,6 @@ func (d *Deployment) successors() map[string]api.Assignment {
 	return out
 }
 
-// interrupted returns the services with clients whose only instance stops before its new version starts.
-func (d *Deployment) interrupted() (names []string) {
-	for _, op := range d.Operations {
-		a := op.Assignment
-		other := func(o api.Assignment) bool { return o.Service == a.Service && o.Unit != a.Unit }
-		if op.Replaces != "" && a.Instance != nil && len(a.Instance.Listens) > 0 && !slices.ContainsFunc(d.After, other) {
-			names = append(names, a.Service)
-		}
-	}
-	return names
-}
-
 // renamed gives assignments the names and nodes of their successors, so that the two are compared.
 func renamed(all []api.Assignment, successors map[string]api.Assignment) []api.Assignment {
 	all = slices.Clone(all)

@@ -41,7 +41,9 @@ func (d *Deployment) serviceChanges() (all []ServiceChange) {
 		return nil
 	}
 	for _, s := range d.ServicesAfter {
-		if change := serviceChange(find(d.ServicesBefore, s.Name), s); change.Op == engine.OpCreate || len(change.Changes) > 0 {
+		change := serviceChange(find(d.ServicesBefore, s.Name), s)
+		change.Runs = slices.Contains(d.Runs, s.Name)
+		if change.Op == engine.OpCreate || len(change.Changes) > 0 || change.Runs {
 			all = append(all, change)
 		}
 	}
@@ -80,7 +82,6 @@ func serviceChange(old *api.Service, s api.Service) ServiceChange {
 			change.Changes = append(change.Changes, c)
 		}
 	}
-	change.Runs = s.Trigger.Once() && (old == nil || old.Image != s.Image)
 	return change
 }
 

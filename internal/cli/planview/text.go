@@ -87,7 +87,7 @@ func (p Plan) Lines(s output.Style) []string {
 // noticed returns the group's sentence in a colour that shows how severe it is.
 func noticed(g Group, s output.Style) string {
 	switch {
-	case g.Notice.worse(NoticeFailover):
+	case g.Notice.worse(NoticeStall):
 		return s.Bad(g.sentence())
 	case g.Notice.worse(NoticeAccess):
 		return s.Warn(g.sentence())

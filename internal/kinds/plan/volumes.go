@@ -37,6 +37,23 @@ func (r *round) stopFirst(due []Operation) []Operation {
 	return append(slices.DeleteFunc(out, func(op Operation) bool { return halted[refOf(op.Assignment)] }), halts...)
 }
 
+// Handover is an instance that must stop before another one starts, because of their volumes.
+type Handover struct{ From, To api.Assignment }
+
+// Handovers returns those that the operations need.
+func Handovers(ops []Operation, current []api.Assignment) (out []Handover) {
+	r := newRound(ops, current, Observed{})
+	for _, op := range ops {
+		if op.Kind != Put {
+			continue
+		}
+		for _, old := range r.predecessors(op) {
+			out = append(out, Handover{From: old, To: op.Assignment})
+		}
+	}
+	return out
+}
+
 func halt(a api.Assignment) Operation {
 	a.Text, a.Check = units.Halt(a.Text), nil
 	reason := "it stops first, so that only one copy of its data takes writes"

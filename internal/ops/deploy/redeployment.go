@@ -45,6 +45,8 @@ type Redeployment struct {
 	Recorded bool
 	// ServicesBefore and ServicesAfter are the services from Compose files.
 	ServicesBefore, ServicesAfter []api.Service
+	// Runs names the tasks among them that the deployment runs.
+	Runs []string
 	// EntranceBefore and EntranceAfter are how clients connect. They are empty if unknown.
 	EntranceBefore, EntranceAfter Entrance
 	// SettingsBefore and SettingsAfter are the settings that only the controllers use, by their keys in the spec. They are empty for
@@ -201,6 +203,7 @@ func Compare(want api.Deployment, now api.Assigned) Redeployment {
 		r.ValuesBefore, r.ValuesAfter = stacks.DeployedValues(*now.Deployment), stacks.DeployedValues(want)
 		r.SettingsBefore, r.SettingsAfter = stacks.ControllerSettings(*now.Deployment), stacks.ControllerSettings(want)
 	}
+	r.Runs = dueTasks(r.ServicesBefore, r.ServicesAfter, now)
 	r.After = plan.Apply(before, r.Operations)
 	return r
 }
