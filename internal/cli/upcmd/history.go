@@ -80,11 +80,14 @@ func runHistory(ctx context.Context, d *session.Session, format output.Format) e
 // NewRollbackCommand returns `devctl rollback`.
 func NewRollbackCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
+	var runTasks bool
 	cmd := &cobra.Command{
 		Use:   "rollback [RELEASE]",
 		Short: "Return your own services to an earlier release",
 		Long: `Deploys all of your own services as they were in a release, with its images, settings and secrets. Without a
 number from "devctl history", it takes the release before the current one. It names the services that change, and asks.
+
+Tasks that run once, such as migrations, do not run again. With --run-tasks, they run as in a deployment.
 
 The data in volumes does not return. Your Compose files stay as they are, so the next "deploy" applies them again.`,
 		Example: `  devctl rollback
@@ -101,14 +104,15 @@ The data in volumes does not return. Your Compose files stay as they are, so the
 			if err := session.MayAsk(cmd, d); err != nil {
 				return err
 			}
-			return runRollback(cmd.Context(), d, number, timeout)
+			return runRollback(cmd.Context(), d, number, runTasks, timeout)
 		},
 	}
+	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
 	session.AddTimeout(cmd, &timeout, DeployTimeout, "time limit for the deployment")
 	return cmd
 }
 
-func runRollback(ctx context.Context, d *session.Session, number int, timeout time.Duration) error {
+func runRollback(ctx context.Context, d *session.Session, number int, runTasks bool, timeout time.Duration) error {
 	h, err := readHistory(ctx, d)
 	if err != nil {
 		return err
@@ -123,11 +127,17 @@ func runRollback(ctx context.Context, d *session.Session, number int, timeout ti
 		return nil
 	}
 	d.Say("The rollback %s.", strings.Join(changes, ", "))
-	d.Say("Volumes keep today's data, so check that the older images and tasks can use it. Secrets return to their old values.")
+	tasks := strings.Join(rollout.ChangedTasks(h, to), ", ")
+	if tasks != "" && !runTasks {
+		d.Say("It does not run %s again, unless you add --run-tasks.", tasks)
+	}
+	d.Say("Data stays as it is, so check that the older images can use it. Secrets return to their old values.")
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Return stack %s to release %d?", d.Global.Stack, to.Number)); err != nil {
 		return err
 	}
+	// Older controllers name no tasks, and would refuse the field.
+	req := api.RollbackRequest{Number: to.Number, Base: h.Deployed, RunTasks: runTasks && tasks != ""}
 	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
-		return work.RollBack(ctx, api.RollbackRequest{Number: to.Number, Base: h.Deployed})
+		return work.RollBack(ctx, req)
 	})
 }

@@ -51,7 +51,7 @@ func (h API) assigned(ctx context.Context) (api.Assigned, error) {
 	out := api.Assigned{
 		Deployed: s.Deployed, Deployment: s.Deployment, Assignments: append([]api.Assignment{}, assigned...),
 		Live: append([]api.Identity{}, live...), Silent: silent, Volumes: s.Volumes,
-		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(),
+		Passwords: s.Passwords.Valid(), Spares: s.ExpectedSpares(), Scaled: s.Scaled(), Succeeded: s.Runs.Succeeded,
 	}
 	target := kind.Complete(api.Deployment{}, s.Values)
 	if s.Deployment != nil {

@@ -71,6 +71,12 @@ func (h API) putDeployment(w http.ResponseWriter, r *http.Request, req api.Deplo
 
 // deploy stores a deployment that was checked. s is the state before it.
 func (h API) deploy(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest) error {
+	return h.deploySkipping(w, r, s, req, s.StillSkipped(req.Deployment.Services))
+}
+
+// deploySkipping is deploy with tasks that count as finished.
+func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.State, req api.DeployRequest,
+	skipped state.Tasks) error {
 	if err := checkSize(s.Deployment, req.Deployment); err != nil {
 		return &api.Error{Status: http.StatusBadRequest, Message: err.Error()}
 	}
@@ -117,7 +123,14 @@ func (h API) deploy(w http.ResponseWriter, r *http.Request, s state.State, req a
 	if req.Keep != nil {
 		keep = time.Duration(*req.Keep) * time.Second
 	}
-	changed, err := h.save(r.Context(), text, req.Secrets, keep, req.Base)
+	want := map[string]string{discovery.DeploymentKey: string(text)}
+	for name, secret := range req.Secrets {
+		want[discovery.SecretKey(name)] = secret
+	}
+	if revision != s.Deployed && !maps.Equal(skipped, s.Skipped) {
+		want[discovery.SkippedKey] = state.Encode(skipped)
+	}
+	changed, err := h.save(r.Context(), want, keep, req.Base)
 	if errors.Is(err, errOvertaken) {
 		return err
 	}
@@ -166,13 +179,9 @@ func (h API) forgive(ctx context.Context, s state.State) error {
 	return err
 }
 
-// save writes what has changed in the deployment and the secrets, in one transaction. keep is how long replaced passwords
+// save writes the keys of a deployment that have changed, in one transaction. keep is how long replaced passwords
 // stay valid. base is as in a DeployRequest.
-func (h API) save(ctx context.Context, deployment []byte, secrets map[string]string, keep time.Duration, base string) (changed bool, err error) {
-	want := map[string]string{discovery.DeploymentKey: string(deployment)}
-	for name, secret := range secrets {
-		want[discovery.SecretKey(name)] = secret
-	}
+func (h API) save(ctx context.Context, want map[string]string, keep time.Duration, base string) (bool, error) {
 	for range store.Attempts {
 		done, changed, err := h.saveOnce(ctx, want, keep, base)
 		if done || err != nil {

@@ -106,7 +106,7 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
 }
 
-// postRollback deploys the services of a release again. It is a deployment like any other, with the same order of changes.
+// postRollback deploys the services of a release again. They change in the same order as in any deployment.
 func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.RollbackRequest, s state.State) error {
 	if err := checkBase(s, req.Base); err != nil {
 		return err
@@ -127,7 +127,11 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 	if problems := rollbackRefusals(*s.Deployment, d.Services, server.RoleOf(r)); len(problems) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "; "))}
 	}
-	return h.deploy(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base})
+	skipped := state.TasksOf(d.Services) // they have all finished, or it would not be a release
+	if req.RunTasks {
+		skipped = s.StillSkipped(d.Services)
+	}
+	return h.deploySkipping(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, skipped)
 }
 
 // rollbackRefusals returns why old services may not replace those of d. An operator does not get back rights that an admin has

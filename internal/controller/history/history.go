@@ -123,6 +123,7 @@ func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
 	var before Release
 	for _, one := range all {
 		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services)}
+		next.Tasks = slices.Sorted(maps.Keys(state.TasksOf(one.Services)))
 		if before.Number == one.Number-1 {
 			next.Changes = changesBetween(before.Services, one.Services)
 		}

@@ -101,10 +101,3 @@ func (s State) Ended() []string {
 	}
 	return out
 }
-
-// Succeeded reports whether this version of a service has ended with success. A rollback does not repeat the version that worked
-// last: an old migration may fail on the data of a newer one.
-func (s State) Succeeded(r Runs, service api.Service) bool {
-	worked := func(old api.Service) bool { return old.Name == service.Name && VersionOf(old) == VersionOf(service) }
-	return IsVersion(service, r.Succeeded[service.Name]) || service.Trigger.Once() && s.Worked != nil && slices.ContainsFunc(s.Worked.Services, worked)
-}

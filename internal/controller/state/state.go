@@ -29,6 +29,7 @@ type State struct {
 	Stored      int64           // etcd's revision of the deployment
 	Worked      *Worked         // nil if unknown
 	Runs        Runs
+	Skipped     Tasks // by a rollback; they count as finished
 	Nodes       []api.NodeRecord
 	Elsewhere   map[string]string // by node: the address in its record, if the deployment has another one
 	Placement   api.Placement

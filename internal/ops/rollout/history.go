@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/ops"
 )
@@ -35,6 +36,11 @@ func ChooseRelease(h api.History, number int) (api.Release, error) {
 		err = fmt.Errorf("there is no release %d", number)
 	}
 	return api.Release{}, ops.WithNext(err, "%s lists the releases", "history")
+}
+
+// ChangedTasks returns the tasks that run once, and that a release has in another version than the deployment.
+func ChangedTasks(h api.History, to api.Release) []string {
+	return lists.Filter(to.Tasks, func(name string) bool { return to.Services[name] != h.Services[name] })
 }
 
 // RollBack deploys a release again, and waits until it runs.

@@ -40,7 +40,8 @@ function RollBack({ history, release }) {
   return changes.length > 0 && html`
     <${Action} role="operator" label="Roll back" title="Roll back to release ${release.number}" run=${run}>
       <${Changes} changes=${changes} />
-      <p>Volumes keep today's data, so check that the older images and tasks can use it. Secrets return to their old values.</p>
+      ${release.tasks && html`<p>It does not run ${list(release.tasks)} again.</p>`}
+      <p>Data stays as it is, so check that the older images can use it. Secrets return to their old values.</p>
     <//>`;
 }
 

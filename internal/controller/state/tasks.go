@@ -1,0 +1,49 @@
+package state
+
+import (
+	"maps"
+	"slices"
+
+	"devctl/api"
+)
+
+// Tasks are versions of services that run once, by name.
+type Tasks map[string]string
+
+// TasksOf returns those among the services.
+func TasksOf(services []api.Service) Tasks {
+	out := Tasks{}
+	for _, s := range services {
+		if s.Trigger.Once() {
+			out[s.Name] = VersionOf(s)
+		}
+	}
+	return out
+}
+
+// StillSkipped returns the skipped tasks that the next services leave as they are.
+func (s State) StillSkipped(next []api.Service) Tasks {
+	if s.Deployment == nil {
+		return Tasks{}
+	}
+	current, out := TasksOf(s.Deployment.Services), TasksOf(next)
+	maps.DeleteFunc(out, func(name, version string) bool {
+		return version != s.Skipped[name] || version != current[name]
+	})
+	return out
+}
+
+// Succeeded reports whether this version of a task has ended with success. The version to which a rollback returns has,
+// and must not run again: an old migration may fail on the data of a newer one.
+func (s State) Succeeded(r Runs, task api.Service) bool {
+	if IsVersion(task, r.Succeeded[task.Name]) {
+		return true
+	}
+	if !task.Trigger.Once() {
+		return false
+	}
+	version := VersionOf(task)
+	same := func(old api.Service) bool { return old.Name == task.Name && VersionOf(old) == version }
+	worked := s.Worked != nil && slices.ContainsFunc(s.Worked.Services, same)
+	return worked || s.Skipped[task.Name] == version
+}
