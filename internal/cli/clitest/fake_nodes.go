@@ -30,6 +30,9 @@ func fakeLocal() *driver.Driver {
 		Parked:    func(context.Context, string) (bool, error) { return false, nil },
 		Authority: func(_ context.Context, stack string) (pki.Pair, error) { return pki.NewAuthority(stack, Time) },
 		WithData:  func(context.Context, string) ([]string, error) { return nil, nil },
+
+		ReleaseImages: func(context.Context, string, []string) error { return nil },
+		PruneServices: func(context.Context, string, func() ([]string, error)) error { return nil },
 	}
 	return d
 }

@@ -67,13 +67,23 @@ type FakeImages struct {
 	Exposed  []int // by all images
 	Pulled   []string
 	Provided []images.Service
+	Leased   []string // until Close
 	Saved    []string
 	Built    []string
 	Packages map[string]string // dpkg's lists, by image
 }
 
 func (f *FakeImages) ImageID(_ context.Context, ref string) (string, error) { return f.Ids[ref], nil }
-func (f *FakeImages) Close() error                                          { return nil }
+
+func (f *FakeImages) LeaseImages(_ context.Context, refs []string) error {
+	f.Leased = refs
+	return nil
+}
+
+func (f *FakeImages) Close() error {
+	f.Leased = nil
+	return nil
+}
 
 func (f *FakeImages) Pull(_ context.Context, ref, _ string) error {
 	f.Pulled, f.Ids[ref] = append(f.Pulled, ref), "sha256:0123456789abcdef"

@@ -110,6 +110,9 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 	if err != nil {
 		return err
 	}
+	if err := d.Host.ReleaseImages(ctx, stack, nil); err != nil {
+		d.Warnf("the images of its services stay in Docker: %s.", err)
+	}
 	switch {
 	case len(left.Backups) > 0:
 		d.Say("Removed stack %s. %s", stack, view.BackupsLeft(d, stack, left.Backups))

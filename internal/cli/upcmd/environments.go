@@ -13,6 +13,7 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
+	"devctl/internal/ops/deploy"
 	"devctl/internal/ops/rollout"
 	"devctl/stacks"
 )
@@ -195,5 +196,13 @@ func runEnvRemove(ctx context.Context, d *session.Session, name string, timeout 
 	if err := session.Confirm(ctx, d, fmt.Sprintf("Remove environment %s with its volumes and databases?", name)); err != nil {
 		return err
 	}
-	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error { return work.RemoveEnvironment(ctx, name) })
+	return withoutFiles(ctx, d, timeout, func(work rollout.Rollout) error {
+		if err := work.RemoveEnvironment(ctx, name); err != nil {
+			return err
+		}
+		if err := deploy.RemoveUnusedImages(ctx, work, d.Host, d.Global.Access == ""); err != nil {
+			work.Stack.Say("warning: the images of environment %s stay for now: %s", name, err)
+		}
+		return nil
+	})
 }

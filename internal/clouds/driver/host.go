@@ -19,6 +19,10 @@ type Host struct {
 	// Artifacts builds what nodes need from a set of images, unless it exists. Purge removes what no stack uses.
 	Artifacts func(ctx context.Context, set *images.Set, log func(string)) error
 	Purge     func(ctx context.Context) error
+	// ReleaseImages removes the images that were built for a stack of any provider, except those in keep.
+	ReleaseImages func(ctx context.Context, stack string, keep []string) error
+	// PruneServices removes unused images from a stack's workers.
+	PruneServices func(ctx context.Context, stack string, used func() ([]string, error)) error
 	// Supervised returns nil if the stack's groups keep their size automatically.
 	Supervised func(ctx context.Context, stack string) error
 	// ErrNoSupervisor is in the errors of a host that cannot run a supervisor at all.

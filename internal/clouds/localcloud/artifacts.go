@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -53,6 +52,9 @@ func (c *Cloud) EnsureArtifacts(ctx context.Context, set *images.Set, log func(s
 	}
 	defer unlock()
 
+	if err := c.leaseCache(ctx, append([]images.Image{set.Base, set.Node}, set.Services...), set.Store); err != nil {
+		return err
+	}
 	exists, err := c.HasArtifacts(ctx, set.Node.Ref, set.Store)
 	if err != nil {
 		return err
@@ -276,16 +278,20 @@ func (c *Cloud) createLoader(ctx context.Context, name string, into mount.Mount,
 	return c.createMachine(ctx, &config, host, nil, name)
 }
 
-// pruneCache removes the volumes and images of versions that no stack uses.
+// pruneCache removes the volumes and images of versions that no stack uses or is about to use.
 func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 	kind, _, _ := strings.Cut(set.Store, "artifacts-")
-	used, known, err := c.removeStores(ctx, kind+"artifacts-", set.Store)
+	leased, err := c.leased(ctx)
+	if err != nil {
+		return err
+	}
+	used, known, err := c.removeStores(ctx, kind+"artifacts-", append(leased, set.Store)...)
 	if err != nil || !known {
 		return err
 	}
 	for _, img := range slices.Concat([]images.Image{set.Base, set.Node}, ownBases(set.Services), set.Services) {
 		repository, _, _ := strings.Cut(img.Ref, ":")
-		if err := c.removeImages(ctx, repository, append(used, img.Ref)...); err != nil {
+		if err := c.removeImages(ctx, repository, slices.Concat(used, leased, []string{img.Ref})...); err != nil {
 			return err
 		}
 	}
@@ -294,7 +300,7 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 
 // removeStores removes the unused artifacts volumes with the given prefix, except keep. It returns the images of those that
 // are left, and whether these are all known. The volumes of the first release do not name theirs, and its stacks need them to upgrade.
-func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) (used []string, known bool, err error) {
+func (c *Cloud) removeStores(ctx context.Context, prefix string, keep ...string) (used []string, known bool, err error) {
 	known = true
 	err = c.call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
 		found, err := c.docker.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelCache+"=true"))})
@@ -302,7 +308,7 @@ func (c *Cloud) removeStores(ctx context.Context, prefix, keep string) (used []s
 			return err
 		}
 		for _, v := range found.Volumes {
-			if v.Name != keep && strings.HasPrefix(v.Name, prefix) {
+			if !slices.Contains(keep, v.Name) && strings.HasPrefix(v.Name, prefix) {
 				err := c.docker.VolumeRemove(ctx, v.Name, false)
 				if err == nil || errdefs.IsNotFound(err) {
 					continue
@@ -333,11 +339,17 @@ func PurgeCache(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	used, known, err := c.removeStores(ctx, "devctl-artifacts-", "")
+	deploying, err := c.sweepLeases(ctx, func(lease *volume.Volume) bool {
+		return expired(lease) || strings.HasPrefix(lease.Name, cacheLeasePrefix)
+	})
 	if err != nil {
 		return err
 	}
-	if err := c.removeImages(ctx, images.ServicesRepository+"*"); err != nil || !known {
+	used, known, err := c.removeStores(ctx, "devctl-artifacts-")
+	if err != nil {
+		return err
+	}
+	if err := c.removeImages(ctx, images.ServicesRepository+"*", deploying...); err != nil || !known {
 		return err
 	}
 	return c.removeImages(ctx, "localhost/devctl/*", used...)
@@ -345,16 +357,21 @@ func PurgeCache(ctx context.Context) error {
 
 // lockCache prevents two devctl processes of one user from building the same artifacts. The lock ends with the process.
 func (c *Cloud) lockCache(ctx context.Context, log func(string)) (unlock func(), err error) {
-	path := "/tmp/devctl-cache-" + strconv.Itoa(os.Getuid()) + ".lock" // processes with another TMPDIR use the same Docker
+	return c.lockImages(ctx, "cache", "built", log)
+}
+
+// lockImages takes a lock that all processes of this user share. done says what its holder does to images.
+func (c *Cloud) lockImages(ctx context.Context, name, done string, log func(string)) (unlock func(), err error) {
+	path := fmt.Sprintf("/tmp/devctl-%s-%d.lock", name, os.Getuid()) // processes with another TMPDIR use the same Docker
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock the image cache: %w", err)
 	}
-	tell := sync.OnceFunc(func() { log("waiting until other images are built") })
+	tell := sync.OnceFunc(func() { log("waiting until other images are " + done) })
 	return lockFile(ctx, file, "the image cache", func() error {
 		tell()
 		if c.stopped() {
-			return errors.New("interrupted while other images were being built")
+			return errors.New("interrupted while other images were being " + done)
 		}
 		return nil
 	})

@@ -37,6 +37,7 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 			}
 		})
 	}
+	t.Cleanup(func() { endLeasesOf(t, c, set.Store) })
 	ensure := func() (filled int) {
 		t.Helper()
 		var lines []string
@@ -81,7 +82,8 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	const repository, stores = "localhost/lctest3/service", "lctest3-artifacts-"
 	t.Cleanup(func() {
-		_, _, err := c.removeStores(context.Background(), stores, "")
+		endLeasesOf(t, c, stores)
+		_, _, err := c.removeStores(context.Background(), stores)
 		if err := errors.Join(err, c.removeImages(context.Background(), repository)); err != nil {
 			t.Error(err)
 		}
@@ -105,6 +107,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	err = c.withHelper(t.Context(), ensure("1", "1"), nil, func(string) error { // it uses the store, like a node
 		ensure("2", "1", "2")
+		endLeasesOf(t, c, stores)
 		ensure("3", "1", "2", "3")
 		return nil
 	})
@@ -119,12 +122,19 @@ func TestStacksWithOtherImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = c.withHelper(t.Context(), &first, nil, func(string) error {
+		endLeasesOf(t, c, stores)
 		ensure("4", "1", "3", "4")
+		endLeasesOf(t, c, stores)
 		ensure("5", "1", "3", "4", "5")
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+
+	ensure("6", "1", "3", "4", "5", "6")
+	if exists, err := c.HasArtifacts(t.Context(), shared.Node.Ref, stores+"5"); err != nil || !exists {
+		t.Errorf("a store was removed before its stack could start: %v", err)
 	}
 }
 

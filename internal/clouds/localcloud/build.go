@@ -10,11 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
 	"time"
-
-	"github.com/containerd/errdefs"
 
 	"devctl/api"
 	"devctl/images"
@@ -106,31 +102,6 @@ func (c *Cloud) buildOnBases(ctx context.Context, image images.Service) error {
 }
 
 var goneBase = regexp.MustCompile(`@sha256:[0-9a-f]{64}"?:? not found`)
-
-// claim tags an image as the version that a user needs. It removes the user's previous version, unless another one claims it.
-func (c *Cloud) claim(ctx context.Context, user, ref string) error {
-	repository, _, _ := strings.Cut(ref, ":")
-	usedBy := repository + ".used-by:"
-	previous, err := c.docker.ImageInspect(ctx, usedBy+user)
-	if err != nil && !errdefs.IsNotFound(err) {
-		return err
-	}
-	if err := c.docker.ImageTag(ctx, ref, usedBy+user); err != nil {
-		return err
-	}
-	otherClaim := func(tag string) bool { return strings.HasPrefix(tag, usedBy) && tag != usedBy+user }
-	if slices.ContainsFunc(previous.RepoTags, otherClaim) {
-		return nil
-	}
-	for _, tag := range previous.RepoTags {
-		if tag != ref && strings.HasPrefix(tag, repository+":") { // other services may have the same image
-			if err := c.removeTag(ctx, tag); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
 
 // dockersOwn matches the variables that Docker's own program obeys. A build argument of such a name must not change them, so it
 // is passed as an argument, which all users can see. Other names, such as DOCKER_PASSWORD, may hold a secret.

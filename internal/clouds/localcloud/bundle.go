@@ -20,6 +20,9 @@ func (c *Cloud) BuildImages(ctx context.Context, base images.Image, others []ima
 		return err
 	}
 	defer unlock()
+	if err := c.leaseCache(ctx, append([]images.Image{base}, others...)); err != nil {
+		return err
+	}
 	return c.ensureImages(ctx, base, others, log)
 }
 

@@ -77,6 +77,8 @@ type Cloud struct {
 	// Supervisor is the program of the container that Supervise starts.
 	Supervisor []byte
 
+	leases []string // of LeaseImages
+
 	wantedLock sync.Mutex
 	wanted     map[api.Role]Group // set by Want
 }
@@ -145,8 +147,8 @@ func startAdvice() string {
 	return "start it with `systemctl start docker`, or with `dockerd` if there is no systemd"
 }
 
-// Close closes idle connections.
-func (c *Cloud) Close() error { return c.docker.Close() }
+// Close ends the leases of LeaseImages, and closes idle connections.
+func (c *Cloud) Close() error { return errors.Join(c.endLeases(), c.docker.Close()) }
 
 // call sends a request with a timeout and explains errors: what failed and, if Docker did not respond, what to do.
 func (c *Cloud) call(ctx context.Context, action string, request func(context.Context) error) error {

@@ -2,6 +2,7 @@ package localcloud
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/pkg/stdcopy"
 
 	"devctl/api"
 	"devctl/ignition"
@@ -396,6 +398,11 @@ func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
 	text, err := io.ReadAll(console)
 	if err != nil {
 		return ""
+	}
+	// Without a terminal, Docker puts a header before each line.
+	var plain strings.Builder
+	if size, err := stdcopy.StdCopy(&plain, &plain, bytes.NewReader(text)); err == nil && size > 0 {
+		return lastLines(plain.String(), n)
 	}
 	return lastLines(string(text), n)
 }

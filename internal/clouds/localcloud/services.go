@@ -3,6 +3,8 @@ package localcloud
 import (
 	"context"
 	"errors"
+	"io"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
@@ -15,15 +17,20 @@ import (
 // servicesDir is where workers mount the image store of the stack's own services.
 const servicesDir = "/usr/lib/devctl-services"
 
-// servicesScript loads images from stdin, see fillScript. It removes those that are not in $KEEP last, because the new ones
-// may need their layers.
-const servicesScript = `set -eu
+// The scripts that change this store. loadScript reads images from stdin, see fillScript. It removes those that are not
+// in $KEEP last, because the new ones may need their layers.
+const (
+	loadScript  = openStore + "store load --quiet\n" + removeOthers
+	pruneScript = openStore + removeOthers
+
+	openStore = `set -eu
 store() { podman --root ` + servicesDir + ` --runroot /run/fill --storage-opt "" "$@"; }
-store load --quiet
-for image in $(store images --filter dangling=false --format '{{.Repository}}:{{.Tag}}'); do
+`
+	removeOthers = `for image in $(store images --filter dangling=false --format '{{.Repository}}:{{.Tag}}'); do
 	case " $KEEP " in *" $image "*) ;; *) store rmi "$image" ;; esac
 done
 sync`
+)
 
 // servicesMount returns the mount of the volume with the images of a stack's own services. All workers share it, and it
 // is deleted with the stack. It starts as the empty store in the node image.
@@ -38,12 +45,17 @@ func volumesMount(node api.Identity) mount.Mount {
 }
 
 // ProvideServices makes the images available on the stack's workers. It builds and sends only what is missing, and removes
-// images that are neither wanted nor in use. It asks for those as late as it can. set contains the node image.
+// images that are not wanted, leased or in use. It asks for those as late as it can. set contains the node image.
 func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.Set, wanted []images.Service, used func() ([]string, error), log func(string)) error {
 	if err := c.ensureNodeImage(ctx, set, log); err != nil {
 		return err
 	}
+	unlock, err := c.lockStore(ctx, stack, log)
+	if err != nil {
+		return err
+	}
 	index, err := c.readIndex(ctx, stack, set)
+	unlock() // other deployments do not wait for builds
 	if err != nil {
 		return err
 	}
@@ -61,18 +73,64 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 	if len(missing) == 0 {
 		return nil
 	}
+	return c.changeStore(ctx, stack, used, log, func(ctx context.Context, needed []string) error {
+		index, err := c.readIndex(ctx, stack, set) // another deployment may have changed it
+		if err != nil {
+			return err
+		}
+		missing = slices.DeleteFunc(missing, index.has)
+		if len(missing) == 0 {
+			return nil
+		}
+		return c.withStore(ctx, stack, set.Node.Ref, loadScript, append(keep, needed...), func(helper string) error {
+			return c.sendLayers(ctx, helper, missing, index.storedLayers(), log)
+		})
+	})
+}
+
+// PruneServices removes the images that are neither leased nor in use from the workers of a stack.
+func PruneServices(ctx context.Context, stack string, used func() ([]string, error)) error {
+	return withCloud(func(c *Cloud) error {
+		workers, err := c.containers(ctx, ofRole(stack, api.RoleWorker))
+		if err != nil || len(workers) == 0 {
+			return err
+		}
+		return c.pruneServices(ctx, stack, workers[0].ImageID, used)
+	})
+}
+
+func (c *Cloud) pruneServices(ctx context.Context, stack, nodeImage string, used func() ([]string, error)) error {
+	return c.changeStore(ctx, stack, used, func(string) {}, func(ctx context.Context, needed []string) error {
+		return c.withStore(ctx, stack, nodeImage, pruneScript, needed, func(helper string) error {
+			return c.load(ctx, helper, func(io.Writer) error { return nil })
+		})
+	})
+}
+
+// changeStore locks the store of a stack's workers, and calls change with the images that must stay.
+func (c *Cloud) changeStore(ctx context.Context, stack string, used func() ([]string, error), log func(string),
+	change func(ctx context.Context, needed []string) error) error {
+	unlock, err := c.lockStore(ctx, stack, log)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	// The order matters: a deployment ends its lease after the controllers have learned of its images.
+	leased, err := c.leased(ctx)
+	if err != nil {
+		return err
+	}
 	running, err := used()
 	if err != nil {
 		return err
 	}
-	stored := map[string]bool{}
-	for _, layer := range index.layers {
-		stored[layer.Digest] = !layer.Flags.Incomplete
-	}
-	loading, cancel := context.WithTimeout(ctx, storeTimeout)
+	limited, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	err = c.withStore(loading, stack, set, append(keep, running...), func(helper string) error { return c.sendLayers(loading, helper, missing, stored, log) })
-	return c.explain(ctx, "send images to the workers", err)
+	return c.explain(ctx, "update the images of the workers", change(limited, append(leased, running...)))
+}
+
+func (c *Cloud) lockStore(ctx context.Context, stack string, log func(string)) (unlock func(), err error) {
+	return c.lockImages(ctx, "store-"+stack, "sent to the workers", log)
 }
 
 // ensureNodeImage builds the image for withStore. A new devctl may have another one than the stack's machines.
@@ -80,22 +138,18 @@ func (c *Cloud) ensureNodeImage(ctx context.Context, set *images.Set, log func(s
 	if exists, err := c.imageExists(ctx, set.Node.Ref); err != nil || exists {
 		return err
 	}
-	unlock, err := c.lockCache(ctx, log)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	return c.ensureImages(ctx, set.Base, []images.Image{set.Node}, log)
+	return c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log)
 }
 
 // withStore calls use with a container that can read and fill the image store of a stack's own services. If it is started, it
-// removes the images that are not in keep.
-func (c *Cloud) withStore(ctx context.Context, stack string, set *images.Set, keep []string, use func(helper string) error) (err error) {
+// runs script with keep as $KEEP.
+func (c *Cloud) withStore(ctx context.Context, stack, nodeImage, script string, keep []string,
+	use func(helper string) error) (err error) {
 	helper := ""
 	err = c.call(ctx, "open the image store of stack "+stack, func(ctx context.Context) error {
 		helper, err = c.createLoader(ctx, "", servicesMount(stack, false), container.Config{
-			Image:      set.Node.Ref,
-			Entrypoint: []string{"/bin/sh", "-c", servicesScript},
+			Image:      nodeImage,
+			Entrypoint: []string{"/bin/sh", "-c", script},
 			Env:        []string{"KEEP=" + strings.Join(keep, " ")},
 			Labels:     map[string]string{labelStack: stack, labelNode: "reader"}, // as in createReader
 		})

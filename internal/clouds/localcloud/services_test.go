@@ -50,10 +50,10 @@ func TestProvideServices(t *testing.T) {
 	defer archive.Close()
 	wrong := func(string) (*io.SectionReader, error) { return archive.Layer(archive.Images[0].Layers[0]), nil }
 	for _, stored := range []map[string]bool{nil, {archive.Images[0].Layers[1]: true}} {
-		err = c.withStore(ctx, stack, set, nil, func(helper string) error {
+		err = c.withStore(ctx, stack, set.Node.Ref, loadScript, nil, func(helper string) error {
 			return c.load(ctx, helper, func(w io.Writer) error { return layers.Join(w, archive.Images, stored, wrong) })
 		})
-		if err == nil || !strings.Contains(err.Error(), "Digest did not match") {
+		if err == nil || !strings.Contains(err.Error(), "Digest did not match") || strings.ContainsRune(err.Error(), 0) {
 			t.Errorf("load a wrong layer, stored %v: %v", stored, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -145,11 +146,19 @@ func (c *Cloud) configDigest(ctx context.Context, name string) (string, error) {
 
 // archiveOf returns an archive of images for the nodes' processor.
 func (c *Cloud) archiveOf(ctx context.Context, refs ...string) (io.ReadCloser, error) {
+	var options []client.ImageSaveOption
 	if platform := c.platform(ctx, "1.48"); platform != nil {
-		return c.docker.ImageSave(ctx, refs, client.ImageSaveWithPlatforms(*platform))
+		options = append(options, client.ImageSaveWithPlatforms(*platform))
 	}
-	return c.docker.ImageSave(ctx, refs)
+	saved, err := c.docker.ImageSave(ctx, refs, options...)
+	if err != nil && missingContent.MatchString(err.Error()) {
+		err = fmt.Errorf("%w\n%s", err, layers.IncompleteHint)
+	}
+	return saved, err
 }
+
+// missingContent matches the errors of the containerd store for an image that lacks a layer.
+var missingContent = regexp.MustCompile(`content digest \S+ not found|no suitable export target`)
 
 // Pull downloads an image. login is USER:PASSWORD. Without it, Docker's own program pulls, because it has the logins of its user.
 func (c *Cloud) Pull(ctx context.Context, ref, login string) error {

@@ -36,12 +36,21 @@ func (s storeIndex) has(ref string) bool {
 	return slices.ContainsFunc(s.images, func(i struct{ Names []string }) bool { return slices.Contains(i.Names, ref) })
 }
 
+// storedLayers returns the digests of the complete layers.
+func (s storeIndex) storedLayers() map[string]bool {
+	stored := map[string]bool{}
+	for _, layer := range s.layers {
+		stored[layer.Digest] = !layer.Flags.Incomplete
+	}
+	return stored
+}
+
 // readIndex asks a worker, which is much faster than a new container. It only creates one if that fails.
 func (c *Cloud) readIndex(ctx context.Context, stack string, set *images.Set) (index storeIndex, err error) {
 	if index, found := c.indexOnWorker(ctx, stack); found {
 		return index, nil
 	}
-	err = c.withStore(ctx, stack, set, nil, func(helper string) error {
+	err = c.withStore(ctx, stack, set.Node.Ref, "", nil, func(helper string) error {
 		read := func(file string, into any) error {
 			decode := func(_ string, r io.Reader) error { return json.NewDecoder(r).Decode(into) }
 			return c.readMounted(ctx, helper, servicesMount(stack, false), file, decode)

@@ -148,6 +148,11 @@ func (a *Archive) Layer(digest string) *io.SectionReader { return rewound(a.laye
 
 func rewound(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r.Outer()) }
 
+// IncompleteHint explains why Docker can run an image, but cannot save it.
+const IncompleteHint = "Docker's containerd store does not download a layer that it has unpacked for another image. " +
+	"Upgrade Docker, or remove the images with the same base and run `docker builder prune`. " +
+	"Then remove this image, and try again."
+
 func (a *Archive) read(offset int64) error {
 	files, err := list(a.file, offset)
 	if err != nil {
@@ -179,7 +184,7 @@ func (a *Archive) read(offset int64) error {
 		}
 		for i, digest := range config.RootFS.Digests {
 			if i >= len(e.Layers) || files[e.Layers[i]] == nil {
-				return fmt.Errorf("layer %s is missing", digest)
+				return fmt.Errorf("layer %s is missing\n%s", digest, IncompleteHint)
 			}
 			a.layers[digest] = files[e.Layers[i]]
 		}

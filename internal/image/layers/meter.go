@@ -7,8 +7,11 @@ import (
 	"time"
 )
 
-// meterPause is the time before a meter's first line, and between its lines.
-const meterPause = 3 * time.Second
+// The pause before a meter's next line doubles, so that a slow transfer does not fill the screen.
+const (
+	firstPause = 5 * time.Second
+	maxPause   = 2 * time.Minute
+)
 
 // Meter reports the progress of a long transfer. It counts the bytes that are written to it.
 type Meter struct {
@@ -16,23 +19,26 @@ type Meter struct {
 	total int64
 	log   func(string)
 
-	mu   sync.Mutex
-	done int64
-	last time.Time
+	mu    sync.Mutex
+	done  int64
+	last  time.Time
+	pause time.Duration
 }
 
 // NewMeter returns a meter for a transfer that starts now. total is 0 if the size is unknown.
 func NewMeter(what string, total int64, log func(string)) *Meter {
-	return &Meter{what: what, total: total, log: log, last: time.Now()}
+	return &Meter{what: what, total: total, log: log, last: time.Now(), pause: firstPause}
 }
 
 func (m *Meter) Write(p []byte) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.done += int64(len(p)); time.Since(m.last) < meterPause {
+	m.done += int64(len(p))
+	if time.Since(m.last) < m.pause {
 		return len(p), nil
 	}
-	if m.last = time.Now(); m.done > m.total {
+	m.last, m.pause = time.Now(), min(2*m.pause, maxPause)
+	if m.done > m.total {
 		m.log(fmt.Sprintf("%s: %d MiB", m.what, m.done>>20))
 	} else {
 		m.log(fmt.Sprintf("%s: %d of %d MiB", m.what, m.done>>20, m.total>>20))

@@ -51,13 +51,18 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 		req.Base = now.Deployed
 	}
 	if len(d.Spec.Services) > 0 {
+		store, err := d.Services.Images(d.Spec.Provider)
+		if err != nil {
+			return last, false, err
+		}
+		defer store.Close()
 		check := func(services []api.Service) error {
 			if err := checkPorts(d.Spec, services, d.Outputs); err != nil {
 				return err
 			}
 			return sign(services, d.Spec, d.Outputs, vault)
 		}
-		if req.Deployment.Services, sources, err = d.provide(ctx, d.Stack.API.Assignments, vault, check); err != nil {
+		if req.Deployment.Services, sources, err = d.provide(ctx, store, d.Stack.API.Assignments, vault, check); err != nil {
 			return last, false, err
 		}
 		services, err := d.Services.withOthers(req.Deployment.Services, now.Deployment, vault)

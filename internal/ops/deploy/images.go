@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
@@ -22,13 +23,11 @@ import (
 
 // provide gives the images of the services to the stack's nodes, and keeps those that run now. It returns what render does, and the
 // vault gets the secrets. running asks what runs. check refuses services before images are sent.
-func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.Assigned, error), vault *compose.Vault, check func([]api.Service) error) ([]api.Service, []images.Service, error) {
+// The caller closes the store when the controllers know the services. Other deployments keep the images until then.
+func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
+	running func(context.Context) (api.Assigned, error), vault *compose.Vault,
+	check func([]api.Service) error) ([]api.Service, []images.Service, error) {
 	own, stack, spec := d.Services, d.Stack, d.Spec
-	store, err := own.Images(spec.Provider)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer store.Close()
 	stack.Show.Wait("the images of the stack's own services")
 	before, err := d.Running(ctx, running)
 	if err != nil {
@@ -53,6 +52,10 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 	if err != nil {
 		return nil, nil, err
 	}
+	refs := lists.Map(distinct(sources), func(s images.Service) string { return s.Ref })
+	if err := store.LeaseImages(ctx, refs); err != nil {
+		return nil, nil, err
+	}
 	build := func(image images.Service) error { return store.MakeImage(ctx, image, d.log) }
 	inherited := serviceimages.Inheritance{Spec: spec, Running: before.Deployment, Store: store, Build: build}
 	notes, err := inherited.Apply(ctx, services, sources)
@@ -75,9 +78,8 @@ func (d Deploy) provide(ctx context.Context, running func(context.Context) (api.
 
 func (d Deploy) log(line string) { d.Stack.Say("%s", line) }
 
-// ship puts images where the nodes get them. used returns those that the stack needs already.
-func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []images.Service, used func() ([]string, error), operator bool) error {
-	var wanted []images.Service
+// distinct returns each image of the services once, also those with mounted files.
+func distinct(sources []images.Service) (wanted []images.Service) {
 	for _, s := range sources {
 		if !slices.ContainsFunc(wanted, func(other images.Service) bool { return other.Ref == s.Ref }) {
 			wanted = append(wanted, s)
@@ -86,6 +88,12 @@ func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []i
 			wanted = append(wanted, *s.Mounted)
 		}
 	}
+	return wanted
+}
+
+// ship puts images where the nodes get them. used returns those that the stack needs already.
+func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []images.Service, used func() ([]string, error), operator bool) error {
+	wanted := distinct(sources)
 	if clouds.Driver(d.Spec.Provider).HostImages {
 		return store.ProvideServices(ctx, d.Spec.Stack, d.Images, wanted, used, d.log)
 	}

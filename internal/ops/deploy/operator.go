@@ -29,7 +29,12 @@ func (d Deploy) RunServices(ctx context.Context) (last api.Status, changed bool,
 	}
 	d.Services.Buckets = bundle.Through(d.Stack.API, d.Services.Buckets)
 	vault := remoteVault(ctx, d.Stack)
-	services, _, err := d.provide(ctx, d.Stack.API.Services, vault, func(services []api.Service) error {
+	store, err := d.Services.Images(d.Spec.Provider)
+	if err != nil {
+		return last, false, err
+	}
+	defer store.Close()
+	services, _, err := d.provide(ctx, store, d.Stack.API.Services, vault, func(services []api.Service) error {
 		keepArchives(now, services)
 		return d.checkOperator(now, services)
 	})

@@ -49,6 +49,8 @@ type store struct {
 	kept                []string
 }
 
+func (*store) LeaseImages(context.Context, []string) error { return nil }
+
 func (*store) Close() error { return nil }
 
 func (*store) ImageID(context.Context, string) (string, error) { return "sha256:0123456789abcdef", nil }

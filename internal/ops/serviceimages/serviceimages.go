@@ -30,6 +30,8 @@ type Store interface {
 	ImageVolumes(ctx context.Context, ref string) ([]string, error)
 	// ImageEntrypoint returns the entrypoint of an image on this machine.
 	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
+	// LeaseImages keeps other commands from removing images until Close.
+	LeaseImages(ctx context.Context, refs []string) error
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.

@@ -20,6 +20,7 @@ func New() *driver.Driver {
 	d.Exec, d.Restorer = localcloud.Exec, restorer{}
 	d.Host = &driver.Host{
 		Preflight: preflight, Artifacts: artifacts, Purge: localcloud.PurgeCache,
+		ReleaseImages: localcloud.ReleaseImages, PruneServices: localcloud.PruneServices,
 		Supervised: localcloud.Supervised, ErrNoSupervisor: localcloud.ErrNoSocket,
 		Leftovers: localcloud.Leftovers, Sweep: localcloud.RemoveStack, WithData: localcloud.WorkersWithData,
 		Park: localcloud.Park, Resume: localcloud.Resume, Parked: localcloud.Parked, Authority: localcloud.Authority,

@@ -1,0 +1,107 @@
+package localcloud
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/client"
+
+	"devctl/images"
+)
+
+// usedBy is in the tags that keep the latest image of a service in Docker: REPOSITORY.used-by:STACK[.SERVICE].
+const usedBy = ".used-by:"
+
+// claim tags an image as the version that a user needs. It removes the versions that have neither a claim nor a lease.
+func (c *Cloud) claim(ctx context.Context, user, ref string) error {
+	repository, _, _ := strings.Cut(ref, ":")
+	own := repository + usedBy + user
+	previous, err := c.docker.ImageInspect(ctx, own)
+	if ignoreNotFound(err) != nil || slices.Contains(previous.RepoTags, ref) {
+		return err
+	}
+	if err := c.docker.ImageTag(ctx, ref, own); err != nil {
+		return err
+	}
+	return c.removeUnclaimed(ctx, repository)
+}
+
+// removeUnclaimed removes the images of a repository that have neither a claim nor a lease.
+func (c *Cloud) removeUnclaimed(ctx context.Context, repository string) error {
+	found, err := c.listImages(ctx, repository, repository+usedBy+"*")
+	if err != nil {
+		return err
+	}
+	leased, err := c.leased(ctx) // after the list, because a lease is older than its images
+	if err != nil {
+		return err
+	}
+	isClaim := func(tag string) bool { return strings.HasPrefix(tag, repository+usedBy) }
+	for _, img := range found {
+		if slices.ContainsFunc(img.RepoTags, isClaim) {
+			continue
+		}
+		for _, tag := range img.RepoTags {
+			// Other services may have the same image.
+			if !strings.HasPrefix(tag, repository+":") || slices.Contains(leased, tag) {
+				continue
+			}
+			if err := c.removeTag(ctx, tag); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// listImages returns the images with a name that matches one of the patterns.
+func (c *Cloud) listImages(ctx context.Context, patterns ...string) ([]image.Summary, error) {
+	selector := filters.NewArgs()
+	for _, pattern := range patterns {
+		selector.Add("reference", pattern)
+	}
+	return query(ctx, c, "list images", c.docker.ImageList, image.ListOptions{Filters: selector})
+}
+
+// ReleaseImages removes the images of a stack's services from Docker, except those in keep and those that other stacks
+// or commands need. It does nothing on a machine without Docker.
+func ReleaseImages(ctx context.Context, stack string, keep []string) error {
+	err := withCloud(func(c *Cloud) error { return c.releaseImages(ctx, stack, keep) })
+	if client.IsErrConnectionFailed(err) {
+		return nil
+	}
+	return err
+}
+
+func (c *Cloud) releaseImages(ctx context.Context, stack string, keep []string) error {
+	found, err := c.listImages(ctx, images.ServicesRepository+"*")
+	if err != nil {
+		return err
+	}
+	kept := func(tag string) bool { return slices.Contains(keep, tag) }
+	repositories := map[string]bool{}
+	for _, img := range found {
+		for _, tag := range img.RepoTags {
+			repository, user, _ := strings.Cut(tag, usedBy)
+			if owner, _, _ := strings.Cut(user, "."); owner != stack {
+				continue
+			}
+			repositories[repository] = true
+			if slices.ContainsFunc(img.RepoTags, kept) {
+				continue
+			}
+			if err := c.removeTag(ctx, tag); err != nil {
+				return c.explain(ctx, "remove image "+tag, err)
+			}
+		}
+	}
+	for repository := range repositories {
+		if err := c.removeUnclaimed(ctx, repository); err != nil {
+			return c.explain(ctx, "remove the images of "+repository, err)
+		}
+	}
+	return nil
+}

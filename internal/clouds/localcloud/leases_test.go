@@ -1,0 +1,116 @@
+package localcloud
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/volume"
+	"golang.org/x/sync/errgroup"
+
+	"devctl/images"
+	"devctl/internal/clouds/localcloud/localcloudtest"
+)
+
+// endLeasesOf ends the leases of all images and stores with this text in their names.
+func endLeasesOf(t *testing.T, c *Cloud, text string) {
+	t.Helper()
+	matches := func(lease *volume.Volume) bool { return strings.Contains(lease.Labels[labelLease], text) }
+	if _, err := c.sweepLeases(context.Background(), matches); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestConcurrentDeployments sends three versions of a service at once, before the controllers know any of them.
+func TestConcurrentDeployments(t *testing.T) {
+	const stack = "lcoverlap"
+	c, ctx, dir, quiet := connect(t), t.Context(), t.TempDir(), func(string) {}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	set, err := localcloudtest.Set()
+	must(err)
+	must(os.WriteFile(filepath.Join(dir, "file"), nil, 0o644))
+	t.Cleanup(func() {
+		ctx := context.Background()
+		endLeasesOf(t, c, stack)
+		must(c.removeImages(ctx, images.ServicesRepository+stack+"*"))
+		must(c.docker.VolumeRemove(ctx, servicesMount(stack, false).Source, true))
+	})
+	versions := map[string]images.Service{}
+	for _, name := range []string{"a", "b", "c", "d"} {
+		versions[name] = named(t, stack, stack, &images.Build{Context: dir, Inline: "FROM scratch\nCOPY file /" + name})
+	}
+	want := func(inDocker, onWorkers string) {
+		t.Helper()
+		index, err := c.readIndex(ctx, stack, set)
+		must(err)
+		for name, image := range versions {
+			exists, err := c.imageExists(ctx, image.Ref)
+			must(err)
+			if exists != strings.Contains(inDocker, name) || index.has(image.Ref) != strings.Contains(onWorkers, name) {
+				t.Errorf("version %s is in Docker: %v, on the workers: %v", name, exists, index.has(image.Ref))
+			}
+		}
+	}
+	var running []string
+	used := func() ([]string, error) { return running, nil }
+	deploy := func(command *Cloud, name string) error {
+		return errors.Join(command.LeaseImages(ctx, []string{versions[name].Ref}),
+			command.ProvideServices(ctx, stack, set, []images.Service{versions[name]}, used, quiet))
+	}
+
+	commands := map[string]*Cloud{"a": connect(t), "b": connect(t), "c": connect(t)}
+	var all errgroup.Group
+	for name, command := range commands {
+		all.Go(func() error { return deploy(command, name) })
+	}
+	must(all.Wait())
+	want("abc", "abc")
+
+	// Version a runs, b has failed, and the command of c still works.
+	running = []string{versions["a"].Ref}
+	must(errors.Join(commands["a"].Close(), commands["b"].Close()))
+	must(deploy(c, "d"))
+	want("cd", "acd")
+
+	must(errors.Join(commands["c"].Close(), c.Close()))
+	must(ReleaseImages(ctx, stack, []string{versions["d"].Ref}))
+	must(c.pruneServices(ctx, stack, set.Node.Ref, used))
+	want("d", "a")
+
+	must(ReleaseImages(ctx, stack, nil))
+	if left, err := c.listImages(ctx, images.ServicesRepository+stack+"*"); err != nil || len(left) > 0 {
+		t.Errorf("a destroyed stack leaves %v: %v", left, err)
+	}
+}
+
+func TestLeaseOfKilledCommandExpires(t *testing.T) {
+	const name = leasePrefix + "lckilled"
+	c := connect(t)
+	if err := c.createLease(t.Context(), name, []string{"lckilled"}, -time.Second); err != nil {
+		t.Fatal(err)
+	}
+	if leased, err := c.leased(t.Context()); err != nil || slices.Contains(leased, "lckilled") {
+		t.Errorf("leased are %v: %v", leased, err)
+	}
+	if exists, err := c.hasVolume(t.Context(), "find the lease", name); exists || err != nil {
+		t.Errorf("its volume exists: %v, %v", exists, err)
+	}
+}
+
+func TestImagesNeedNoLeaseWithoutDocker(t *testing.T) {
+	t.Setenv("DOCKER_HOST", "unix://"+filepath.Join(t.TempDir(), "none"))
+	err := withCloud(func(c *Cloud) error { return c.LeaseImages(t.Context(), []string{"web"}) })
+	if err = errors.Join(err, ReleaseImages(t.Context(), "lcnone", nil)); err != nil {
+		t.Error(err)
+	}
+}
