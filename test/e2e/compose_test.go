@@ -139,6 +139,7 @@ func TestCompose(t *testing.T) {
 	s := newStack(t, "e2ecompose", "198.18.71.0/24")
 	const web, private = "http://198.18.71.10:8080", "http://198.18.71.10:8081"
 	s.withoutRedis(t)
+	s.editSpec(t, "count: 3", "count: 1")
 	s.must(t, "up", "--yes") // it builds the image with Redis
 	machines := s.complete(t)
 

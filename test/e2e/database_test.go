@@ -30,10 +30,11 @@ func TestDatabase(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2edatabase", "198.18.51.0/24")
 	s.withoutRedis(t)
+	s.editSpec(t, "count: 3", "count: 1")
 	s.serve(t, database)
 	s.must(t, "up", "--yes")
 	s.must(t, "exec", "db", "--", "/app", "note", "kept")
-	page, first := "http://"+s.endpoint()+":8080/note", home(t, s.healthy(t, 5), "app-db-1.service")
+	page, first := "http://"+s.endpoint()+":8080/note", home(t, s.healthy(t, 3), "app-db-1.service")
 	change := func(t *testing.T, pairs ...string) {
 		s.write(t, "stacks/team.yaml", strings.NewReplacer(pairs...).Replace(database))
 	}
@@ -42,7 +43,7 @@ func TestDatabase(t *testing.T) {
 		for _, replicas := range []string{"0", "1"} {
 			change(t, "replicas: 1", "replicas: "+replicas)
 			s.must(t, "deploy")
-			if migrate := s.healthy(t, 5).Services[1]; migrate.Running != nil || migrate.Last == nil || migrate.Last.Number != 1 {
+			if migrate := s.healthy(t, 3).Services[1]; migrate.Running != nil || migrate.Last == nil || migrate.Last.Number != 1 {
 				t.Errorf("with %s replicas, the migration has the runs %+v and %+v", replicas, migrate.Last, migrate.Running)
 			}
 		}
@@ -61,7 +62,7 @@ func TestDatabase(t *testing.T) {
 		change(t, "data:/data", "copy:/data")
 		note(t, "deploy printed:\n%s", s.must(t, "deploy").stderr)
 		waitForPage(t, page, "kept")
-		if now := home(t, s.healthy(t, 5), "app-db-1.service"); now.Name == first.Name {
+		if now := home(t, s.healthy(t, 3), "app-db-1.service"); now.Name == first.Name {
 			t.Errorf("the copy is on %s too, so nothing has moved", now.Name)
 		}
 	})

@@ -2,27 +2,17 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"devctl/api"
 	"devctl/test/knot"
 )
 
-// TestRoundRobinDNS runs examples/dns with a name server outside the stack.
-func TestRoundRobinDNS(t *testing.T) {
-	t.Parallel()
+// roundRobinDNS runs examples/dns with a name server outside the stack.
+func roundRobinDNS(t *testing.T, s *stack) {
 	const name = "www.test"
-	s := newStack(t, "e2edns", "198.18.213.0/24")
-	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.must(t, "up", "--yes") // it creates the network, and builds the image with Debian
 	server := knot.Start(t, s.address(1))
-	if err := os.CopyFS(filepath.Join(s.dir, "stacks"), os.DirFS("../../examples/dns")); err != nil {
-		t.Fatal(err)
-	}
-	s.editSpec(t, "config:\n", "config:\n  devctl:services: [compose.yaml]\n")
+	s.copyExample(t, "dns")
 	s.write(t, "stacks/tsig.key", knot.Key+"\n")
 	s.write(t, "stacks/.env", fmt.Sprintf("DEBIAN_IMAGE=%s\nDNS_SERVER=%s\nDNS_PORT=%s\nDNS_ZONE=test\nDNS_NAME=%s\n",
 		newestImage(t, "localhost/devctl/base"), server.Host, server.Port, name))
@@ -52,4 +42,5 @@ func TestRoundRobinDNS(t *testing.T) {
 	server.Await(t, name, one.Address)
 	docker(t, "unpause", two.ID)
 	server.Await(t, name, one.Address, two.Address)
+	s.complete(t)
 }

@@ -21,14 +21,10 @@ const shellServices = `services:
 volumes: {data: {}}
 `
 
-// TestCommandsThroughControllers uses access files, without the stack's state and without Docker.
-func TestCommandsThroughControllers(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2eexec", "198.18.38.0/24")
-	s.small(t)
-	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
+// commandsThroughControllers uses access files, without the stack's state and without Docker.
+func commandsThroughControllers(t *testing.T, s *stack) {
 	s.write(t, "stacks/team.yaml", strings.ReplaceAll(shellServices, "IMAGE", program.Debian(t, "bookworm")))
-	s.must(t, "up", "--yes")
+	s.must(t, "deploy")
 	user := *s
 	user.home = t.TempDir()
 	user.env = []string{"DOCKER_HOST=unix://" + filepath.Join(user.home, "none")}
@@ -46,6 +42,7 @@ func TestCommandsThroughControllers(t *testing.T) {
 		want       string
 	}{
 		{"operator", "exec -u nobody box id -un", 0, "nobody"},
+		{"operator", "exec box -u nobody -- id -un", 0, "nobody"},
 		{"operator", "exec box ls /missing", 2, "No such file"},
 		{"operator", "cp site/. box:/data", 0, ""},
 		{"operator", "exec box readlink /data/link", 0, "/etc/devctl/node.env"}, // not the node's file

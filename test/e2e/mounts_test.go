@@ -18,12 +18,8 @@ const mounting = `services:
     deploy: {replicas: 2}
 `
 
-// TestMounts runs a Compose file that was written for one machine. No deployment loses what its services write.
-func TestMounts(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2emounts", "198.18.143.0/24")
-	s.small(t)
-	s.must(t, "up", "--yes")
+// mountFiles runs a Compose file that was written for one machine. No deployment loses what its services write.
+func mountFiles(t *testing.T, s *stack) {
 	write := func(t *testing.T, files map[string]string) {
 		for name, text := range files {
 			s.write(t, "stacks/"+name, text)
@@ -43,7 +39,6 @@ func TestMounts(t *testing.T) {
 		"shell/version": "1", "team.yaml": mounting, "logo": strings.Repeat("\xff", 2<<20), "app.conf": "conf\n", "app.db": "",
 		"code/main": "one\n", "code/old": "old\n", "code/both": "one\n", "code/modules/laptop": "x", "settings/more/a": "one\n",
 	})
-	s.editSpec(t, "config:\n", "config:\n  devctl:services: [team.yaml]\n")
 	note(t, "deploy printed:\n%s", s.must(t, "deploy").stderr)
 	expect(t, "app-1", "ls /code; ls /code/modules; ls /settings; wc -c </state/logo", "both main modules old built more 2097152")
 	expect(t, "app-1", "for f in /state/rows /code/upload /code/both /app.conf /app.db; do echo written >$f; done; grep -c ' /settings .* ro,' /proc/mounts", "1")

@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -149,17 +147,9 @@ func TestNetwork(t *testing.T) {
 	})
 }
 
-// TestZooKeeper runs the example, whose instances find each other by their names.
-func TestZooKeeper(t *testing.T) {
-	t.Parallel()
-	s := newStack(t, "e2ezookeeper", "198.18.154.0/24")
-	s.withoutRedis(t)
-	s.editSpec(t, "count: 3", "count: 1")
-	s.must(t, "up", "--yes") // it builds the image with Debian
-	if err := os.CopyFS(filepath.Join(s.dir, "stacks"), os.DirFS("../../examples/zookeeper")); err != nil {
-		t.Fatal(err)
-	}
-	s.editSpec(t, "config:\n", "config:\n  devctl:services: [compose.yaml]\n")
+// zooKeeper runs the example, whose instances find each other by their names.
+func zooKeeper(t *testing.T, s *stack) {
+	s.copyExample(t, "zookeeper")
 	s.write(t, "stacks/.env", "DEBIAN_IMAGE="+newestImage(t, "localhost/devctl/base"))
 	s.must(t, "deploy")
 

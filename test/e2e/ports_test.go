@@ -104,7 +104,9 @@ func TestPorts(t *testing.T) {
 		forward.until("it listens", func() bool { return strings.Contains(forward.said.String(), "Ctrl-C") })
 		local := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(forward.said.String())
 		silent, revoked := connectTo(t, "tcp", local), connectTo(t, "tcp", local)
-		time.Sleep(22 * time.Second) // the silence is longer than a request to a controller may take
+		silence := time.After(22 * time.Second) // longer than a request to a controller may take
+		s.step(t, "meanwhile, cp and exec -u", copyAndExec)
+		<-silence
 		wantEcho(t, silent, "red")
 		s.must(t, "access", "revoke", "operator", "--yes")
 		if _, err := io.ReadAll(revoked); os.IsTimeout(err) {
@@ -114,30 +116,6 @@ func TestPorts(t *testing.T) {
 		forward.end(0)
 	})
 
-	t.Run("cp and exec -u", func(t *testing.T) {
-		s.write(t, "in/deep/a b", "hello")
-		if err := os.Symlink("deep/a b", filepath.Join(s.dir, "in/link")); err != nil {
-			t.Fatal(err)
-		}
-		for _, pair := range [][2]string{{"in", "db:/data"}, {"in/.", "db-1:/data"}, {"in/link", "db:/renamed"}, {"db:/data", "out"}, {"db:/renamed", "out"}, {"db:/data/deep/.", "out"}, {"db:/data/link", "out/followed"}} {
-			s.must(t, "cp", pair[0], pair[1])
-		}
-		for _, name := range []string{"in/deep/a b", "in/link", "deep/a b", "renamed", "a b", "followed"} {
-			if got := s.read(t, "out/"+name); got != "hello" {
-				t.Errorf("%s has %q", name, got)
-			}
-		}
-		if r := s.run(t, "cp", "db:/missing", "out"); r.code != 1 || !strings.Contains(r.stderr, "no such file") {
-			t.Errorf("a missing file: exit %d\n%s", r.code, r.stderr)
-		}
-		s.must(t, "exec", "-u", "0", "db", "/app", "note", "only for root")
-		if r := s.run(t, "exec", "-u", "1234", "db", "/app", "note", "other"); !strings.Contains(r.stderr, "/data/note: permission denied") {
-			t.Errorf("another user: exit %d\n%s", r.code, r.stderr)
-		}
-		if got := s.must(t, "exec", "-u", "nobody", "worker-1", "id", "-un").stdout; got != "nobody\n" {
-			t.Errorf("on a node, the user is %q", got)
-		}
-	})
 }
 
 func connectTo(t *testing.T, network, address string) net.Conn {
@@ -159,5 +137,30 @@ func wantEcho(t *testing.T, conn net.Conn, colour string) {
 	_ = conn.(*net.TCPConn).CloseWrite()
 	if got, err := io.ReadAll(conn); string(got) != colour+" "+text {
 		t.Errorf("got %d bytes, %.20q, %v", len(got), got, err)
+	}
+}
+
+func copyAndExec(t *testing.T, s *stack) {
+	s.write(t, "in/deep/a b", "hello")
+	if err := os.Symlink("deep/a b", filepath.Join(s.dir, "in/link")); err != nil {
+		t.Fatal(err)
+	}
+	for _, pair := range [][2]string{{"in", "db:/data"}, {"in/.", "db-1:/data"}, {"in/link", "db:/renamed"}, {"db:/data", "out"}, {"db:/renamed", "out"}, {"db:/data/deep/.", "out"}, {"db:/data/link", "out/followed"}} {
+		s.must(t, "cp", pair[0], pair[1])
+	}
+	for _, name := range []string{"in/deep/a b", "in/link", "deep/a b", "renamed", "a b", "followed"} {
+		if got := s.read(t, "out/"+name); got != "hello" {
+			t.Errorf("%s has %q", name, got)
+		}
+	}
+	if r := s.run(t, "cp", "db:/missing", "out"); r.code != 1 || !strings.Contains(r.stderr, "no such file") {
+		t.Errorf("a missing file: exit %d\n%s", r.code, r.stderr)
+	}
+	s.must(t, "exec", "-u", "0", "db", "/app", "note", "only for root")
+	if r := s.run(t, "exec", "-u", "1234", "db", "/app", "note", "other"); !strings.Contains(r.stderr, "/data/note: permission denied") {
+		t.Errorf("another user: exit %d\n%s", r.code, r.stderr)
+	}
+	if got := s.must(t, "exec", "-u", "nobody", "worker-1", "id", "-un").stdout; got != "nobody\n" {
+		t.Errorf("on a node, the user is %q", got)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -20,6 +19,7 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
+	"devctl/test/program"
 )
 
 const team = `services:
@@ -475,11 +475,7 @@ func (s *stack) serve(t *testing.T, file string) {
 // compile builds a program that runs in any container.
 func compile(t *testing.T, output, folder string) {
 	t.Helper()
-	build := exec.Command("go", "build", "-o", output, folder)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", folder, err, out)
-	}
+	program.Build(t, output, folder)
 }
 
 // load sends requests until stop is called, half of them over connections that stay open. It fails the test for each

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -46,18 +45,9 @@ func newStack(t *testing.T, name, cidr string) *stack {
 	return newQuickStack(t, name, cidr)
 }
 
-// owners has the test of each stack's name and network. Two tests with the same one would destroy each other's nodes.
-var owners sync.Map
-
 // newQuickStack is newStack for a test that is part of `make test`.
 func newQuickStack(t *testing.T, name, cidr string) *stack {
 	t.Helper()
-	test, _, _ := strings.Cut(t.Name(), "/")
-	for _, key := range []string{name, cidr} {
-		if owner, _ := owners.LoadOrStore(key, test); owner != test {
-			t.Fatalf("%s belongs to %s: choose another one", key, owner)
-		}
-	}
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

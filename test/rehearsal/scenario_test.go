@@ -160,7 +160,7 @@ func writeApp(l *lab.Lab) { writeImage(l, "app", "../e2e/testdata/app") }
 func writeImage(l *lab.Lab, name, code string) {
 	l.Write("stacks/"+name+"/Dockerfile", "FROM scratch\nCOPY --chown=1000:1000 root /\nUSER 1000:1000\nENTRYPOINT [\"/app\"]\n")
 	l.Write("stacks/"+name+"/root/data/empty", "")
-	program.Must(l.T, "env", "CGO_ENABLED=0", "go", "build", "-o", filepath.Join(l.Dir, "stacks", name, "root/app"), code)
+	program.Build(l.T, filepath.Join(l.Dir, "stacks", name, "root/app"), code)
 }
 
 func importSecrets(l *lab.Lab, secrets string) {
