@@ -26,6 +26,7 @@ type Site struct {
 	api.Site
 	Service   string
 	HTTP2     bool // as in a Listener
+	StopGrace int  // as in a Listener
 	Instances []Instance
 }
 
@@ -162,7 +163,9 @@ func (s Site) backends() string {
 		own, shared = h2, h2
 	}
 	var b strings.Builder
-	for _, way := range []struct{ suffix, settings string }{{"", own}, {".pool", shared + sendAgain}, {".h2", h2}} {
+	for _, way := range []struct{ suffix, settings string }{
+		{"", own + answerAlways}, {".pool", shared + sendAgain}, {".h2", h2 + answerAlways},
+	} {
 		fmt.Fprintf(&b, `
 backend %s%s
     mode http
@@ -171,7 +174,7 @@ backend %s%s
     option accept-invalid-http-response
     option h1-case-adjust-bogus-server
     retries %d
-%s`, s.backend(), way.suffix, 30+len(s.Instances), way.settings)
+%s`, s.backend(), way.suffix, restartSeconds(s.StopGrace)+len(s.Instances), way.settings)
 		for _, i := range s.Instances {
 			check := "check observe layer4 error-limit 1 on-error mark-down"
 			if way.suffix != "" {

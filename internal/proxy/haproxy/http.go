@@ -70,7 +70,7 @@ const balanceRequests = `    mode http
     http-after-response set-header Connection close if { stopping } !{ status 101 }
     retry-on conn-failure empty-response
     http-request disable-l7-retry unless { method GET HEAD OPTIONS }
-`
+` + answerAlways
 
 // isGRPC is the condition for a call of gRPC, but not of gRPC-Web.
 const isGRPC = `{ fc_http_major 2 } { req.hdr(content-type) -m reg '^application/grpc($|[+;])' }`
@@ -85,6 +85,7 @@ func (l Listener) requests() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded(), name, only, l.servers())
 	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
+	b.WriteString(answerAlways)
 	for line := range strings.Lines(l.servers()) {
 		// Both backends share frequent checks. With rare ones, each must notice its own failed connections.
 		if server, _, checked := strings.Cut(line, " check "); checked && !l.rareChecks {

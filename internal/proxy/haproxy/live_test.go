@@ -95,6 +95,10 @@ func write(t *testing.T, path, content string) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	if strings.Contains(content, badGateway.Path) { // a configuration needs its script
+		write(t, path+".lua", badGateway.Content)
+		content = strings.ReplaceAll(content, badGateway.Path, path+".lua")
+	}
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -29,6 +29,8 @@ type Listener struct {
 	// Certificate is set if the published ports only accept TLS. It contains placeholders.
 	Certificate string
 	Instances   []Instance
+	// StopGrace is that of the service, in seconds.
+	StopGrace int
 	// PrimaryPort is set if only the primary among the instances gets clients. Each says at this port whether it is.
 	PrimaryPort int
 	// Transport says whether that port has TLS.
@@ -77,13 +79,20 @@ func (l Listener) servers() string {
 	return text
 }
 
-// patience returns the lines that let a client wait 30 seconds for the only instance, which may take 10 only to stop.
+// restartSeconds returns how long clients wait for an instance. The old one may use its grace period twice: for its
+// requests, and after its signal. There is a limit, because waiting clients use up the connections of all services.
+func restartSeconds(stopGrace int) int {
+	const start, limit = 30, 600
+	return min(start+2*min(max(stopGrace, 0), limit), limit)
+}
+
+// patience returns the lines that let a client wait while the only instance restarts.
 // The time limit of an attempt is also the pause before the next one.
 func (l Listener) patience() string {
 	if l.HTTP { // a request without an answer is also repeated this often
-		return "    retries 30\n"
+		return fmt.Sprintf("    retries %d\n", restartSeconds(l.StopGrace))
 	}
-	return "    timeout connect 100ms\n    retries 300\n"
+	return fmt.Sprintf("    timeout connect 100ms\n    retries %d\n", 10*restartSeconds(l.StopGrace))
 }
 
 // manyChecks is the number of checked instances above which a node checks those that work only rarely. Each node would
@@ -117,6 +126,11 @@ func ServicesFiles(listeners []Listener, servers Servers) []api.File {
 // ServicesFiles is the function of this name for a proxy with a front.
 func (f Front) ServicesFiles(listeners []Listener, servers Servers) []api.File {
 	global := httpLimits(listeners, f)
+	var scripts []api.File
+	if len(f.Sites) > 0 || slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP }) {
+		global += "    lua-load " + badGateway.Path + "\n"
+		scripts = append(scripts, badGateway)
+	}
 	rareChecks := countChecks(listeners) > manyChecks
 	if rareChecks { // a reload forgets which instances are down, so the first checks must not wait
 		global += "    max-spread-checks 1s\n"
@@ -196,7 +210,8 @@ defaults
 		}
 	}
 	config := withID(b.String()+f.sections()+servers.listener(listeners)) + servers.slots() // the slots change without a reload
-	return slices.Concat([]api.File{{Path: ServicesConfig, Mode: 0o444, Content: config}}, certificates, f.files(), authorities(config))
+	main := api.File{Path: ServicesConfig, Mode: 0o444, Content: config}
+	return slices.Concat([]api.File{main}, certificates, f.files(), authorities(config), scripts)
 }
 
 // published matches the line of a published port.

@@ -15,6 +15,7 @@ import (
 
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
+	"devctl/internal/kinds/services/routes"
 	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
@@ -29,6 +30,7 @@ func drain(ctx context.Context, c kind.Call) error {
 	if crashed() {
 		return nil
 	}
+	drains, _ := os.ReadFile(routes.DrainFile) // without it, no service has a host
 	pid, err := containerProcess(ctx, c)
 	if err != nil {
 		return err
@@ -38,7 +40,19 @@ func drain(ctx context.Context, c kind.Call) error {
 		return err
 	}
 	limit, _ := time.ParseDuration(c.Getenv(units.DrainVariable)) // 0 if it is not set
-	return waitIdle(ctx, pid, max(limit, drainTime), func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() })
+	return waitDrained(ctx, pid, max(limit, drainTime), routes.DrainOf(c.Args[0], string(drains)))
+}
+
+// waitDrained gives all connections of a container some time, and those at the ports of its hosts their own.
+func waitDrained(ctx context.Context, pid string, limit time.Duration, hosts routes.Drain) error {
+	end := time.Now().Add(time.Duration(hosts.Seconds) * time.Second)
+	fromOutside := func(local netip.AddrPort) bool { return !local.Addr().IsLoopback() }
+	if err := waitIdle(ctx, pid, limit, fromOutside); err != nil {
+		return err
+	}
+	return waitIdle(ctx, pid, time.Until(end), func(local netip.AddrPort) bool {
+		return fromOutside(local) && slices.Contains(hosts.Ports, int(local.Port()))
+	})
 }
 
 // containerProcess returns the ID of the first process in the unit's container. It is the child of the unit's main

@@ -25,7 +25,7 @@ func frontOf(d api.Deployment, all []haproxy.Listener) haproxy.Front {
 				continue
 			}
 			wanted.Port = s.PortOf(wanted)
-			site := haproxy.Site{Site: wanted, Service: s.Name}
+			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace}
 			if at := slices.IndexFunc(all, func(l haproxy.Listener) bool { return l.Service == s.Name && l.Port == site.Port }); at >= 0 {
 				site.HTTP2, site.Instances = all[at].HTTP2, all[at].Instances
 			}

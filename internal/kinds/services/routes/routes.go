@@ -34,7 +34,7 @@ func Units(d api.Deployment, current []api.Assignment, own, copies []schedule.In
 	front := frontOf(d, services)
 	routes := slices.Concat(withoutSSH(d, services), ofKinds(d), toEndpoint(d, current), toPrimaries(d))
 	out = relays(d, reachable)
-	shared := append(hosts(reachable), networkMap(d, current, own, routes)...)
+	shared := slices.Concat(hosts(reachable), networkMap(d, current, own, routes), drainFiles(d, current))
 	if ports.Routes != nil { // also without Sentinels, because a new file takes a reload
 		shared = append(shared, redis.SentinelsFile(sentinels))
 	}
@@ -156,7 +156,9 @@ func listeners(all []schedule.Instance, trusted []string) []haproxy.Listener {
 				out = append(out, haproxy.Listener{Service: i.Service.Name, Address: i.Reach.Address, Port: port.Target, Trusted: trusted})
 			}
 			l := &out[at]
-			l.HTTP, l.HTTP2 = l.HTTP || port.HTTP, l.HTTP2 || port.HTTP2
+			l.HTTP = l.HTTP || port.HTTP || onlyServesSites(i.Service, port.Target)
+			l.HTTP2 = l.HTTP2 || port.HTTP2
+			l.StopGrace = max(l.StopGrace, i.Service.StopGrace)
 			lead(at, server, i.Service.Certificate)
 			if heir, taken := published[port.Published]; taken {
 				lead(heir, server, i.Service.Certificate)
