@@ -16,6 +16,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/oldlogs"
+	"devctl/internal/agent/readiness"
 	"devctl/internal/base/liveness"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
@@ -129,7 +130,8 @@ func Run(outer context.Context, c Config) error {
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
 			kinds: hooks, node: node,
-			checks: &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
+			readiness: readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: c.Identity.Address}),
+			checks:    &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
 		}
 		return r.run(ctx, desired)
 	})

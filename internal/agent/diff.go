@@ -3,6 +3,7 @@ package agent
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // wanted is the part of an assignment that diff needs.
@@ -42,6 +43,8 @@ type unitState struct {
 	Active string // ActiveState
 	Sub    string // SubState
 	Job    string // type of the job that is queued or running for it: start, stop, restart …; "" for none
+	// Started is when an instance has started, if its container runs and is not about to stop.
+	Started time.Time
 }
 
 // rests reports whether nothing of the unit runs or is about to run.

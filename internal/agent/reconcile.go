@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/agent/readiness"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
@@ -57,6 +58,7 @@ type reconciler struct {
 	kinds     []kind.Agent         // all of them
 	node      kind.Node            // for them
 	checks    *checks
+	readiness *readiness.Watcher
 
 	owned    map[string]applied
 	desired  map[string]api.Assignment // nil until etcd has answered
@@ -278,6 +280,7 @@ func (r *reconciler) apply(ctx context.Context, tasks []task, live map[string]un
 		if !step(unit, "enable it", r.systemd.enable(ctx, unit)) || !step(unit, "restart it", begin[unit](ctx, unit)) {
 			continue
 		}
+		step(unit, "reset it", r.readiness.Forget(unit))
 		a, w := r.desired[unit], r.want[unit]
 		owned[unit] = applied{Hash: w.Hash, Content: w.Content, Files: paths(r.files[unit]), Shard: a.Shard, Endpoint: a.Endpoint, Volumes: w.Volumes,
 			Ports: w.Ports, Singleton: a.Instance != nil && a.Instance.Singleton}
@@ -395,7 +398,7 @@ func (r *reconciler) remove(ctx context.Context, unit string, o applied) error {
 		}
 	}
 	delete(r.evidence, unit)
-	return r.systemd.forget(ctx, unit)
+	return errors.Join(r.readiness.Forget(unit), r.systemd.forget(ctx, unit))
 }
 
 func isOwn(unit string) bool { return !api.IsInstance(unit) }

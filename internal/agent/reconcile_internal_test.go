@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/api"
+	"devctl/internal/agent/readiness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
 )
@@ -108,7 +109,7 @@ func (b *bench) restartAgent() {
 		b.t.Fatal(err)
 	}
 	b.r = &reconciler{
-		checks:  &checks{},
+		checks: &checks{}, readiness: readiness.New(readiness.Machine{Crashes: readiness.Crashes(b.t.TempDir())}),
 		systemd: b.systemd, log: slog.New(slog.DiscardHandler), unitDir: b.systemd.dir, stateFile: state, owned: owned,
 		base: []string{"devctl-agent.service"},
 		secrets: func(_ context.Context, name string) (string, error) {

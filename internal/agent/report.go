@@ -49,13 +49,27 @@ func (r *reconciler) publish(ctx context.Context, live map[string]unitState) {
 func (r *reconciler) statuses(ctx context.Context, names []string, live map[string]unitState) []api.UnitStatus {
 	out := make([]api.UnitStatus, len(names))
 	for i, unit := range names {
-		state, problem := r.checks.judge(unit, live[unit])
-		out[i] = api.UnitStatus{
-			Name: unit, Active: active(state), Sub: state.Sub,
-			Hash: r.owned[unit].Hash, Message: strings.TrimSpace(problem + "\n" + r.message(ctx, unit, state)),
-		}
+		out[i] = r.status(ctx, unit, live[unit])
 	}
 	return out
+}
+
+func (r *reconciler) status(ctx context.Context, unit string, live unitState) api.UnitStatus {
+	state, problem := r.checks.judge(unit, live)
+	u := api.UnitStatus{Name: unit, Active: active(state), Sub: state.Sub, Hash: r.owned[unit].Hash}
+	a := r.desired[unit]
+	ofService := a.Instance != nil && (units.IsFromCompose(unit) || a.Once())
+	if ofService && a.Hash == u.Hash && r.problems[unit] == "" {
+		if problem != "" {
+			u.Cause = a.Service + " fails its check: " + problem
+		}
+		u = r.readiness.Judge(ctx, a, u, live.Started, time.Now())
+		if u.Message != "" || !u.Failed() { // otherwise only systemd knows why
+			return u
+		}
+	}
+	u.Message = strings.TrimSpace(problem + "\n" + r.message(ctx, unit, state))
+	return u
 }
 
 // active returns the state of a unit and takes its pending job into account. A unit that is about to restart does not

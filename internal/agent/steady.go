@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"devctl/units"
 )
 
 // steadyUnits remembers the units that are active, until systemd announces a change. So an idle agent asks nothing.
@@ -46,6 +48,27 @@ func (s *steadyUnits) look(names []string, now time.Time, list unitLister) (map[
 		}
 	}
 	return out, err
+}
+
+// addStarts adds the time of their start to the instances that run.
+func (s *steadyUnits) addStarts(states map[string]unitState, ask func(unit string) (time.Time, error)) error {
+	for unit, state := range states {
+		runs := state.Sub == "running" || state.Sub == "start-post"
+		stays := state.Job == "" || state.Job == "start"
+		if !units.IsFromCompose(unit) || !runs || !stays || !state.Started.IsZero() {
+			continue
+		}
+		started, err := ask(unit)
+		if err != nil {
+			return err
+		}
+		state.Started = started
+		states[unit] = state
+		if _, steady := s.states[unit]; steady {
+			s.states[unit] = state
+		}
+	}
+	return nil
 }
 
 func (s *steadyUnits) forgetChanged(now time.Time) {

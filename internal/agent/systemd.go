@@ -65,9 +65,23 @@ func (s *systemd) units(ctx context.Context, names []string) (out map[string]uni
 		out, err = s.steady.look(names, time.Now(), func(names []string) ([]dbus.UnitStatus, error) {
 			return c.ListUnitsByNamesContext(ctx, names)
 		})
-		return err
+		if err != nil {
+			return err
+		}
+		return s.steady.addStarts(out, func(unit string) (time.Time, error) { return startOf(ctx, c, unit) })
 	})
 	return out, err
+}
+
+// startOf returns when a unit last began to start.
+func startOf(ctx context.Context, c *dbus.Conn, unit string) (time.Time, error) {
+	property, err := c.GetUnitPropertyContext(ctx, unit, "InactiveExitTimestamp")
+	if err != nil {
+		return time.Time{}, err
+	}
+	var micros uint64
+	err = property.Value.Store(&micros)
+	return time.UnixMicro(int64(micros)), err
 }
 
 func (s *systemd) reload(ctx context.Context) error {

@@ -62,7 +62,8 @@ func noticeDelay(unit string, ran time.Duration) time.Duration {
 // it. You can still start the unit at once by hand, because systemd does the waiting. A unit that starts well the first
 // time never runs this code.
 func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error {
-	if get("SERVICE_RESULT") == "success" { // it was asked to stop, or it exits by itself now and then
+	succeeded := get("SERVICE_RESULT") == "success" // it was asked to stop, or it exits by itself now and then
+	if succeeded && !units.IsFromCompose(unit) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, endedTimeout)
@@ -82,21 +83,30 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	if !known || !alsoKnown || !andKnown {
 		return fmt.Errorf("ask systemd for %s: it does not report the next start", unit)
 	}
-	attempts := attemptsOf(properties)
-	if attempts > 0 && restarts+1 >= attempts {
-		return reconfigure(ctx, systemd, unit, giveUp)
-	}
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
 		return fmt.Errorf("read the clock: %w", err)
 	}
 	last := time.Duration(wait) * time.Microsecond
 	ran := time.Duration(now.Nano()) - time.Duration(started)*time.Microsecond
+	ofService := units.IsFromCompose(unit) || units.IsRun(unit)
+	if ofService {
+		if err := noteEnd(ctx, systemd, endOf(unit, ran, get, properties), log); err != nil {
+			log.Warn("cannot note why the program has ended", "error", err)
+		}
+	}
+	if succeeded {
+		return nil
+	}
+	attempts := attemptsOf(properties)
+	if attempts > 0 && restarts+1 >= attempts {
+		return reconfigure(ctx, systemd, unit, giveUp)
+	}
 	delay := max(restartDelay(restarts, ran, last), noticeDelay(unit, ran))
 	if attempts > 0 {
 		delay = max(delay, noticeTime)
 	}
-	if delay > units.FirstRestart {
+	if delay > units.FirstRestart && !ofService {
 		log.Warn("failed soon after its start", "ran", ran.Round(time.Millisecond), "starts again in", delay)
 	}
 	if delay == last {

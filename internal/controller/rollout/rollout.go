@@ -8,8 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -25,17 +23,12 @@ import (
 	"devctl/units"
 )
 
-// probation is how long a service without a health check must run until it counts as working.
-const probation = 5 * time.Second
-
-// firstHealth is how long an instance may at least take to open its port, or to pass its first health check after its start period.
-const firstHealth = 2 * time.Minute
-
 // Judge watches new versions of services during one term.
 type Judge struct {
 	*store.Term
 	// Since when their instances have failed at times, have not been healthy, and have run without a check.
 	failing, starting, running timers
+	crashes                    map[unitVersion]plan.CrashCount
 }
 
 // without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
@@ -53,7 +46,7 @@ func without(w state.Worked, failed string) state.Worked {
 // remembered ones again. These are all services, because some may only work together.
 func (j *Judge) Pass(ctx context.Context, s *state.State) ([]api.Event, error) {
 	if s.Worked != nil && len(s.Worked.Fallbacks) == 0 && reflect.DeepEqual(s.Worked.Services, s.Deployment.Services) {
-		j.failing, j.starting = nil, nil
+		j.failing, j.starting, j.crashes = nil, nil, nil
 		return nil, nil
 	}
 	ops := s.Operations()
@@ -133,59 +126,6 @@ func working(s state.State, ops []plan.Operation, now plan.Observed) state.Worke
 	return out
 }
 
-// failed returns an instance on trial that has been failing for as long as it may. It may have run for moments in between.
-func (j *Judge) failed(s state.State, ops []plan.Operation, now plan.Observed) (unit api.UnitStatus, of api.Assignment, found bool) {
-	failing, starting := timers{}, timers{}
-	for _, a := range s.OnTrial(ops, now) {
-		u, service := s.Units[a.Node][a.Unit], s.Deployment.Service(a.Service)
-		patience := time.Duration(service.Patience) * time.Second
-		if (u.Failed() || j.failing.runs(a)) && failing.continued(j.failing, a) > patience && u.Failed() {
-			unit, of, found = u, a, true
-		}
-		checking := u.Sub == "start-post"
-		if u.Ready() || !checking && !j.starting.runs(a) { // its predecessor may take long to stop
-			continue
-		}
-		// An instance that waits for its port or for its first health check may never fail.
-		limit, why := max(patience, firstHealth), "It has not opened a port within %s, unlike another instance. If it need not, give it a healthcheck."
-		if h := service.Health; h != nil {
-			limit, why = h.StartPeriod+max(limit, time.Duration(h.Retries)*h.Interval), "Its health check has not passed within %s."
-		}
-		if starting.continued(j.starting, a) > limit && checking {
-			u.Message = strings.TrimSpace(u.Message + "\n" + fmt.Sprintf(why, limit))
-			unit, of, found = u, a, true
-		}
-	}
-	j.failing, j.starting = failing, starting
-	return unit, of, found
-}
-
-// Observed returns what the state shows, and which instances are on probation.
-func (j *Judge) Observed(s state.State) plan.Observed {
-	now, running := s.Observed(), timers{}
-	now.Unproven = map[[2]string]bool{}
-	for _, a := range s.OnTrial(s.Operations(), now) {
-		service := s.Deployment.Service(a.Service)
-		if service.Health == nil && service.Check == nil && now.Done(a) && running.continued(j.running, a) < probation {
-			now.Unproven[[2]string{a.Node, a.Unit}] = true
-		}
-	}
-	j.running = running
-	return now
-}
-
-// timers says since when something is true of versions of units. Each pass has new ones, so a timer stops if it is not continued.
-type timers map[[3]string]time.Time
-
-func (c timers) runs(a api.Assignment) bool { return !c[[3]string{a.Node, a.Unit, a.Hash}].IsZero() }
-
-// continued starts a unit's timer, or takes it over from the last pass. It returns how long it has run.
-func (c timers) continued(last timers, a api.Assignment) time.Duration {
-	key := [3]string{a.Node, a.Unit, a.Hash}
-	c[key] = cmp.Or(last[key], time.Now())
-	return time.Since(c[key])
-}
-
 // remember stores which services worked.
 func (j *Judge) remember(ctx context.Context, s *state.State, w state.Worked) error {
 	if s.Worked != nil && state.Encode(w) == state.Encode(s.Worked) {
@@ -206,6 +146,7 @@ func (j *Judge) remember(ctx context.Context, s *state.State, w state.Worked) er
 func (j *Judge) rollBack(ctx context.Context, s *state.State, failed string, why api.Rollback) ([]api.Event, error) {
 	back, w := *s.Deployment, without(*s.Worked, failed)
 	back.Services = plan.OnEachWorker(kinds.RollBack(w.Services, back.Services), back.Nodes) // the workers stay as they are
+	why.Service = failed
 	w.Services, w.Undone = back.Services, &why
 	done, err := j.Commit(ctx, []clientv3.Cmp{store.SameDeployment(*s)},
 		clientv3.OpPut(discovery.DeploymentKey, state.Encode(back)), clientv3.OpPut(discovery.ServicesKey, state.Encode(w)))

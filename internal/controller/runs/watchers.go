@@ -60,13 +60,14 @@ func addWatchers(r *state.Runs, s state.State, now time.Time) []api.Event {
 		if !found {
 			continue
 		}
+		why = strings.ReplaceAll(api.Tail(why, maxReason), "\n", "; ") // it becomes a variable, which has one line
 		for _, name := range watchers {
 			if len(r.Due) >= maxDue {
 				news = append(news, api.Event{Level: kind.Error, Message: fmt.Sprintf("%s does not run for a change of %s: %d runs are waiting", name, a.Unit, len(r.Due))})
 				continue
 			}
 			add(r, s, api.Run{
-				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, mark, state.Because(api.Tail(why, maxReason))),
+				Service: name, Time: now, Reason: fmt.Sprintf("%s on %s is %s%s", a.Unit, a.Node, mark, state.Because(why)),
 				Args: []string{a.Service, node.Address, mark}, Zone: node.Zone,
 			})
 		}

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -93,7 +94,11 @@ func unitProblems(s state.State, own bool) []string {
 			out = append(out, fmt.Sprintf("%s has not reported its units yet", n.Name))
 		}
 		for _, u := range nodeStatus(n, s.Units[n.Name]).Units {
-			if !u.Ready() && !units.IsRun(u.Name) && own == kinds.Dispensable(u.Name) {
+			switch {
+			case units.IsRun(u.Name), own != kinds.Dispensable(u.Name):
+			case u.Cause != "":
+				out = append(out, fmt.Sprintf("on %s, %s", n.Name, u.Cause))
+			case !u.Ready():
 				out = append(out, u.On(n.Name)) // its own message is in its status
 			}
 		}
@@ -141,7 +146,8 @@ func ClockProblem(node string, ahead time.Duration) string {
 
 // Undone says that and why services run as before.
 func Undone(r api.Rollback) string {
-	return fmt.Sprintf("your services run as before deployment %s, because %s on %s failed; see why: devctl logs %s %[2]s", r.Deployed, r.Unit, r.Node, r.Node)
+	const text = "your services run as before deployment %s, because %s failed; see why: devctl logs %[2]s"
+	return fmt.Sprintf(text, r.Deployed, cmp.Or(r.Service, r.Unit))
 }
 
 // sizeProblems returns the live nodes whose agents are too old for the size of the stack.

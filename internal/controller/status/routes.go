@@ -180,7 +180,7 @@ func failureOf(s state.State, service api.Service, ops []plan.Operation) *api.En
 	}
 	for _, a := range s.OnTrial(ops, plan.Observed{Changed: []string{service.Name}}) {
 		if u := s.Units[a.Node][a.Unit]; u.Failed() {
-			return &api.EnvironmentFailure{Service: service.Name, Log: u.Message, Patience: service.Patience}
+			return environmentFailure(s, service, u)
 		}
 	}
 	return nil

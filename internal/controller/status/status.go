@@ -67,6 +67,7 @@ func Of(s state.State, stack string, now time.Time) api.Status {
 	running := slices.Concat(unitProblems(s, false), assignmentProblems(s, false), judged.Problems)
 	problem(running...)
 	ops := s.Operations()
+	addProgress(st.Services, s, ops)
 	awaited := s.Awaited(ops)
 	ops = slices.DeleteFunc(ops, func(op plan.Operation) bool { return !awaited(op.Assignment) })
 	if !s.Leading && s.Told.Settled == s.Deployed {

@@ -104,7 +104,7 @@ func (db *Store) decodeAssignment(ctx context.Context, kv *mvccpb.KeyValue, cont
 func unitsOf(nodes []api.NodeRecord, assigned []storedAssignment) map[string]map[string]api.UnitStatus {
 	out, summaries := map[string]map[string]api.UnitStatus{}, map[string]*api.Summary{}
 	add := func(node string, u api.UnitStatus) {
-		state.Plain(&u.Name, &u.Active, &u.Sub, &u.Message)
+		state.Plain(&u.Name, &u.Active, &u.Sub, &u.Message, &u.Cause)
 		out[node][u.Name] = u
 	}
 	for _, n := range nodes {

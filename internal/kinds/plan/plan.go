@@ -72,6 +72,8 @@ func Assignments(d api.Deployment, current []api.Assignment) []Operation {
 			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: difference(old, a)})
 		case a.Instance != nil && old.Instance != nil && !slices.Equal(a.Instance.Listens, old.Instance.Listens):
 			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: "its published ports changed"})
+		case a.Instance != nil && old.Instance != nil && !slices.Equal(a.Instance.SitePorts, old.Instance.SitePorts):
+			ops = append(ops, Operation{Kind: Put, Assignment: a, Replaces: old.Hash, Reason: "its hosts changed"})
 		}
 	}
 	expected := map[string]bool{}

@@ -1,0 +1,217 @@
+// Package readiness finds out whether an instance of a service serves, and why not. systemd only knows that it runs.
+package readiness
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/base/excerpt"
+	"devctl/internal/base/lists"
+)
+
+// How long an instance may take to open a port.
+const (
+	hostWait      = 2 * time.Minute  // then it has failed
+	publishedWait = 75 * time.Second // then it is ready anyway
+	loopbackWait  = 15 * time.Second // some images first run their server on 127.0.0.1, to set it up
+)
+
+// Heartbeats carry the logs, so these must be short and change rarely.
+const (
+	crashLines, crashBytes = 2000, 1300
+	bootLines, bootWidth   = 6, 140
+	bootLogPause           = 2 * time.Second        // for one instance
+	nodeLogPause           = 500 * time.Millisecond // for all of them
+)
+
+// Node is what a Watcher can find out about units.
+type Node interface {
+	Crash(unit string) Crash
+	Forget(unit string) error
+	// Listeners returns those of the unit's container, if it finds the container.
+	Listeners(unit string) (all []Listener, known bool)
+	// Connects reports whether a port of the node takes a connection.
+	Connects(port int) bool
+	// Output returns the last lines that an attempt has printed.
+	Output(ctx context.Context, unit string, of Attempt, lines int) ([]string, error)
+}
+
+// Watcher follows the instances and runs of one node.
+type Watcher struct {
+	node    Node
+	all     map[string]*watched // by unit
+	bootLog time.Time           // when it last read one
+}
+
+// watched is what is known about a unit.
+type watched struct {
+	boot
+	crashLog cachedLog
+}
+
+// boot is what is known about the container that runs now.
+type boot struct {
+	started   time.Time
+	ports     []int
+	open      bool
+	connected []int // the ports that have taken a connection
+	found     finding
+	since     time.Time // of found
+	nextLook  time.Time
+	log       cachedLog
+}
+
+type cachedLog struct {
+	text string
+	read time.Time
+}
+
+// New returns a watcher that knows no unit yet.
+func New(node Node) *Watcher { return &Watcher{node: node, all: map[string]*watched{}} }
+
+// Forget forgets a unit that is removed, or gets another version.
+func (w *Watcher) Forget(unit string) error {
+	delete(w.all, unit)
+	return w.node.Forget(unit)
+}
+
+// Judge corrects and explains the status of an assigned instance or run. started is when the container of an instance
+// has started, or zero if none runs.
+func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus, started, now time.Time) api.UnitStatus {
+	unit := cmp.Or(w.all[a.Unit], &watched{})
+	w.all[a.Unit] = unit
+	runs, age := !started.IsZero(), now.Sub(started)
+	if runs {
+		w.lookAtPorts(a, &unit.boot, started, now)
+		u = unit.withPorts(a, u, now)
+	}
+	log := ""
+	if !u.Ready() || age < stableRun {
+		crash := w.node.Crash(a.Unit)
+		suspected := crash.Count > 0 && (!runs || age < crash.suspicion())
+		if suspected && crash.Count > 1 && !a.Once() { // a crash loop is not ready between two crashes
+			u.Active, u.Sub = "activating", "auto-restart"
+		}
+		switch {
+		case u.Ready():
+		case suspected:
+			u.Cause, u.Crashes = a.Service+" "+crash.Cause, crash.Count
+			log = w.logOfCrash(ctx, a.Unit, &unit.crashLog, crash, now)
+		case runs:
+			log = w.logOfBoot(ctx, a.Unit, &unit.boot, now)
+		}
+	}
+	u.Message = strings.Trim(log+"\n"+u.Cause, "\n")
+	return u
+}
+
+// lookAtPorts looks until the awaited ports of a container have been open once.
+func (w *Watcher) lookAtPorts(a api.Assignment, b *boot, started, now time.Time) {
+	ports, use := awaitedPorts(a.Instance)
+	age := now.Sub(started)
+	if !b.started.Equal(started) || !slices.Equal(b.ports, ports) {
+		*b = boot{started: started, ports: ports}
+		if use == forServices || age > hostWait { // after a restart of the agent, a busy program must not seem to boot
+			b.connected = ports
+		}
+	}
+	if len(ports) == 0 || (use == forServices && age > hostWait) {
+		b.open = true
+	}
+	if b.open || now.Before(b.nextLook) {
+		return
+	}
+	b.nextLook = now.Add(min(age/30, 5*time.Second))
+	closed := w.closedPorts(a, b)
+	b.open = len(closed) == 0
+	if !b.open && closed[0] != b.found {
+		b.found, b.since = closed[0], now
+	}
+}
+
+// closedPorts returns a finding for each port that the instance still has to open.
+func (w *Watcher) closedPorts(a api.Assignment, b *boot) (closed []finding) {
+	listeners, known := w.node.Listeners(a.Unit)
+	for _, port := range b.ports {
+		found := examine(listeners, port)
+		untried := found == finding{} && !slices.Contains(b.connected, port)
+		switch {
+		case known && !untried:
+		case !w.node.Connects(a.Instance.Ports[port]):
+			found = examine(nil, port)
+		case known:
+			b.connected = append(b.connected, port)
+			listeners, _ = w.node.Listeners(a.Unit) // they show whether the program has accepted the connection
+			found = examine(listeners, port)
+		default:
+			found = finding{}
+		}
+		if found != (finding{}) {
+			closed = append(closed, found)
+		} else if len(a.Instance.SitePorts) == 0 {
+			return nil // one is enough
+		}
+	}
+	return closed
+}
+
+// withPorts returns the status of an instance that runs, after a look at its ports.
+func (b *boot) withPorts(a api.Assignment, u api.UnitStatus, now time.Time) api.UnitStatus {
+	if b.open {
+		return u
+	}
+	_, use := awaitedPorts(a.Instance)
+	age := now.Sub(b.started)
+	checked := len(a.Instance.ReadyPorts) > 0
+	onLoopback := b.found.loopback && now.Sub(b.since) > loopbackWait
+	if use != forServices || !u.Ready() {
+		u.Cause = a.Service + " " + b.found.cause
+	}
+	switch {
+	case checked && !u.Ready(): // its check says how long it may take
+	case use == forHosts && onLoopback:
+		u.Active, u.Sub = "failed", api.SubLoopback
+	case use == forHosts && age > hostWait:
+		u.Active, u.Sub = "failed", api.SubPort
+	case !u.Ready():
+	case use == forHosts, use == forClients && age < publishedWait && !checked && !onLoopback:
+		u.Active, u.Sub = "activating", api.SubPort
+	default:
+		u.Sub = api.SubClosed
+	}
+	return u
+}
+
+// logOfCrash returns the lines that explain a crash. It reads them at once, and again when the journal has all of them.
+func (w *Watcher) logOfCrash(ctx context.Context, unit string, log *cachedLog, crash Crash, now time.Time) string {
+	complete := crash.Ended.Add(journalLag)
+	mayHaveGrown := log.read.Before(complete) && now.After(complete)
+	if log.read.Before(crash.Ended) || mayHaveGrown {
+		lines := excerpt.Cause(w.output(ctx, unit, crash.Attempt, crashLines))
+		*log = cachedLog{text: fit(lines, crashBytes), read: now}
+	}
+	return log.text
+}
+
+// logOfBoot returns the last lines of a container that is not ready. Most are ready before their log is needed.
+func (w *Watcher) logOfBoot(ctx context.Context, unit string, b *boot, now time.Time) string {
+	pause := min(max(bootLogPause, now.Sub(b.started)/30), time.Minute)
+	if now.Sub(cmp.Or(b.log.read, b.started)) > pause && now.Sub(w.bootLog) > nodeLogPause {
+		lines := w.output(ctx, unit, Attempt{Started: b.started}, bootLines)
+		lines = lists.Map(lines, func(line string) string { return shorten(line, bootWidth) })
+		b.log, w.bootLog = cachedLog{text: strings.Join(lines, "\n"), read: now}, now
+	}
+	return b.log.text
+}
+
+func (w *Watcher) output(ctx context.Context, unit string, of Attempt, count int) []string {
+	lines, err := w.node.Output(ctx, unit, of, count)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	return lines
+}

@@ -1,0 +1,68 @@
+package rollout
+
+import (
+	"testing"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/kinds/plan"
+)
+
+func TestEarlyRollback(t *testing.T) {
+	t.Parallel()
+	type look struct {
+		db, web string // their sub-states
+		crashes int
+	}
+	const up, booting, crashed = "running", api.SubClosed, "auto-restart"
+	for name, c := range map[string]struct {
+		patience int
+		looks    []look
+		fails    bool // at the last look
+	}{
+		"a crash loop":           {120, []look{{up, crashed, 1}, {up, crashed, 2}, {up, crashed, 3}}, true},
+		"a raised monitor":       {600, []look{{up, crashed, 1}, {up, crashed, 9}, {up, api.SubLoopback, 0}}, false},
+		"its database boots":     {120, []look{{booting, crashed, 1}, {booting, crashed, 5}, {up, crashed, 5}}, false},
+		"its database is ready":  {120, []look{{booting, crashed, 1}, {up, crashed, 5}, {up, crashed, 7}}, true},
+		"it listens on loopback": {120, []look{{up, api.SubLoopback, 0}}, true},
+	} {
+		s, judge := updateOfWeb(t), &Judge{}
+		s.State.Deployment.Services[1].Patience = c.patience
+		s.Step(0)
+		web := s.State.Assignments[1]
+		for i, l := range c.looks {
+			s.Report("db", "active", l.db, "")
+			s.State.Units[web.Node][web.Unit] = api.UnitStatus{Hash: web.Hash, Active: "failed", Sub: l.web, Crashes: l.crashes}
+			want := c.fails && i == len(c.looks)-1
+			if _, _, failed := judge.failed(s.State, nil, s.State.Observed()); failed != want {
+				t.Errorf("%s, look %d: failed is %v", name, i+1, failed)
+			}
+		}
+	}
+}
+
+func TestLengthOfProbation(t *testing.T) {
+	t.Parallel()
+	s := updateOfWeb(t)
+	s.Step(0)
+	web := s.State.Assignments[1]
+	web.Instance.Ports = map[int]int{80: 20000}
+	for _, c := range []struct {
+		agent, sub string
+		left       []plan.Operation
+		want       time.Duration
+	}{
+		{"0.4.0", "running", nil, plan.ShortProbation},
+		{"0.4.0", "running", []plan.Operation{{Kind: plan.Delete, Assignment: web}}, plan.HandoverProbation},
+		{"0.4.0", api.SubClosed, nil, plan.Probation},
+		{"0.3.0", "running", nil, plan.Probation},
+	} {
+		for i := range s.State.Nodes {
+			s.State.Nodes[i].Version = c.agent
+		}
+		s.Report("web", "active", c.sub, "")
+		if got := new(Judge).probation(s.State, web, c.left); got != c.want {
+			t.Errorf("agent %s, %s, %d changes left: got %s, want %s", c.agent, c.sub, len(c.left), got, c.want)
+		}
+	}
+}

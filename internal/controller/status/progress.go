@@ -1,0 +1,43 @@
+package status
+
+import (
+	"devctl/api"
+	"devctl/internal/controller/state"
+	"devctl/internal/kinds/plan"
+)
+
+// addProgress adds how far the latest version of each service is. ops are what is left to do.
+func addProgress(services []api.ServiceStatus, s state.State, ops []plan.Operation) {
+	byName := map[string]*api.ServiceStatus{}
+	for i := range services {
+		byName[services[i].Name] = &services[i]
+	}
+	outdated := map[[2]string]bool{}
+	for _, op := range ops {
+		outdated[[2]string{op.Assignment.Node, op.Assignment.Unit}] = !op.Notes()
+	}
+	for _, a := range s.Assignments {
+		service, u := byName[a.Service], s.Units[a.Node][a.Unit]
+		switch {
+		case service == nil, u.Hash != a.Hash:
+		case outdated[[2]string{a.Node, a.Unit}]:
+			if u.Ready() && !a.Once() {
+				service.Outdated++
+			}
+		case u.Ready() && u.Cause == "":
+		case service.Pending == nil, service.Pending.Ready():
+			service.Pending = &u
+		}
+	}
+}
+
+// environmentFailure describes an instance of an environment that has failed.
+func environmentFailure(s state.State, service api.Service, u api.UnitStatus) *api.EnvironmentFailure {
+	f := &api.EnvironmentFailure{Service: service.Name, Log: u.Message, Patience: service.Patience}
+	f.Crashes = s.OwnCrashes(service, u)
+	waited := u.Sub == api.SubPort || u.Sub == api.SubLoopback // its agent has done that
+	if waited && state.GivesUpEarly(service) {
+		f.Patience = 0
+	}
+	return f
+}

@@ -1,0 +1,78 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+
+	"devctl/internal/agent/readiness"
+	"devctl/internal/agent/usage"
+	"devctl/units"
+)
+
+// programEnd is how an instance or a run of a service has ended.
+type programEnd struct {
+	unit    string
+	attempt readiness.Attempt
+	ran     time.Duration
+	// These are systemd's $SERVICE_RESULT, $EXIT_CODE and $EXIT_STATUS.
+	result, code, status string
+	outOfMemory          bool
+	memoryLimit          uint64 // math.MaxUint64 if it has none
+	timeLimit            time.Duration
+}
+
+func endOf(unit string, ran time.Duration, get getter, properties map[string]any) programEnd {
+	memoryLimit, _ := properties["MemoryMax"].(uint64)
+	timeLimit, _ := properties["TimeoutStartUSec"].(uint64)
+	now := time.Now()
+	return programEnd{
+		unit: unit, ran: ran,
+		attempt: readiness.Attempt{Invocation: get("INVOCATION_ID"), Started: now.Add(-ran), Ended: now},
+		result:  get("SERVICE_RESULT"), code: get("EXIT_CODE"), status: get("EXIT_STATUS"),
+		outOfMemory: usage.OutOfMemory(os.DirFS("/"), unit), memoryLimit: memoryLimit,
+		timeLimit: time.Duration(timeLimit) * time.Microsecond,
+	}
+}
+
+// cause returns the words that follow the service's name.
+func (e programEnd) cause() string {
+	const killed = "137" // podman's exit code for SIGKILL
+	ran := max(e.ran.Round(time.Second), time.Second)
+	switch {
+	case e.outOfMemory && e.memoryLimit != math.MaxUint64:
+		return fmt.Sprintf("ran out of memory after %s: its limit is %d MiB (mem_limit)", ran, e.memoryLimit>>20)
+	case e.outOfMemory:
+		return fmt.Sprintf("ran out of memory after %s: its node has none left", ran)
+	case e.result == "timeout" && units.IsRun(e.unit):
+		return fmt.Sprintf("was stopped at its time limit of %s (x-devctl.timeout)", e.timeLimit)
+	case e.status == "":
+		return "could not start"
+	case e.code != "exited", e.status == killed:
+		return fmt.Sprintf("was killed after %s", ran)
+	case e.status == "0":
+		return fmt.Sprintf("exited with code 0 after %s, but a service must keep running", ran)
+	}
+	return fmt.Sprintf("exited with code %s after %s", e.status, ran)
+}
+
+// noteEnd tells the agent and the service's log why a program has ended, unless that was expected.
+func noteEnd(ctx context.Context, systemd *dbus.Conn, end programEnd, log *slog.Logger) error {
+	listed, err := systemd.ListUnitsByNamesContext(ctx, []string{end.unit})
+	if err != nil {
+		return fmt.Errorf("ask systemd for %s: %w", end.unit, err)
+	}
+	stops := func(u dbus.UnitStatus) bool { return u.JobType == "stop" || u.JobType == "restart" }
+	recycled := end.result == "success" && end.ran >= steady // as some workers do after a number of jobs
+	if recycled || slices.ContainsFunc(listed, stops) {
+		return readiness.OfNode.Forget(end.unit)
+	}
+	log.Warn("the program has ended", "cause", "it "+end.cause())
+	return readiness.OfNode.Add(end.unit, end.attempt, end.cause())
+}

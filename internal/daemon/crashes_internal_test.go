@@ -1,0 +1,27 @@
+package daemon
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+func TestCauseOfAnEnd(t *testing.T) {
+	t.Parallel()
+	for want, end := range map[string]programEnd{
+		"exited with code 1 after 6s":                                  {code: "exited", status: "1"},
+		"exited with code 0 after 6s, but a service must keep running": {code: "exited", status: "0"},
+		"was killed after 6s":                                          {code: "exited", status: "137"},
+		"could not start":                                              {result: "exit-code"},
+		"ran out of memory after 6s: its limit is 80 MiB (mem_limit)":  {outOfMemory: true, memoryLimit: 80 << 20},
+		"ran out of memory after 6s: its node has none left":           {outOfMemory: true, memoryLimit: math.MaxUint64},
+		"was stopped at its time limit of 5s (x-devctl.timeout)": {
+			unit: "app-migrate_run-1.service", result: "timeout", timeLimit: 5 * time.Second,
+		},
+	} {
+		end.ran = 6200 * time.Millisecond
+		if got := end.cause(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
