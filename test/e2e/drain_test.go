@@ -39,8 +39,8 @@ func TestDrain(t *testing.T) {
 	s.withoutRedis(t)
 	s.editSpec(t, "min: 2", "min: 3")
 	s.editSpec(t, "max: 2", "max: 3")
-	if soaking() { // on a busy machine, a request may take longer than the time for which its instance waits
-		s.write(t, "stacks/web/Dockerfile", s.read(t, "stacks/web/Dockerfile")+"ENV ABRUPT=1\n")
+	if !soaking() { // on a busy machine, a request may take longer than the time for which its instance waits
+		s.write(t, "stacks/web/Dockerfile", s.read(t, "stacks/web/Dockerfile")+"ENV GRACEFUL=1\n")
 	}
 	s.must(t, "up", "--yes")
 	s.must(t, "exec", "keeper", "--", "/app", "note", "kept")

@@ -153,6 +153,7 @@ func (s *stack) interrupt(t *testing.T, c combination) {
 	args := []string{c.command, "--yes"}
 	if c.command == "deploy" {
 		s.changeRedis(t)
+		args = append(args, "--verbose")
 	}
 	p := s.start(t, args...)
 	p.until(c.moment.name, func() bool { return c.reached(p) })

@@ -163,7 +163,7 @@ func (s *stack) failMigration(t *testing.T) {
 	s.writeKiosk(t, "grey", migrationFails)
 	r := s.run(t, "deploy")
 	undone := s.status(t).Rollback
-	if r.code != 1 || undone == nil || !regexp.MustCompile(`is tried again.*unsupported protocol`).MatchString(r.stderr) {
+	if r.code != 1 || undone == nil || !regexp.MustCompile(`(?s)migrate \| [^\n]*unsupported protocol.*migrate is tried again`).MatchString(r.stderr) {
 		t.Fatalf("exit %d, rollback %+v:\n%s", r.code, undone, r.stderr)
 	}
 	if task := serviceIn(s.status(t), "migrate"); !task.Done {

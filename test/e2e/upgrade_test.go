@@ -34,6 +34,7 @@ func TestUpgrade(t *testing.T) {
 		{commit: "32380fd"},
 		{commit: "f13d7ef7", services: true},
 		{commit: "120c4956", services: true, wiki: true},
+		{commit: "c657627f", services: true, wiki: true},
 	} {
 		t.Run(from.commit, from.upgrade)
 	}

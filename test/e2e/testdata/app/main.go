@@ -1,8 +1,10 @@
-// Program app is a service for the end-to-end tests. It serves HTTP on port 8080.
+// Program app is a service for the end-to-end tests. It serves HTTP on port 8080. Like most apps, it takes a while to
+// boot, and ends at once on SIGTERM.
 package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -93,26 +95,38 @@ func main() {
 	defer stop()
 	warmUp, _ := time.ParseDuration(os.Getenv("WARM_UP")) // 0 if it is not set
 	warm := time.Now().Add(warmUp)
-	server := &http.Server{Addr: ":8080", Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := &http.Server{Addr: cmp.Or(os.Getenv("BIND"), ":8080"), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if time.Now().Before(warm) {
 			http.Error(w, "it is warming up", http.StatusServiceUnavailable)
 			return
 		}
 		http.DefaultServeMux.ServeHTTP(w, r)
 	})}
-	boot, _ := time.ParseDuration(os.Getenv("BOOT"))
+	boot, _ := time.ParseDuration(cmp.Or(os.Getenv("BOOT"), "2s"))
 	time.AfterFunc(boot, func() {
+		failAtBoot(os.Getenv("FAIL"))
 		log.Print("listens")
 		log.Print(server.ListenAndServe())
 	})
 	<-ctx.Done()
 	linger, _ := time.ParseDuration(os.Getenv("LINGER"))
 	time.Sleep(linger)
-	if log.Print("stops"); os.Getenv("ABRUPT") != "" { // like many programs
+	log.Print("stops")
+	if os.Getenv("GRACEFUL") == "" {
 		return
 	}
 	if err := server.Shutdown(context.Background()); err != nil {
 		log.Fatal(err)
+	}
+}
+
+// failAtBoot ends the program in the named way, if there is one.
+func failAtBoot(way string) {
+	switch way {
+	case "trace":
+		log.Fatal("KeyError: STRIPE_KEY", strings.Repeat("\n  from lib/boot.rb", 200))
+	case "memory":
+		log.Fatal(len(bytes.Repeat([]byte("x"), 512<<20)), " bytes fit")
 	}
 }
 
