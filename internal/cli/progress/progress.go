@@ -31,6 +31,8 @@ type Row struct {
 	Line  string    // the same for a plain log; printed after each change
 	Level Level     // of Line
 	Since time.Time // start of its current work, or zero
+	// Essential rows are also printed after HideDetails.
+	Essential bool
 }
 
 // Options describe the output of a Display.
@@ -166,6 +168,13 @@ func (d *Display) HideDetails() {
 	d.brief = true
 }
 
+// ShowsDetails reports whether HideDetails was not called.
+func (d *Display) ShowsDetails() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.brief
+}
+
 func (d *Display) hides(level Level) bool { return d.brief && level < Warn }
 
 // Detail is Print for an event within a step.
@@ -201,7 +210,8 @@ func (d *Display) Rows(header []string, rows []Row) {
 	d.header, d.rows = header, rows
 	var changed strings.Builder
 	for _, row := range rows {
-		if d.opts.Live || d.hides(row.Level) || row.Line == "" || d.lines[row.Key] == row.Line {
+		hidden := d.hides(row.Level) && !row.Essential
+		if d.opts.Live || hidden || row.Line == "" || d.lines[row.Key] == row.Line {
 			continue
 		}
 		d.lines[row.Key] = row.Line

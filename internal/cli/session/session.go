@@ -37,6 +37,7 @@ type Session struct {
 	Global  GlobalOptions
 	Access  access.File              // of --access, set by bind
 	Pull    bool                     // of --pull
+	Verbose bool                     // of --verbose, in commands that deploy
 	From    *serviceimages.Promotion // of --images-from
 	Only    []string                 // the services that deploy names
 	shown   *progress.Display        // the last one, or nil

@@ -78,6 +78,9 @@ func statusLines(st api.Status, now time.Time, s output.Style) []string {
 	if len(st.Problems) > 0 {
 		health = s.Warn("healthy, but there are problems")
 	}
+	if down := ops.Down(st); down != "" {
+		health = s.Bad(down)
+	}
 	if !st.Healthy {
 		health = s.Bad("not healthy")
 	}

@@ -47,6 +47,7 @@ func newControlCommand(d *session.Session, action api.Action, short, long string
 		},
 	}
 	session.AddTimeout(cmd, &timeout, DeployTimeout, "how long to wait")
+	addVerbose(d, cmd)
 	return cmd
 }
 
@@ -55,9 +56,11 @@ func withoutFiles(ctx context.Context, d *session.Session, timeout time.Duration
 	return d.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
 		show := d.Display()
 		defer show.Close()
-		return run(rollout.Rollout{
-			Stack: d.Stack(c), Timeout: timeout,
-			Event: func(e api.Event) { show.Detail(eventLine(e)) }, Status: func(api.Status) {}, Started: func() {},
-		})
+		if !d.Verbose {
+			show.HideDetails()
+		}
+		work := shownRollout(d, show, nil, timeout)
+		work.Stack = d.Stack(c)
+		return run(work)
 	})
 }

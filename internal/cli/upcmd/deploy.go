@@ -3,7 +3,6 @@ package upcmd
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,7 +24,6 @@ const DeployTimeout = 5 * time.Minute
 type deployOptions struct {
 	timeout time.Duration
 	preview bool
-	verbose bool
 	format  previewFormat // of the preview
 	as      environmentOptions
 }
@@ -81,11 +79,15 @@ With --access and the role operator, it only deploys your own services. It needs
 	}
 	session.AddTimeout(cmd, &opts.timeout, DeployTimeout, "time limit for the deployment")
 	cmd.Flags().BoolVar(&opts.preview, "preview", false, "only show what would change")
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "with --preview, also show the units and files of services")
+	addVerbose(d, cmd)
 	opts.as.addTo(cmd)
 	addPull(d, cmd)
 	addPreviewFormat(cmd, &opts.format)
 	return cmd
+}
+
+func addVerbose(d *session.Session, cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&d.Verbose, "verbose", "v", false, "also show the units and files of services, and each event")
 }
 
 // addPull adds the flags that choose the images of services.
@@ -130,6 +132,9 @@ func warnOfBroken(d *session.Session, st api.Status) {
 		if s.Stopped {
 			d.Say("Service %s is stopped; %s starts it.", s.Name, d.Command("service start "+s.Name))
 		}
+		if u := s.Pending; u != nil && u.Sub == api.SubClosed && s.Environment == "" {
+			d.Warnf("%s, so its published port does not answer.", u.Cause)
+		}
 		if s.Ready < s.Instances && s.Environment == "" {
 			d.Warnf("service %s has %d of %d instances ready; %s shows why.", s.Name, s.Ready, s.Instances, d.Command("logs "+s.Name))
 		}
@@ -168,7 +173,7 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 		return unknown(d, spec.Stack, found)
 	}
 	in.Deployment = (*planview.Deployment)(&found)
-	if err := printPlan(d, opts.format, folded(planview.New(in), opts.verbose), "deploy --preview --verbose"); err != nil {
+	if err := printPlan(d, opts.format, folded(planview.New(in), d.Verbose), "deploy --preview --verbose"); err != nil {
 		return err
 	}
 	return found.Check()
@@ -178,19 +183,22 @@ func runDeployPreview(ctx context.Context, d *session.Session, opts deployOption
 func deployment(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration,
 	load func() (*images.Set, error)) (deploy.Deploy, error) {
 	set, err := load()
-	return deploy.Deploy{
-		Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(),
-		Rollout: rollout.Rollout{
-			Provider: spec.Provider, Timeout: timeout,
-			Event:   func(e api.Event) { show.Detail(eventLine(e)) },
-			Status:  func(st api.Status) { view.ShowNodes(d, show, spec, st) },
-			Started: func() {},
-		},
-	}, err
+	work := shownRollout(d, show, spec, timeout)
+	work.Provider = spec.Provider
+	return deploy.Deploy{Spec: spec, Latest: d.Last(spec.Stack).Outputs, Images: set, Services: d.Services(), Rollout: work}, err
+}
+
+// shownRollout returns a rollout that shows its progress. spec may be nil.
+func shownRollout(d *session.Session, show *progress.Display, spec *stacks.Spec, timeout time.Duration) rollout.Rollout {
+	shown := view.NewRollout(show, d.ErrStyle(), spec)
+	return rollout.Rollout{Timeout: timeout, Event: shown.Event, Status: shown.Status, Started: func() {}}
 }
 
 // Redeployment is deployment for a stack that is up. Its caller closes the connection to the controllers.
 func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec, out *stacks.Outputs, timeout time.Duration) (deploy.Deploy, error) {
+	if !d.Verbose {
+		show.HideDetails()
+	}
 	work, err := deployment(d, show, spec, timeout, d.DeployImages)
 	if err != nil {
 		return work, err
@@ -198,26 +206,6 @@ func Redeployment(d *session.Session, show *progress.Display, spec *stacks.Spec,
 	work.Outputs = out
 	work.Stack, err = d.Connected(out)
 	return work, err
-}
-
-func eventLine(e api.Event) (progress.Level, string) {
-	level := progress.Info
-	switch e.Level {
-	case "warning":
-		level = progress.Warn
-	case "error":
-		level = progress.Bad
-	}
-	where := ""
-	for _, name := range []string{e.Node, e.Unit} {
-		if name != "" && !strings.Contains(e.Message, name) {
-			where += name + " "
-		}
-	}
-	if where != "" {
-		where = strings.TrimSpace(where) + ": "
-	}
-	return level, where + e.Message
 }
 
 // unknown returns the error of a comparison with a stack that does not say what runs on it.

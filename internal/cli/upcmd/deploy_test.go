@@ -32,7 +32,7 @@ func TestDeployFollowsUntilSettled(t *testing.T) {
 		{Seq: 8, Node: "data-1", Unit: "redis-1.service", Message: "assigned"},
 		{Seq: 9, Level: "warning", Message: "slow"},
 	}
-	r := w.Run("deploy").Want(t, 0,
+	r := w.Run("deploy", "--verbose").Want(t, 0,
 		"Deploying on stack local\n", "12:00:00 data-1 redis-1.service: assigned\n", "warning: slow\n",
 		"main-1: ready, 4/4 units ready\n", "data-1: degraded, 3/4 units ready, waiting for redis-1 (activating)\n",
 		"Deployed on stack local in 0.0s\n")
@@ -46,6 +46,31 @@ func TestDeployFollowsUntilSettled(t *testing.T) {
 	if req.Secrets[api.SecretRedisApp] != "app-secret" || len(req.Deployment.Nodes) != 8 || !strings.HasPrefix(req.Deployment.Images.Redis, "localhost/devctl/redis:") {
 		t.Errorf("request %+v", req.Deployment)
 	}
+}
+
+func TestDeploySpeaksOfServices(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Cluster.Changed = true
+	const cause = "web does not listen on port 3000"
+	for _, web := range []api.ServiceStatus{
+		{Ready: 2, Outdated: 2},
+		{Ready: 1, Outdated: 1, Pending: &api.UnitStatus{Message: "booting\n" + cause, Cause: cause}},
+		{Ready: 1, Outdated: 1, Pending: &api.UnitStatus{Message: "booting\nloading\n" + cause, Cause: cause}},
+		{Ready: 2, Outdated: 1},
+		{Ready: 2},
+	} {
+		st := clitest.Status()
+		web.Name, web.Instances = "web", 2
+		st.Services = []api.ServiceStatus{web, {Name: "pr1-web", Environment: "pr1", Instances: 1}}
+		st.Settled = web.Outdated == 0
+		w.Cluster.Statuses = append(w.Cluster.Statuses, st)
+	}
+	w.Cluster.History = []api.Event{
+		{Seq: 8, Unit: "services-proxy.service", Message: "haproxy.cfg changed"},
+		{Seq: 9, Level: "error", Unit: "app-web-1.service", Message: "failed"},
+	}
+	clitest.Golden(t, "deploy.log", w.Run("deploy").Want(t, 0).Err)
 }
 
 func TestDeployWithNothingToChange(t *testing.T) {
@@ -105,7 +130,7 @@ func TestWaitingFor(t *testing.T) {
 		"redis-1 (activating) on data-1":                         busy,
 		"the Redis cluster to form: forming, 0 of 16384 slots":   deploying(8),
 		"a worker to take the endpoint's address":                noHolder,
-		"these problems to be solved: A replica is not in sync.": problem,
+		"the stack to become healthy: A replica is not in sync.": problem,
 		"the controllers to finish":                              clitest.Status(),
 	} {
 		if got := view.WaitingFor(spec, st); got != want {

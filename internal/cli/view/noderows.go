@@ -84,7 +84,7 @@ func WaitingFor(spec *stacks.Spec, st api.Status) string {
 	case st.Endpoint.Holder == "":
 		return "a worker to take the endpoint's address"
 	case len(st.Problems) > 0:
-		return "these problems to be solved: " + strings.Join(st.Problems, "; ")
+		return "the stack to become healthy: " + st.Problems[0]
 	default:
 		return "the controllers to finish"
 	}

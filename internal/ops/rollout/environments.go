@@ -5,18 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/kinds/plan"
 	"devctl/internal/ops"
 )
 
-const (
-	environmentPoll = 200 * time.Millisecond
-	// uncheckedProbation is how long services without a health check must run until they count as working.
-	uncheckedProbation = 5 * time.Second
-)
+const environmentPoll = 200 * time.Millisecond
 
 // Environments lists the stack's environments.
 func Environments(ctx context.Context, s ops.Stack) ([]api.EnvironmentStatus, error) {
@@ -47,7 +43,12 @@ func (r Rollout) RunEnvironment(ctx context.Context, name string, life time.Dura
 		return st, err
 	}
 	trial := newEnvironmentTrial(req.Services)
-	st, err = r.awaitEnvironment(ctx, name, func(st api.EnvironmentStatus) (bool, error) { return trial.judge(st, time.Now()) })
+	st, err = r.awaitEnvironment(ctx, name, func(st api.EnvironmentStatus) (bool, error) {
+		if whole, err := ops.Ask(ctx, r.Stack.API.Status); err == nil { // it is only for the progress
+			r.Status(within(name, whole))
+		}
+		return trial.judge(st, time.Now())
+	})
 	if err == nil {
 		r.Stack.Show.Done(fmt.Sprintf("Deployed environment %s on stack %s", name, r.Stack.Name))
 	}
@@ -94,7 +95,7 @@ func (r Rollout) awaitEnvironment(ctx context.Context, name string, done func(ap
 		if finished, err := done(st); finished || err != nil {
 			return st, err
 		}
-		if st.Waiting != "" {
+		if st.State == api.EnvironmentRemoving {
 			r.Stack.Show.Wait(st.Waiting)
 		}
 		r.Stack.Pause(limited, environmentPoll)
@@ -106,13 +107,19 @@ type environmentTrial struct {
 	probation time.Duration
 	ready     time.Time            // since when, without a break
 	failing   map[string]time.Time // the first failure of each service
+	crashes   map[string]plan.CrashCount
+	begun     time.Time
 }
 
 func newEnvironmentTrial(services []api.Service) *environmentTrial {
-	t := &environmentTrial{failing: map[string]time.Time{}}
+	t := &environmentTrial{failing: map[string]time.Time{}, crashes: map[string]plan.CrashCount{}, begun: time.Now()}
 	for _, s := range services {
-		if s.Instances > 0 && s.Health == nil && s.Check == nil {
-			t.probation = uncheckedProbation
+		switch {
+		case s.Instances == 0, s.Health != nil, s.Check != nil:
+		case len(s.Sites) > 0:
+			t.probation = max(t.probation, plan.ShortProbation)
+		default:
+			t.probation = plan.Probation
 		}
 	}
 	return t
@@ -137,10 +144,12 @@ func (t *environmentTrial) judge(st api.EnvironmentStatus, now time.Time) (bool,
 	if t.failing[f.Service].IsZero() {
 		t.failing[f.Service] = now
 	}
-	if now.Sub(t.failing[f.Service]) < time.Duration(f.Patience)*time.Second {
+	count := t.crashes[f.Service]
+	loops := count.Note(f.Crashes)
+	t.crashes[f.Service] = count
+	if !loops && now.Sub(t.failing[f.Service]) < time.Duration(f.Patience)*time.Second {
 		return false, nil
 	}
-	log := strings.ReplaceAll(strings.TrimSpace(f.Log), "\n", "\n    ")
-	err := fmt.Errorf("deploy environment %s: %s failed:\n    %s", st.Name, f.Service, log)
-	return false, ops.WithNext(err, "%s shows more; correct the service and run %s again", "logs "+f.Service, "deploy --as "+st.Name)
+	err := fmt.Errorf("deploy environment %s: %s failed:\n    %s", st.Name, f.Service, indent(f.Log))
+	return false, withWholeLog(err, f.Service, t.begun)
 }

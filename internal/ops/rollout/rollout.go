@@ -5,16 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/wake"
-	"devctl/internal/clouds"
 	"devctl/internal/ops"
 )
 
@@ -26,7 +24,7 @@ type Rollout struct {
 	Whole    bool // all nodes must be healthy at the end, because machines, shards or passwords change
 
 	Event   func(api.Event)  // shows what happens on the stack
-	Status  func(api.Status) // shows the status while the stack is not settled
+	Status  func(api.Status) // shows the status while it waits, with only the services that it waits for
 	Started func()           // called, perhaps more than once, when all units run and only waiting is left
 }
 
@@ -48,7 +46,7 @@ func (r Rollout) Running(ctx context.Context, question func(context.Context) (ap
 
 // Settle is Send for any request that starts a deployment.
 func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (last api.Status, changed bool, err error) {
-	s := settling{Rollout: r, wake: wake.New()}
+	s := settling{Rollout: r, wake: wake.New(), begun: time.Now()}
 	for again := true; again; again = s.advanced && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		s.advanced = false
@@ -70,7 +68,9 @@ func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.Dep
 // settling waits until the deployment runs.
 type settling struct {
 	Rollout
-	last api.Status // the last one seen
+	last   api.Status // the last one seen
+	begun  time.Time
+	undone *api.Rollback // set when the controllers have given up the deployment
 	// waited is set if the stack was not settled at first. Events alone do not show this, because they may be about the
 	// past.
 	waited bool
@@ -82,13 +82,11 @@ type settling struct {
 // errSettled stops the event stream when the stack is settled.
 var errSettled = errors.New("settled")
 
+// errUndone means that the stack's own services run as before the deployment.
+var errUndone = errors.New("undone")
+
 // errReplaced means that the stack has got another deployment.
 var errReplaced = errors.New("somebody has deployed another version before this one was ready")
-
-// undoneError means that the stack's own services run as before the deployment.
-type undoneError struct{ *api.Rollback }
-
-func (e undoneError) Error() string { return e.Unit + " on " + e.Node + " failed" }
 
 // run sends the deployment and follows it until it is settled. It reports whether anything had to change.
 func (s *settling) run(ctx context.Context, send func(context.Context) (api.DeployResponse, error)) (changed bool, err error) {
@@ -134,11 +132,18 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 		}
 		s.last, s.advanced = st, s.advanced || slotsMoved(s.last, st)
 		if st.Deployed == revision && s.finished(st, sent) {
+			if s.waited {
+				s.Status(within("", st))
+			}
 			return nil
 		}
 		undone := st.Rollback != nil && st.Rollback.Deployed == revision
+		if undone && st.Deployed != revision && s.undone == nil {
+			s.undone = st.Rollback
+			s.Stack.Show.Start("Rolling back, because " + failedService(st) + " failed")
+		}
 		if undone && st.Deployed != revision && (st.Settled || s.finished(st, sent)) {
-			return undoneError{st.Rollback}
+			return errUndone
 		}
 		ours := undone || st.Deployed == revision
 		if seen && !ours {
@@ -149,7 +154,7 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			s.Started()
 		}
 		s.waited = true
-		s.Status(st)
+		s.Status(within("", st))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -174,63 +179,8 @@ func (r Rollout) finished(st api.Status, sent api.DeployResponse) bool {
 	return st.Settled || st.Applied && lost > 0 && !slotsMove(st)
 }
 
-// failure returns the error of a deployment that did not settle, with the cluster's own explanation.
-func (s *settling) failure(err error) error {
-	if undone, ok := errors.AsType[undoneError](err); ok {
-		return ops.WithNext(fmt.Errorf("deploy on stack %q: %w, so all of your services run as before:\n    %s", s.Stack.Name, err,
-			strings.ReplaceAll(undone.Log, "\n", "\n    ")), "correct the service and run %s again", "deploy")
-	}
-	if errors.Is(err, errReplaced) {
-		return ops.WithNext(fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, err), "%s shows how it differs from yours", "deploy --preview")
-	}
-	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Status == http.StatusConflict || refusal.Status == http.StatusForbidden) { // it says what to do
-		return fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, refusal)
-	}
-	if field := api.RefusedField(err); field != "" {
-		return fmt.Errorf("deploy: %w", TooOld(s.Stack.Name, s.Provider, field))
-	}
-	var b strings.Builder
-	if errors.Is(err, context.DeadlineExceeded) {
-		fmt.Fprintf(&b, "deploy on stack %q: not ready after %s", s.Stack.Name, s.Timeout)
-	} else {
-		fmt.Fprintf(&b, "deploy on stack %q: %s", s.Stack.Name, err)
-	}
-	if s.last.Stack == "" {
-		if errors.Is(err, context.DeadlineExceeded) {
-			fmt.Fprintf(&b, ": %s", err)
-		}
-		return &ops.NextError{Err: errors.New(b.String()), Next: "%s and %s show why. Then run %s", Commands: []string{"logs devctl-controller", "logs etcd", "deploy"}}
-	}
-	more := "status"
-	said := map[string]bool{} // the problems of units, which are shown with their logs
-	var units strings.Builder
-	for _, n := range s.last.Nodes {
-		for _, u := range n.Units {
-			if u.Ready() {
-				continue
-			}
-			said[u.On(n.Name)] = true
-			units.WriteString("\n  " + u.On(n.Name))
-			if message := strings.TrimSpace(u.Message); message != "" {
-				units.WriteString(":\n    " + strings.ReplaceAll(message, "\n", "\n    "))
-			}
-			more = "logs " + n.Name + " " + strings.TrimSuffix(u.Name, ".service")
-		}
-	}
-	for _, problem := range s.last.Problems {
-		if !said[problem] {
-			b.WriteString("\n  " + strings.ReplaceAll(strings.TrimSpace(problem), "\n", "\n    "))
-		}
-	}
-	b.WriteString(units.String())
-	return &ops.NextError{Err: errors.New(b.String()), Next: "%s shows more; then %s tries again", Commands: []string{more, "deploy"}}
-}
-
-// TooOld refuses a deployment with a field that a controller does not know.
-func TooOld(stack, provider, field string) error {
-	err := fmt.Errorf("a main node of stack %q runs an older devctl, which does not know the setting %q", stack, field)
-	if clouds.Driver(provider).Rolls {
-		return ops.WithNext(err, "%s replaces the main nodes first", "up")
-	}
-	return ops.WithNext(err, "remove the setting and run %s, which says how to replace the main nodes. Then add the setting again", "up")
+// within returns the status with only the services of an environment, or for "" those of the stack itself.
+func within(environment string, st api.Status) api.Status {
+	st.Services = lists.Filter(st.Services, func(s api.ServiceStatus) bool { return s.Environment == environment })
+	return st
 }

@@ -36,9 +36,13 @@ func TestEnvironmentTrial(t *testing.T) {
 		'c': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 4}},
 		't': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "migrate"}},
 		'-': {},
+		'1': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 120, Crashes: 1}},
+		'3': {State: api.EnvironmentFailing, Failure: &api.EnvironmentFailure{Service: "web", Patience: 120, Crashes: 3}},
 	}
 	// Each character is one second, and only the last one decides.
-	for seconds, works := range map[string]bool{"..rrrrrr": true, "rrc.rrrrrr": true, "crcrc": false, ".t": false, ".-": false} {
+	for seconds, works := range map[string]bool{
+		"..rrrrrrrrrrr": true, "rrc.rrrrrrrrrrr": true, "crcrc": false, ".t": false, ".-": false, "11.3": false,
+	} {
 		trial := newEnvironmentTrial([]api.Service{{Name: "web", Instances: 1}})
 		for at, state := range seconds {
 			done, err := trial.judge(states[state], time.Unix(int64(at), 0))

@@ -22,7 +22,7 @@ const dialTimeout = 5 * time.Second
 
 func (t Trial) health(context.Context) (string, error) {
 	st := t.status
-	if !st.Healthy {
+	if !st.Healthy || ops.Down(st) != "" {
 		return "", ops.WithNext(errors.New(cmp.Or(strings.Join(st.Problems, "\n"), "the stack is not healthy")), "%s shows more", "status")
 	}
 	return fmt.Sprintf("%s ready, and %s has the endpoint", ops.Count(len(st.Nodes), "node is", "nodes are"), st.Endpoint.Holder), nil

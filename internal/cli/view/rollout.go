@@ -1,0 +1,146 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/cli/output"
+	"devctl/internal/cli/progress"
+	"devctl/internal/kinds"
+	"devctl/internal/ops"
+	"devctl/stacks"
+)
+
+// Rollout shows a deployment: a line for each service, and the log of each instance that it waits for. If the display
+// shows details, it adds nodes, units and events.
+type Rollout struct {
+	show  *progress.Display
+	style output.Style
+	spec  *stacks.Spec        // nil if the command reads none
+	logs  map[string][]string // the last lines of each service, which are already printed
+}
+
+// NewRollout returns a Rollout that has shown nothing yet.
+func NewRollout(show *progress.Display, style output.Style, spec *stacks.Spec) *Rollout {
+	return &Rollout{show: show, style: style, spec: spec, logs: map[string][]string{}}
+}
+
+// Event shows an event. None is an error, because the deployment may still succeed.
+func (r *Rollout) Event(e api.Event) {
+	if api.IsInstance(e.Unit) && !r.show.ShowsDetails() { // the line of its service says it
+		return
+	}
+	level := progress.Info
+	if e.Level == "warning" || e.Level == "error" {
+		level = progress.Warn
+	}
+	text := e.Message
+	unnamed := lists.Filter([]string{e.Node, e.Unit}, func(name string) bool { return !strings.Contains(text, name) })
+	if len(unnamed) > 0 {
+		text = strings.Join(unnamed, " ") + ": " + text
+	}
+	r.show.Detail(level, text)
+}
+
+// Status shows how far the deployment is.
+func (r *Rollout) Status(st api.Status) {
+	var rows []progress.Row
+	for _, s := range st.Services {
+		if s.Trigger != nil && !s.Trigger.Once() {
+			continue
+		}
+		r.printLog(s)
+		state, note := serviceProgress(s), pendingCause(s)
+		line := strings.TrimSuffix(s.Name+" "+state+": "+note, ": ")
+		rows = append(rows, progress.Row{Key: "service " + s.Name, Cells: []string{s.Name, state, note}, Line: line, Essential: true})
+	}
+	if r.spec == nil || !r.show.ShowsDetails() {
+		r.show.Rows(nil, rows)
+		r.show.Wait(briefWait(st))
+		return
+	}
+	header, nodes := nodeRows(r.spec, st, r.style)
+	for _, row := range rows {
+		row.Cells = []string{row.Cells[0], "", row.Cells[1], "", row.Cells[2]}
+		nodes = append(nodes, row)
+	}
+	r.show.Rows(header, nodes)
+	r.show.Wait(WaitingFor(r.spec, st))
+}
+
+// printLog prints the new lines of the instance that a service waits for.
+func (r *Rollout) printLog(s api.ServiceStatus) {
+	if s.Pending == nil {
+		return
+	}
+	log := strings.TrimSuffix(s.Pending.Message, s.Pending.Cause)
+	lines := strings.FieldsFunc(log, func(c rune) bool { return c == '\n' })
+	for _, line := range lines {
+		if !slices.Contains(r.logs[s.Name], line) {
+			r.show.Print(progress.Info, r.style.Faint(s.Name+" | "+line))
+		}
+	}
+	if len(lines) > 0 {
+		r.logs[s.Name] = lines
+	}
+}
+
+// serviceProgress says how far the latest version of a service is.
+func serviceProgress(s api.ServiceStatus) string {
+	switch {
+	case s.Stopped:
+		return "stopped"
+	case s.Trigger == nil:
+		return fmt.Sprintf("%d/%d ready", s.Ready-s.Outdated, s.Instances)
+	case s.Done:
+		return "done"
+	case s.Pending != nil && s.Pending.Active == "failed", s.Running == nil && s.Last != nil:
+		return "failed"
+	case s.Pending == nil:
+		return "waits"
+	case s.Pending.Message != "":
+		return "is tried again"
+	}
+	return "runs"
+}
+
+// pendingCause says what is wrong with the instance that a service waits for, or "".
+func pendingCause(s api.ServiceStatus) string {
+	switch u := s.Pending; {
+	case u == nil:
+		return ""
+	case u.Cause == "" && u.Active == "deactivating" && s.Trigger == nil:
+		return "its last container stops"
+	case u.Cause == "":
+		return ""
+	}
+	return "it" + strings.TrimPrefix(s.Pending.Cause, s.Name)
+}
+
+// briefWait is WaitingFor without units.
+func briefWait(st api.Status) string {
+	joining := ops.NamesOf(st.Missing, func(n api.NodeStatus) bool { return n.ID == "" })
+	preparing := ops.NamesOf(st.Nodes, func(n api.NodeStatus) bool { return n.State == api.NodeDegraded })
+	var services []string
+	for _, s := range st.Services {
+		if s.Ready-s.Outdated < s.Instances || (s.Trigger.Once() && !s.Done) {
+			services = append(services, s.Name)
+		}
+	}
+	switch lacking := kinds.Lacks(st); {
+	case len(joining) > 0:
+		return strings.Join(joining, ", ") + " to join"
+	case lacking != "":
+		return lacking
+	case len(services) > 0:
+		return strings.Join(services, ", ")
+	case len(preparing) > 0:
+		return strings.Join(preparing, ", ") + " to get ready"
+	case st.Healthy && len(st.Services) > 0:
+		return "the new version to keep running"
+	}
+	return "the nodes to apply it"
+}

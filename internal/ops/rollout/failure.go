@@ -1,0 +1,148 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"devctl/api"
+	"devctl/internal/clouds"
+	"devctl/internal/ops"
+)
+
+// failure returns the error of a deployment that did not settle, with the cluster's own explanation.
+func (s *settling) failure(err error) error {
+	if s.undone != nil && !errors.Is(err, errReplaced) {
+		return s.rolledBack(errors.Is(err, errUndone))
+	}
+	if errors.Is(err, errReplaced) {
+		return ops.WithNext(fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, err), "%s shows how it differs from yours", "deploy --preview")
+	}
+	if refusal, ok := errors.AsType[*api.Error](err); ok && (refusal.Status == http.StatusConflict || refusal.Status == http.StatusForbidden) { // it says what to do
+		return fmt.Errorf("deploy on stack %q: %w", s.Stack.Name, refusal)
+	}
+	if field := api.RefusedField(err); field != "" {
+		return fmt.Errorf("deploy: %w", TooOld(s.Stack.Name, s.Provider, field))
+	}
+	var b strings.Builder
+	if errors.Is(err, context.DeadlineExceeded) {
+		fmt.Fprintf(&b, "deploy on stack %q: not ready after %s", s.Stack.Name, s.Timeout)
+	} else {
+		fmt.Fprintf(&b, "deploy on stack %q: %s", s.Stack.Name, err)
+	}
+	if s.last.Stack == "" {
+		if errors.Is(err, context.DeadlineExceeded) {
+			fmt.Fprintf(&b, ": %s", err)
+		}
+		return &ops.NextError{Err: errors.New(b.String()), Next: "%s and %s show why. Then run %s", Commands: []string{"logs devctl-controller", "logs etcd", "deploy"}}
+	}
+	items, more := unfinished(s.last)
+	for _, item := range items {
+		b.WriteString("\n  " + indent(item))
+	}
+	return ops.WithNext(errors.New(b.String()), "%s shows more, and %s tries again", more, "deploy")
+}
+
+// rolledBack returns the error of a deployment that the controllers have given up. complete is set if the earlier
+// services run again.
+func (s *settling) rolledBack(complete bool) error {
+	st := s.last
+	st.Rollback = s.undone
+	result := "all of your services run as before"
+	switch {
+	case !complete:
+		result = "your services are still being rolled back"
+	case len(within("", st).Services) == 0:
+		result = "none of your services runs yet"
+	}
+	service := failedService(st)
+	err := fmt.Errorf("deploy on stack %q: %s failed, so %s:\n    %s", s.Stack.Name, service, result, indent(s.undone.Log))
+	return withWholeLog(err, service, s.begun)
+}
+
+// withWholeLog names the command that prints all that a service has logged since a time.
+func withWholeLog(err error, service string, since time.Time) error {
+	command := fmt.Sprintf("logs %s --since %s", service, since.UTC().Format(time.RFC3339))
+	return ops.WithNext(err, "%s shows its whole log", command)
+}
+
+func indent(text string) string { return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    ") }
+
+// failedService returns the service that has caused a rollback. Older controllers only name its unit.
+func failedService(st api.Status) string {
+	return cmp.Or(st.Rollback.Service, serviceOf(st, st.Rollback.Unit).Name, st.Rollback.Unit)
+}
+
+// serviceOf returns the service that a unit belongs to, or one without a name.
+func serviceOf(st api.Status, unit string) (found api.ServiceStatus) {
+	for _, s := range st.Services {
+		rest, matches := strings.CutPrefix(unit, api.InstancePrefix+s.Name)
+		if matches && strings.IndexAny(rest, "-_") == 0 && len(s.Name) > len(found.Name) {
+			found = s
+		}
+	}
+	return found
+}
+
+// unfinished returns what a deployment still waits for, and the command that shows more. It waits for no environment.
+func unfinished(st api.Status) (items []string, more string) {
+	var units, covered []string // covered are parts of the problems that need no item
+	for _, s := range st.Services {
+		if s.Environment != "" {
+			covered = append(covered, "service "+s.Name+" ")
+		}
+	}
+	for _, n := range st.Nodes {
+		for _, u := range n.Units {
+			if u.Ready() {
+				continue
+			}
+			covered = append(covered, cmp.Or(u.Cause, u.On(n.Name)))
+			service := serviceOf(st, u.Name)
+			if service.Environment != "" {
+				continue
+			}
+			units = append(units, describe(service.Name, n.Name, u))
+			more = "logs " + cmp.Or(service.Name, n.Name+" "+strings.TrimSuffix(u.Name, ".service"))
+		}
+	}
+	for _, problem := range st.Problems {
+		if !slices.ContainsFunc(covered, func(part string) bool { return strings.Contains(problem, part) }) {
+			items = append(items, problem)
+		}
+	}
+	return append(items, units...), cmp.Or(more, "status")
+}
+
+// describe says how a unit is that is not ready. service is empty for devctl's own units.
+func describe(service, node string, u api.UnitStatus) string {
+	text := service + " on " + node
+	switch {
+	case service == "":
+		text = u.On(node)
+	case u.Active == "deactivating":
+		text += " is still stopping, which may take its stop_grace_period"
+	case u.Failed():
+		text += " has failed"
+	default:
+		text += " is not ready yet"
+	}
+	if u.Message == "" {
+		return text
+	}
+	return text + ":\n" + u.Message
+}
+
+// TooOld refuses a deployment with a field that a controller does not know.
+func TooOld(stack, provider, field string) error {
+	err := fmt.Errorf("a main node of stack %q runs an older devctl, which does not know the setting %q", stack, field)
+	if clouds.Driver(provider).Rolls {
+		return ops.WithNext(err, "%s replaces the main nodes first", "up")
+	}
+	return ops.WithNext(err, "remove the setting and run %s, which says how to replace the main nodes. Then add the setting again", "up")
+}

@@ -1,0 +1,23 @@
+package rollout
+
+import (
+	"slices"
+	"testing"
+
+	"devctl/api"
+)
+
+func TestUnfinishedLeavesOutEnvironments(t *testing.T) {
+	t.Parallel()
+	stopping := api.UnitStatus{Name: "app-web-jobs-1.service", Active: "deactivating", Sub: "stop"}
+	broken := api.UnitStatus{Name: "app-pr1-web-1.service", Active: "failed", Cause: "pr1-web exited"}
+	items, more := unfinished(api.Status{
+		Services: []api.ServiceStatus{{Name: "web"}, {Name: "web-jobs"}, {Name: "pr1-web", Environment: "pr1"}},
+		Nodes:    []api.NodeStatus{{Name: "worker-1", Units: []api.UnitStatus{stopping, broken}}},
+		Problems: []string{"service pr1-web is down", "on worker-1, pr1-web exited", stopping.On("worker-1")},
+	})
+	want := []string{"web-jobs on worker-1 is still stopping, which may take its stop_grace_period"}
+	if !slices.Equal(items, want) || more != "logs web-jobs" {
+		t.Errorf("got %q and %q", items, more)
+	}
+}
