@@ -26,7 +26,7 @@ const team = `services:
   web:
     build: ./web
     ports: [{target: 8080, published: "8080", app_protocol: http}]
-    environment: {COLOUR: green, WARM_UP: 1s, ABRUPT: "1"}
+    environment: {COLOUR: green, WARM_UP: 1s}
     stop_grace_period: 1m
     secrets: [password]
     healthcheck: {test: ["CMD", "/app", "check"], interval: 2s}

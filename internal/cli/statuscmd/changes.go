@@ -19,7 +19,7 @@ func statusChanges(a, b api.Status) []string {
 		if b.Healthy {
 			say("the stack is healthy")
 		} else {
-			say("the stack is not healthy: %s", strings.Join(b.Problems, "; "))
+			say("the stack is not healthy: %s", strings.Join(b.Problems, "\n  "))
 		}
 	}
 	switch {

@@ -109,6 +109,7 @@ The data in volumes does not return. Your Compose files stay as they are, so the
 	}
 	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
 	session.AddTimeout(cmd, &timeout, DeployTimeout, "time limit for the deployment")
+	addVerbose(d, cmd)
 	return cmd
 }
 

@@ -93,7 +93,7 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 		kinds.AddUsage(&req.Deployment, *s.Deployment, s.Nodes)
 	}
 	if obstacles := plan.Obstacles(req.Deployment.WithEnvironments(), s.Assignments); len(obstacles) > 0 {
-		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy: " + strings.Join(obstacles, "; "),
+		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
 			Hint: "Undo the change in the stack's file, or destroy the stack and create it again."}
 	}
 	if err := kinds.CheckSupported(s.Deployment, req.Deployment, s.Nodes); err != nil {

@@ -93,7 +93,7 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 		return kind.Refuse(http.StatusConflict, "`devctl env list` shows the other environments.", "%v", err)
 	}
 	if obstacles := plan.Obstacles(after, s.Assignments); len(obstacles) > 0 {
-		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "; "))
+		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "\n  "))
 	}
 	return nil
 }

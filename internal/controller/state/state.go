@@ -134,12 +134,15 @@ func Plain(texts ...*string) {
 	}
 }
 
-// Because turns a message of several lines into the end of a sentence.
+// Because turns a message into the end of a sentence. Several lines stand below it.
 func Because(message string) string {
 	if message = strings.TrimSpace(message); message == "" {
 		return ""
 	}
-	return ": " + strings.Join(strings.Split(message, "\n"), "; ")
+	if strings.Contains(message, "\n") {
+		return ":\n  " + strings.ReplaceAll(message, "\n", "\n  ")
+	}
+	return ": " + message
 }
 
 // maxInAssignment limits the bytes of shared files for an agent that needs them in each assignment.

@@ -140,7 +140,7 @@ func checkMove(s state.State, req api.MoveRequest) error {
 		}
 	}
 	if obstacles := plan.Obstacles(after, s.Assignments); len(obstacles) > 0 {
-		return errors.New(strings.Join(obstacles, "; "))
+		return errors.New(strings.Join(obstacles, "\n  "))
 	}
 	return nil
 }

@@ -153,7 +153,7 @@ func line(v kind.View, lags bool) kind.Line {
 	default:
 		level, text = kind.Error, fmt.Sprintf("incomplete, %d of %d slots served", r.SlotsAssigned, Slots)
 		if len(r.Problems) > 0 {
-			text += ": " + strings.Join(r.Problems, "; ")
+			text += ": " + strings.Join(r.Problems, "\n  ")
 		}
 	}
 	return kind.Line{About: "redis", Event: api.Event{Level: level, Message: "Redis: " + text}}
