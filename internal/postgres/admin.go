@@ -13,6 +13,8 @@ import (
 type Admin struct {
 	Server api.PostgresServer
 	Secret string // see Password
+	// Environments are those of the stack. Only CreateDatabase and CompleteDatabases need them.
+	Environments []api.Environment
 }
 
 // LacksWAL reports whether the primary has deleted the WAL at a position. A replica that needs it can never catch up.

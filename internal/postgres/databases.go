@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"devctl/api"
 )
@@ -18,20 +19,31 @@ func CreateSQL(database, owner string) string {
 		identifier(database), identifier(owner))
 }
 
-// PrivateSQL returns the statements that keep other users out of a database. Its user may create more databases, because
-// frameworks try that even if theirs exists.
-func PrivateSQL(database, user string) string {
-	return closeSQL(database, user) + "ALTER ROLE " + identifier(user) + " CREATEDB;"
-}
-
-func closeSQL(database, except string) string {
+// PrivateSQL returns the statements that keep other users out of a database.
+func PrivateSQL(database, except string) string {
 	return fmt.Sprintf("REVOKE CONNECT ON DATABASE %s FROM PUBLIC; GRANT CONNECT ON DATABASE %[1]s TO %s;",
 		identifier(database), identifier(except))
 }
 
+// ofEnvironment reports whether a user belongs to an environment.
+func (a Admin) ofEnvironment(user string) bool {
+	return slices.ContainsFunc(a.Environments, func(e api.Environment) bool { return e.Owns(user) })
+}
+
+// creatorSQL returns the statement that decides whether a user may create more databases, as frameworks do. That of an
+// environment may not, because it could take a name that the stack needs later.
+func (a Admin) creatorSQL(user string) string {
+	if a.ofEnvironment(user) {
+		return "ALTER ROLE " + identifier(user) + " NOCREATEDB;"
+	}
+	return "ALTER ROLE " + identifier(user) + " CREATEDB;"
+}
+
+// newestCollation finds a locale that the images of earlier releases lack.
+const newestCollation = "SELECT 1 FROM pg_collation WHERE collname = 'de_DE'"
+
 // CollationsSQL adds the image's locales to a database whose template was created without them.
-const CollationsSQL = `SELECT pg_import_system_collations('pg_catalog')
-	WHERE NOT EXISTS (SELECT FROM pg_collation WHERE collname = 'en_US')`
+const CollationsSQL = "SELECT pg_import_system_collations('pg_catalog') WHERE NOT EXISTS (" + newestCollation + ")"
 
 // CreateDatabase creates a database and its owner, unless they exist, and sets the owner's password. It ends with a
 // commit, so a replica has everything that an earlier attempt has left.
@@ -65,7 +77,7 @@ func (a Admin) CreateDatabase(ctx context.Context, primary, name string) error {
 			return err
 		}
 	}
-	return s.exec(ctx, PrivateSQL(name, name)+a.LoginSQL(name))
+	return s.exec(ctx, PrivateSQL(name, name)+a.creatorSQL(name)+a.LoginSQL(name))
 }
 
 // DropDatabase deletes the user of a database with all its databases. It disconnects their clients.
@@ -104,7 +116,7 @@ func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool
 	all, err := s.query(ctx, `SELECT datname, pg_get_userbyid(datdba), oid, has_database_privilege('public', oid, 'connect'),
 		datname IN (SELECT rolname FROM pg_roles)
 		FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1`)
-	errs := []error{err}
+	errs := []error{err, s.restrictEnvironments(ctx)}
 	for _, row := range all {
 		name, owner, id, public, hasUser := row[0], row[1], row[2], row[3] == "t", row[4] == "t"
 		wanted := s.Server.Database(name) != (api.PostgresDatabase{})
@@ -114,11 +126,11 @@ func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool
 		switch {
 		case !public || name == "postgres":
 		case hasUser && wanted:
-			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)))
+			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)+s.creatorSQL(name)))
 		case hasUser: // devctl 0.2 let this user in
-			errs = append(errs, s.exec(ctx, commitAlone+closeSQL(name, name)))
+			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, name)))
 		default:
-			errs = append(errs, s.exec(ctx, commitAlone+closeSQL(name, owner)))
+			errs = append(errs, s.exec(ctx, commitAlone+PrivateSQL(name, owner)))
 		}
 		if !collated[id] {
 			collated[id], err = s.addCollations(ctx, name)
@@ -128,6 +140,17 @@ func (s Session) CompleteDatabases(ctx context.Context, collated map[string]bool
 	return taken, errors.Join(errs...)
 }
 
+// restrictEnvironments takes the right to create databases from the environments that devctl 0.3 has created.
+func (s Session) restrictEnvironments(ctx context.Context) error {
+	creators, err := s.query(ctx, "SELECT rolname FROM pg_roles WHERE rolcreatedb")
+	for _, row := range creators {
+		if user := row[0]; s.ofEnvironment(user) {
+			err = errors.Join(err, s.exec(ctx, commitAlone+s.creatorSQL(user)))
+		}
+	}
+	return err
+}
+
 // addCollations reports false while the copy still runs an image without the locales.
 func (s Session) addCollations(ctx context.Context, database string) (bool, error) {
 	inside, err := s.connectTo(ctx, s.address, database)
@@ -135,6 +158,6 @@ func (s Session) addCollations(ctx context.Context, database string) (bool, erro
 		return false, err
 	}
 	defer inside.Close(ctx)
-	found, err := inside.query(ctx, commitAlone+CollationsSQL+"; SELECT 1 FROM pg_collation WHERE collname = 'en_US'")
+	found, err := inside.query(ctx, commitAlone+CollationsSQL+";"+newestCollation)
 	return len(found) > 0, err
 }

@@ -139,7 +139,7 @@ func eachCopy(ctx context.Context, now kind.State, s Server, use func(api.Postgr
 				continue
 			}
 			node, _ := now.Node(c.Node)
-			session, err := s.admin().Connect(ctx, node.Address)
+			session, err := s.adminIn(now).Connect(ctx, node.Address)
 			if err == nil {
 				err = use(c, session)
 				session.Close(ctx)

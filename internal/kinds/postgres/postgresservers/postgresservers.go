@@ -43,6 +43,13 @@ func (s Server) admin() postgres.Admin {
 	return postgres.Admin{Server: s.PostgresServer, Secret: s.Secret}
 }
 
+// adminIn returns an admin that also knows the stack's environments.
+func (s Server) adminIn(now kind.State) postgres.Admin {
+	admin := s.admin()
+	admin.Environments = now.Target().Environments
+	return admin
+}
+
 // LoginSQL returns the statements that set the passwords which the copies and the controllers use.
 func (s Server) LoginSQL() string {
 	return s.admin().LoginSQL(postgres.Superuser) + s.admin().LoginSQL(postgres.Replicator)

@@ -93,7 +93,7 @@ func (r repairs) mend(ctx context.Context, now kind.State, s Server) error {
 		return err
 	}
 	node, _ := now.Node(primary.Node)
-	admin := s.admin()
+	admin := s.adminIn(now)
 	for _, c := range s.Copies {
 		if err := r.catchUp(ctx, now, admin, cluster, c, node.Address); err != nil {
 			return fmt.Errorf("repair the member on %s: %w", c.Node, err)
