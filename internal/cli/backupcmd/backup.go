@@ -124,17 +124,20 @@ func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 }
 
 func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Duration) error {
-	catalog, err := d.Backups()
-	if err != nil {
-		return err
-	}
-	spec := catalog.Spec
-	c, _, err := d.Reach(ctx, spec.Stack)
+	c, _, err := d.Controllers(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	d.KeepBackupKey(ctx, spec)
+	var where string
+	if d.Global.Access == "" { // a user of --access may have no spec
+		catalog, err := d.Backups()
+		if err != nil {
+			return err
+		}
+		where = " It is in " + catalog.KeptIn() + "."
+		d.KeepBackupKey(ctx, catalog.Spec)
+	}
 	warnOfVolumes(ctx, d, d.Stack(c))
 	show := d.Display()
 	defer show.Close()
@@ -144,10 +147,11 @@ func runBackupCreate(ctx context.Context, d *session.Session, timeout time.Durat
 	}
 	show.Close()
 	if done.Keys == 0 && done.Volumes+done.Postgres == 0 && err == nil {
-		d.Say("Stack %s has no data, so there is nothing to back up.", spec.Stack)
+		d.Say("Stack %s has no data, so there is nothing to back up.", d.Global.Stack)
 		return nil
 	}
-	d.Say("Backup %s of stack %s has %s. It is in %s.", done.Backup, spec.Stack, view.Contents(done.Keys, done.Volumes, done.Postgres), catalog.KeptIn())
+	contents := view.Contents(done.Keys, done.Volumes, done.Postgres)
+	d.Say("Backup %s of stack %s has %s.%s", done.Backup, d.Global.Stack, contents, where)
 	return err
 }
 

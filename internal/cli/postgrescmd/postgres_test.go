@@ -2,6 +2,7 @@ package postgrescmd_test
 
 import (
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -56,4 +57,16 @@ func TestCommands(t *testing.T) {
 	if sent := w.Cluster.DatabaseRequests; len(sent) != 1 || sent[0] != (api.PostgresRequest{Name: "shop", Memory: 512 << 20, Version: 17}) {
 		t.Errorf("the controllers got %+v", sent)
 	}
+}
+
+func TestAccessFilesReachTheControllers(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "alice.json")
+	w := clitest.NewWorld(t)
+	w.Run("access", "grant", "alice", "--role", "admin", "--file", file).Want(t, 0)
+	for _, command := range []string{"import shop -", "export shop", "connect shop"} {
+		args := append([]string{"--access", file, "postgres"}, strings.Fields(command)...)
+		w.Run(args...).Want(t, 1, "there is no PostgreSQL server shop")
+	}
+	w.Run("--access", file, "backup", "list").Want(t, 2, "it works with: backup create\n")
 }

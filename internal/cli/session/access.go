@@ -17,6 +17,7 @@ var accessible = []string{
 	"service restart", "service stop", "service start", "history", "rollback", "access link", "access logout", "metrics show", "metrics config",
 	"redis", "redis create", "redis list", "redis show", "redis update", "redis delete", "redis send", "redis bench",
 	"postgres create", "postgres list", "postgres show", "postgres update", "postgres switchover", "postgres restore", "postgres delete",
+	"postgres import", "postgres export", "postgres connect", "postgres rotate", "backup create",
 	"exec", "cp", "volume list", "volume export", "volume import", "volume move", "volume delete",
 	"alarms", "alarms list", "alarms silence", "alarms unsilence", "alarms test", "alarms shrink", "env list", "env delete",
 }
@@ -25,7 +26,8 @@ var accessible = []string{
 func (d *Session) bindAccess(cmd *cobra.Command) error {
 	_, command, _ := strings.Cut(cmd.CommandPath(), " ")
 	if !slices.Contains(accessible, command) {
-		return Usagef(cmd, "--access does not work with this command, which needs the stack's project and state; it works with: %s", strings.Join(accessible, ", "))
+		return Usagef(cmd, "--access does not work with this command, which needs the stack's project and state%s",
+			accessibleSiblings(command))
 	}
 	var err error
 	d.Access, err = access.Read(d.Global.Access, d.Now())
@@ -34,4 +36,19 @@ func (d *Session) bindAccess(cmd *cobra.Command) error {
 		directory.Refresh(cmd.Context(), (*api.AccessFile)(&d.Access))
 	}
 	return err
+}
+
+// accessibleSiblings returns the end of a refusal: the commands of the same group that work, if there are any.
+func accessibleSiblings(command string) string {
+	group, _, _ := strings.Cut(command, " ")
+	var siblings []string
+	for _, other := range accessible {
+		if strings.HasPrefix(other, group+" ") {
+			siblings = append(siblings, other)
+		}
+	}
+	if len(siblings) == 0 {
+		return ""
+	}
+	return "; it works with: " + strings.Join(siblings, ", ")
 }
