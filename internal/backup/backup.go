@@ -38,6 +38,8 @@ type Info struct {
 	Postgres []wal.Point `json:"postgres,omitempty"`
 	// Secrets are nil before version 0.2.
 	Secrets *api.SealedSecrets `json:"secrets,omitempty"`
+	// Stopped are the services that a user had stopped.
+	Stopped []string `json:"stopped,omitempty"`
 	// Missing says why the cluster, or other servers, archives or volumes could not be copied, by their names.
 	Missing map[string]string `json:"missing,omitempty"`
 }

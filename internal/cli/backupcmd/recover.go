@@ -16,6 +16,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/upcmd"
 	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
@@ -84,6 +85,7 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	d.Say("%s\n", describeRebuild(d, rebuild, empty))
+	warnOfPassphrase(d, lost)
 	spec.Recovered, rebuild.Timeout = rebuild.Secrets, opts.timeout
 	err = upcmd.Recover(ctx, d, spec, &rebuild)
 	if next, ok := errors.AsType[*ops.NextError](err); ok { // both commands would refuse
@@ -91,6 +93,21 @@ func runRecover(ctx context.Context, d *session.Session, name string, opts recov
 		return &ops.NextError{Err: err, Next: again.Replace(next.Text(d.Command))}
 	}
 	return err
+}
+
+// warnOfPassphrase says that a new shared state gets a passphrase that the rest of the team may not have.
+func warnOfPassphrase(d *session.Session, lost backups.Lost) {
+	state := lost.Spec.State
+	usesPassphrase := state.Secrets == "" || state.Secrets == "passphrase"
+	if state.Backend == "" || !usesPassphrase || lost.State.Exists() {
+		return
+	}
+	source := "of this machine"
+	if d.Getenv(engine.PassphraseVariable) != "" {
+		source = "in " + engine.PassphraseVariable
+	}
+	d.Warnf("the shared state gets the passphrase %s. If your team uses another one, all colleagues and CI need the "+
+		"new one afterwards. To keep theirs, stop here and set %s to it.", source, engine.PassphraseVariable)
 }
 
 func lostStack(ctx context.Context, d *session.Session, spec *stacks.Spec, opts recoverOptions) (backups.Lost, error) {

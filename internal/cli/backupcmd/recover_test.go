@@ -53,6 +53,43 @@ func TestRecoverFromAnotherCloud(t *testing.T) {
 	w.Run("up", "--yes").Want(t, 0)
 }
 
+func TestRecoverKeepsServicesStopped(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	w, command := lostWorld(t, backup.Dir(dir), func(_ *clitest.World, b *backup.Info) { b.Stopped = []string{"web"} })
+	w.Run(append(command, "--from", dir)...).Want(t, 0, "Stopped services")
+	var stopped []string
+	for _, s := range w.Cluster.Deploys[len(w.Cluster.Deploys)-1].Deployment.Services {
+		if s.Control.Stopped {
+			stopped = append(stopped, s.Name)
+		}
+	}
+	if !slices.Equal(stopped, []string{"web"}) {
+		t.Errorf("the stopped services are %v", stopped)
+	}
+}
+
+func TestRecoverWarnsOfANewSharedPassphrase(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		state         string
+		exists, warns bool
+	}{
+		"a lost shared state": {"{backend: 'file:///srv/team'}", false, true},
+		"a kept shared state": {"{backend: 'file:///srv/team'}", true, false},
+		"a private state":     {"{}", false, false},
+	} {
+		dir := t.TempDir()
+		w, _ := lostWorld(t, backup.Dir(dir), func(_ *clitest.World, b *backup.Info) { b.Secrets = nil })
+		w.Write("stacks/Pulumi.local.yaml", "config: {'devctl:provider': local, 'devctl:state': "+tc.state+"}")
+		w.State.Present = tc.exists
+		said := w.Run("recover", "--yes", "--from", dir).Want(t, 0).Err
+		if strings.Contains(said, "the shared state gets the passphrase") != tc.warns {
+			t.Errorf("%s: it says\n%s", name, said)
+		}
+	}
+}
+
 func TestRecoverContinues(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -191,6 +191,7 @@ func describeRebuild(d *session.Session, r backups.Rebuild, empty []string) stri
 		g.Row("  Older data", d.ErrStyle().Warn(text))
 	}
 	g.Optional("  Empty volumes", empty...)
+	g.Optional("  Stopped services", b.Stopped...)
 	g.Optional("  Missing", b.Lacks())
 	if r.Secrets != nil {
 		g.Row("  Generated secrets", "as in the lost stack")

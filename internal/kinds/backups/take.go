@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
 )
@@ -16,7 +17,11 @@ var ErrEmpty = errors.New("the stack has no data to back up")
 
 // save takes a backup on the leader.
 func (all Sources) save(ctx context.Context, c kind.Controller, d *backup.Draft, encrypted bool) (backup.Info, error) {
-	var err error
+	now, err := c.Look(ctx)
+	if err != nil {
+		return backup.Info{}, err
+	}
+	d.Stopped = stoppedServices(now.Deployment)
 	d.Secrets, err = all.sealSecrets(ctx, c)
 	if err == nil && encrypted {
 		d.Key, err = c.BackupKey(ctx)
@@ -33,6 +38,7 @@ func (all Sources) Download(ctx context.Context, c kind.BackupClient, d *backup.
 	if err != nil {
 		return backup.Info{}, err
 	}
+	d.Stopped = stoppedServices(c.Assigned.Deployment)
 	d.Secrets, err = c.BackupSecrets(ctx)
 	if err == nil && st.Backups.Encrypted {
 		d.Key, err = c.BackupKey(ctx)
@@ -41,6 +47,18 @@ func (all Sources) Download(ctx context.Context, c kind.BackupClient, d *backup.
 		return backup.Info{}, err
 	}
 	return all.take(ctx, d, func(source kind.BackupSource) error { return source.Download(ctx, c, d) })
+}
+
+func stoppedServices(d *api.Deployment) (names []string) {
+	if d == nil {
+		return nil
+	}
+	for _, s := range d.Services {
+		if s.Control.Stopped {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 // take lets each source add its parts, and finishes the backup if one of them has data. If all data is missing, it

@@ -300,7 +300,17 @@ func (r *Rebuild) Run(ctx context.Context, on rollout.Rollout, out *stacks.Outpu
 	}
 	on.Stack.Show.Start("Starting the services of stack " + on.Stack.Name)
 	req.Recovered = true
+	req.Deployment.Services = r.withStops(req.Deployment.Services)
 	return req, nil
+}
+
+// withStops returns the services with the stops of the lost stack. One that has become a task cannot be stopped.
+func (r *Rebuild) withStops(services []api.Service) []api.Service {
+	services = slices.Clone(services)
+	for i, s := range services {
+		services[i].Control.Stopped = s.Trigger == nil && slices.Contains(r.From.Stopped, s.Name)
+	}
+	return services
 }
 
 // sources returns the backups that the data comes from.
