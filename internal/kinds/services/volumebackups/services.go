@@ -3,7 +3,6 @@ package volumebackups
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -42,10 +41,8 @@ func (s services) prepare(ctx context.Context, users []user) error {
 		if u.Command == "" || running[u.Unit] == "" {
 			continue
 		}
-		// Only its errors go to the logs, which viewers can read: its output may be a dump.
-		name := strings.TrimSuffix(u.Unit, ".service")
-		if _, err := s.output(ctx, "systemd-cat", "--identifier="+name, units.Podman, "exec", name, "sh", "-c", "exec >/dev/null; "+u.Command); err != nil {
-			return fmt.Errorf("the %s of %s has failed", commandLabel, strings.TrimPrefix(name, api.InstancePrefix))
+		if err := u.runCommand(ctx); err != nil {
+			return err
 		}
 	}
 	return err
@@ -90,7 +87,7 @@ func (s services) paused(ctx context.Context, users []user, do func() error) err
 	})
 }
 
-// restartAfter calls do, restarts the users that run, and waits until their old containers have ended.
+// restartAfter calls do, restarts the users that run, and waits until new containers have replaced theirs.
 func (s services) restartAfter(ctx context.Context, users []user, do func() error) error {
 	before, err := s.running(ctx, users)
 	if err != nil {
@@ -107,7 +104,12 @@ func (s services) restartAfter(ctx context.Context, users []user, do func() erro
 	}
 	for {
 		now, err := s.running(ctx, users)
-		if err != nil || !slices.ContainsFunc(names, func(unit string) bool { return now[unit] != "" && now[unit] == before[unit] }) {
+		if err != nil {
+			return err
+		}
+		isOld := func(unit string) bool { return now[unit] != "" && now[unit] == before[unit] }
+		if !slices.ContainsFunc(names, isOld) {
+			_, err := s.output(ctx, "sh", append([]string{"-c", AwaitScript, "sh"}, slices.Sorted(maps.Keys(before))...)...)
 			return err
 		}
 		if err := backoff.Sleep(ctx, 300*time.Millisecond); err != nil {
@@ -115,6 +117,15 @@ func (s services) restartAfter(ctx context.Context, users []user, do func() erro
 		}
 	}
 }
+
+// AwaitScript waits until those of the units in the shell's arguments that are starting have a container. It gives up
+// without an error after 30 seconds: the data is in place, even if a service cannot start with it.
+const AwaitScript = `end=$(($(date +%s) + 30))
+starts() { [ "$(systemctl is-active "$1")" = activating ] || [ -n "$(systemctl show --property=Job --value "$1")" ]; }
+runs() { [ "$(podman container inspect --format '{{.State.Running}}' "${1%.service}" 2>/dev/null)" = true ]; }
+for unit; do
+	while starts "$unit" && ! runs "$unit" && [ "$(date +%s)" -lt $end ]; do sleep 0.3; done
+done`
 
 // owing calls do, and then a command of systemctl for some units. If this process is killed, its unit runs that command.
 func (s services) owing(ctx context.Context, command, names []string, do func() error) error {
