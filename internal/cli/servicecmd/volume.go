@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
@@ -65,21 +66,25 @@ For large databases, use their own tool instead: devctl exec db -- pg_dumpall > 
 }
 
 func newVolumeImportCommand(d *session.Session) *cobra.Command {
-	return session.WithTimeout(&cobra.Command{
+	var replace bool
+	cmd := session.WithTimeout(&cobra.Command{
 		Use:     "import VOLUME FILE",
 		Aliases: []string{"restore"},
 		Short:   "Create a volume from a tar archive",
-		Long: `Creates a volume with the files of a tar archive. The stack must not have a volume of that name: import it before you
-deploy the service, or delete the volume first.
+		Long: `Creates a volume with the files of a tar archive. If the stack already has the volume, add --replace: its services
+then restart with the new files, and the old ones stay in the volume VOLUME.replaced-TIME.
 
 "devctl backup restore --volume" restores a volume from one of the stack's backups.`,
-		Example:           `  devctl volume import data data.tar`,
+		Example: `  devctl volume import data data.tar
+  devctl volume import data data.tar --replace`,
 		Args:              session.Exactly("VOLUME", "FILE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runVolumeImport(cmd.Context(), d, args[0], args[1])
+			return runVolumeImport(cmd.Context(), d, args[0], args[1], replace)
 		},
 	})
+	cmd.Flags().BoolVar(&replace, "replace", false, "replace the files of an existing volume")
+	return cmd
 }
 
 func newVolumeDeleteCommand(d *session.Session) *cobra.Command {
@@ -142,8 +147,12 @@ func runVolumeExport(ctx context.Context, d *session.Session, name, file string)
 	})
 }
 
-func runVolumeImport(ctx context.Context, d *session.Session, name, file string) error {
+func runVolumeImport(ctx context.Context, d *session.Session, name, file string, replace bool) error {
 	return withVolumes(ctx, d, func(known volumes.Volumes) error {
+		present, exists := lists.Find(known.All, func(v volumes.Volume) bool { return v.Name == name })
+		if exists && replace {
+			return replaceVolume(ctx, d, known, present, file)
+		}
 		_, spec, err := d.Files()
 		if err != nil {
 			return err
@@ -159,6 +168,18 @@ func runVolumeImport(ctx context.Context, d *session.Session, name, file string)
 		d.Say("Restored volume %s on %s.", name, node)
 		return nil
 	})
+}
+
+func replaceVolume(ctx context.Context, d *session.Session, known volumes.Volumes, v volumes.Volume, file string) error {
+	if err := known.CheckReplaceable(v); err != nil {
+		return err
+	}
+	kept, err := known.Replace(ctx, v, file, d.Now())
+	if err != nil {
+		return err
+	}
+	d.Say("Replaced volume %s. The old files stay until you run %s.", v.Name, d.Command("volume delete "+kept))
+	return nil
 }
 
 func runVolumeDelete(ctx context.Context, d *session.Session, name string) error {

@@ -38,7 +38,7 @@ func TestVolumes(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "data.tar")
 	w.Run("volume", "backup", "data", file).Want(t, 0, "Copied volume data")
-	w.Run("volume", "restore", "data", file).Want(t, 1, `already has a volume data`, "devctl volume delete data")
+	w.Run("volume", "restore", "data", file).Want(t, 1, `already has a volume data`, "add --replace")
 	w.Run("volume", "restore", "new", file).Want(t, 0, "Restored volume new on worker-")
 	w.Run("volume", "rm", "data", "--yes").Want(t, 1, "in use by db")
 	w.Run("volume", "rm", "old", "--yes").Want(t, 0, "Deleted volume old.")

@@ -23,6 +23,32 @@ func markArchive(w io.Writer) error {
 	return errors.Join(archive.WriteHeader(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: mark}), archive.Flush())
 }
 
+// archiveFile is the open archive of a volume.
+type archiveFile struct {
+	io.Closer
+	entries io.Reader
+	size    int64 // of the entries
+	top     topFolder
+}
+
+// openArchive refuses a file that is not a complete archive.
+func openArchive(file string) (archiveFile, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return archiveFile{}, err
+	}
+	entries, err := unmarked(f)
+	if err != nil {
+		return archiveFile{}, errors.Join(err, f.Close())
+	}
+	top := topFolderOf(entries)
+	size, err := wholeArchive(entries)
+	if err != nil {
+		return archiveFile{}, errors.Join(err, f.Close())
+	}
+	return archiveFile{Closer: f, entries: entries, size: size, top: top}, nil
+}
+
 // unmarked returns the part of a volume's archive that a node has written. It refuses an archive of a newer format.
 func unmarked(archive *os.File) (*io.SectionReader, error) {
 	stat, err := archive.Stat()

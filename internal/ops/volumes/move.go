@@ -131,21 +131,12 @@ func (m Move) copy(ctx context.Context, folder string) (copied []Volume, err err
 }
 
 func (m Move) fill(ctx context.Context, name, file string) error {
-	f, err := os.Open(file)
+	archive, err := openArchive(file)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	archive, err := unmarked(f)
-	if err != nil {
-		return err
-	}
-	script := units.RequireDisk(m.volumes.disks[m.To].ID) + topFolderOf(archive).variables() + fillVolume + "\n" + `sync --file-system "$top"`
-	size, err := wholeArchive(archive)
-	if err != nil {
-		return err
-	}
-	return m.volumes.run(ctx, m.To, script, archive, io.Discard, name, fmt.Sprint(size))
+	defer archive.Close()
+	return m.volumes.fill(ctx, m.To, name, archive)
 }
 
 // left waits until no instance on the old node has one of the volumes.

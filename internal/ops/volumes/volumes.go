@@ -79,26 +79,30 @@ func List(ctx context.Context, s ops.Stack, exec Exec) (Volumes, error) {
 	return all, ops.WithNext(err, "%s shows more", "status")
 }
 
+// tarCommand packs or unpacks the folder $top. podman's own commands would fill the holes of sparse files. The labels
+// of SELinux belong to a machine, so they do not travel.
+const tarCommand = `tar --file=- --directory="$top" --numeric-owner ` +
+	`--xattrs --xattrs-include='user.*' --xattrs-include=security.capability`
+
 // Scripts that run on the node of a volume. $1 is its name. A new machine has the data, and so does a local one that has restarted. But
 // podman only knows the volume after it was created there.
 var (
-	// copyVolume pauses the units in the other arguments. podman's archive lacks the top folder, so
-	// tar writes that entry first.
+	// copyVolume pauses the units in the other arguments.
 	copyVolume = units.RegisterVolumes("$1") + `volume=$1 top=` + units.VolumeFolder("$1") + `; shift
 podman volume exists "$volume" || { [ -d "$top" ] && podman volume create "$volume" >/dev/null; } || true
-` + volumebackups.PausedScript(
-		`tar --create --file=- --format=gnu --numeric-owner --no-recursion --directory="$top" . | head -c 512
-podman volume export "$volume"`)
-	// fillVolume reads an archive of $2 bytes. It counts them, because podman also accepts one that ends between two files.
+` + volumebackups.PausedScript(tarCommand+" --create --format=posix --sparse .")
+	// fillVolume reads an archive of $2 bytes. It counts them, because tar also accepts one that ends between two files.
 	// It needs topFolder.variables.
 	fillVolume = `top=` + units.VolumeFolder("$1") + `
 [ ! -d "$top" ] || [ -z "$(ls -A "$top")" ] || { ` + units.RegisterVolumes("$1") + `
 	echo "the node still has the data of a deleted volume: run \"podman volume rm $1\" there" >&2; exit 1; }
 podman volume create $options "$1" >/dev/null
-got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { podman volume import "$1" - >/dev/null && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
+unpack() { ` + tarCommand + ` --extract --same-permissions; }
+got=$({ { tee /dev/fd/3 | wc -c >&4; } 3>&1 | { unpack && cat >/dev/null; }; } 4>&1) && [ "$got" = "$2" ] ||
 	{ podman volume rm "$1" >/dev/null; echo "the archive was not read completely" >&2; exit 1; }
 chown "$owner" "$top"
-chmod "$mode" "$top"`
+chmod "$mode" "$top"
+sync --file-system "$top"`
 	removeVolume = `podman volume exists "$1" || podman volume create "$1" >/dev/null; podman volume rm "$1" >/dev/null`
 )
 
@@ -161,7 +165,7 @@ func (v Volumes) lastRun(ctx context.Context, volume Volume) (number int64, err 
 }
 
 func (v Volume) errWritten() error {
-	return ops.WithNext(fmt.Errorf("back up volume %s: a run of %s may change it during the copy", v.Name, strings.Join(v.tasks, " or ")),
+	return ops.WithNext(fmt.Errorf("copy volume %s: a run of %s may change it during the copy", v.Name, strings.Join(v.tasks, " or ")),
 		"try again when %s shows that the run has ended", "service list")
 }
 
@@ -171,25 +175,16 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	if !containers.VolumeName.MatchString(name) {
 		return "", ops.Inputf("invalid volume name %q: use letters and digits, and then also _ . -", name)
 	}
-	f, err := os.Open(file)
-	if err != nil {
-		return "", fmt.Errorf("restore volume %s: %w", name, err)
-	}
-	defer f.Close()
-	archive, err := unmarked(f)
+	archive, err := openArchive(file)
 	if err != nil {
 		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
 	}
-	top := topFolderOf(archive)
-	size, err := wholeArchive(archive)
-	if err != nil {
-		return "", fmt.Errorf("restore volume %s from %s: %w", name, file, err)
-	}
+	defer archive.Close()
 	counts, homes := map[string]int{}, map[string]string{}
 	for _, other := range v.All {
 		if other.Name == name {
 			return "", ops.WithNext(fmt.Errorf("stack %q already has a volume %s, and its data would be lost", spec.Stack, name),
-				"import it under another name, or delete it: %s", "volume delete "+name)
+				"add --replace, which keeps the present files in another volume")
 		}
 		counts[other.Node]++
 		homes[other.Name] = other.Node
@@ -200,16 +195,31 @@ func (v Volumes) Restore(ctx context.Context, spec *stacks.Spec, services []api.
 	}
 	emptiest := slices.MinFunc(nodes, func(a, b api.Identity) int { return counts[a.Name] - counts[b.Name] })
 	node = cmp.Or(schedule.VolumeHome(api.VolumeUsers(services), homes, api.Volume{Name: name}), emptiest.Name)
-	if err := v.run(ctx, node, units.RequireDisk(v.disks[node].ID)+top.variables()+fillVolume, archive, io.Discard, name, fmt.Sprint(size)); err != nil {
-		return "", ops.WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err), "%s shows whether "+node+" is ready", "status")
+	if err := v.create(ctx, node, name, archive); err != nil {
+		return "", err
+	}
+	return node, nil
+}
+
+// fill unpacks an archive into a new volume, which the controllers do not know yet.
+func (v Volumes) fill(ctx context.Context, node, name string, from archiveFile) error {
+	script := units.RequireDisk(v.disks[node].ID) + from.top.variables() + fillVolume
+	return v.run(ctx, node, script, from.entries, io.Discard, name, fmt.Sprint(from.size))
+}
+
+// create adds a volume with the files of an archive to the stack.
+func (v Volumes) create(ctx context.Context, node, name string, from archiveFile) error {
+	if err := v.fill(ctx, node, name, from); err != nil {
+		return ops.WithNext(fmt.Errorf("restore volume %s on %s: %w", name, node, err),
+			"%s shows whether "+node+" is ready", "status")
 	}
 	// Only now can a service use it.
-	err = v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node})
+	err := v.stack.API.Volume(ctx, api.VolumeRequest{Name: name, Node: node})
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status < http.StatusInternalServerError {
-		return "", errors.Join(err, v.run(context.WithoutCancel(ctx), node, removeVolume, nil, io.Discard, name))
+		return errors.Join(err, v.run(context.WithoutCancel(ctx), node, removeVolume, nil, io.Discard, name))
 	}
 	// Without an answer, the controllers may have the volume. Its data must stay, or a service would start with an empty one.
-	return node, ops.WithNext(err, "the data is on "+node+": %s shows whether the stack has the volume", "volume list")
+	return ops.WithNext(err, "the data is on "+node+": %s shows whether the stack has the volume", "volume list")
 }
 
 // LostOn returns a volume on a node whose data is gone with the disks of the leaving nodes, or "".
