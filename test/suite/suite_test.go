@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -32,13 +31,16 @@ func TestNightlyHasAllAreas(t *testing.T) {
 // source starts a file of tests that write their names to $RAN. $FAIL fails, and $INTERRUPT acts like Ctrl-C.
 const source = `package p
 
-import ("os"; "syscall"; "testing")
+import ("flag"; "os"; "syscall"; "testing")
+
+var soak, _ = flag.String("soak", "", ""), flag.Int("seed", 0, "")
 
 func ran(t *testing.T) {
-	os.WriteFile(os.Getenv("RAN")+"/"+t.Name(), nil, 0o600)
+	file, _ := os.OpenFile(os.Getenv("RAN"), os.O_WRONLY|os.O_APPEND, 0)
+	file.WriteString(t.Name() + *soak + " ")
 	switch t.Name() {
 	case os.Getenv("FAIL"):
-		t.Fail()
+		t.Error("the reason")
 	case os.Getenv("INTERRUPT"):
 		syscall.Kill(0, syscall.SIGINT)
 		select {}
@@ -46,60 +48,103 @@ func ran(t *testing.T) {
 }
 `
 
-func TestRunsContinue(t *testing.T) {
+// project is a module with scripts/test and tests that do nothing.
+type project struct {
+	t        *testing.T
+	dir, ran string
+}
+
+func newProject(t *testing.T) project {
 	size.Long(t, "it links tests many times")
-	t.Parallel()
-	dir := t.TempDir()
-	write := func(name, text string) {
-		check(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
-		check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755))
-	}
+	p := project{t: t, dir: t.TempDir(), ran: filepath.Join(t.TempDir(), "ran")}
 	for folder, tests := range map[string][]string{
-		"other":      {"Other"},
-		"controller": {"Controller"},
-		"test/e2e":   {"New", "Services", "Chaos", "Trouble", "People"},
+		"other":          {"Other"},
+		"controller":     {"Controller"},
+		"test/e2e":       {"Upgrade", "New", "Services", "Chaos", "Trouble", "People", "PlainStackGetsTLS", "Dist"},
+		"test/rehearsal": {"AWS", "SmallAWS"},
 	} {
 		text := source
 		for _, name := range tests {
 			text += fmt.Sprintf("func Test%s(t *testing.T) { ran(t) }\n", name)
 		}
-		write(folder+"/p_test.go", text)
+		p.write(folder+"/p_test.go", text)
 	}
 	text, err := os.ReadFile(script)
 	check(t, err)
-	write("scripts/test", string(text))
-	write("go.mod", "module devctl\n")
-	write(".gitignore", "/bin/\n")
-	check(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
-	check(t, os.Symlink(program.Built(t, "gotestsum"), filepath.Join(dir, "bin/gotestsum")))
-	program.Must(t, "git", "init", dir)
+	p.write("scripts/test", string(text))
+	p.write("test/e2e/dist_test.go", `package p; import "flag"; var _ = flag.String("dist", "", "")`)
+	p.write("Makefile", "dist:\n")
+	p.write("go.mod", "module devctl\n")
+	p.write(".gitignore", "/bin/\n")
+	p.write("bin/devctl", "first")
+	check(t, os.Symlink(program.Built(t, "gotestsum"), filepath.Join(p.dir, "bin/gotestsum")))
+	program.Must(t, "git", "init", p.dir)
+	return p
+}
 
-	runs := func(area, fault string, want ...string) {
-		t.Helper()
-		ran := t.TempDir()
-		cmd := exec.Command(filepath.Join(dir, "scripts/test"), area)
-		cmd.Env = append(cmd.Environ(), "GOTESTSUM_JSONFILE=", "RAN="+ran, fault)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		out, failure := cmd.CombinedOutput()
-		files, err := os.ReadDir(ran)
-		check(t, err)
-		var got []string
-		for _, f := range files {
-			got = append(got, strings.TrimPrefix(f.Name(), "Test"))
-		}
-		if !slices.Equal(got, want) || (failure != nil) != (fault != "") {
-			t.Fatalf("%s with %q ran %v, want %v: %v\n%s", area, fault, got, want, failure, out)
+func (p project) write(name, text string) {
+	check(p.t, os.MkdirAll(filepath.Dir(filepath.Join(p.dir, name)), 0o755))
+	check(p.t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o755))
+}
+
+// wantRun runs the script as on one processor, checks which tests ran in which order, and returns the output.
+// With a fault, the script must fail.
+func (p project) wantRun(args, fault, want string) string {
+	p.t.Helper()
+	check(p.t, os.WriteFile(p.ran, nil, 0o600))
+	cmd := exec.Command("bash", append([]string{filepath.Join(p.dir, "scripts/test")}, strings.Fields(args)...)...)
+	cmd.Env = append(cmd.Environ(), "OMP_NUM_THREADS=1", "FOR=", "SEED=", "RAN="+p.ran, fault)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	out, failure := cmd.CombinedOutput()
+	names, err := os.ReadFile(p.ran)
+	check(p.t, err)
+	got := strings.TrimSpace(strings.ReplaceAll(string(names), "Test", ""))
+	if got != want || (failure != nil) != (fault != "") {
+		p.t.Fatalf("%s with %q ran %q, want %q: %v\n%s", args, fault, got, want, failure, out)
+	}
+	return string(out)
+}
+
+func TestRunsContinue(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	out := p.wantRun("faults", "FAIL=TestChaos", "Controller Chaos Trouble")
+	for _, want := range []string{"the reason", "The slowest parts:", "s  devctl/controller", "Failed:\n  TestChaos"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
 		}
 	}
-	runs("all", "INTERRUPT=TestServices", "New", "Other", "Services")
-	runs("all", "INTERRUPT=TestServices", "Services")
-	runs("faults", "FAIL=TestChaos", "Chaos", "Controller", "Trouble")
-	runs("faults", "", "Chaos")
-	runs("faults", "")
-	runs("security", "", "People")
-	runs("TestPeople", "", "People")
-	write("changed", "")
-	runs("security", "", "Controller", "People")
+	p.wantRun("faults", "", "Chaos")
+	p.wantRun("faults", "", "")
+	p.wantRun("all", "INTERRUPT=TestNew", "Other Services New")
+	p.wantRun("all", "", "New People Upgrade AWS Dist")
+	p.wantRun("TestPeople", "", "People")
+	p.write("changed", "")
+	p.wantRun("security", "FAIL=TestController", "Controller People")
+	p.wantRun("security", "", "Controller")
+}
+
+func TestSoakAddsLongFormsAndRepeats(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.wantRun("e2e", "", "Services Chaos Trouble New People Upgrade")
+	p.wantRun("soak e2e", "", "Services2h Chaos2h Trouble2h New2h People2h PlainStackGetsTLS2h Upgrade2h")
+	p.wantRun("soak TestChaos", "", "Chaos2h")
+}
+
+func TestQuickRunsWhatMayHaveChanged(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.write("test/e2e/p_test.go", source+"func TestMainJob(t *testing.T) { ran(t) }")
+	p.write("controller/p_test.go", source+`func TestProgram(t *testing.T) { os.Stat("../bin/devctl"); ran(t) }`)
+	p.write("other/p_test.go", source+`func TestScript(t *testing.T) { t.Log("scripts/other"); ran(t) }`)
+	p.wantRun("quick", "", "Program Script MainJob")
+	p.write("bin/devctl", "first")
+	p.wantRun("quick", "", "MainJob")
+	p.write("scripts/other", "")
+	p.wantRun("quick", "", "Script MainJob")
+	p.write("bin/devctl", "other")
+	p.wantRun("quick", "", "Program MainJob")
 }
 
 func check(t *testing.T, err error) {
