@@ -117,12 +117,13 @@ func prefixOf(host string, all []string, domain string) string {
 	if shared(domain) {
 		return strings.TrimSuffix(host, domain)
 	}
-	for end := host; end != ""; _, end, _ = strings.Cut(end, ".") {
+	name := strings.TrimPrefix(host, api.WildcardPrefix)
+	for end := name; end != ""; _, end, _ = strings.Cut(end, ".") {
 		if shared(end) {
 			return strings.TrimSuffix(host, end)
 		}
 	}
-	return strings.ReplaceAll(host, ".", "-") + "."
+	return strings.TrimSuffix(host, name) + strings.ReplaceAll(name, ".", "-") + "."
 }
 
 // override returns the text of a part's override file, which moves its hosts into the domain, and the new URLs.

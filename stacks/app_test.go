@@ -12,6 +12,8 @@ func TestPrefixOf(t *testing.T) {
 		"shop.test api.shop.test": "my.example api.my.example",
 		"wiki.test ci.test":       "wiki.my.example ci.my.example",
 		"shop.test myshop.test":   "shop.my.example myshop.my.example",
+		"*.shop.test":             "*.my.example",
+		"*.a.test a.localhost":    "*.a-test.my.example a-localhost.my.example",
 		"www.my.example":          "www.my.example",
 		"a.test a.localhost":      "a-test.my.example a-localhost.my.example",
 	} {

@@ -21,7 +21,16 @@ func (s *Spec) Publish(services []api.Service) {
 
 // Hosts returns the hosts of the stack's own services and of its console, sorted. Call Publish first.
 func (s *Spec) Hosts() []string {
-	return api.Deployment{Services: s.Composed, Settings: s.kindSettings()}.Hosts()
+	return s.HostsDeployment(s.Composed).Hosts()
+}
+
+// HostsDeployment returns the part of a deployment that decides about hosts and their certificates.
+func (s *Spec) HostsDeployment(services []api.Service) api.Deployment {
+	d := api.Deployment{Services: services, Settings: s.kindSettings()}
+	if s.cloud() {
+		d.Endpoint.Platform = api.Platform(s.Provider)
+	}
+	return d
 }
 
 // AddServices adds the stack's own services to its deployment. The page and mr-redis leave their ports to them, as with Publish.

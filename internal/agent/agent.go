@@ -18,6 +18,7 @@ import (
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/base/liveness"
+	"devctl/internal/base/wake"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/etcdmember"
 	"devctl/internal/kinds"
@@ -98,10 +99,14 @@ func Run(outer context.Context, c Config) error {
 		return string(value), err
 	}
 	hooks := kinds.Agents()
+	newSecrets := wake.New()
 	node := kind.Node{
 		Identity: c.Identity, Log: c.Log, Secret: secrets, Assigned: board.assigned, Pace: board.pace, Reload: sd.refresh,
 		Records: func(ctx context.Context, changed func([]api.NodeRecord)) error {
 			return discovery.FollowNodes(ctx, cli, c.Log, changed)
+		},
+		FollowSecrets: func(ctx context.Context, prefix string) error {
+			return followSecrets(ctx, cli, prefix, c.Log, newSecrets.Send)
 		},
 		Placement: func(ctx context.Context, changed func(*api.Placement)) error {
 			return followPlacement(ctx, cli, c.Log, changed)
@@ -129,7 +134,7 @@ func Run(outer context.Context, c Config) error {
 		r := &reconciler{
 			systemd: sd, secrets: secrets, device: func() (string, error) { return deviceOf(c.Identity.Address) }, journal: journal, log: c.Log, unitDir: units.Dir, stateFile: stateFile,
 			owned: owned, base: baseUnits(c.Identity.Role, c.Platform), report: board.setUnits, pace: board.pace, idle: c.Idle, busy: c.Busy,
-			kinds: hooks, node: node,
+			kinds: hooks, node: node, newSecrets: newSecrets,
 			readiness: readiness.New(readiness.Machine{Crashes: readiness.OfNode, Address: c.Identity.Address}),
 			checks:    &checks{address: c.Identity.Address, restart: sd.restart, expectsAnswer: sd.expectsAnswer, log: c.Log},
 		}

@@ -60,6 +60,8 @@ type reconciler struct {
 	checks    *checks
 	readiness *readiness.Watcher
 
+	newSecrets <-chan struct{} // asks for a full pass; may be nil
+
 	owned    map[string]applied
 	desired  map[string]api.Assignment // nil until etcd has answered
 	revision int64                     // etcd's, of desired
@@ -101,6 +103,8 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 			}
 			r.desired, r.revision = set.units, set.revision
 			r.checks.follow(ctx, set.units)
+		case <-r.newSecrets:
+			full, changed = true, true
 		case now := <-tick.C:
 			full = now.After(next)
 		}

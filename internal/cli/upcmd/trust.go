@@ -75,6 +75,7 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	if sites.CA, err = limitedCA(ctx, d, sites, out.Endpoint.Address); err != nil {
 		return err
 	}
+	warnOfWildcards(d, st, sites.Address)
 	switch err := d.Trust.Set(ctx, sites); {
 	case inWSL(d) && (err == nil || errors.Is(err, host.ErrNoCertutil)):
 		d.Say("%s", windowsAdvice(d.Trust.File(spec.Stack), sites))
@@ -86,6 +87,16 @@ func runTrust(ctx context.Context, d *session.Session) error {
 	}
 	d.Say("This machine now opens https://%s. Restart a browser that runs.", strings.Join(sites.Hosts, ", https://"))
 	return nil
+}
+
+// warnOfWildcards names the wildcards whose names this machine cannot find.
+func warnOfWildcards(d *session.Session, st api.Status, address string) {
+	for _, url := range st.URLs() {
+		site, err := front.ParseSite(strings.TrimPrefix(url, "https://"))
+		if err == nil && api.IsWildcard(site.Host) && !gateway.IsLocalhost(site.Host) {
+			d.Warnf("/etc/hosts cannot have %s: add each name there with %s, or use .localhost.", site.Host, address)
+		}
+	}
 }
 
 // limitedCA returns the stack's CA in a form that cannot vouch for other sites.
@@ -122,8 +133,10 @@ func windowsAdvice(file string, sites host.Sites) string {
 func sitesOf(spec *stacks.Spec, out *stacks.Outputs, st api.Status) host.Sites {
 	sites := host.Sites{Stack: spec.Stack, Address: view.ClientAddress(out.Endpoint.Address, 0), CA: string(pki.Bundle(out.CACert).Signer())}
 	for _, url := range st.URLs() {
-		if site, err := front.ParseSite(strings.TrimPrefix(url, "https://")); err == nil && !slices.Contains(sites.Hosts, site.Host) {
-			sites.Hosts = append(sites.Hosts, site.Host)
+		site, err := front.ParseSite(strings.TrimPrefix(url, "https://"))
+		name := strings.TrimPrefix(site.Host, api.WildcardPrefix) // the CA also counts for the names below each host
+		if err == nil && !slices.Contains(sites.Hosts, name) {
+			sites.Hosts = append(sites.Hosts, name)
 		}
 	}
 	return sites
@@ -136,7 +149,7 @@ func beforeBrowsing(d *session.Session, spec *stacks.Spec, out *stacks.Outputs, 
 	case len(sites.Hosts) == 0:
 	case d.Driver(spec.Provider).Host == nil:
 		if at := slices.IndexFunc(st.Kinds, func(k api.KindStatus) bool { return k.Name == front.Row }); at >= 0 {
-			return []string{"", "HTTPS: " + st.Kinds[at].Text + ". Browsers get a new one within a minute."}
+			return []string{"", "HTTPS: " + st.Kinds[at].Text + "."}
 		}
 	case !d.Trust.Has(sites):
 		return []string{"", "To open the https URLs on this machine, run this once:", "  " + d.Command("trust")}

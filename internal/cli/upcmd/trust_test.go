@@ -27,8 +27,8 @@ func TestTrust(t *testing.T) {
 	}
 	w.Cluster.Statuses = []api.Status{{}}
 	w.Run("trust").Want(t, 1, "no service of stack \"local\" has a host")
-	w.Cluster.Statuses[0].Services = []api.ServiceStatus{{Name: "web", URLs: []string{"https://a.test", "https://a.test/api", "https://b.test\n1.2.3.4 c.test"}}}
-	w.Run("trust").Want(t, 1, "install libnss3-tools")
+	w.Cluster.Statuses[0].Services = []api.ServiceStatus{{Name: "web", URLs: []string{"https://a.test", "https://*.a.test", "https://a.test/api", "https://b.test\n1.2.3.4 c.test"}}}
+	w.Run("trust").Want(t, 1, "install libnss3-tools", "/etc/hosts cannot have *.a.test")
 	has("198.18.0.10 a.test # devctl trust: local\n")
 	getenv := w.Session.Getenv
 	w.Session.Getenv = func(name string) string { return getenv(name) + map[string]string{"WSL_DISTRO_NAME": "Debian"}[name] }

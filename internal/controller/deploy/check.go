@@ -1,7 +1,8 @@
 package deploy
 
 import (
-	"crypto/tls"
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -103,18 +104,22 @@ func checkRecovery(req api.DeployRequest, now *api.Deployment) error {
 	return kind.CheckRecovered(now)
 }
 
-// checkCertificates refuses certificates that the proxy would refuse. All services share it. before is the current deployment, or nil:
-// its secrets are stored, so a request need not repeat them.
-func checkCertificates(req api.DeployRequest, before *api.Deployment) error {
-	for _, s := range req.Deployment.Services {
-		text, sent := req.Secrets[strings.TrimSuffix(strings.TrimPrefix(s.Certificate, "${secret:"), "}")]
-		now := before.Service(s.Name)
-		stored := !sent && now != nil && now.Certificate == s.Certificate
-		if s.Certificate == "" || s.Certificate == api.EndpointCertificate || stored {
-			continue
+// checkCertificates refuses certificates that the proxy would refuse. A request need not repeat stored secrets, and a
+// rollback has none.
+func (h API) checkCertificates(ctx context.Context, req api.DeployRequest) error {
+	secret := func(name string) (string, error) {
+		if text, sent := req.Secrets[name]; sent {
+			return text, nil
 		}
-		if _, err := tls.X509KeyPair([]byte(text), []byte(text)); err != nil {
-			return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("the certificate of service %q is not a certificate with its key: %s", s.Name, err)}
+		text, err := h.Secret(ctx, name)
+		if err != nil && !errors.Is(err, kind.ErrNoSecret) {
+			return "", h.Unavailable(ctx, err)
+		}
+		return text, nil
+	}
+	for _, s := range req.Deployment.Services {
+		if err := kinds.CheckCertificates(s, secret); err != nil {
+			return err
 		}
 	}
 	return nil

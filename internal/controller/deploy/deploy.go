@@ -83,7 +83,7 @@ func (h API) deploySkipping(w http.ResponseWriter, r *http.Request, s state.Stat
 	if err := checkRecovery(req, s.Deployment); err != nil {
 		return err
 	}
-	if err := checkCertificates(req, s.Deployment); err != nil {
+	if err := h.checkCertificates(r.Context(), req); err != nil {
 		return err
 	}
 	req.Deployment = kind.Complete(req.Deployment, s.Values)

@@ -166,6 +166,8 @@ type Node struct {
 	// placement is nil if the controllers are older.
 	Records   func(ctx context.Context, changed func([]api.NodeRecord)) error
 	Placement func(ctx context.Context, changed func(*api.Placement)) error
+	// FollowSecrets lets units get changed secrets with a prefix at once, until ctx ends. Others take half a minute.
+	FollowSecrets func(ctx context.Context, prefix string) error
 	// Reload lets a unit read its files again.
 	Reload func(ctx context.Context, unit string) error
 	// Pace returns the time until the next check.

@@ -189,7 +189,7 @@ func (l *reader) portConflicts(all []Service, spec *stacks.Spec) {
 			l.choosePorts(&all[i], protocol, owners)
 		}
 	}
-	l.siteConflicts(all, spec.ConsoleHost())
+	l.siteConflicts(all, spec)
 	l.noteMoves(all, spec)
 }
 

@@ -82,9 +82,14 @@ func ambiguous(s api.Service) bool {
 }
 
 // siteConflicts reports sites that are used twice, and published ports that the sites or the console's host need.
-func (l *reader) siteConflicts(all []Service, console string) {
+// It also reports wildcards that can get no certificate.
+func (l *reader) siteConflicts(all []Service, spec *stacks.Spec) {
 	plain := lists.Map(slices.Concat(l.earlier, all), func(s Service) api.Service { return s.Service })
-	for _, p := range append(front.Problems(plain), front.ConsoleClashes(plain, console)...) {
+	problems := append(front.Problems(plain), front.ConsoleClashes(plain, spec.ConsoleHost())...)
+	if l.vault.Environment == "" {
+		problems = append(problems, front.Uncertified(spec.HostsDeployment(plain))...)
+	}
+	for _, p := range problems {
 		path := "services." + p.Service + "." + extensionKey + ".host"
 		if p.Ports {
 			path = "services." + p.Service + ".ports"

@@ -14,7 +14,7 @@ import (
 const ProxyFile = "/etc/haproxy/haproxy.cfg"
 
 // hostName matches what can stand in this file as it is.
-var hostName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]*$`)
+var hostName = regexp.MustCompile(`^(\*\.)?[a-z0-9][a-z0-9.-]*$`)
 
 // preamble leaves idle connections to the stack's own proxies. Keepalives end those to an earlier holder of the
 // endpoint, and retries outlast its move.
@@ -76,12 +76,16 @@ func (r Router) Owner(host string) string {
 
 // ProxyConfig returns HAProxy's configuration.
 func (r Router) ProxyConfig() string {
-	var rejects, choices, backends strings.Builder
+	var rejects, choices, wildcards, backends strings.Builder
 	for _, stack := range slices.Sorted(maps.Keys(r)) {
 		sites := r[stack]
 		rejects.WriteString(sites.Network.rejectRule())
 		for _, host := range sites.Hosts {
-			fmt.Fprintf(&choices, "    use_backend stack-%s if { req.ssl_sni -i %s }\n", stack, host)
+			if parent, isWildcard := strings.CutPrefix(host, api.WildcardPrefix); isWildcard {
+				fmt.Fprintf(&wildcards, "    use_backend stack-%s if { req.ssl_sni,field(2,.,0) -i %s }\n", stack, parent)
+			} else {
+				fmt.Fprintf(&choices, "    use_backend stack-%s if { req.ssl_sni -i %s }\n", stack, host)
+			}
 		}
 		fmt.Fprintf(&backends, "\nbackend stack-%s\n", stack)
 		fmt.Fprintf(&backends, "    server endpoint %s:%d\n", sites.Network.Endpoint, api.HTTPSPort)
@@ -97,5 +101,5 @@ frontend https
     bind :%d
 %s    tcp-request inspect-delay 10s
     tcp-request content accept if { req.ssl_hello_type 1 }
-%s%s`, api.HTTPPort, api.HTTPSPort, &rejects, &choices, &backends)
+%s%s%s`, api.HTTPPort, api.HTTPSPort, &rejects, &choices, &wildcards, &backends)
 }

@@ -46,7 +46,21 @@ var (
 )
 
 // hostFile returns the file with the certificate of a host, and its key.
-func hostFile(host string) string { return path.Join(path.Dir(ServicesConfig), "host-"+host+".pem") }
+func hostFile(host string) string {
+	return path.Join(path.Dir(ServicesConfig), "host-"+strings.ReplaceAll(host, "*", "_")+".pem")
+}
+
+// serverNames returns for which names clients get the certificate of a host. A wildcard excludes the other hosts,
+// because HAProxy prefers a better type of key to a better match.
+func serverNames(host string, all []string) string {
+	names := []string{host}
+	for _, other := range all {
+		if other != host && api.WildcardOf(other) == host {
+			names = append(names, "!"+other)
+		}
+	}
+	return strings.Join(names, " ")
+}
 
 // backend returns the name of the site's main backend. The frontend reads the service from it.
 func (s Site) backend() string { return fmt.Sprintf("_front.%s.%d", s.Service, s.Port) }
@@ -58,9 +72,10 @@ func (f Front) files() []api.File {
 	}
 	var out []api.File
 	var list strings.Builder
-	for _, host := range f.hosts() {
+	hosts := f.hosts()
+	for _, host := range hosts {
 		out = append(out, api.File{Path: hostFile(host), Mode: 0o400, Content: f.Certificates[host]})
-		fmt.Fprintf(&list, "%s %s\n", hostFile(host), host)
+		fmt.Fprintf(&list, "%s %s\n", hostFile(host), serverNames(host, hosts))
 	}
 	out = append(out, api.File{Path: certificatesFile, Mode: 0o444, Content: list.String()}, api.File{Path: sitesFile, Mode: 0o444, Content: f.routes()})
 	if f.Thumbprint != "" { // RFC 8555, section 8.3
@@ -116,8 +131,7 @@ frontend _front
     http-request set-var(txn.host) req.fhdr(host),field(1,:),lower
 %[5]s    http-request redirect prefix https://%%[var(txn.host)] code 308 unless { ssl_fc }
     http-request set-var(req.path) path
-    http-request set-var(txn.site) var(txn.host),concat(,req.path,/),map_beg(%[6]s)
-    http-request set-var(txn.service) var(txn.site),field(2,.)
+%[6]s    http-request set-var(txn.service) var(txn.site),field(2,.)
 %[7]s%[8]s    use_backend %%[var(txn.site)].pool if { method GET HEAD OPTIONS }
     use_backend %%[var(txn.site)].h2 if %[9]s
     use_backend %%[var(txn.site)]
@@ -126,7 +140,7 @@ frontend _front
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
-`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge, sitesFile, f.forwarded(), f.Gate.Rules, isGRPC)
+`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, challenge, f.lookup(), f.forwarded(), f.Gate.Rules, isGRPC)
 	written := map[string]bool{}
 	for _, s := range f.Sites {
 		if !written[s.backend()] {
@@ -135,6 +149,17 @@ backend _front.unknown
 		}
 	}
 	return b.String() + f.Gate.Sections
+}
+
+// lookup returns the rules that set txn.site. Wildcards get the requests that no other site takes.
+func (f Front) lookup() string {
+	const start = "    http-request set-var(txn.site) var(txn.host),"
+	find := "concat(,req.path,/),map_beg(" + sitesFile + ")"
+	rules := start + find + "\n"
+	if slices.ContainsFunc(f.hosts(), api.IsWildcard) {
+		rules += start + "field(2,.,0),regsub(^,*.)," + find + " unless { var(txn.site) -m found }\n"
+	}
+	return rules
 }
 
 // forwarded is Listener.forwarded. It needs fewer rules for each request if all clients are alike.

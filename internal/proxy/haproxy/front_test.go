@@ -102,6 +102,8 @@ func TestFrontRoutes(t *testing.T) {
 	client, _ := startFront(t, 17300, 17301, Front{
 		Sites: []Site{
 			site("web", "a.test", ""), site("api", "a.test", "/api"), site("v2", "a.test", "/api/v2"), site("docs", "b.test", "/docs"),
+			site("tenants", "*.w.test", ""), site("files", "*.w.test", "/files"),
+			site("admin", "admin.w.test", ""), site("help", "www.w.test", "/help"),
 			{Site: api.Site{Host: "stopped.test", Port: 80}, Service: "stopped"},
 		},
 		Thumbprint: "print",
@@ -119,6 +121,14 @@ func TestFrontRoutes(t *testing.T) {
 		{"POST", "https://a.test/", "a.test.other", "404 "},
 		{"GET", "https://a.test/", "a.test:1,b", "400 "},
 		{"GET", "https://stopped.test/", "", "503 "},
+		{"GET", "https://one.w.test/", "One.W.test:443", "[tenants@one.w.test]"},
+		{"POST", "https://two.w.test/files/x", "", "200 files two.w.test/files/x "},
+		{"GET", "https://admin.w.test/files", "", "200 admin "},
+		{"GET", "https://www.w.test/help", "", "200 help "},
+		{"GET", "https://www.w.test/", "", "200 tenants "},
+		{"GET", "https://one.w.test/", "w.test", "404 "},
+		{"GET", "https://one.w.test/", "a.one.w.test", "404 "},
+		{"GET", "https://a.one.w.test/", "", "unrecognized name"},
 		{"GET", "https://c.test/", "", "unrecognized name"},
 		{"POST", "http://a.test/x?y=z", "a.test:80", "308 https://a.test/x?y=z"},
 		{"GET", "http://a.test" + challenge + "to-ken_1", "", "200 to-ken_1.print"},

@@ -31,6 +31,7 @@ func (a Account) Zone(ctx context.Context, spec *stacks.Spec, saved []driver.Res
 		}
 		for _, set := range page.ResourceRecordSets {
 			r := driver.Record{Name: strings.TrimSuffix(sdk.ToString(set.Name), "."), Kind: string(set.Type), Value: valuesOf(set), Type: typeRecord}
+			r.Name = strings.Replace(r.Name, `\052`, "*", 1) // Route 53 escapes a wildcard
 			r.ID = id + "_" + r.Name + "_" + r.Kind
 			r.Import = r.ID
 			r.Leads = set.Type == dns.RRTypeA && set.SetIdentifier == nil &&

@@ -19,7 +19,8 @@ func shop() []api.Service {
 		{Name: "migrate", Postgres: "shop", Trigger: &api.Trigger{Watches: []string{"web"}}},
 		{Name: "page", Trigger: &api.Trigger{Alarm: &api.AlarmTrigger{}}},
 		{
-			Name: "web", Instances: 2, Postgres: "shop/orders", Sites: []api.Site{{Host: "shop.test", Path: "/api"}},
+			Name: "web", Instances: 2, Postgres: "shop/orders",
+			Sites:   []api.Site{{Host: "shop.test", Path: "/api"}, {Host: "*.shop.test", Certificate: "${secret:app-hosts-a}"}},
 			Ports:   []api.ServicePort{{Target: 80, Published: 81}, {Target: 80, Published: 82}},
 			Volumes: []api.Volume{{Name: "data"}}, Folders: []api.Volume{{Name: "uploads"}}, Auth: &api.Auth{},
 			DependsOn: []api.Dependency{{Service: "migrate", Ended: true}}, Control: api.Control{Stopped: true},
@@ -39,7 +40,8 @@ func TestIsolate(t *testing.T) {
 		},
 		{
 			Name: "pr1-web", Aliases: []string{"web"}, Instances: 2, Postgres: "shop/pr1-id-orders",
-			Sites: []api.Site{{Host: "pr1.shop.test", Path: "/api"}}, Ports: []api.ServicePort{{Target: 80}},
+			Sites:   []api.Site{{Host: "pr1.shop.test", Path: "/api"}, {Host: "*.pr1.shop.test"}},
+			Ports:   []api.ServicePort{{Target: 80}},
 			Volumes: []api.Volume{{Name: "pr1-id-data"}, {Name: "pr1-id-uploads"}}, Auth: &api.Auth{},
 			DependsOn: []api.Dependency{{Service: "pr1-migrate", Ended: true}},
 			Network:   api.Network{Joins: map[string][]string{"pr1-id-external": {"www"}}},

@@ -2,6 +2,7 @@ package environments
 
 import (
 	"slices"
+	"strings"
 
 	"devctl/api"
 )
@@ -15,6 +16,7 @@ func Reduce(project []api.Service) (out []api.Service) {
 		}
 		s.Ports, s.UDP, s.Certificate = unpublished(s.Ports), unpublished(s.UDP), ""
 		s.Autoscale, s.Metrics, s.Control = nil, api.ServiceMetrics{}, api.Control{}
+		s.Sites = edited(s.Sites, func(site *api.Site) { site.Certificate = "" })
 		if s.Global {
 			s.Global, s.Instances = false, 1
 		}
@@ -45,7 +47,7 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 		rename(&s.Name)
 		s.Network.Joins = ownNetworks(e, s.Network.Joins)
 		s.Volumes = edited(s.Volumes, func(v *api.Volume) { v.Name = e.Scope() + v.Name })
-		s.Sites = edited(s.Sites, func(site *api.Site) { site.Host = e.Name + "." + site.Host })
+		s.Sites = edited(s.Sites, func(site *api.Site) { site.Host = ownHost(e, site.Host) })
 		s.DependsOn = edited(s.DependsOn, func(d *api.Dependency) { rename(&d.Service) })
 		if s.Trigger != nil {
 			s.Trigger = new(*s.Trigger)
@@ -60,6 +62,14 @@ func isolate(e api.Environment, project []api.Service) []api.Service {
 		}
 		isolateDatabase(e, s)
 	})
+}
+
+// ownHost puts the environment's name in front of a host, but behind its wildcard.
+func ownHost(e api.Environment, host string) string {
+	if parent, isWildcard := strings.CutPrefix(host, api.WildcardPrefix); isWildcard {
+		return api.WildcardPrefix + e.Name + "." + parent
+	}
+	return e.Name + "." + host
 }
 
 // edited returns a copy of a list in which edit has changed each item.

@@ -21,7 +21,7 @@ func needAdvice(s kind.State) (hosts []string) {
 		return nil
 	}
 	from, known := issuerOf(*s.Deployment), key.In(s.Values)
-	for _, host := range s.Deployment.Hosts() {
+	for _, host := range managedHosts(*s.Deployment) {
 		r := known[host]
 		ordered := r.Directory != "" && r.Directory == from.directory
 		if ordered && s.Time.Before(r.Renew) && s.Time.Sub(r.Advised) >= adviceEvery {

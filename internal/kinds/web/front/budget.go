@@ -50,9 +50,9 @@ func (all records) withinBudget(d api.Deployment, hosts []string, now time.Time)
 // due returns the hosts that need a certificate from the ACME server now.
 func (all records) due(d api.Deployment, now time.Time) []string {
 	from := issuerOf(d)
-	return slices.DeleteFunc(d.Hosts(), func(host string) bool {
+	return slices.DeleteFunc(managedHosts(d), func(host string) bool {
 		r, found := all[host]
-		return !found || !r.due(from, now)
+		return !found || api.IsWildcard(host) || !r.due(from, now)
 	})
 }
 
@@ -60,8 +60,7 @@ func (all records) due(d api.Deployment, now time.Time) []string {
 func (all records) overBudget(d api.Deployment, now time.Time) (out []string) {
 	_, waiting := all.withinBudget(d, all.due(d, now), now)
 	for _, host := range waiting {
-		out = append(out, fmt.Sprintf("%s has no certificate that browsers trust yet: environments get at most %d a week",
-			host, environmentBudget))
+		out = append(out, fmt.Sprintf("%s: environments get at most %d a week", untrusted(host), environmentBudget))
 	}
 	return out
 }

@@ -26,6 +26,8 @@ type record struct {
 	Renew     time.Time `json:"renew"`
 	Expires   time.Time `json:"expires"`
 	Failure   failure   `json:"failure,omitzero"`
+	// Own is the user's certificate. The other fields stay, in case the host returns to the stack's.
+	Own ownRecord `json:"own,omitzero"`
 }
 
 // failure is about the orders since the last one that worked.

@@ -3,10 +3,15 @@
 package front
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -16,8 +21,12 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles, Supports: supports},
 	Health:    kind.Health{Status: status, Metrics: metrics},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Attend: attend},
 	Archives:  archives,
 }
+
+// attend gives the node's proxy each new certificate at once.
+func attend(ctx context.Context, n kind.Node) error { return n.FollowSecrets(ctx, hostSecrets) }
 
 // Used reports whether a service or the console has a host.
 func Used(d api.Deployment) bool {
@@ -39,7 +48,7 @@ func ports(d api.Deployment) []kind.Port {
 }
 
 func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
-	for _, p := range append(Problems(d.Services), ConsoleClashes(d.Services, d.ConsoleHost())...) {
+	for _, p := range slices.Concat(Problems(d.Services), ConsoleClashes(d.Services, d.ConsoleHost()), Uncertified(d)) {
 		out = append(out, fmt.Sprintf("service %q %s", p.Service, p.Text))
 	}
 	if problem := issuerOf(d).problem(d.Endpoint.Platform); problem != "" {
@@ -50,9 +59,14 @@ func obstacles(d api.Deployment, _ []api.Assignment) (out []string) {
 
 // supports refuses sites while a main node would leave them out when it leads.
 func supports(_, after api.Deployment, nodes kind.Nodes) error {
-	return nodes.RefuseOld("would ignore x-devctl.host", func(n api.NodeRecord) bool {
+	lacksHosts := nodes.RefuseOld("would ignore x-devctl.host", func(n api.NodeRecord) bool {
 		return n.Role == api.RoleMain && n.Version == api.FirstVersion && Used(after)
 	})
+	usesNew := len(ownCertificates(after.Services)) > 0 || slices.ContainsFunc(after.Hosts(), api.IsWildcard)
+	lacksNew := nodes.RefuseOld("knows neither wildcards nor "+CertificateKey, func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && version.Before(n.Version, "0.4.0") && usesNew
+	})
+	return cmp.Or(lacksHosts, lacksNew)
 }
 
 // Workers can read these secrets. Services cannot name them.
@@ -62,7 +76,7 @@ const (
 )
 
 // secretOf returns the secret with a host's certificate.
-func secretOf(host string) string { return hostSecrets + host }
+func secretOf(host string) string { return hostSecrets + strings.ReplaceAll(host, "*", "_") }
 
 func placeholder(secret string) string { return "${secret:" + secret + "}" }
 
@@ -72,6 +86,7 @@ func Certificates(d api.Deployment) map[string]string {
 	for _, host := range d.Hosts() {
 		out[host] = placeholder(secretOf(host))
 	}
+	maps.Copy(out, ownCertificates(d.Services))
 	return out
 }
 

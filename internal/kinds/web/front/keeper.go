@@ -30,7 +30,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 	if Used(*s.Deployment) && issuerOf(*s.Deployment).directory != "" && s.Secrets[thumbprintSecret] == "" {
 		errs = append(errs, publishThumbprint(ctx, l.Controller))
 	}
-	errs = append(errs, signMissing(ctx, l, s), forgetUnused(ctx, l, s))
+	errs = append(errs, signMissing(ctx, l, s), noteOwn(ctx, l, s), forgetUnused(ctx, l, s))
 	if len(orders(s)) > 0 || len(needAdvice(s)) > 0 {
 		k.due.Send()
 	}
@@ -41,7 +41,7 @@ func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Ev
 func signMissing(ctx context.Context, l kind.Leader, s kind.State) (err error) {
 	known, signed := key.In(s.Values), records{}
 	ordered, authority := issuerOf(*s.Deployment).directory != "", pki.Bundle(l.Authority.Cert)
-	for _, host := range s.Deployment.Hosts() {
+	for _, host := range managedHosts(*s.Deployment) {
 		r := known[host]
 		if ordered && r.Directory != "" || r.Authority == authority.Fingerprint() && s.Time.Before(r.Renew) {
 			continue
@@ -174,7 +174,7 @@ func orderDue(ctx context.Context, l kind.Leader) error {
 	return followAdvice(ctx, l, s)
 }
 
-// keep stores a certificate from an ACME server. The agents read it within half a minute.
+// keep stores a certificate from an ACME server.
 func keep(ctx context.Context, store kind.Store, host string, c certificate, r record) error {
 	if err := store.Put(ctx, api.SecretsPrefix+secretOf(host), []byte(c)); err != nil {
 		return fmt.Errorf("store the certificate of %s: %w", host, err)

@@ -134,9 +134,11 @@ func (s *stack) says(row, warning string) {
 // startProxy starts HAProxy with the current files. It answers challenges at the address, on challengePort.
 func (s *stack) startProxy(address string) {
 	at := func(port int) string { return fmt.Sprint(address, ":", port) }
-	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), s.TempDir(), "bind :80", "bind "+at(challengePort), "bind :443", "bind "+at(challengePort+1),
-		placeholder(thumbprintSecret), s.secret(thumbprintSecret), placeholder(secretOf(wiki)), s.secret(secretOf(wiki)))
+	here := strings.NewReplacer(path.Dir(haproxy.ServicesConfig), s.TempDir(), "bind :80", "bind "+at(challengePort), "bind :443", "bind "+at(challengePort+1))
 	for _, f := range s.files() {
+		for key, value := range s.keys {
+			f.Content = strings.ReplaceAll(f.Content, placeholder(strings.TrimPrefix(key, api.SecretsPrefix)), string(value))
+		}
 		s.must(os.WriteFile(here.Replace(f.Path), []byte(here.Replace(f.Content)), 0o600))
 	}
 	program.Start(s.T, "haproxy", "-W", "-db", "-f", here.Replace(haproxy.ServicesConfig))
@@ -247,6 +249,7 @@ func TestObstacles(t *testing.T) {
 	for want, d := range map[string]api.Deployment{
 		"must have port 443":              {Endpoint: cloud, Settings: setting(directoryKey, "https://ca.test:9000/dir")},
 		"no valid certificate":            {Settings: setting(rootsKey, "-----BEGIN CERTIFICATE-----")},
+		"or list each name":               {Endpoint: cloud, Services: with(api.Site{Host: "*.a.test"})},
 		"must be a DNS name":              {Services: with(api.Site{Host: "a.test }"})},
 		"must not end in .devctl":         {Services: with(api.Site{Host: api.ControllerName})},
 		"must have a plain path":          {Services: with(api.Site{Host: "a.test", Path: "/ x"})},

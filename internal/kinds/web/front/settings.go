@@ -13,6 +13,8 @@ const (
 	emailKey     = "devctl:acme.email"
 	rootsKey     = "devctl:acme.ca"
 
+	stackAuthority = "the stack's CA"
+
 	noDirectory = "none"
 	letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 )
@@ -73,5 +75,5 @@ func nameOf(directory string) string {
 	if u, err := url.Parse(directory); err == nil && u.Host != "" {
 		return u.Host
 	}
-	return "the stack's CA"
+	return stackAuthority
 }

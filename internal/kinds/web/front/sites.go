@@ -38,14 +38,15 @@ func ParseSite(text string) (api.Site, error) {
 
 // checkSite only accepts what can stand in the proxy's files as it is.
 func checkSite(s api.Site) error {
+	name := strings.TrimPrefix(s.Host, api.WildcardPrefix)
 	switch {
 	case len(s.Host) > maxHostLength || len(s.Path) > maxPathLength:
 		return fmt.Errorf("must have at most %d characters in its name, and %d in its path", maxHostLength, maxPathLength)
-	case strings.Contains(s.Host, "*"):
-		return errors.New("must have no wildcard: list each name")
+	case strings.Contains(name, "*"), api.IsWildcard(s.Host) && !strings.Contains(name, "."):
+		return errors.New("must have its wildcard in front of a domain with a dot, for example *.example.com")
 	case strings.Contains(s.Host, ":"):
 		return errors.New("must have no port: clients use 443, and x-devctl.port chooses the container's port")
-	case !hostName.MatchString(s.Host):
+	case !hostName.MatchString(name):
 		return errors.New("must be a DNS name with a dot, in ASCII letters, digits and dashes, for example wiki.example.com")
 	case path.Ext(s.Host) == path.Ext(api.ControllerName): // the stack's CA would certify a worker as a controller
 		return fmt.Errorf("must not end in %s, which the stack uses itself", path.Ext(s.Host))
@@ -65,6 +66,7 @@ type Problem struct {
 // Problems checks the sites of all services of a stack.
 func Problems(services []api.Service) (out []Problem) {
 	owners, hosts := map[string]string{}, map[string]bool{}
+	certificates := ownCertificates(services)
 	for _, s := range services {
 		no := func(format string, args ...any) {
 			out = append(out, Problem{Service: s.Name, Text: fmt.Sprintf(format, args...)})
@@ -78,6 +80,8 @@ func Problems(services []api.Service) (out []Problem) {
 				no("has %.80q, which %s", site, err)
 			case site.Port != 0 && !s.HasPort(site.Port):
 				no("leads %s to port %d, which the service does not have", site, site.Port)
+			case site.Certificate != "" && site.Certificate != certificates[site.Host]:
+				no("has another certificate for %s than a service with the same host: keep one %s", site.Host, CertificateKey)
 			case owner == s.Name:
 				no("has %s twice: remove one", site)
 			case owner != "":

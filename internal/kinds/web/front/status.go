@@ -2,9 +2,12 @@ package front
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 )
@@ -13,10 +16,10 @@ import (
 const Row = "https"
 
 func status(v kind.View) (st kind.Status) {
-	hosts := v.Deployment.Hosts()
-	if len(hosts) == 0 {
+	if !Used(v.Deployment) {
 		return st
 	}
+	hosts := managedHosts(v.Deployment)
 	from, known := issuerOf(v.Deployment), key.In(v.Values)
 	var issued int
 	var first time.Time
@@ -38,13 +41,38 @@ func status(v kind.View) (st kind.Status) {
 	if issued > 0 {
 		text += ", valid until " + first.UTC().Format(time.DateOnly)
 	}
+	switch own := known.ownSummary(v.Deployment); {
+	case len(hosts) == 0:
+		text = own
+	case own != "":
+		text += "; " + own
+	}
 	st.Rows = []api.KindStatus{{Name: Row, Text: text}}
 	return st
 }
 
+// Ordered reports whether the stack of a status gets certificates from an ACME server.
+func Ordered(st api.Status) bool {
+	return slices.ContainsFunc(st.Kinds, func(k api.KindStatus) bool {
+		_, issuer, found := strings.Cut(k.Text, " certificates from ")
+		return k.Name == Row && found && !strings.HasPrefix(issuer, stackAuthority)
+	})
+}
+
+// WhyUntrusted returns the problem in a status that says why a host has no certificate from the ACME server.
+func WhyUntrusted(st api.Status, host string) (problem string, found bool) {
+	return lists.Find(st.Problems, func(p string) bool { return strings.HasPrefix(p, untrusted(host)) })
+}
+
+func untrusted(host string) string { return host + " has no certificate that browsers trust yet" }
+
 func metrics(s kind.State, _ api.Status, to metric.Subject) {
+	own := key.In(s.Values).own(*s.Deployment)
 	for _, host := range s.Deployment.Hosts() {
 		r, of := key.In(s.Values)[host], kind.Of(to, "host", host)
+		if users, found := own[host]; found {
+			r.Issued, r.Expires = users.Issued, users.Expires
+		}
 		kind.AddExpiry(of, r.Expires)
 		if !r.Issued.IsZero() {
 			of.Add("devctl_certificate_lifetime_seconds", "Time for which the certificate was issued.", r.Expires.Sub(r.Issued).Seconds())
@@ -58,7 +86,10 @@ func warnings(s kind.State) (out []string) {
 		return nil
 	}
 	from, known := issuerOf(*s.Deployment), key.In(s.Values)
-	for _, host := range s.Deployment.Hosts() {
+	for _, host := range managedHosts(*s.Deployment) {
+		if api.IsWildcard(host) && from.directory != "" { // of an environment
+			out = append(out, untrusted(host)+": devctl cannot order one for a wildcard")
+		}
 		r := known[host]
 		f := r.failed(from)
 		if f.Count == 0 {
@@ -67,12 +98,12 @@ func warnings(s kind.State) (out []string) {
 		state := fmt.Sprintf("the certificate of %s was not renewed, and expires on %s", host, r.Expires.UTC().Format(time.DateOnly))
 		switch {
 		case r.Directory == "":
-			state = host + " has no certificate that browsers trust yet"
+			state = untrusted(host)
 		case !s.Time.Before(r.Expires):
 			state = "the certificate of " + host + " has expired"
 		}
 		out = append(out, fmt.Sprintf("%s: %s; %s must reach it at %s, port %d; the next try is at %s UTC",
 			state, f.Problem, nameOf(from.directory), s.Deployment.Endpoint.Address, api.HTTPPort, f.Next.UTC().Format(time.TimeOnly)))
 	}
-	return append(out, known.overBudget(*s.Deployment, s.Time)...)
+	return slices.Concat(out, known.overBudget(*s.Deployment, s.Time), known.ownWarnings(*s.Deployment, s.Time))
 }

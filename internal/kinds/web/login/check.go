@@ -34,6 +34,11 @@ func Problems(s api.Service, provider signin.Provider) (out []string) {
 	if len(s.Sites) == 0 {
 		out = append(out, "only works for a service with x-devctl.host")
 	}
+	for _, host := range api.Hosts([]api.Service{s}) {
+		if api.IsWildcard(host) { // the login would send its tickets to any such name, also to one on another server
+			out = append(out, fmt.Sprintf("does not work with the wildcard %s: list each name", host))
+		}
+	}
 	for _, p := range s.Ports {
 		if leadsAround(s, p) {
 			out = append(out, fmt.Sprintf("does not protect the published port %d: move port %d from ports to expose", p.Published, p.Target))
