@@ -1,16 +1,18 @@
 // Command bench checks the performance that devctl promises. It measures ratios, times and sizes in one run on one
-// machine, and compares each with its bound. `make bench` runs all parts and writes docs/reference/benchmarks.md. `go run
-// ./test/bench PART…` runs some of them and prints their sections of that page. With -o, it replaces only these.
+// machine, and compares each with its bound. `go run ./test/bench PART…` prints those sections of
+// docs/reference/benchmarks.md. With -o, as in `make bench`, it replaces them on that page and keeps the others.
 //
 // It creates its own stack, next to whatever else runs here. It removes the stack afterwards, even if it is
 // interrupted.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -63,6 +65,9 @@ var parts = []part{
 	{"compile", (*bench).compile},
 }
 
+// usualParts run if none is named. They have the figures that users notice most, and are short enough to run often.
+var usualParts = []string{"heal", "moves", "postgres-failover", "idle", "peers", "up"}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -111,10 +116,13 @@ func run(ctx context.Context) (err error) {
 
 // runParts reports each section as soon as it is measured. After a part has failed, the next one gets a new stack.
 func (b *bench) runParts(chosen []part, report func(section) error) (failed error) {
+	took := map[string]time.Duration{}
+	defer func() { progress("%s", slowest(took)) }()
 	for _, p := range chosen {
 		begun := time.Now()
 		s, err := p.run(b)
-		progress("the part %s took %s", p.name, seconds(time.Since(begun)))
+		took[p.name] = time.Since(begun)
+		progress("the part %s took %s", p.name, seconds(took[p.name]))
 		if err == nil {
 			err = report(s)
 		} else {
@@ -129,9 +137,24 @@ func (b *bench) runParts(chosen []part, report func(section) error) (failed erro
 	return failed
 }
 
-// choose returns the parts with these names, in the order in which they run. Without names it returns all parts.
+// slowest lists the parts by their time, the longest first.
+func slowest(took map[string]time.Duration) string {
+	var total time.Duration
+	var lines strings.Builder
+	longerFirst := func(a, b string) int { return cmp.Compare(took[b], took[a]) }
+	for _, name := range slices.SortedFunc(maps.Keys(took), longerFirst) {
+		total += took[name]
+		fmt.Fprintf(&lines, "\n%9s  %s", took[name].Round(time.Second), name)
+	}
+	return fmt.Sprintf("the parts took %s:%s", total.Round(time.Second), &lines)
+}
+
+// choose returns the parts with these names, in the order in which they run. The name "all" stands for every part.
 func choose(names []string) ([]part, error) {
-	var known []string
+	if len(names) == 0 {
+		names = usualParts
+	}
+	known := []string{"all"}
 	for _, p := range parts {
 		known = append(known, p.name)
 	}
@@ -140,5 +163,8 @@ func choose(names []string) ([]part, error) {
 			return nil, fmt.Errorf("unknown part %q, known are %s", name, strings.Join(known, ", "))
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return len(names) > 0 && !slices.Contains(names, p.name) }), nil
+	if slices.Contains(names, "all") {
+		return parts, nil
+	}
+	return slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return !slices.Contains(names, p.name) }), nil
 }

@@ -28,12 +28,23 @@ plugin "docker" {
 }
 `
 
+// nomadJob takes the name, the image and more groups. Like the other tools, Nomad keeps the service "base" running.
+const nomadJob = `job %q {
+  update {
+    min_healthy_time = "0s"
+    health_check     = "task_states"
+  }
+  group "base" {
+    task "app" {
+      driver = "docker"
+      config { image = %q }
+    }
+  }
+%s}
+`
+
 // nomadGroup takes the number, the port, the image and the version of a service.
 const nomadGroup = `  group "s%d" {
-    update {
-      min_healthy_time = "0s"
-      health_check     = "task_states"
-    }
     network {
       port "http" {
         static = %d
@@ -100,27 +111,36 @@ func (n *nomad) run(args ...string) (string, error) {
 	return n.bench.command("nsenter", slices.Concat(n.enter, []string{"nomad"}, args)...)
 }
 
+// deploy returns when Nomad calls the deployment successful.
 func (n *nomad) deploy(count int, version string) error {
-	n.runs = count > 0
-	if !n.runs {
-		_, err := n.run("job", "stop", "-purge", "-detach", stackName)
-		return err
-	}
-	job := fmt.Appendf(nil, "job %q {\n", stackName)
+	var groups []byte
 	for i := range count {
-		job = fmt.Appendf(job, nomadGroup, i, firstAppPort+i, appImage, version)
+		groups = fmt.Appendf(groups, nomadGroup, i, firstAppPort+i, appImage, version)
 	}
 	file := filepath.Join(n.bench.dir, "job.hcl")
-	if err := os.WriteFile(file, append(job, "}\n"...), 0o644); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, nomadJob, stackName, appImage, groups), 0o644); err != nil {
 		return err
 	}
-	_, err := n.run("job", "run", "-detach", file)
+	n.runs = true
+	_, err := n.run("job", "run", file)
 	return err
+}
+
+// removeJob waits until the containers are gone, because an agent that stops earlier leaves them behind.
+func (n *nomad) removeJob() error {
+	if _, err := n.run("job", "stop", "-purge", "-detach", stackName); err != nil {
+		return err
+	}
+	return n.bench.until("Nomad has removed its containers", func() bool {
+		left, err := n.bench.command("docker", "ps", "--all", "--quiet",
+			"--filter=ancestor="+appImage, "--filter=label=com.hashicorp.nomad.alloc_id")
+		return err == nil && left == ""
+	})
 }
 
 func (n *nomad) stop() (err error) {
 	if n.runs {
-		err = n.deploy(0, "")
+		err = n.removeJob()
 	}
 	err = errors.Join(err, n.agent.Process.Signal(os.Interrupt))
 	_ = n.agent.Wait() // after a signal, its exit code is 1

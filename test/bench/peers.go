@@ -21,6 +21,8 @@ const (
 	peersTitle   = "Deploys against Nomad and Docker Compose"
 	peerTurns    = 3
 	maxOverNomad = 0.9
+	// maxReturnOverNomad bounds the time until the command returns.
+	maxReturnOverNomad = 1
 
 	appImage     = "localhost/devctl-bench/app:1"
 	peerFile     = "peer.yaml" // for Docker Compose
@@ -45,7 +47,8 @@ func (b *bench) peers() (s section, err error) {
 		text: fmt.Sprintf("The time from the command until each service answers with the new version. A service has one instance of an\n"+
 			"image that the machine has already. devctl has the stack of `devctl init`. Nomad is a development agent with the\n"+
 			"Docker driver, and waits for no health check. Only devctl has a proxy that holds requests during an update.\n"+
-			"%d turns.", peerTurns),
+			"Each tool keeps one other service running. `devctl deploy` and `nomad job run` return when they call the\n"+
+			"deployment successful, and `docker compose up --detach` when the containers have started. %d turns.", peerTurns),
 		head: []string{"what", "devctl", "Nomad", "Docker Compose", "ratio to Nomad", "bound", ""},
 	}
 	defer func() { err = errors.Join(err, b.removeSmall()) }()
@@ -66,57 +69,69 @@ func (b *bench) peers() (s section, err error) {
 	if program, missing := b.findCompose(); missing == nil {
 		defer func() { err = errors.Join(err, b.uninterrupted().compose(program, peerFile, "down")) }()
 		deploy := func(count int, version string) error { return b.composeApps(program, count, version) }
-		if err := deploy(0, ""); err != nil {
-			return s, err
-		}
 		all = append(all, peer{"Docker Compose", "127.0.0.1", deploy})
 	}
 	s.rows, err = b.race(all)
 	return s, err
 }
 
+// deployTimes are the times from the start of a command until the services answer, and until it returns.
+type deployTimes struct{ answered, returned time.Duration }
+
 // race returns the rows of the section.
 func (b *bench) race(all []peer) (rows [][]string, _ error) {
-	var contenders []func() ([]time.Duration, error)
+	var contenders []func() ([]deployTimes, error)
 	for _, p := range all {
-		contenders = append(contenders, func() ([]time.Duration, error) { return b.lap(p) })
+		if err := p.deploy(0, ""); err != nil {
+			return nil, fmt.Errorf("start the service base with %s: %w", p.name, err)
+		}
+		contenders = append(contenders, func() ([]deployTimes, error) { return b.lap(p) })
 	}
 	laps, err := turns(peerTurns, contenders...)
 	if err != nil {
 		return nil, err
 	}
 	for step, what := range []string{"one new service", "an update of one", "ten new services", "an update of ten"} {
-		times := map[string][]time.Duration{}
+		answered, returned := map[string][]time.Duration{}, map[string][]time.Duration{}
 		for i, p := range all {
 			for _, lap := range laps[i] {
-				times[p.name] = append(times[p.name], lap[step])
+				answered[p.name] = append(answered[p.name], lap[step].answered)
+				returned[p.name] = append(returned[p.name], lap[step].returned)
 			}
 		}
-		cell := func(name string) string {
-			if times[name] == nil {
-				return "not installed"
-			}
-			return seconds(median(times[name]))
-		}
-		verdict := []string{"", "", ""}
-		if times["Nomad"] != nil {
-			each := ratios(times["devctl"], times["Nomad"])
-			verdict = append([]string{spread(each)}, atMost(median(each), maxOverNomad)...)
-		}
-		rows = append(rows, append([]string{what, cell("devctl"), cell("Nomad"), cell("Docker Compose")}, verdict...))
+		rows = append(rows, peerRow(what, answered, maxOverNomad))
+		rows = append(rows, peerRow(what+": the command returns", returned, maxReturnOverNomad))
 	}
 	return rows, nil
 }
 
+// peerRow compares the times of the tools, which it gets by their names.
+func peerRow(what string, times map[string][]time.Duration, bound float64) []string {
+	row := []string{what}
+	for _, name := range []string{"devctl", "Nomad", "Docker Compose"} {
+		if times[name] == nil {
+			row = append(row, "not installed")
+		} else {
+			row = append(row, seconds(median(times[name])))
+		}
+	}
+	if times["Nomad"] == nil {
+		return append(row, "", "", "")
+	}
+	each := ratios(times["devctl"], times["Nomad"])
+	return slices.Concat(row, []string{spread(each)}, atMost(median(each), bound))
+}
+
 // lap returns the times to create and to update one service, and then ten.
-func (b *bench) lap(p peer) (times []time.Duration, _ error) {
+func (b *bench) lap(p peer) (times []deployTimes, _ error) {
 	for _, count := range []int{1, 10} {
 		for _, version := range []string{"blue", "green"} {
 			took, err := b.timeDeploy(p, count, version)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", p.name, err)
 			}
-			progress("%s, %d in %s: %s", p.name, count, version, seconds(took))
+			progress("%s, %d in %s: answered after %s, returned after %s",
+				p.name, count, version, seconds(took.answered), seconds(took.returned))
 			times = append(times, took)
 		}
 		if err := errors.Join(p.deploy(0, ""), b.awaitVersion(p.host, count, "")); err != nil {
@@ -126,17 +141,22 @@ func (b *bench) lap(p peer) (times []time.Duration, _ error) {
 	return times, nil
 }
 
-// timeDeploy stops the clock when the services answer. The command may return before or after that.
-func (b *bench) timeDeploy(p peer, count int, version string) (took time.Duration, _ error) {
+// timeDeploy runs one command. It may return before or after the services answer.
+func (b *bench) timeDeploy(p peer, count int, version string) (took deployTimes, _ error) {
 	if err := backoff.Sleep(b.ctx, peerRest); err != nil {
-		return 0, err
+		return took, err
 	}
 	var command errgroup.Group
 	begun := time.Now()
-	command.Go(func() error { return p.deploy(count, version) })
+	command.Go(func() error {
+		err := p.deploy(count, version)
+		took.returned = time.Since(begun)
+		return err
+	})
 	err := b.awaitVersion(p.host, count, version)
-	took = time.Since(begun)
-	return took, errors.Join(command.Wait(), err)
+	took.answered = time.Since(begun)
+	err = errors.Join(command.Wait(), err)
+	return took, err
 }
 
 // awaitVersion waits until count services answer with a version. With "", it waits until none of them answers.

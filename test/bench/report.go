@@ -64,8 +64,8 @@ func (b *bench) method() (string, error) {
 	kernel, _, _ := strings.Cut(info.KernelVersion, "-") // the rest says who built it
 	return fmt.Sprintf(heading+`Method
 
-`+"`make bench`"+` generates this page: do not edit it. It takes two to five hours, and needs a machine that does nothing else.
-`+"`go run ./test/bench -o docs/reference/benchmarks.md PART...`"+` replaces single sections. These may come from
+`+"`make bench`"+` generates this page: do not edit it. It needs a machine that does nothing else, and only measures the main sections.
+`+"`PARTS='servers fleet'`"+` chooses others, and `+"`PARTS=all`"+` takes two to five hours. Sections may come from
 processors of different speeds, so only compare times within a section.
 
 The machine has %d processors, %.0f GiB of memory, %s, kernel %s, Docker %s (%s, cgroup v%s). The load average was %s at the start.
