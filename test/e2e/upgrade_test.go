@@ -26,16 +26,21 @@ type release struct {
 	wiki     bool // it has PostgreSQL, replicated folders and the login
 }
 
-// TestUpgrade creates a stack with each release, and lets this devctl replace all nodes under load. No request may fail. When
-// soaking, no shard may pause for more than 2 s. It needs the whole machine, so it does not run in parallel.
+// TestUpgrade creates a stack with the latest release, and lets this devctl replace all nodes under load. No request
+// may fail. When soaking, it starts from each release, and no shard may pause for more than 2 s. It needs the whole
+// machine, so it does not run in parallel.
 func TestUpgrade(t *testing.T) {
-	size.Long(t, "it builds each release and replaces all nodes of its stack")
-	for _, from := range []release{
+	size.Long(t, "it builds a release and replaces all nodes of its stack")
+	releases := []release{
 		{commit: "32380fd"},
 		{commit: "f13d7ef7", services: true},
 		{commit: "120c4956", services: true, wiki: true},
 		{commit: "c657627f", services: true, wiki: true},
-	} {
+	}
+	if !soaking() {
+		releases = releases[len(releases)-1:]
+	}
+	for _, from := range releases {
 		t.Run(from.commit, from.upgrade)
 	}
 }
