@@ -12,7 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 
 	"devctl/internal/agent/readiness"
-	"devctl/internal/agent/usage"
+	cgroups "devctl/internal/agent/usage"
 	"devctl/units"
 )
 
@@ -36,7 +36,7 @@ func endOf(unit string, ran time.Duration, get getter, properties map[string]any
 		unit: unit, ran: ran,
 		attempt: readiness.Attempt{Invocation: get("INVOCATION_ID"), Started: now.Add(-ran), Ended: now},
 		result:  get("SERVICE_RESULT"), code: get("EXIT_CODE"), status: get("EXIT_STATUS"),
-		outOfMemory: usage.OutOfMemory(os.DirFS("/"), unit), memoryLimit: memoryLimit,
+		outOfMemory: cgroups.OutOfMemory(os.DirFS("/"), unit), memoryLimit: memoryLimit,
 		timeLimit: time.Duration(timeLimit) * time.Microsecond,
 	}
 }
