@@ -46,7 +46,7 @@ func (b *bench) buildApp() error {
 	if err := b.goBuild("./test/e2e/testdata/app", filepath.Join(folder, "app")); err != nil {
 		return err
 	}
-	const dockerfile = "FROM scratch\nCOPY app /\nENTRYPOINT [\"/app\"]\n"
+	const dockerfile = "FROM scratch\nCOPY app /\nENV BOOT=0s\nENTRYPOINT [\"/app\"]\n" // a slow boot would hide differences
 	if err := os.WriteFile(filepath.Join(folder, "Dockerfile"), []byte(dockerfile), 0o644); err != nil {
 		return err
 	}
