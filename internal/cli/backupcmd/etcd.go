@@ -118,6 +118,7 @@ func runSnapshotSave(ctx context.Context, d *session.Session, file string) error
 	if err != nil {
 		return err
 	}
+	d.KeepOutOfGit(file)
 	d.Say("Saved a snapshot of stack %s at revision %d to %s. It contains passwords, so keep it secret.", spec.Stack, revision, file)
 	return nil
 }

@@ -110,6 +110,7 @@ func runAccessGrant(ctx context.Context, d *session.Session, req api.AccessReque
 	if err != nil {
 		return err
 	}
+	d.KeepOutOfGit(file)
 	d.Say("Wrote %s. With it, %s has the role %s on stack %s until %s:\n  %s --access %s status", file, req.Name, req.Role, d.Global.Stack,
 		granted.Expires.Local().Format(time.DateTime), d.Program, session.Quoted(file))
 	if granted.SSHKeys == "" {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -91,6 +92,7 @@ Then grant it again, and repeat this command.`,
 			if err != nil {
 				return err
 			}
+			d.KeepOutOfGit(filepath.Join(args[0], "client.key"))
 			d.Say("Wrote %s and its certificates. They work until %s:\n  prometheus --config.file %s",
 				config, d.Access.Expires.Local().Format(time.DateTime), session.Quoted(config))
 			return nil

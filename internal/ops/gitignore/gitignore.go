@@ -1,0 +1,64 @@
+// Package gitignore keeps files with keys out of the user's commits.
+package gitignore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// Has reports whether git ignores a file.
+func Has(ctx context.Context, file string) bool {
+	_, err := git(ctx, file, "check-ignore", "--quiet", "./"+filepath.Base(file))
+	return err == nil
+}
+
+// literal escapes a path for a pattern. A pattern cannot have a line break, so any character matches there.
+var literal = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, ` `, `\ `, "\n", "?")
+
+// Add makes git ignore a file, if it is in a checkout. It uses the clone's own list, so there is nothing to commit.
+func Add(ctx context.Context, file string) error {
+	inside, _ := git(ctx, file, "rev-parse", "--is-inside-work-tree") // empty without git or a repository
+	if inside != "true" || Has(ctx, file) {
+		return nil
+	}
+	folder, folderErr := git(ctx, file, "rev-parse", "--show-prefix")
+	list, listErr := git(ctx, file, "rev-parse", "--path-format=absolute", "--git-path", "info/exclude")
+	if err := errors.Join(folderErr, listErr); err != nil {
+		return fmt.Errorf("find git's list of ignored files: %w", err)
+	}
+	if !filepath.IsAbs(list) {
+		return errors.New("git is older than 2.31")
+	}
+	if err := appendLine(list, "/"+literal.Replace(folder+filepath.Base(file))); err != nil {
+		return fmt.Errorf("add it to git's list of ignored files: %w", err)
+	}
+	if !Has(ctx, file) {
+		return errors.New("git tracks it, or a .gitignore includes it")
+	}
+	return nil
+}
+
+func appendLine(file, line string) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(f, "\n%s\n", line) // the last line may lack its end
+	return errors.Join(err, f.Close())
+}
+
+// git runs git in the folder of a file.
+func git(ctx context.Context, file string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
+	cmd.Dir = filepath.Dir(file)
+	out, err := cmd.Output()
+	return strings.TrimSuffix(string(out), "\n"), err
+}
