@@ -60,8 +60,8 @@ func TestSetup(t *testing.T) {
 	done = w.Run("cloud", "setup", "--yes", "--gitlab", "https://git.example.com/a/b/shop", "--branch", "live").Want(t, 0)
 	a.has(t, "role "+roleName.FindString(done.Out), `"git.example.com:sub": [ "project_path:a/b/shop:ref_type:branch:ref:live" ]`)
 	a.has(t, "role "+role, "repo:example/shop:")
-	w.Run("cloud", "setup", "--yes", "--github", "example@1/shop@2").Want(t, 0)
-	a.has(t, "role "+role, `[ "repo:example@1/shop@2:environment:stacks" ]`)
+	w.Run("cloud", "setup", "--yes", "--github", "example@1/shop@2", "--branch", "live").Want(t, 0)
+	a.has(t, "role "+role, `[ "repo:example@1/shop@2:environment:stacks" ]`, `.com:ref": [ "refs/heads/live" ]`)
 
 	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[stacks.ProviderAWS]+"  devctl:state: {backend: s3://shop-backups}\n")
 	w.Run("cloud", "setup", "--yes").Want(t, 1, "a rule of bucket shop-backups would remove the state after 28 days")
@@ -88,7 +88,10 @@ func TestSetupKeepsData(t *testing.T) {
 	w.Run("cloud", "setup", "--yes").Want(t, 0, "keep  bucket shop-backups  it has files, and no rule", "Only this machine has the state")
 	w.Write("stacks/Pulumi.prod.yaml", clitest.ExampleSpecs[stacks.ProviderAWS]+strings.Replace(shared, "shop-backups", "shop-state", 1))
 	w.Run("cloud", "setup", "--yes").Want(t, 1, "the state needs another bucket")
-	for _, flags := range []string{"--github example/*", "--gitlab a/b --branch *", "--gitlab a/b --github a/b", "--branch main", "-s local"} {
+	for _, flags := range []string{
+		"--github example/*", "--github a/b --branch *", "--gitlab a/b --branch *", "--gitlab a/b --github a/b",
+		"--branch main", "-s local",
+	} {
 		w.Run(strings.Fields("cloud setup --yes "+flags)...).Want(t, 2)
 	}
 	if len(a.things) > 0 {

@@ -35,7 +35,7 @@ It shows the list and asks first. It does not change a bucket that has files or 
 
 On AWS, --github or --gitlab also creates the role for the jobs of "ci init", and prints its variables. Run this for
 each stack of these jobs, and again after you change a bucket or the hosted zone. The role can gain any permission, so
-first limit GitHub's environment "stacks" to your main branch, or protect that branch on GitLab.`,
+it only trusts the jobs of one branch. Protect that branch first.`,
 		Example: `  devctl cloud setup -s prod
   devctl cloud setup -s prod --github example/shop`,
 		Args: session.Exactly(),
@@ -43,23 +43,24 @@ first limit GitHub's environment "stacks" to your main branch, or protect that b
 	}
 	cmd.Flags().StringVar(&opts.gitHub, "github", "", "create a role for the jobs of `OWNER/REPOSITORY`")
 	cmd.Flags().StringVar(&opts.gitLab, "gitlab", "", "create a role for the jobs of `GROUP/PROJECT`, or of a project's URL")
-	cmd.Flags().StringVar(&opts.branch, "branch", "", "with --gitlab: the `BRANCH` to deploy, if not the default one")
+	cmd.Flags().StringVar(&opts.branch, "branch", "", "the `BRANCH` whose jobs get the role, if not the default one")
 	session.AddFormat(cmd, &opts.format)
 	return cmd
 }
 
 // jobs returns nil if no flag asks for a role.
 func (o setupOptions) jobs(ctx context.Context, dir string) (*driver.Jobs, error) {
+	repository, _ := workflows.FindRepository(ctx, dir) // it has a branch even without git
+	branch := cmp.Or(o.branch, repository.Branch)
 	switch {
 	case o.gitHub != "" && o.gitLab != "":
 		return nil, errors.New("use either --github or --gitlab")
 	case o.gitLab != "":
-		repository, _ := workflows.FindRepository(ctx, dir) // it has a branch even without git
-		return cloudaccount.GitLabJobs(o.gitLab, cmp.Or(o.branch, repository.Branch))
-	case o.branch != "":
-		return nil, errors.New("--branch only works with --gitlab")
+		return cloudaccount.GitLabJobs(o.gitLab, branch)
 	case o.gitHub != "":
-		return cloudaccount.GitHubJobs(o.gitHub)
+		return cloudaccount.GitHubJobs(o.gitHub, branch)
+	case o.branch != "":
+		return nil, errors.New("--branch only works with --github or --gitlab")
 	}
 	return nil, nil
 }

@@ -19,6 +19,7 @@ type Jobs struct {
 	Issuer     string   // host
 	Repository string   // path
 	Subjects   []string // patterns, in which * stands for any text
+	Ref        string   // the claim "ref" of their tokens, if the subjects lack the branch
 	Risks      []string // who else may get these subjects
 }
 

@@ -78,11 +78,15 @@ func (r ciRole) putIssuer(ctx context.Context) error {
 }
 
 func (r ciRole) putRole(ctx context.Context) error {
+	exact := map[string][]string{r.CI.Issuer + ":aud": {audience}}
+	if r.CI.Ref != "" {
+		exact[r.CI.Issuer+":ref"] = []string{r.CI.Ref}
+	}
 	trust := document(statement{
 		Sid: "Jobs", Effect: "Allow", Action: []string{"sts:AssumeRoleWithWebIdentity"},
 		Principal: &principal{*r.arn("oidc-provider/" + r.CI.Issuer)},
 		Condition: condition{
-			"StringEquals": {r.CI.Issuer + ":aud": {audience}},
+			"StringEquals": exact,
 			"StringLike":   {r.CI.Issuer + ":sub": r.CI.Subjects},
 		},
 	})
