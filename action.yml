@@ -19,6 +19,9 @@ inputs:
   project:
     default: ""
     description: Folder with Pulumi.yaml. The default is the top of the repository.
+  fresh:
+    default: "false"
+    description: Ignore the cache, which other jobs can write. Set it in each job that has the secrets of a stack.
 runs:
   using: composite
   steps:
@@ -35,10 +38,11 @@ runs:
         key=$(bash "$GITHUB_ACTION_PATH/scripts/install" --key)
         echo "key=$key" >> "$GITHUB_OUTPUT"
         env | grep -E '^DEVCTL_(INSTALL_|PROJECT_DIR=)' >> "$GITHUB_ENV"
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: ${{ runner.temp }}/devctl
         key: devctl-${{ steps.settings.outputs.key }}
+        lookup-only: ${{ inputs.fresh }}
     - shell: bash
       run: |
         bash "$GITHUB_ACTION_PATH/scripts/install" "$RUNNER_TEMP/devctl"

@@ -31,6 +31,7 @@ const mockGH = `#!/bin/sh
 case "$*" in
 "api "*/pulls*) echo 12 ;;
 "api "*/approvals*) echo "$APPROVED" ;;
+"api "*/comments*) ;;
 "pr comment 12 "*) cp comment.md "$(dirname "$0")" ;;
 *) exit 1 ;;
 esac

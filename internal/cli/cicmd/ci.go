@@ -3,6 +3,7 @@ package cicmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -35,17 +36,25 @@ type initOptions struct {
 	format              output.Format
 }
 
+// initResult is what `ci init` has written, and what is left to the user.
+type initResult struct {
+	Files []string `json:"files"`
+	Steps []string `json:"steps"`
+}
+
 func newInitCommand(d *session.Session) *cobra.Command {
 	var opts initOptions
 	systems := []string{string(workflows.GitHub), string(workflows.GitLab)}
 	cmd := &cobra.Command{
 		Use:   "init github|gitlab",
 		Short: "Write the workflows for a project's repository",
-		Long: `Writes the workflows for this project's git repository, and lists the secrets that they need:
+		Long: `Writes the workflows for this project's git repository, and lists the remaining steps in order:
 
 - A pull request gets a preview as a comment, and its own environment on staging. Forks only get the preview.
 - A merge updates staging. After an approval, production gets the same images.
 - A nightly job finds drift, and opens a pull request with security updates. Its merge replaces the machines.
+
+If GitHub's program gh is signed in, it also offers to create the environments and to let jobs open pull requests.
 
 Jobs install the version of devctl that Pulumi.yaml pins. devctl has no public download, so name its source with
 --git, or an archive from "make dist" with --archive and --sha256.`,
@@ -98,7 +107,7 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	if err := c.Check(); err != nil {
 		return session.Usagef(cmd, "%w", err)
 	}
-	result, err := repository.Write(c, opts.force)
+	files, err := repository.Write(c, opts.force)
 	if err != nil {
 		return err
 	}
@@ -108,11 +117,43 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 		}
 		d.Say("Pulumi.yaml now pins this version of devctl.")
 	}
+	var done workflows.Settings
+	if repository.CanConfigure(c) && session.MayAsk(cmd, d) == nil {
+		done = configure(cmd.Context(), d, repository, c.Branch)
+	}
+	if cmd.Context().Err() != nil {
+		return &session.CancelledError{What: "the files are written; run the command again for the other steps"}
+	}
+	result := initResult{Files: files, Steps: repository.Steps(cmd.Context(), c, done)}
 	lines := []string{"Wrote:", "  " + strings.Join(result.Files, "\n  "), "", "Before you commit them:"}
 	for i, step := range result.Steps {
 		lines = append(lines, fmt.Sprintf("%d. %s", i+1, strings.ReplaceAll(step, "\n", "\n   ")))
 	}
 	return d.Write(opts.format, result, lines...)
+}
+
+// configure offers to change the repository's settings on GitHub. What it cannot do stays in the user's list.
+func configure(ctx context.Context, d *session.Session, r workflows.Repository, branch string) (done workflows.Settings) {
+	changes, err := done.Plan(ctx, r, branch)
+	if err != nil {
+		d.Warnf("cannot read the settings of %s: %v", r.Path, err)
+	}
+	if len(changes) == 0 {
+		return done
+	}
+	d.Say("Changes to %s on GitHub:", r.Path)
+	for _, change := range changes {
+		d.Say("  %s", change.What)
+	}
+	if session.Confirm(ctx, d, "Make these changes?") != nil {
+		return done
+	}
+	for _, change := range changes {
+		if err := change.Apply(ctx); err != nil && ctx.Err() == nil {
+			d.Warnf("cannot %v", err)
+		}
+	}
+	return done
 }
 
 func load(cmd *cobra.Command, project *stacks.Project, stack, flag string) (*stacks.Spec, error) {

@@ -5,11 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
-	"slices"
-	"strings"
-
-	"devctl/api"
-	"devctl/stacks"
 )
 
 var (
@@ -46,43 +41,4 @@ func (c Config) Check() error {
 func plainURL(text string) bool {
 	u, err := url.Parse(text)
 	return err == nil && u.User == nil && (u.Scheme == "https" || u.Scheme == "file") && plainText.MatchString(text)
-}
-
-// Steps returns what the user must do before the jobs work.
-func (c Config) Steps() (steps []string) {
-	if c.Source.Archive+c.Source.Git == "" {
-		steps = append(steps, fmt.Sprintf("Say where jobs get devctl, which has no public download:\n"+
-			"devctl ci init %s --force --git URL    # or --archive URL --sha256 SUM", c.System))
-	}
-	steps = slices.Concat(steps, specSteps(c.Staging), specSteps(c.Production))
-	grant := fmt.Sprintf("devctl access grant ci --role previewer --for 2160h -s %s", c.Staging.Stack)
-	secrets := strings.TrimSpace(c.render("secrets"))
-	if c.System == GitLab {
-		return append(steps,
-			"Save the file of this command as the variable DEVCTL_STAGING_ACCESS, not protected:\n"+grant,
-			"Add these as protected variables:\n"+secrets,
-			"For comments, save a token with the role Reporter and the scope api as DEVCTL_COMMENT_TOKEN, not protected.",
-			"For updates, save a token with the role Developer and the scope write_repository as DEVCTL_UPDATE_TOKEN, protected.",
-			"Add a nightly pipeline schedule.")
-	}
-	return append(steps,
-		"Save the file of this command as the repository's secret DEVCTL_STAGING_ACCESS:\n"+grant,
-		fmt.Sprintf("Create the environment \"stacks\" for the branch %s only, with these secrets:\n%s", c.Branch, secrets),
-		`Create the environment "production", with required reviewers.`,
-		"For security updates, allow GitHub Actions to create pull requests, under Settings, Actions.")
-}
-
-// specSteps returns what keeps a hosted runner from using a stack.
-func specSteps(s *stacks.Spec) (steps []string) {
-	if s.State.Backend == "" {
-		steps = append(steps, fmt.Sprintf("Share the state of %s with devctl:state.backend, as docs/guides/stacks.md describes.", s.Stack))
-	}
-	switch {
-	case !api.Platform(s.Provider).Cloud():
-		steps = append(steps, fmt.Sprintf("Use a runner on the machine of %s, because it is a local stack.", s.Stack))
-	case !slices.Contains(s.APIRanges(), "0.0.0.0/0"):
-		steps = append(steps, fmt.Sprintf("Let hosted runners reach %s: add this line to its spec, and run `devctl up -s %[1]s`.\n"+
-			"devctl:apiCidrs: [0.0.0.0/0]", s.Stack))
-	}
-	return steps
 }

@@ -1,6 +1,7 @@
 package workflows
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,12 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"devctl/internal/base/atomicfile"
+	"devctl/stacks"
 )
 
 // Repository is the checkout that contains a project.
@@ -19,7 +23,12 @@ type Repository struct {
 	Top     string
 	Project string // as in a Config
 	Branch  string // the default one
+	// Host and Path say where its remote "origin" is. They are empty if that is not on a server.
+	Host, Path string
 }
+
+// remoteURL matches the host and the path in a URL for HTTPS or SSH, and in the short form git@host:path.
+var remoteURL = regexp.MustCompile(`^(?:\w+://)?(?:[^/]*@)?(\w[\w.-]*)(?::\d+/|[:/])(\w[\w.-]*(?:/[\w.-]+?)+?)(?:\.git)?/?$`)
 
 // FindRepository returns the repository of the project in a folder.
 func FindRepository(ctx context.Context, dir string) (Repository, error) {
@@ -36,44 +45,69 @@ func FindRepository(ctx context.Context, dir string) (Repository, error) {
 	} else if git("branch", "--list", "main") == "" && git("branch", "--list", "master") != "" {
 		r.Branch = "master"
 	}
+	if match := remoteURL.FindStringSubmatch(git("remote", "get-url", "origin")); match != nil {
+		r.Host, r.Path = match[1], match[2]
+	}
 	return r, nil
 }
 
-// Result is what Write has done, and what is left to the user.
-type Result struct {
-	Files []string `json:"files"`
-	Steps []string `json:"steps"`
-}
-
-// gitLabPipeline belongs to the user, so it is only written if it is missing.
 var gitLabPipeline = File{".gitlab-ci.yml", "include:\n  - local: " + gitLabJobs + "\n"}
 
-// Write writes the files of a configuration. Without force, it writes none if one exists with another content.
-func (r Repository) Write(c Config, force bool) (Result, error) {
-	files, result := c.Files(), Result{Steps: c.Steps()}
+// Write writes the files of a configuration, and returns their paths. Without force, it writes none if one exists with
+// another content.
+func (r Repository) Write(c Config, force bool) (paths []string, _ error) {
+	files := c.Files()
 	if changed := r.changed(files); len(changed) > 0 && !force {
-		return result, fmt.Errorf("these files exist with another content, nothing was written; --force replaces them:\n  %s",
+		return nil, fmt.Errorf("these files exist with another content, nothing was written; --force replaces them:\n  %s",
 			strings.Join(changed, "\n  "))
 	}
-	switch own, err := os.ReadFile(filepath.Join(r.Top, gitLabPipeline.Path)); {
-	case c.System != GitLab:
-	case errors.Is(err, fs.ErrNotExist):
-		files = append(files, gitLabPipeline)
-	case !strings.Contains(string(own), gitLabJobs):
-		step := fmt.Sprintf("Add this to %s. If it lists stages, it also needs the stage deploy.\n%s", gitLabPipeline.Path, gitLabPipeline.Text)
-		result.Steps = append(result.Steps, strings.TrimSpace(step))
-	}
-	for _, f := range files {
+	for _, f := range append(files, r.missingUserFiles(c)...) {
 		target := filepath.Join(r.Top, f.Path)
 		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
-			return result, err
+			return nil, err
 		}
 		if err := atomicfile.Write(target, []byte(f.Text), 0o644); err != nil {
-			return result, err
+			return nil, err
 		}
-		result.Files = append(result.Files, f.Path)
+		paths = append(paths, f.Path)
 	}
-	return result, nil
+	return paths, nil
+}
+
+// missingUserFiles returns the first versions of the files that belong to the user, unless they exist.
+func (r Repository) missingUserFiles(c Config) (files []File) {
+	if c.System == GitLab {
+		files = append(files, gitLabPipeline)
+	}
+	for _, file := range r.envFiles(c) {
+		if filepath.Base(file) != stacks.DefaultEnvFile { // that one is also the laptop's
+			files = append(files, File{file, "# Plain variables, as NAME=value. For secrets, use `devctl secrets set`.\n"})
+		}
+	}
+	return slices.DeleteFunc(files, func(f File) bool {
+		_, err := os.Lstat(filepath.Join(r.Top, f.Path))
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// envFiles returns the stacks' files with variables that belong into the repository, from its top.
+func (r Repository) envFiles(c Config) (paths []string) {
+	for _, spec := range c.Stacks() {
+		if len(spec.Services) == 0 {
+			continue
+		}
+		dir, err := filepath.Abs(filepath.Dir(spec.ComposeFiles()[0]))
+		if err == nil {
+			dir, err = filepath.EvalSymlinks(dir) // as git does for Top
+		}
+		if err == nil {
+			dir, err = filepath.Rel(r.Top, dir)
+		}
+		if err == nil && filepath.IsLocal(dir) {
+			paths = append(paths, filepath.Join(dir, cmp.Or(spec.EnvFile, stacks.DefaultEnvFile)))
+		}
+	}
+	return slices.Compact(paths)
 }
 
 func (r Repository) changed(files []File) (paths []string) {

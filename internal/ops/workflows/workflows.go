@@ -4,10 +4,12 @@ package workflows
 import (
 	"embed"
 	"fmt"
+	"slices"
 	"strings"
 	"text/template"
 
 	"devctl"
+	"devctl/api"
 	"devctl/stacks"
 )
 
@@ -46,10 +48,20 @@ func (c Config) Uses(provider string) bool {
 	return c.Staging.Provider == provider || c.Production.Provider == provider
 }
 
-// StateInBucket reports whether jobs need credentials to read a state.
-func (c Config) StateInBucket() bool {
-	return strings.HasPrefix(c.Staging.State.Backend, "s3:") || strings.HasPrefix(c.Production.State.Backend, "s3:")
+// Stacks returns both stacks.
+func (c Config) Stacks() []*stacks.Spec { return []*stacks.Spec{c.Staging, c.Production} }
+
+// StateInSpaces reports whether jobs need a key for Spaces to read a state.
+func (c Config) StateInSpaces() bool {
+	return c.Staging.State.InSpaces() || c.Production.State.InSpaces()
 }
+
+// StateInBucket reports whether they need credentials for any other bucket.
+func (c Config) StateInBucket() bool {
+	return inBucket(c.Staging.State) || inBucket(c.Production.State)
+}
+
+func inBucket(s stacks.State) bool { return strings.HasPrefix(s.Backend, "s3:") && !s.InSpaces() }
 
 const (
 	actionFolder = ".github/actions/devctl/"
@@ -84,11 +96,20 @@ func (c Config) action() string {
 //go:embed templates
 var templates embed.FS
 
-func (c Config) render(name string) string {
-	all := template.New("").Delims("[[", "]]") // GitHub uses braces
+var functions = template.FuncMap{
+	"join":       strings.Join,
+	"inBucket":   inBucket,
+	"onCloud":    func(s *stacks.Spec) bool { return api.Platform(s.Provider).Cloud() },
+	"hasOpenAPI": func(s *stacks.Spec) bool { return slices.Contains(s.APIRanges(), "0.0.0.0/0") },
+}
+
+func (c Config) render(name string) string { return render(name, c) }
+
+func render(name string, values any) string {
+	all := template.New("").Funcs(functions).Delims("[[", "]]") // GitHub uses braces
 	template.Must(all.ParseFS(templates, "templates/*.*", "templates/github/*"))
 	var b strings.Builder
-	if err := all.ExecuteTemplate(&b, name, c); err != nil {
+	if err := all.ExecuteTemplate(&b, name, values); err != nil {
 		panic(err) // only for a mistake in a template, which every test would find
 	}
 	return b.String()

@@ -22,7 +22,11 @@ func config(system System, provider, backend string) Config {
 
 func TestFilesAreValid(t *testing.T) {
 	t.Parallel()
-	for provider, backend := range map[string]string{"local": "", "aws": "s3://state", "digitalocean": "s3://state"} {
+	for _, c := range [][2]string{
+		{"local", ""}, {"aws", "s3://state"}, {"digitalocean", "s3://state"},
+		{"digitalocean", "s3://state?endpoint=https://fra1.digitaloceanspaces.com"},
+	} {
+		provider, backend := c[0], c[1]
 		r := Repository{Top: t.TempDir()}
 		program.Must(t, "git", "init", r.Top)
 		if _, err := r.Write(config(GitHub, provider, backend), false); err != nil {
@@ -49,7 +53,9 @@ func TestOwnWorkflowsAreValid(t *testing.T) {
 
 func lint(t *testing.T, dir string, files ...string) {
 	t.Helper()
-	cmd := exec.Command(program.Built(t, "actionlint"), append([]string{"-shellcheck=", "-pyflakes="}, files...)...)
+	const newerThanLinter = `unexpected key "queue" for "concurrency"` // https://github.com/rhysd/actionlint/issues/657
+	flags := []string{"-shellcheck=", "-pyflakes=", "-ignore", newerThanLinter}
+	cmd := exec.Command(program.Built(t, "actionlint"), append(flags, files...)...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("actionlint: %v\n%s", err, out)

@@ -50,7 +50,10 @@
   id_tokens:
     AWS_TOKEN: {aud: sts.amazonaws.com}
 [[- end]]
+  # A merge request can write the cache of protected branches if a Maintainer starts one of its jobs.
+  cache: []
   before_script:
+    - rm -rf .devctl-cache
     - *install
     - *docker
 [[- if .Uses "aws"]]
@@ -151,6 +154,19 @@ devctl-check:
       - STACK: ["[[.Staging.Stack]]", "[[.Production.Stack]]"]
   script:
     - devctl preview -s "$STACK" --detailed-exitcode
+
+# Fails if merge requests lose their access within two weeks.
+devctl-access:
+  stage: deploy
+  image: debian:trixie-slim
+  inherit: {default: [tags]}
+  cache: []
+  needs: []
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
+  script:
+    - |
+          [[template "check-access" .]]
 
 # Proposes security updates. Fails if the services have newer images, which no file pins.
 devctl-update:

@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: results
           merge-multiple: true
@@ -28,9 +28,18 @@ jobs:
         run: |
           number=$(gh api --method GET "repos/$GH_REPO/pulls" --raw-field "head=$OWNER:$BRANCH" --jq '.[0].number // empty')
           test -n "$number" || exit 0
+          marker='<!-- devctl preview -->'
           {
+            printf '%s\n\n' "$marker"
             test "$RESULT" = success || printf '**A job has failed:** %s\n\n' "$LOG"
             test ! -s results/urls.txt || printf '**Try it:** %s\n\n' "$(head --bytes 300 results/urls.txt)"
             test ! -s results/preview.md || head --bytes 65000 results/preview.md
           } > comment.md
-          gh pr comment "$number" --edit-last --create-if-none --body-file comment.md
+          # All workflows comment as the same user, so only the marker tells which comment is devctl's.
+          own=$(gh api --paginate "repos/$GH_REPO/issues/$number/comments" \
+            --jq ".[] | select(.user.login == \"github-actions[bot]\" and (.body | startswith(\"$marker\"))) | .id")
+          if test -n "$own"; then
+            gh api --silent --method PATCH "repos/$GH_REPO/issues/comments/${own##*$'\n'}" --field body=@comment.md
+          else
+            gh pr comment "$number" --body-file comment.md
+          fi

@@ -16,7 +16,7 @@ jobs:
         run: >-
           devctl preview -s [[.Production.Stack]] --images-from [[.Staging.Stack]] --save-plan "$RUNNER_TEMP/plan.json"
           -o markdown >> "$GITHUB_STEP_SUMMARY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: plan
           path: ${{ runner.temp }}/plan.json
@@ -41,9 +41,9 @@ jobs:
   production:
     needs: approval
     if: needs.approval.outputs.given == 'true'
-    concurrency: devctl-[[.Production.Stack]]
+    concurrency: {group: devctl-[[.Production.Stack]], queue: max}
     [[template "admin" .]]
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: plan
           path: ${{ runner.temp }}

@@ -16,6 +16,15 @@ jobs:
       - env:
           STACK: ${{ matrix.stack }}
         run: devctl preview -s "$STACK" --detailed-exitcode
+  access:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - name: Check that pull requests keep their access for two more weeks
+        env:
+          DEVCTL_STAGING_ACCESS: ${{ secrets.DEVCTL_STAGING_ACCESS }}
+        run: |
+          [[template "check-access" .]]
   update:
     permissions: {contents: write, pull-requests: write, id-token: write}
     [[template "signed-in" .]]

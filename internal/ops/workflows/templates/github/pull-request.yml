@@ -15,14 +15,14 @@ jobs:
           mkdir -p "$base"
           devctl preview -s [[.Production.Stack]] --against "$base" -o markdown > "$RUNNER_TEMP/preview.md"
           cat "$RUNNER_TEMP/preview.md" >> "$GITHUB_STEP_SUMMARY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: preview
           path: ${{ runner.temp }}/preview.md
   environment:
     [[template "previewer" .]]
       - run: devctl deploy --as "$NAME" --for 72h > "$RUNNER_TEMP/urls.txt"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: urls
           path: ${{ runner.temp }}/urls.txt

@@ -8,7 +8,7 @@ on:
 permissions: {}
 jobs:
   rollback:
-    concurrency: devctl-[[.Production.Stack]]
+    concurrency: {group: devctl-[[.Production.Stack]], queue: max}
     [[template "admin" .]]
       - env:
           RELEASE: ${{ inputs.release }}
