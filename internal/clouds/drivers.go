@@ -2,6 +2,10 @@ package clouds
 
 import (
 	"context"
+	"errors"
+	"strings"
+
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
 
 	"devctl/api/facts"
 	"devctl/internal/clouds/aws/awsdriver"
@@ -25,10 +29,45 @@ func Driver(provider string) driver.Driver { return drivers[provider] }
 
 // ReadStateFolder implements engine.Options.ReadFolder. On all clouds, buckets for states have the protocol of S3.
 func ReadStateFolder(ctx context.Context, backend, folder string) (map[string][]byte, error) {
-	return awsdriver.ReadStateFolder(ctx, backend, folder)
+	key, err := stateKey(ctx, backend)
+	if err != nil {
+		return nil, err
+	}
+	return awsdriver.ReadStateFolder(ctx, backend, folder, key)
 }
 
 // PlanState returns the steps that create the bucket and the key for the state of a spec.
 func PlanState(ctx context.Context, spec *stacks.Spec) ([]driver.Step, error) {
-	return awsdriver.PlanState(ctx, spec)
+	key, err := stateKey(ctx, spec.State.Backend)
+	if err != nil {
+		return nil, err
+	}
+	return awsdriver.PlanState(ctx, spec, key)
 }
+
+// stateKey returns the key for a backend, or nil if that uses the credentials for AWS.
+func stateKey(ctx context.Context, backend string) (sdk.CredentialsProvider, error) {
+	if !dodriver.NeedsStateKey(backend) {
+		return nil, nil
+	}
+	return dodriver.FindStateKey(ctx)
+}
+
+// SignIn returns the variables that Pulumi needs for one stack. spec is as for Environment.
+func SignIn(ctx context.Context, spec *stacks.Spec, state stacks.State) ([]string, error) {
+	if !dodriver.NeedsStateKey(state.Backend) {
+		return Environment(ctx, spec, state.Backend, state.Secrets)
+	}
+	if spec.Provider == facts.AWS || strings.HasPrefix(state.Secrets, "awskms:") { // Pulumi has one set of variables
+		return nil, errors.New("the stack needs credentials for AWS, and another key for its state in Spaces: " +
+			"save that key as a profile in ~/.aws/credentials, and add &profile=NAME to devctl:state.backend")
+	}
+	key, err := dodriver.FindStateKey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return key.Environment(), nil
+}
+
+// ExplainStateError says what to do if Pulumi has found no credentials for a state. Other errors stay as they are.
+func ExplainStateError(err error) error { return awsdriver.ExplainStateError(err) }

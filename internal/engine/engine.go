@@ -41,6 +41,8 @@ type Options struct {
 	Passphrase string
 	// Env has variables for pulumi and its plugins, as NAME=value. They replace those of this process.
 	Env []string
+	// SignIn returns Env for the backend that a stack had before. If it is nil, Env serves both.
+	SignIn func(context.Context, Options) ([]string, error)
 
 	// Program is the program for Preview and Up. Other methods do not need it.
 	Program pulumi.RunFunc

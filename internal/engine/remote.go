@@ -181,12 +181,7 @@ func (s *Stack) checkMoved(ctx context.Context) error {
 	if err != nil || o.Moved || !known || backend == o.Backend {
 		return err
 	}
-	o.Backend = backend
-	before, err := open(o)
-	if err != nil {
-		return err
-	}
-	old, _, err := before.peek(ctx)
+	old, err := s.peekInto(ctx, backend)
 	if err != nil {
 		return fmt.Errorf("%w; the spec names another backend now: if the state has moved there, delete %s", err, s.home.projectFile(o.Project, o.Stack))
 	}
@@ -198,6 +193,23 @@ func (s *Stack) checkMoved(ctx context.Context) error {
 		return &MovedError{Stack: o.Stack, Old: s.place(backend), New: s.place(s.options.Backend)}
 	}
 	return err
+}
+
+// peekInto reads the stack's state in another backend.
+func (s *Stack) peekInto(ctx context.Context, backend string) (state exportedState, err error) {
+	o := s.options
+	o.Backend, o.SecretsProvider, o.Download = backend, noSecrets, false
+	if o.SignIn != nil {
+		if o.Env, err = o.SignIn(ctx, o); err != nil {
+			return state, err
+		}
+	}
+	other, err := open(o)
+	if err != nil {
+		return state, err
+	}
+	state, _, err = other.peek(ctx)
+	return state, err
 }
 
 // forgetEncryption deletes how an abandoned state was encrypted, unless imported secrets need it. Pulumi would prefer it to what

@@ -40,5 +40,5 @@ func (d *Session) signIn(ctx context.Context, o engine.Options) ([]string, error
 			spec = found
 		}
 	}
-	return clouds.Environment(d.InSession(ctx), spec, o.Backend, o.SecretsProvider)
+	return clouds.SignIn(d.InSession(ctx), spec, stacks.State{Backend: o.Backend, Secrets: o.SecretsProvider})
 }

@@ -86,7 +86,7 @@ func (d *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 		}
 		for _, name := range names {
 			if err != nil && of[name] == backend {
-				all = append(all, engine.StackInfo{Name: name, Unknown: err})
+				all = append(all, engine.StackInfo{Name: name, Unknown: clouds.ExplainStateError(err)})
 			}
 		}
 	}
@@ -135,5 +135,7 @@ func (d *Session) Engine(ctx context.Context, o engine.Options) (*engine.Stack, 
 	if o.Env, err = d.signIn(ctx, o); err != nil {
 		return nil, err
 	}
-	return engine.Open(ctx, o)
+	o.SignIn = d.signIn
+	stack, err := engine.Open(ctx, o)
+	return stack, clouds.ExplainStateError(err)
 }

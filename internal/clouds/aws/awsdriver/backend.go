@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 
 	"devctl/internal/clouds/aws"
@@ -19,8 +20,8 @@ type backend struct {
 	bucket, folder string
 }
 
-// openBackend takes the URL of a Pulumi backend.
-func openBackend(ctx context.Context, address string) (backend, error) {
+// openBackend takes the URL of a Pulumi backend. key is nil if it uses the credentials for AWS.
+func openBackend(ctx context.Context, address string, key sdk.CredentialsProvider) (backend, error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return backend{}, errors.New("devctl:state.backend is not a URL") // its parameters may be secret
@@ -30,6 +31,9 @@ func openBackend(ctx context.Context, address string) (backend, error) {
 	if name := query.Get("profile"); err == nil && name != "" {
 		client.Settings, err = config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(name))
 		client.Credentials = client.Settings.Credentials
+	}
+	if key != nil {
+		client.Credentials = key
 	}
 	client.Region = cmp.Or(client.Region, client.Settings.Region, globalRegion)
 	if endpoint := endpointOf(query); endpoint != "" {
@@ -50,8 +54,8 @@ func endpointOf(query url.Values) string {
 }
 
 // ReadStateFolder returns the small files in a folder of a Pulumi backend, by their URLs.
-func ReadStateFolder(ctx context.Context, address, folder string) (map[string][]byte, error) {
-	b, err := openBackend(ctx, address)
+func ReadStateFolder(ctx context.Context, address, folder string, key sdk.CredentialsProvider) (map[string][]byte, error) {
+	b, err := openBackend(ctx, address, key)
 	if err != nil {
 		return nil, err
 	}

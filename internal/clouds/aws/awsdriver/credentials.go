@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
@@ -11,9 +12,19 @@ import (
 	"devctl/stacks"
 )
 
+const signIn = "sign in with `aws sso login`, choose a profile with AWS_PROFILE, " +
+	"or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+
+// ExplainStateError replaces the error of Pulumi's SDK for missing credentials, which only names its last attempt.
+func ExplainStateError(err error) error {
+	if err == nil || !strings.Contains(err.Error(), "no EC2 IMDS role found") {
+		return err
+	}
+	return errors.New("there are no credentials for the bucket with the state: " + signIn)
+}
+
 // checkCredentials checks whether the cloud accepts this machine's credentials. Its error says what to do.
 func checkCredentials(ctx context.Context, spec *stacks.Spec) error {
-	const signIn = "sign in with `aws sso login`, choose a profile with AWS_PROFILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 	client, err := newClient(ctx, spec.AWS.Region)
 	if err == nil {
 		_, err = client.Credentials.Retrieve(ctx)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	kmstypes "github.com/aws/aws-sdk-go-v2/service/kms/types"
 
@@ -16,9 +17,10 @@ import (
 )
 
 // PlanState returns the steps for the bucket and the key of a state, if the spec names them.
-func PlanState(ctx context.Context, spec *stacks.Spec) (steps []driver.Step, err error) {
+// access is nil if the bucket uses the credentials for AWS.
+func PlanState(ctx context.Context, spec *stacks.Spec, access sdk.CredentialsProvider) (steps []driver.Step, err error) {
 	if strings.HasPrefix(spec.State.Backend, "s3://") {
-		step, failed := planStateBucket(ctx, spec)
+		step, failed := planStateBucket(ctx, spec, access)
 		steps, err = append(steps, step), failed
 	}
 	if key, found := keyOf(spec); found {
@@ -28,8 +30,8 @@ func PlanState(ctx context.Context, spec *stacks.Spec) (steps []driver.Step, err
 	return steps, err
 }
 
-func planStateBucket(ctx context.Context, spec *stacks.Spec) (driver.Step, error) {
-	b, err := openBackend(ctx, spec.State.Backend)
+func planStateBucket(ctx context.Context, spec *stacks.Spec, access sdk.CredentialsProvider) (driver.Step, error) {
+	b, err := openBackend(ctx, spec.State.Backend, access)
 	if err != nil {
 		return driver.Step{}, err
 	}
@@ -40,7 +42,10 @@ func planStateBucket(ctx context.Context, spec *stacks.Spec) (driver.Step, error
 		return driver.Step{}, errors.New("the state needs another bucket than the stack's own, which is removed with the stack")
 	}
 	inS3 := b.client.Endpoint == nil
-	const setKey = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key for the service in devctl:state.backend"
+	setKey := "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key for the service in devctl:state.backend"
+	if access != nil {
+		setKey = "check that the key for the state has full access"
+	}
 	if _, err := b.client.Credentials.Retrieve(ctx); err != nil && !inS3 {
 		return driver.Step{}, fmt.Errorf("there is no key for bucket %s: %s", b.bucket, setKey)
 	}

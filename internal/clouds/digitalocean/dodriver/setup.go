@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"golang.org/x/crypto/ssh"
 
 	"devctl/api"
@@ -26,9 +24,12 @@ func (a Account) PlanSetup(ctx context.Context, s driver.Setup) ([]driver.Step, 
 		return nil, nil
 	}
 	// No key can be imported before the state has its bucket. The key for that bucket works for this one too.
-	id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
-	if id != "" && strings.Contains(s.Spec.State.Backend, ".digitaloceanspaces.com") {
-		a.Spaces.Credentials = credentials.NewStaticCredentialsProvider(id, secret, "")
+	if NeedsStateKey(s.Spec.State.Backend) {
+		key, err := FindStateKey(ctx)
+		if err != nil {
+			return nil, err
+		}
+		a.Spaces.Credentials = key
 	}
 	step, err := buckets.Bucket{Client: a.Spaces, Name: s.Spec.Backups.Bucket}.ForBackups(ctx, s.BackupDays)
 	return []driver.Step{step}, err
