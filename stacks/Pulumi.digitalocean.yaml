@@ -10,7 +10,7 @@ config:
     # hostedZone: example.com  # a domain in your account; without it the endpoint only has an address
     # manageDroplets: true     # the controllers replace lost droplets; they need a token for that
   devctl:network:
-    cidr: 10.20.0.0/20         # the VPC; DigitalOcean has no zones
+    cidr: 10.60.0.0/20         # the VPC; DigitalOcean has no zones
   devctl:nodes:
     main:
       count: 3                 # odd: etcd members, one leader among the controllers

@@ -43,7 +43,7 @@ func TestRegionWithoutSpaces(t *testing.T) {
 func TestDigitalOceanNetwork(t *testing.T) {
 	t.Parallel()
 	for cidr, want := range map[string]string{
-		"10.20.0.0/20":   "",
+		"10.60.0.0/20":   "",
 		"172.31.0.0/16":  "",
 		"192.168.7.0/24": "",
 		"198.18.0.0/24":  "must be in 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16 on DigitalOcean",
@@ -51,7 +51,7 @@ func TestDigitalOceanNetwork(t *testing.T) {
 		"10.245.4.0/24":  "must be outside 10.245.0.0/16, which DigitalOcean reserves",
 		"10.246.0.0/16":  "must be outside 10.246.0.0/24, which DigitalOcean reserves",
 	} {
-		text := strings.Replace(digitalOceanExample(t), "10.20.0.0/20", cidr, 1)
+		text := strings.Replace(digitalOceanExample(t), "10.60.0.0/20", cidr, 1)
 		_, err := Parse("Pulumi.digitalocean.yaml", []byte(text), "digitalocean")
 		switch {
 		case want == "" && err != nil:

@@ -87,6 +87,9 @@ func (p *Project) Draft(r Request) (*Draft, error) {
 			return nil, err
 		}
 	}
+	if model.Provider == ProviderAWS {
+		nameUnusualZones(config)
+	}
 	if err := d.addApp(config, r.App); err != nil {
 		return nil, err
 	}

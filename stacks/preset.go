@@ -66,5 +66,21 @@ func (p Preset) apply(config *yaml.Node, model *Spec) error {
 	return nil
 }
 
+// unusualZones are for the regions of AWS in which new accounts lack one of the zones a, b and c. North California's
+// two letters vary, so there a preview may ask for others.
+var unusualZones = map[string][]string{
+	"ap-northeast-1": {"ap-northeast-1a", "ap-northeast-1c", "ap-northeast-1d"},
+	"ca-central-1":   {"ca-central-1a", "ca-central-1b", "ca-central-1d"},
+	"us-west-1":      {"us-west-1a", "us-west-1c"},
+}
+
+// nameUnusualZones writes them into a new spec without zones. Another default would move the nodes of existing stacks.
+func nameUnusualZones(config *yaml.Node) {
+	zones, unusual := unusualZones[entry(config, "devctl:aws", "region").Value]
+	if unusual && keyIndex(entry(config, "devctl:network"), "zones") < 0 {
+		setKey(config, "devctl:network.zones", zones)
+	}
+}
+
 // HasEtcdDisk reports whether the first main node of a cloud stack keeps etcd's data on a disk that outlives its machine.
 func (s *Spec) HasEtcdDisk() bool { return s.cloud() && (s.Nodes.Main.Count == 1 || s.KeepEtcdDisk) }

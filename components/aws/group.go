@@ -173,10 +173,12 @@ func (c *Cloud) slot(ctx *pulumi.Context, g *group, node api.Identity) (address 
 		LaunchTemplate:     template,
 		ProtectFromScaleIn: pulumi.Bool(true),
 		SuspendedProcesses: pulumi.ToStringArray([]string{"AZRebalance"}),
+		// The first launch can fail while IAM spreads the new role. AWS retries it.
+		IgnoreFailedScalingActivities: pulumi.Bool(true),
 	}
-	var ignored []string
-	if slices.Contains(g.Spares, node) { // the controllers set its size, as for the elastic group
-		owned[tagSpare], ignored = "true", []string{"desiredCapacity"}
+	ignored := []string{"ignoreFailedScalingActivities"} // a group of an older devctl needs no update for it
+	if slices.Contains(g.Spares, node) {                 // the controllers set its size, as for the elastic group
+		owned[tagSpare], ignored = "true", append(ignored, "desiredCapacity")
 		inputs.MinSize, inputs.DesiredCapacity, inputs.WaitForCapacityTimeout = pulumi.Int(0), pulumi.Int(0), pulumi.String("0")
 	}
 	inputs.Tags = c.groupTags(node.Name, owned)

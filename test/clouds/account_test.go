@@ -104,6 +104,9 @@ func TestAWSAccount(t *testing.T) {
 	s.refuses(v.withDisks(t).withEgress(t).edit(t, "domain: aws.example.com", "domain: aws-example.com"),
 		"the account has 25 of at most 25 Elastic IPs in eu-central-1, and the stack needs 3 more", "--desired-value 28",
 		"devctl:domain aws-example.com is outside the zone example.com")
+	s.refuses(v.edit(t, "min: 2", "min: 27", "max: 6", "max: 27", "eu-central-1c]", "eu-central-1c, eu-central-1d]"),
+		"has 16 of at most 64 vCPUs in eu-central-1, and the stack needs 50 more", "L-1216C47A --desired-value 68",
+		"no zone eu-central-1d: choose devctl:network.zones from [eu-central-1a, eu-central-1b, eu-central-1c]")
 
 	other := s.namesake()
 	other.refuses(v.edit(t, "aws.example.com", "blog.example.com"), "owns the IAM role devctl-aws-main: give this stack another name")
@@ -133,8 +136,10 @@ func TestDigitalOceanAccount(t *testing.T) {
 	}
 
 	s.fills(typeDroplet, map[string]property.Value{"tags": property.New([]property.Value{property.New("own")})})
+	s.fills("digitalocean:index/reservedIp:ReservedIp", nil)
 	other, things := s.namesake(), len(s.world.Things())
-	other.refuses(v, "owns the DigitalOcean project", "has 25 of at most 25 droplets, and the stack needs 11 more")
+	other.refuses(v, "owns the DigitalOcean project", "has 25 of at most 25 droplets, and the stack needs 11 more",
+		"has 75 of at most 75 reserved IPs, and the stack needs 1 more")
 	other.adopts(v)
 	_, _, err := other.run(other.sweeping(destroy, v), v)
 	if err != nil || len(s.world.Things()) != things {

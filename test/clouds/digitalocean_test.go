@@ -82,7 +82,7 @@ func TestDigitalOcean(t *testing.T) {
 		}
 	}
 
-	moved := v.edit(t, "10.20.0.0/20", "10.21.0.0/20")
+	moved := v.edit(t, "10.60.0.0/20", "10.21.0.0/20")
 	want := slices.Concat(dataMoved, each("replace Droplet %: userData vpcUuid", mains...), each("replace Droplet %: userData vpcUuid", data...),
 		each("replace SpacesBucketObject %: content key", "mains", "main-addresses", "main-config", "worker-config", "data-config"),
 		each("update Firewall %: outboundRules[].destinationAddresses[]", "main", "worker", "data"),

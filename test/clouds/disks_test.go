@@ -116,7 +116,7 @@ func TestDigitalOceanDisks(t *testing.T) {
 	s.deploys(v, api.Disk{ID: disks["disk-data-2"], Device: "/dev/disk/by-id/scsi-0DO_Volume_devctl-digitalocean-disk-data-2-10-20-0-0-20", GiB: 30})
 
 	s.world.Calls()
-	v = v.edit(t, "10.20.0.0/20", "10.21.0.0/20")
+	v = v.edit(t, "10.60.0.0/20", "10.21.0.0/20")
 	s.ups(v)
 	s.deletedAfter(typeVolume, typeDroplet)
 	s.destroys(v)

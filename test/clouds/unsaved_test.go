@@ -289,7 +289,7 @@ func TestDigitalOceanUnsaved(t *testing.T) {
 	s.plans("what is adopted", v)
 	s.plans("the zone's own name", v.edit(t, "hostedZone: example.com", "hostedZone: do.example.com"), "replace DnsRecord endpoint: domain name")
 
-	v = v.edit(t, "10.20.0.0/20", "10.21.0.0/20")
+	v = v.edit(t, "10.60.0.0/20", "10.21.0.0/20")
 	s.losesReplacements(v, []string{"Vpc network", "Droplet data-1"}, "Droplet", "DropletAutoscale", "Volume", "Vpc")
 	s.stopsMoving(v.edit(t, "10.21.0.0/20", "10.22.0.0/20"), typeVolume)
 

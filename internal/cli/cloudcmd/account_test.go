@@ -126,6 +126,9 @@ func (a *account) serveIAM(w http.ResponseWriter, r *http.Request, action string
 		result = "<Account>123456789012</Account>"
 	case "DescribeAutoScalingGroups":
 		result = "<AutoScalingGroups/>"
+	case "DescribeScalingActivities":
+		result = "<Activities><member><StatusCode>Failed</StatusCode><StatusMessage>" +
+			a.things["launch "+r.FormValue("AutoScalingGroupName")] + "</StatusMessage></member></Activities>"
 	case "GetRole", "ListRoleTags":
 		if a.things["role "+r.FormValue("RoleName")] == "" {
 			refusal = "NoSuchEntity"

@@ -161,6 +161,20 @@ func TestBackupsOfAnotherProject(t *testing.T) {
 	}
 }
 
+func TestUpSaysWhyALaunchFailed(t *testing.T) {
+	w, a := newWorld(t, stacks.ProviderAWS, "")
+	for cause, remedy := range map[string]string{
+		"The specified instance type is not eligible for Free Tier.":              "next: upgrade the account",
+		"You have requested more vCPU capacity than your current vCPU limit of 5": `next: raise "Running On-Demand`,
+	} {
+		a.things["launch devctl-prod-data-1"] = cause
+		w.Env.Fail = &engine.FailedError{Op: "up", Failures: []engine.Failure{
+			{Type: "aws:autoscaling/group:Group", Name: "data-1", Op: engine.OpCreate, Message: "timeout while waiting"},
+		}}
+		w.Run("up", "--yes").Want(t, 1, cause, remedy)
+	}
+}
+
 func TestDoctorFindsALockInABucket(t *testing.T) {
 	w, a := newWorld(t, stacks.ProviderAWS, elsewhere)
 	w.Environ["DEVCTL_BIN_DIR"], w.Session.List = path.Dir(program.Built(t, "pulumi")), w.Session.ListStacks

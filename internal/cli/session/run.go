@@ -38,6 +38,7 @@ func RunOperation(ctx context.Context, d *Session, show *progress.Display, op st
 	switch {
 	case err != nil:
 		show.Close()
+		d.addCauses(ctx, err)
 		return summary, OperationError(d, summary, view.busyWith(), err)
 	case summary.Changed():
 		show.Done(done)

@@ -31,7 +31,7 @@ func TestStackInit(t *testing.T) {
 		Edit              []struct{ Key string }
 	}
 	out := w.Run("stack", "init", "prod-2", "--from", "digitalocean", "-o", "json").Want(t, 0).Out
-	if err := json.Unmarshal([]byte(out), &created); err != nil || created.Stack != "prod-2" || created.CIDR == "10.20.0.0/20" || len(created.Edit) < 3 {
+	if err := json.Unmarshal([]byte(out), &created); err != nil || created.Stack != "prod-2" || created.CIDR == "10.60.0.0/20" || len(created.Edit) < 3 {
 		t.Errorf("created %+v, %v", created, err)
 	}
 	w.Run("stack", "init", "beta").Want(t, 2, "--from is missing: use local, aws, digitalocean", "next: devctl stack init --help")

@@ -8,8 +8,8 @@ import (
 	"github.com/digitalocean/godo"
 )
 
-// DropletLimit returns how many droplets the account may have.
-func (c Client) DropletLimit(ctx context.Context) (int, error) {
+// Limits returns how many droplets and reserved IPs the account may have.
+func (c Client) Limits(ctx context.Context) (droplets, addresses int, _ error) {
 	var found *godo.Account
 	err := c.call(func(api *godo.Client) (err error) {
 		found, _, err = api.Account.Get(ctx)
@@ -19,9 +19,9 @@ func (c Client) DropletLimit(ctx context.Context) (int, error) {
 		err = errors.New("the answer is empty")
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read the account (account:read): %w", err)
+		return 0, 0, fmt.Errorf("read the account (account:read): %w", err)
 	}
-	return found.DropletLimit, nil
+	return found.DropletLimit, max(found.ReservedIPLimit, found.FloatingIPLimit), nil // two names of one limit
 }
 
 // AllDroplets returns the droplets of the account.

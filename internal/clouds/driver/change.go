@@ -19,12 +19,24 @@ type Change struct {
 type Inspector interface {
 	// Namesake names a resource of another stack with the same name, or returns "".
 	Namesake(ctx context.Context, c Change) (string, error)
-	// Quota returns the quota that new accounts reach first. It is zero if the update needs no more of it.
-	Quota(ctx context.Context, c Change) (Quota, error)
+	// Quotas returns the quotas that new accounts reach first, also if it cannot read all. One is zero if the update
+	// needs no more of it.
+	Quotas(ctx context.Context, c Change) ([]Quota, error)
 	// Prices returns today's prices. It leaves out the items that the cloud does not know.
 	Prices(ctx context.Context, region string, items []price.Item) (price.List, error)
 	// BackupFolder opens s3://bucket/folder.
 	BackupFolder(folder string) OwnedFolder
+}
+
+// ZonedAccount is an Account whose region has several zones.
+type ZonedAccount interface {
+	AvailabilityZones(ctx context.Context) ([]string, error)
+}
+
+// Explainer is an Account that knows more about a failed resource than its provider says.
+type Explainer interface {
+	// Cause returns "" if it knows no more. The resource only has its type and its name.
+	Cause(ctx context.Context, stack string, failed Resource) (string, error)
 }
 
 // Quota is a limit of an account.

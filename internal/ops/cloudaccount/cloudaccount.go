@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"devctl/internal/clouds"
@@ -28,7 +30,8 @@ func (u Update) Check(ctx context.Context) error {
 	if !inspects {
 		return nil
 	}
-	return errors.Join(u.checkName(ctx, account), u.checkBackups(ctx, account), u.checkDomain(ctx), u.checkQuota(ctx, account))
+	return errors.Join(u.checkName(ctx, account), u.checkBackups(ctx, account), u.checkDomain(ctx),
+		u.checkZones(ctx), u.checkQuotas(ctx, account))
 }
 
 // checkName keeps two stacks with one name apart. They would share the names of resources, and the tags that firewalls
@@ -83,17 +86,41 @@ func (u Update) checkDomain(ctx context.Context) error {
 	return nil
 }
 
-// checkQuota only warns if it cannot read the quota, because older credentials lack that permission.
-func (u Update) checkQuota(ctx context.Context, account driver.Inspector) error {
-	q, err := account.Quota(ctx, u.Change)
+// checkZones refuses zones that the account lacks. The cloud only does so after the network exists.
+func (u Update) checkZones(ctx context.Context) error {
+	account, hasZones := u.Account.(driver.ZonedAccount)
+	if !hasZones {
+		return nil
+	}
+	offered, err := account.AvailabilityZones(ctx)
+	if err != nil {
+		u.Say("warning: cannot check the account's zones: %v.", err)
+		return nil
+	}
+	missing := slices.DeleteFunc(slices.Clone(u.Spec.Network.Zones), func(zone string) bool {
+		return slices.Contains(offered, zone)
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the account has no zone %s: choose devctl:network.zones from [%s]",
+		strings.Join(missing, " or "), strings.Join(offered, ", "))
+}
+
+// checkQuotas only warns if it cannot read a quota, because older credentials lack that permission.
+func (u Update) checkQuotas(ctx context.Context, account driver.Inspector) error {
+	quotas, err := account.Quotas(ctx, u.Change)
 	if err != nil {
 		u.Say("warning: cannot check the account's quota: %v.", err)
-		return nil
 	}
-	if q.More <= 0 || q.Used+q.More <= q.Limit {
-		return nil
+	var errs []error
+	for _, q := range quotas {
+		if q.More > 0 && q.Used+q.More > q.Limit {
+			errs = append(errs, fmt.Errorf("the account has %d of at most %d %s, and the stack needs %d more: %s",
+				q.Used, q.Limit, q.Name, q.More, q.Remedy))
+		}
 	}
-	return fmt.Errorf("the account has %d of at most %d %s, and the stack needs %d more: %s", q.Used, q.Limit, q.Name, q.More, q.Remedy)
+	return errors.Join(errs...)
 }
 
 // priceTimeout is how long a preview waits for today's prices.

@@ -56,7 +56,11 @@ func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	if text, found := a.parts(r); found {
+	text, found := a.capacity(r)
+	if !found {
+		text, found = a.parts(r)
+	}
+	if found {
 		_, _ = fmt.Fprintf(w, "<Response>%s</Response>", text)
 		return
 	}

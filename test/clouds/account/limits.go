@@ -16,13 +16,19 @@ import (
 // Limit is the account's quota of droplets, and of Elastic IPs.
 const Limit = 25
 
+// reservedIPLimit has room for the two other addresses that the account shows next to that of each stack.
+const reservedIPLimit = 3 * Limit
+
+// quotas are those of AWS by their codes: Elastic IPs and vCPUs.
+var quotas = map[string]int{"L-0263D0A3": Limit, "L-1216C47A": 64}
+
 // serveAccount answers the requests about quotas, prices and SSH keys. It reports whether r is one.
 func (a account) serveAccount(w http.ResponseWriter, r *http.Request) bool {
 	type object = map[string]any
 	var answer object
 	switch r.Method + " " + r.URL.Path + r.Header.Get("X-Amz-Target") {
 	case "GET /v2/account":
-		answer = object{"account": object{"droplet_limit": Limit}}
+		answer = object{"account": object{"droplet_limit": Limit, "floating_ip_limit": reservedIPLimit}}
 	case "GET /v2/sizes":
 		answer = object{"sizes": []object{{"slug": "s-1vcpu-2gb", "price_monthly": 10}, {"slug": "s-2vcpu-4gb", "price_monthly": 20}}}
 	case "GET /v2/account/keys":
@@ -33,7 +39,9 @@ func (a account) serveAccount(w http.ResponseWriter, r *http.Request) bool {
 			answer = object{"message": err.Error()}
 		}
 	case "POST /ServiceQuotasV20190624.GetServiceQuota":
-		answer = object{"Quota": object{"Value": Limit}}
+		var asked struct{ QuotaCode string }
+		_ = json.NewDecoder(r.Body).Decode(&asked) // a bad request gets no quota
+		answer = object{"Quota": object{"Value": quotas[asked.QuotaCode]}}
 	case "POST /AWSPriceListService.GetProducts":
 		answer = object{"PriceList": priceList}
 	default:
@@ -97,9 +105,13 @@ func (a account) addKey(r *http.Request) error {
 }
 
 func describeAddress(t standin.Thing) string {
+	return Element("item", Element("publicIpv4Pool", "amazon")+tagSet(t))
+}
+
+func tagSet(t standin.Thing) string {
 	var all string
 	for _, one := range tags(t) {
 		all += Element("item", Element("key", one.Key)+Element("value", one.Value))
 	}
-	return Element("item", Element("publicIpv4Pool", "amazon")+Element("tagSet", all))
+	return Element("tagSet", all)
 }

@@ -58,7 +58,7 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 	}
 	for _, g := range groups {
 		if name, ours := strings.CutPrefix(g.Tags[components.TagMade], prefix); ours {
-			made = append(made, driver.Resource{Type: "aws:autoscaling/group:Group", Name: name, ID: g.Name})
+			made = append(made, driver.Resource{Type: typeGroup, Name: name, ID: g.Name})
 		}
 	}
 	// The IDs of these are their names. Nobody can list them by their tags.

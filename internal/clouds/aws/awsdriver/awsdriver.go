@@ -59,6 +59,9 @@ var remedies = map[string]string{
 	"VolumeInUse": driver.DetachDisk,
 	"AddressLimitExceeded": "raise \"EC2-VPC Elastic IPs\" in AWS's Service Quotas: the endpoint and each main node need one, " +
 		"and with devctl:egress each data node with a disk",
+	"vCPU limit": "raise \"Running On-Demand Standard instances\" in AWS's Service Quotas",
+	"not eligible for Free Tier": "upgrade the account to AWS's paid plan, " +
+		"or set each machineType to one that the Free plan allows, such as t3.small",
 	"RulesPerSecurityGroupLimitExceeded": "new rules come before old ones go: remove ranges or ports in an earlier update, " +
 		"or raise the rules per security group in AWS's Service Quotas",
 	// devctl does not continue with these if you created them, or if it cannot delete them.

@@ -3,11 +3,7 @@ package awsdriver
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
-
-	"github.com/aws/aws-sdk-go-v2/service/servicequotas"
 
 	"devctl/api"
 	"devctl/components"
@@ -17,6 +13,8 @@ import (
 )
 
 var _ driver.Inspector = Account{}
+
+const typeGroup = "aws:autoscaling/group:Group"
 
 // Namesake implements driver.Inspector. The names of roles and buckets apply to all regions.
 func (a Account) Namesake(ctx context.Context, c driver.Change) (string, error) {
@@ -40,41 +38,17 @@ func (a Account) Namesake(ctx context.Context, c driver.Change) (string, error) 
 	return "", nil
 }
 
-// addressQuota is the code of "EC2-VPC Elastic IPs" in Service Quotas.
-const addressQuota = "L-0263D0A3"
-
-// Quota implements driver.Inspector.
-func (a Account) Quota(ctx context.Context, c driver.Change) (driver.Quota, error) {
-	wanted := len(driver.OfType(c.Planned, ec2Types["elastic-ip"]))
-	if wanted <= len(driver.OfType(c.Saved, ec2Types["elastic-ip"])) {
-		return driver.Quota{}, nil
-	}
-	addresses, err := a.Client.Addresses(ctx)
-	if err != nil {
-		return driver.Quota{}, err
-	}
-	q := driver.Quota{Name: "Elastic IPs in " + a.Client.Region, Used: len(addresses), More: wanted}
-	for _, address := range addresses {
-		if slices.Contains(address.Tags, aws.Tag{Key: components.TagStack, Value: c.Spec.Stack}) {
-			q.More--
-		}
-	}
-	q.Remedy = fmt.Sprintf("release addresses, or run `aws service-quotas request-service-quota-increase "+
-		"--region %s --service-code ec2 --quota-code %s --desired-value %d`", a.Client.Region, addressQuota, q.Used+q.More)
-	q.Limit, err = a.addressLimit(ctx)
-	return q, err
+// AvailabilityZones implements driver.ZonedAccount.
+func (a Account) AvailabilityZones(ctx context.Context) ([]string, error) {
+	return a.Client.AvailabilityZones(ctx)
 }
 
-func (a Account) addressLimit(ctx context.Context) (int, error) {
-	input := &servicequotas.GetServiceQuotaInput{ServiceCode: new("ec2"), QuotaCode: new(addressQuota)}
-	found, err := servicequotas.NewFromConfig(a.Client.Config("servicequotas")).GetServiceQuota(ctx, input)
-	if err == nil && (found.Quota == nil || found.Quota.Value == nil) {
-		err = errors.New("the answer has no value")
+// Cause implements driver.Explainer. The provider only says that a group got no machine in time.
+func (a Account) Cause(ctx context.Context, stack string, failed driver.Resource) (string, error) {
+	if failed.Type != typeGroup {
+		return "", nil
 	}
-	if err != nil {
-		return 0, fmt.Errorf("call servicequotas:GetServiceQuota: %w", aws.Cause(err))
-	}
-	return int(*found.Quota.Value), nil
+	return a.Client.LaunchFailure(ctx, api.ResourceName(stack, failed.Name))
 }
 
 // BackupFolder implements driver.Inspector.

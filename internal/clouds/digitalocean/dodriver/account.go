@@ -21,6 +21,7 @@ import (
 const (
 	typeAddress = "digitalocean:index/reservedIp:ReservedIp"
 	typeBucket  = "digitalocean:index/spacesBucket:SpacesBucket"
+	typeKey     = "digitalocean:index/spacesKey:SpacesKey"
 	typeVolume  = "digitalocean:index/volume:Volume"
 	typeRecord  = "digitalocean:index/dnsRecord:DnsRecord"
 )
@@ -86,9 +87,11 @@ func (a Account) Unsaved(ctx context.Context, spec *stacks.Spec, id string, save
 		return nil, err
 	}
 	for _, k := range keys {
-		if slices.ContainsFunc([]string{"reader", "controllers", "backups", "images"}, func(use string) bool { return k.Name == api.ResourceName(spec.Stack, use, id) }) {
-			// Only the lost answer had the key's secret. The program does not contain this name, so the next run deletes the key.
-			made = append(made, driver.Resource{Type: "digitalocean:index/spacesKey:SpacesKey", Name: "reader-" + k.AccessKey, ID: k.AccessKey})
+		for _, use := range []string{"reader", "controllers", "backups", "images"} {
+			if k.Name == api.ResourceName(spec.Stack, use, id) {
+				// Only the lost answer had the key's secret. The program lacks this name, so the next run deletes the key.
+				made = append(made, driver.Resource{Type: typeKey, Name: use + "-" + k.AccessKey, ID: k.AccessKey})
+			}
 		}
 	}
 	// Firewalls have no description. But they name the range of their VPC, which no other VPC of the account can have.

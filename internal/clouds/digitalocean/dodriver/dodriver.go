@@ -64,6 +64,7 @@ var remedies = map[string]string{
 	"Can not delete default VPCs": "this VPC is the default of its region; in DigitalOcean's control panel, make another VPC of the region the default, or create one",
 	"overlaps with another VPC": "if that VPC has this stack's name and is empty, an interrupted update has left it behind: delete it in DigitalOcean's control panel; " +
 		"otherwise, choose another devctl:network.cidr",
+	"reserved for DigitalOcean internal use": "choose another devctl:network.cidr, such as 10.60.0.0/20",
 	"Failed to create record": "check that DigitalOcean's control panel lists devctl:digitalocean.hostedZone under Networking, Domains, " +
 		"and that the token has the scopes for domain",
 	// The provider does not know this state of a pool: https://github.com/digitalocean/terraform-provider-digitalocean/issues/1605

@@ -1,6 +1,7 @@
 package dodriver
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -25,8 +26,36 @@ func (a Account) Namesake(ctx context.Context, c driver.Change) (string, error) 
 	return "", err
 }
 
-// Quota implements driver.Inspector.
-func (a Account) Quota(ctx context.Context, c driver.Change) (driver.Quota, error) {
+// Quotas implements driver.Inspector.
+func (a Account) Quotas(ctx context.Context, c driver.Change) ([]driver.Quota, error) {
+	droplets, dropletErr := a.dropletUse(ctx, c)
+	addresses, addressErr := a.addressUse(ctx, c)
+	err := cmp.Or(dropletErr, addressErr)
+	if err != nil || max(droplets.More, addresses.More) <= 0 {
+		return nil, err
+	}
+	if droplets.Limit, addresses.Limit, err = a.API.Limits(ctx); err != nil {
+		return nil, err
+	}
+	if addresses.Limit == 0 { // the answer lacks it
+		return []driver.Quota{droplets}, nil
+	}
+	return []driver.Quota{droplets, addresses}, nil
+}
+
+func (a Account) addressUse(ctx context.Context, c driver.Change) (driver.Quota, error) {
+	more := len(driver.OfType(c.Planned, typeAddress)) - len(driver.OfType(c.Saved, typeAddress))
+	if more <= 0 {
+		return driver.Quota{}, nil
+	}
+	addresses, err := a.API.ReservedIPs(ctx)
+	return driver.Quota{
+		Name: "reserved IPs", Used: len(addresses), More: more,
+		Remedy: "delete an unassigned one, or ask for a higher limit in " + about.Console,
+	}, err
+}
+
+func (a Account) dropletUse(ctx context.Context, c driver.Change) (driver.Quota, error) {
 	droplets, err := a.API.AllDroplets(ctx)
 	q := driver.Quota{
 		Name: "droplets", Used: len(droplets), More: c.Spec.Size(),
@@ -37,10 +66,6 @@ func (a Account) Quota(ctx context.Context, c driver.Change) (driver.Quota, erro
 			q.More--
 		}
 	}
-	if err != nil || q.More <= 0 {
-		return driver.Quota{}, err
-	}
-	q.Limit, err = a.API.DropletLimit(ctx)
 	return q, err
 }
 
