@@ -295,6 +295,7 @@ Group data-1:
     availabilityZones:
       - eu-central-1a
     desiredCapacity: 1
+    ignoreFailedScalingActivities: true
     launchTemplate:
       id: id of data-1
       version: "7"
@@ -320,6 +321,8 @@ Group data-1:
       - key: devctl:made
         propagateAtLaunch: false
         value: e9b6d048158a/data-1
+  ignore:
+    - ignoreFailedScalingActivities
   with:
     - NetworkInterface data-1
 Group data-2:
@@ -327,6 +330,7 @@ Group data-2:
     availabilityZones:
       - eu-central-1b
     desiredCapacity: 1
+    ignoreFailedScalingActivities: true
     launchTemplate:
       id: id of data-2
       version: "7"
@@ -352,6 +356,8 @@ Group data-2:
       - key: devctl:made
         propagateAtLaunch: false
         value: e9b6d048158a/data-2
+  ignore:
+    - ignoreFailedScalingActivities
   with:
     - NetworkInterface data-2
 Group data-3:
@@ -359,6 +365,7 @@ Group data-3:
     availabilityZones:
       - eu-central-1c
     desiredCapacity: 1
+    ignoreFailedScalingActivities: true
     launchTemplate:
       id: id of data-3
       version: "7"
@@ -384,6 +391,8 @@ Group data-3:
       - key: devctl:made
         propagateAtLaunch: false
         value: e9b6d048158a/data-3
+  ignore:
+    - ignoreFailedScalingActivities
   with:
     - NetworkInterface data-3
 Group main-1:
@@ -391,6 +400,7 @@ Group main-1:
     availabilityZones:
       - eu-central-1a
     desiredCapacity: 1
+    ignoreFailedScalingActivities: true
     launchTemplate:
       id: id of main-1
       version: "7"
@@ -416,6 +426,8 @@ Group main-1:
       - key: devctl:made
         propagateAtLaunch: false
         value: e9b6d048158a/main-1
+  ignore:
+    - ignoreFailedScalingActivities
   with:
     - NetworkInterface main-1
 Group main-2:
@@ -423,6 +435,7 @@ Group main-2:
     availabilityZones:
       - eu-central-1b
     desiredCapacity: 1
+    ignoreFailedScalingActivities: true
     launchTemplate:
       id: id of main-2
       version: "7"
@@ -448,6 +461,8 @@ Group main-2:
       - key: devctl:made
         propagateAtLaunch: false
         value: e9b6d048158a/main-2
+  ignore:
+    - ignoreFailedScalingActivities
   with:
     - NetworkInterface main-2
 Group main-3:
@@ -455,6 +470,7 @@ Group main-3:
     availabilityZones:
       - eu-central-1c
     desiredCapacity: 1
+    ignoreFailedScalingActivities: true
     launchTemplate:
       id: id of main-3
       version: "7"
@@ -480,6 +496,8 @@ Group main-3:
       - key: devctl:made
         propagateAtLaunch: false
         value: e9b6d048158a/main-3
+  ignore:
+    - ignoreFailedScalingActivities
   with:
     - NetworkInterface main-3
 Group worker:

@@ -127,7 +127,8 @@ func runInit(cmd *cobra.Command, d *session.Session, opts initOptions) error {
 	result := initResult{Files: files, Steps: repository.Steps(cmd.Context(), c, done)}
 	lines := []string{"Wrote:", "  " + strings.Join(result.Files, "\n  "), "", "Before you commit them:"}
 	for i, step := range result.Steps {
-		lines = append(lines, fmt.Sprintf("%d. %s", i+1, strings.ReplaceAll(step, "\n", "\n   ")))
+		number := fmt.Sprintf("%d. ", i+1)
+		lines = append(lines, number+strings.ReplaceAll(step, "\n", "\n"+strings.Repeat(" ", len(number))))
 	}
 	return d.Write(opts.format, result, lines...)
 }

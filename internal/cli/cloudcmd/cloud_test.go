@@ -1,6 +1,7 @@
 package cloudcmd_test
 
 import (
+	"context"
 	"encoding/json"
 	"os"
 	"path"
@@ -168,9 +169,15 @@ func TestUpSaysWhyALaunchFailed(t *testing.T) {
 		"You have requested more vCPU capacity than your current vCPU limit of 5": `next: raise "Running On-Demand`,
 	} {
 		a.things["launch devctl-prod-data-1"] = cause
-		w.Env.Fail = &engine.FailedError{Op: "up", Failures: []engine.Failure{
+		failure := &engine.FailedError{Op: "up", Failures: []engine.Failure{
 			{Type: "aws:autoscaling/group:Group", Name: "data-1", Op: engine.OpCreate, Message: "timeout while waiting"},
 		}}
+		w.Env.Fail, w.Env.Calls = nil, nil
+		w.Env.OnRun = func(context.Context) {
+			if slices.Contains(w.Env.Calls, "up") { // the preview passes
+				w.Env.Fail = failure
+			}
+		}
 		w.Run("up", "--yes").Want(t, 1, cause, remedy)
 	}
 }
