@@ -2,7 +2,6 @@ package postgrescmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -24,8 +23,9 @@ func newImportCommand(d *session.Session) *cobra.Command {
 	return session.WithTimeout(&cobra.Command{
 		Use:   "import NAME[/DATABASE] FILE|URL",
 		Short: "Replace a database with a dump, or with one from another server",
-		Long: `Loads a file of pg_dump, or copies the database at a postgresql:// URL. A file can be SQL or an archive, also with
-gzip. "-" reads the standard input. All objects then belong to the database's user.
+		Long: `Loads a file or a folder of pg_dump in any format, or copies the database at a postgresql:// URL. A file may be
+compressed. "-" reads the standard input. All objects then belong to the database's user. The import lists what it
+leaves out, such as event triggers and the extensions of hosting providers.
 
 The data goes into a new database, which replaces the old one at the end. Clients then reconnect. A failed import
 changes nothing. If the database has tables, the command asks first.`,
@@ -64,7 +64,11 @@ func importFile(cmd *cobra.Command, d *session.Session, name, path string) error
 		return err
 	}
 	if stat.IsDir() {
-		return ops.WithNext(errors.New(path+" is a folder"), "`pg_restore --file=FILE FOLDER` turns a dump into a file")
+		source, err := dump.FromFolder(os.DirFS(path))
+		if err != nil {
+			return fmt.Errorf("%s is a folder, but not one of pg_dump --format=directory: %w", path, err)
+		}
+		return runImport(cmd, d, name, source, 0)
 	}
 	return runImport(cmd, d, name, dump.FromFile(file), stat.Size())
 }
@@ -92,11 +96,17 @@ func runImport(cmd *cobra.Command, d *session.Session, name string, from dump.So
 	show := d.Display()
 	defer show.Close()
 	show.Start("Importing into " + name)
-	db.Progress = showBytes(show, size)
-	if err := db.Import(ctx, from); err != nil {
+	db.Progress, db.Step = showBytes(show, size), show.Wait
+	leftOut, err := db.Import(ctx, from)
+	if err != nil {
 		return explain(fmt.Errorf("import into %s: %w", name, err), name)
 	}
 	show.Done("Imported into " + name)
+	show.Close()
+	d.Say("The user %s owns all objects. Owners, rights and tablespaces are not imported.", db.Name)
+	if len(leftOut) > 0 {
+		d.Say("The import also left out:\n  %s", strings.Join(leftOut, "\n  "))
+	}
 	return nil
 }
 
@@ -107,6 +117,11 @@ func explain(err error, name string) error {
 		return ops.WithNext(err, "add it to devctl:postgres.extensions in the spec, and run %s", "up")
 	case strings.Contains(text, "ERROR:  role \""):
 		return ops.WithNext(err, "create it with %s", "postgres connect --superuser "+name+" -c 'CREATE ROLE NAME'")
+	case strings.Contains(text, "unsupported version"), strings.Contains(text, "server version mismatch"):
+		return ops.WithNext(err, "it comes from a newer PostgreSQL: import the SQL that its pg_dump --format=plain writes")
+	case strings.Contains(text, "ERROR:  relation \""), strings.Contains(text, "ERROR:  type \""):
+		return ops.WithNext(err, "an import starts empty, so dump the whole database, and exclude views of foreign tables; "+
+			"to add a partial dump, use %s", "postgres connect "+name+" -v ON_ERROR_STOP=1 -1 -f - <FILE")
 	}
 	return err
 }
@@ -174,7 +189,7 @@ func showBytes(show ops.Progress, size int64) func(int64) {
 	return func(bytes int64) {
 		switch mib := bytes >> 20; {
 		case bytes == size:
-			show.Wait("indexes and statistics")
+			show.Wait("the server to load the file")
 		case shown.Swap(mib) == mib:
 		case size > 0:
 			show.Wait(fmt.Sprintf("the data: %d of %d MiB", mib, size>>20))

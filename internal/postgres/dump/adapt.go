@@ -11,15 +11,9 @@ import (
 
 const bufferSize = 64 << 10
 
-const quotedName = `(?:"[^"]*"|[^\s"';])+`
-
 var (
-	// foreign matches the statements about the old server: its users, its tablespaces and the database's name.
-	foreign = regexp.MustCompile(`(?i)^(ALTER [^;']* OWNER TO ` + quotedName + `|CREATE SCHEMA public|` +
-		`(GRANT|REVOKE|ALTER DEFAULT PRIVILEGES|(RE)?SET SESSION AUTHORIZATION|SET default_tablespace|` +
-		`(CREATE|ALTER|DROP|COMMENT ON) (DATABASE|PUBLICATION|SUBSCRIPTION)|COMMENT ON EXTENSION)\b('[^']*'|[^;'])*);\s*$`)
 	// cleaning matches what pg_dump --clean writes before its first object.
-	cleaning    = regexp.MustCompile(`^(DROP |ALTER |SELECT pg_catalog\.lo_unlink).*;\s*$`)
+	cleaning    = regexp.MustCompile(`^(DROP |ALTER |CREATE OR REPLACE VIEW |SELECT pg_catalog\.lo_unlink)`)
 	restriction = regexp.MustCompile(`^\\(un)?restrict \w+\s*$`)
 	copyIn      = regexp.MustCompile(`(?i)^\s*COPY .* FROM stdin\b.*;\s*$`)
 	begin       = regexp.MustCompile(`(?i)^\s*(BEGIN|BEGIN TRANSACTION|START TRANSACTION);\s*$`)
@@ -28,28 +22,26 @@ var (
 	errSeveral = errors.New("the file has several databases; dump one of them with pg_dump")
 )
 
-// adapt copies SQL, and does to it what pg_restore's options do to an archive. Lines keep their numbers. It fails if the
-// file is incomplete, because psql would not.
-func adapt(to io.Writer, from *bufio.Reader) error {
+// adapt copies SQL through a filter. Lines keep their numbers. It fails if the file is incomplete, because psql would
+// not.
+func adapt(to io.Writer, from *bufio.Reader, f *filter) error {
 	out := bufio.NewWriterSize(to, bufferSize)
-	var s script
+	s := script{filter: f}
 	for {
 		line, unread := from.ReadBytes('\n')
 		if unread != nil && unread != io.EOF {
 			return fmt.Errorf("read the file: %w", unread)
 		}
-		keep, err := s.next(line)
+		ready, err := s.next(line)
 		if err != nil {
 			return err
 		}
-		if !keep {
-			line = []byte("\n")
-		}
-		if _, err := out.Write(line); err != nil {
+		if _, err := out.Write(ready); err != nil {
 			return err
 		}
 		if unread != nil {
-			return errors.Join(s.end(), out.Flush())
+			_, err := out.Write(s.finishStatement()) // the last one needs no semicolon
+			return errors.Join(s.end(), err, out.Flush())
 		}
 	}
 }
@@ -57,23 +49,29 @@ func adapt(to io.Writer, from *bufio.Reader) error {
 // script is the state between two lines of SQL.
 type script struct {
 	lexer
-	inRows        bool // of COPY
+	filter        *filter
+	statement     []byte // its lines so far
+	inRows        bool   // of COPY
+	skipsRows     bool
 	inTransaction bool
 	inDump        bool // between the first and the last comment of pg_dump
 	inHead        bool // of such a dump, before its first object
 	connect       string
 }
 
-// next reports whether a line should run.
-func (s *script) next(line []byte) (keep bool, err error) {
+// next takes a line, and returns the text that can run now.
+func (s *script) next(line []byte) ([]byte, error) {
 	text := bytes.TrimRight(line, "\r\n")
 	switch {
 	case s.inRows:
 		s.inRows = string(text) != `\.`
-		return true, nil
+		if s.skipsRows {
+			return blank(line), nil
+		}
+		return line, nil
 	case !s.between():
 	case string(text) == "-- PostgreSQL database cluster dump":
-		return false, errSeveral
+		return nil, errSeveral
 	case string(text) == "-- PostgreSQL database dump":
 		s.inDump, s.inHead = true, true
 	case string(text) == "-- PostgreSQL database dump complete":
@@ -82,13 +80,26 @@ func (s *script) next(line []byte) (keep bool, err error) {
 		s.inHead = false
 	case bytes.HasPrefix(text, []byte(`\connect `)):
 		if s.connect != "" && s.connect != string(text) {
-			return false, errSeveral
+			return nil, errSeveral
 		}
 		s.connect = string(text)
-		return false, nil
-	case restriction.Match(text), foreign.Match(text), s.inHead && cleaning.Match(text),
-		s.inDump && string(text) == `\encoding SQL_ASCII`: // it comes with \connect
-		return false, nil
+		return blank(line), nil
+	case restriction.Match(text), s.inDump && string(text) == `\encoding SQL_ASCII`: // it comes with \connect
+		return blank(line), nil
+	}
+	s.scan(line)
+	s.statement = append(s.statement, line...)
+	if !s.between() {
+		return nil, nil
+	}
+	return s.finishStatement(), nil
+}
+
+// finishStatement returns what runs in place of the collected lines.
+func (s *script) finishStatement() []byte {
+	text, alone := s.statement, s.ended == 1 && !s.inStatement
+	s.statement, s.ended, s.skipsRows = nil, 0, false
+	switch {
 	case copyIn.Match(text):
 		s.inRows = true
 	case begin.Match(text):
@@ -96,9 +107,22 @@ func (s *script) next(line []byte) (keep bool, err error) {
 	case s.inTransaction && commit.Match(text):
 		s.inTransaction = false
 	}
-	s.scan(line)
-	return true, nil
+	if !alone { // pg_dump never writes two statements into a line
+		return text
+	}
+	if s.inHead && cleaning.Match(text) {
+		return blank(text)
+	}
+	adapted := s.filter.apply(string(text))
+	if adapted == "" {
+		s.skipsRows = true
+		return blank(text)
+	}
+	return []byte(adapted)
 }
+
+// blank returns only the line breaks of a text.
+func blank(text []byte) []byte { return bytes.Repeat([]byte("\n"), bytes.Count(text, []byte("\n"))) }
 
 func (s *script) end() error {
 	switch {

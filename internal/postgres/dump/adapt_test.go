@@ -22,12 +22,20 @@ func TestAdapt(t *testing.T) {
 		"strings":           "SELECT 'a'';\nGRANT a TO b;\n\\', E'''\\';\nGRANT a TO b;\n', a$b$, date'\\';\n✗GRANT a TO b;\n",
 		"comments":          "SELECT 1; -- it's\n/* /* */ ' */\n✗GRANT a TO b;\n",
 		"two in a line":     "GRANT a TO b; CREATE TABLE c ();\n",
-		"a transaction":     "BEGIN;\nSELECT 1;\nCOMMIT;\n",
+		"several lines":     "✗CREATE EVENT TRIGGER a ON sql_drop\n✗   EXECUTE FUNCTION f();\nSELECT 1;\n",
+		"rows of an extension": "✗CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA pg_catalog;\n" +
+			"✗COPY cron.job (a) FROM stdin;\n✗it's\n✗\\.\n✗SELECT pg_catalog.setval('\"cron\".id', 1);\n" +
+			"COPY public.job (a) FROM stdin;\ncron.job\n\\.\n",
+		"an app's own schema": "COPY vault.secrets (a) FROM stdin;\n1\n\\.\n",
+		"a needed extension":  "CREATE EXTENSION IF NOT EXISTS postgis WITH SCHEMA public;\n",
+		"policies": "✗CREATE POLICY a ON b.c FOR SELECT TO d, \"e f\" USING (true);\n" +
+			"CREATE POLICY a ON b.d TO PUBLIC;\nCREATE POLICY a ON b.e USING (f SIMILAR TO g);\n",
+		"a transaction": "BEGIN;\nSELECT 1;\nCOMMIT;\n",
 		"clean and create": first + "✗\\restrict abc\n✗DROP TABLE a;\n-- Name: a\n✗CREATE DATABASE a LOCALE = 'C';\n" +
 			"✗\\connect a\n✗\\connect a\nALTER TABLE a ADD b int;\n" + last + "✗\\unrestrict abc\n",
 	} {
 		var got strings.Builder
-		err := adapt(&got, bufio.NewReader(strings.NewReader(strings.ReplaceAll(text, "✗", ""))))
+		err := adapt(&got, bufio.NewReader(strings.NewReader(strings.ReplaceAll(text, "✗", ""))), &filter{})
 		if want := dropped.ReplaceAllString(text, ""); err != nil || got.String() != want {
 			t.Errorf("%s: got %q and %v, want %q", name, &got, err, want)
 		}
@@ -45,7 +53,7 @@ func TestAdaptRefuses(t *testing.T) {
 		"-- PostgreSQL database cluster dump\n": "several databases",
 		"\\connect a\n\\connect b\n":            "several databases",
 	} {
-		err := adapt(&strings.Builder{}, bufio.NewReader(strings.NewReader(text)))
+		err := adapt(&strings.Builder{}, bufio.NewReader(strings.NewReader(text)), &filter{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}

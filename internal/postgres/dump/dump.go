@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 	"unicode"
+
+	"devctl/internal/postgres"
 )
 
 // Database is a database on a primary.
@@ -16,6 +18,8 @@ type Database struct {
 	Exec func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error)
 	// Progress gets the number of bytes so far.
 	Progress func(bytes int64)
+	// Step gets what an import waits for after the transfer.
+	Step func(what string)
 }
 
 // Dump writes the database without owners and rights, so that any user can load it. The end of file's name chooses the
@@ -34,6 +38,7 @@ func (db Database) Dump(ctx context.Context, file string, to io.Writer) error {
 
 // prelude starts each script. The server's settings are for apps, and must not end a long statement.
 const prelude = `set -euo pipefail
+work=` + postgres.Mount + `
 export PGOPTIONS='-c statement_timeout=0 -c transaction_timeout=0 -c idle_session_timeout=0
   -c idle_in_transaction_session_timeout=0 -c client_min_messages=error'
 sql() { psql --no-psqlrc --quiet --no-align --tuples-only --set=ON_ERROR_STOP=1 "$@"; }
@@ -62,14 +67,18 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String keeps texts from a dump from controlling a terminal.
 func (t tail) String() string {
+	return printable(strings.TrimSpace(strings.ReplaceAll(string(t), "psql:<stdin>:", "line ")))
+}
+
+// printable keeps texts from a dump from controlling a terminal.
+func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r != '\n' && unicode.IsControl(r) {
 			return ' '
 		}
 		return r
-	}, strings.TrimSpace(strings.ReplaceAll(string(t), "psql:<stdin>:", "line ")))
+	}, text)
 }
 
 // counter reports how many bytes it has got.

@@ -10,6 +10,7 @@ type lexer struct {
 	closer      string // ends the open string or name
 	escapes     bool   // that string starts with E
 	comments    int    // how many are open
+	ended       int    // how many statements have ended
 	inStatement bool
 	hasCode     bool
 }
@@ -50,6 +51,7 @@ func (l *lexer) step(text []byte) int {
 		return len(text)
 	case starts(";"):
 		l.inStatement = false
+		l.ended++
 	default:
 		l.inStatement, l.hasCode = true, true
 		quote := opener.Find(text)

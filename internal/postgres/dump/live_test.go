@@ -17,9 +17,9 @@ import (
 	"devctl/test/size"
 )
 
-// startServer returns a container with PostGIS. Like those of devctl 0.2, its templates lack the locale en_US.
-func startServer(t *testing.T) (container string) {
-	sources := postgreshost.Sources([]string{"postgis"})
+// startServer returns a container with some extensions. Like those of devctl 0.2, its templates lack the locales.
+func startServer(t *testing.T, extensions ...string) (container string) {
+	sources := postgreshost.Sources(extensions)
 	image, err := images.Standalone(images.Extra{Name: postgreshost.Image, Sources: sources, Suite: images.Trixie}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func startServer(t *testing.T) (container string) {
 		t.Fatal(err)
 	}
 	const start = `initdb --no-sync --auth-host=scram-sha-256 --locale-provider=builtin --locale=C.UTF-8
-		echo "DELETE FROM pg_collation WHERE collname LIKE 'en\_US%'" | postgres --single template0
+		echo "DELETE FROM pg_collation WHERE collname ~ '^(en_US|de_DE)'" | postgres --single template0
 		exec postgres --fsync=off --jit=off`
 	container = strings.TrimSpace(program.Must(t, "docker", "run", "--detach", "--network=none", "--env=PGDATA=/data/db",
 		"--entrypoint=sh", image.Ref, "-ec", start))
@@ -45,6 +45,18 @@ func startServer(t *testing.T) (container string) {
 	return container
 }
 
+// shopIn returns the database shop of a container.
+func shopIn(container string) dump.Database {
+	db := dump.Database{Name: "shop", Progress: func(int64) {}, Step: func(string) {}}
+	db.Exec = func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
+		cmd := exec.CommandContext(ctx, "docker", append([]string{"exec", "--interactive", container}, argv...)...)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errs
+		_ = cmd.Run() // the exit code shows errors
+		return cmd.ProcessState.ExitCode(), nil
+	}
+	return db
+}
+
 const oldData = `CREATE EXTENSION vector; CREATE EXTENSION pg_trgm;
 	CREATE TABLE people (id serial PRIMARY KEY, name text, city text COLLATE "en_US", taste vector(2));
 	INSERT INTO people (name) VALUES ('Zebra'), ('apple'), ('GRANT a TO b;');
@@ -53,7 +65,7 @@ const oldData = `CREATE EXTENSION vector; CREATE EXTENSION pg_trgm;
 func TestRealServer(t *testing.T) {
 	size.Long(t, "it builds the image with PostGIS")
 	t.Parallel()
-	container := startServer(t)
+	container := startServer(t, "postgis")
 	run := func(args ...string) string {
 		t.Helper()
 		return program.Must(t, "docker", append([]string{"exec", container}, args...)...)
@@ -68,13 +80,8 @@ func TestRealServer(t *testing.T) {
 		"-c", "CREATE DATABASE shop OWNER shop", "-c", "ALTER DATABASE shop SET timezone = 'Asia/Calcutta'")
 	run("psql", "old", "-c", oldData)
 	var progress int64
-	db := dump.Database{Name: "shop", Progress: func(bytes int64) { progress = bytes }}
-	db.Exec = func(ctx context.Context, argv []string, in io.Reader, out, errs io.Writer) (int, error) {
-		cmd := exec.CommandContext(ctx, "docker", append([]string{"exec", "--interactive", container}, argv...)...)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errs
-		_ = cmd.Run() // the exit code shows errors
-		return cmd.ProcessState.ExitCode(), nil
-	}
+	db := shopIn(container)
+	db.Progress = func(bytes int64) { progress = bytes }
 	file := func(content string) dump.Source { return dump.FromFile(strings.NewReader(content)) }
 	server := func(url string) dump.Source {
 		source, err := dump.FromServer(url)
@@ -93,7 +100,7 @@ func TestRealServer(t *testing.T) {
 		"a server":     server("postgres://old:a%20b%40@127.0.0.1/old"),
 	} {
 		progress = 0
-		if err := db.Import(t.Context(), source); err != nil || progress == 0 {
+		if _, err := db.Import(t.Context(), source); err != nil || progress == 0 {
 			t.Fatalf("%s: got %v after %d bytes", name, err, progress)
 		}
 		want(names, "apple,GRANT a TO b;,Zebra|large")
@@ -105,10 +112,11 @@ func TestRealServer(t *testing.T) {
 		"line 2: ERROR":         file("CREATE TABLE a ();\nSELECT 1/0;\n" + strings.Repeat("SELECT 1;\n", 1e5)),
 		"restricted":            file("SELECT 1;\n\\c - postgres\n"),
 		"to create extension":   file("CREATE EXTENSION file_fdw;"),
+		"UTF-16":                file("\xff\xfe-\x00-\x00"),
 		"neither SQL":           file("\x00\x01"),
 		"authentication failed": server("postgres://old@127.0.0.1/old?password=wrong"),
 	} {
-		if err := db.Import(t.Context(), source); err == nil || !strings.Contains(err.Error(), text) {
+		if _, err := db.Import(t.Context(), source); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("got %v, want %q", err, text)
 		}
 	}
@@ -119,7 +127,7 @@ func TestRealServer(t *testing.T) {
 		if err := db.Dump(t.Context(), name, &saved); err != nil {
 			t.Fatal(err)
 		}
-		if err := db.Import(t.Context(), dump.FromFile(&saved)); err != nil {
+		if _, err := db.Import(t.Context(), dump.FromFile(&saved)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

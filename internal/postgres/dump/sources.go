@@ -1,71 +1,94 @@
 package dump
 
 import (
+	"archive/tar"
 	"bufio"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
 )
 
-// These scripts load their input into the database $2, as the user $1. With \restrict, psql runs none of a file's own
+// loadSQL loads its input into the database $2, as the user $1. With \restrict, psql runs none of a file's own
 // commands, which could log in as the superuser.
-const (
-	loadArchive = `pg_restore --exit-on-error --no-owner --no-privileges --no-tablespaces --no-publications \
-  --no-subscriptions --username="$1" --dbname="$2"`
-	loadSQL = `sql --username="$1" --dbname="$2" --command="\\restrict $3" --file=- >/dev/null`
-	// loadServer reads a password, and dumps the URL $3. The output has the counts of dd.
-	loadServer = `IFS= read -r password
-exec 3>&1
-PGPASSWORD=$password PGCONNECT_TIMEOUT=20 env -u PGHOST -u PGPORT -u PGOPTIONS \
-  pg_dump --no-password --format=custom --compress=none --dbname="$3" | dd bs=64K status=progress 2>&3 | ` + loadArchive
-)
+const loadSQL = `sql --username="$1" --dbname="$2" --command="\\restrict $3" --file=- >/dev/null`
 
-// FromFile returns the source for SQL, or for an archive of pg_dump. Both may be compressed with gzip.
+const utf8Mark = "\xef\xbb\xbf"
+
+// errUTF16 refuses what devctl could convert, because the damage would go unnoticed.
+var errUTF16 = errors.New(`the file is in UTF-16; PowerShell's ">" writes that, and may damage the data: ` +
+	"dump it again with `pg_dump --file=FILE`, or convert intact SQL with `iconv -f UTF-16 -t UTF-8`")
+
+// FromFile returns the source for SQL, for an archive of pg_dump, or for a tar file with a folder of pg_dump. Each may
+// be compressed.
 func FromFile(file io.Reader) Source {
-	return func(ctx context.Context, db Database, into string) error {
-		data, err := uncompressed(io.TeeReader(file, &counter{report: db.Progress}))
+	return func(ctx context.Context, l *load) error {
+		data, err := uncompressed(io.TeeReader(file, &counter{report: l.Progress}))
 		if err != nil {
 			return err
 		}
+		send := func(w io.Writer) error {
+			_, err := data.WriteTo(w)
+			return err
+		}
 		const tarMagic = 257
-		switch head, err := data.Peek(512); {
+		head, err := data.Peek(512)
+		rest := head[min(tarMagic, len(head)):]
+		isTarFormat := bytes.HasPrefix(head, []byte("toc.dat\x00")) && bytes.HasPrefix(rest, []byte("ustar\x00"))
+		switch {
 		case err != nil && err != io.EOF:
 			return fmt.Errorf("read the file: %w", err)
-		case bytes.HasPrefix(head, []byte("PGDMP")), bytes.HasPrefix(head[min(tarMagic, len(head)):], []byte("ustar\x00")):
-			return db.feed(ctx, loadArchive+"; cat >/dev/null", into, func(w io.Writer) error {
-				_, err := data.WriteTo(w)
-				return err
-			})
-		case bytes.IndexByte(head, 0) >= 0:
-			return errors.New("the file is neither SQL nor an archive of pg_dump; if it is compressed, unpack it")
+		case startsWith(data, "PGDMP"), isTarFormat:
+			return l.loadArchive(ctx, storeFile, send)
+		case startsWith(data, "\xff\xfe"), startsWith(data, "\xfe\xff"):
+			return errUTF16
+		case bytes.IndexByte(head, 0) < 0:
+			return l.loadSQL(ctx, data)
+		case bytes.HasPrefix(rest, []byte("ustar")):
+			return l.loadArchive(ctx, storeFolder, send)
 		}
-		return db.feed(ctx, loadSQL, into, func(w io.Writer) error { return adapt(w, data) })
+		return errors.New("the file is neither SQL nor an archive of pg_dump; if it is compressed, unpack it")
 	}
 }
 
-func uncompressed(file io.Reader) (*bufio.Reader, error) {
-	data := bufio.NewReaderSize(file, bufferSize)
-	if head, _ := data.Peek(2); string(head) != "\x1f\x8b" { // the next read has the error too
-		return data, nil
+// FromFolder returns the source for what pg_dump --format=directory has written.
+func FromFolder(folder fs.FS) (Source, error) {
+	if _, err := fs.Stat(folder, "toc.dat"); err != nil {
+		return nil, err
 	}
-	unpacked, err := gzip.NewReader(data)
-	if err != nil {
-		return nil, fmt.Errorf("read the file: %w", err)
+	return func(ctx context.Context, l *load) error {
+		return l.loadArchive(ctx, storeFolder, func(w io.Writer) error {
+			files := tar.NewWriter(io.MultiWriter(w, &counter{report: l.Progress}))
+			return cmp.Or(files.AddFS(folder), files.Close())
+		})
+	}, nil
+}
+
+func (l *load) loadSQL(ctx context.Context, sql *bufio.Reader) error {
+	if startsWith(sql, utf8Mark) {
+		_, _ = sql.Discard(len(utf8Mark)) // it is in the buffer
 	}
-	return bufio.NewReaderSize(unpacked, bufferSize), nil
+	return l.feed(ctx, loadSQL, func(w io.Writer) error { return adapt(w, sql, &l.filter) })
+}
+
+// loadArchive stores an archive with a script, and restores it.
+func (l *load) loadArchive(ctx context.Context, store string, write func(io.Writer) error) error {
+	if err := l.feed(ctx, store, write); err != nil {
+		return err
+	}
+	return l.restoreArchive(ctx)
 }
 
 // feed runs a script with what write writes. It fails unless all of that was sent.
-func (db Database) feed(ctx context.Context, script, into string, write func(io.Writer) error) error {
+func (l *load) feed(ctx context.Context, script string, write func(io.Writer) error) error {
 	r, w := io.Pipe()
 	defer r.Close()
 	written := make(chan error, 1)
@@ -73,7 +96,7 @@ func (db Database) feed(ctx context.Context, script, into string, write func(io.
 		written <- write(w)
 		w.Close()
 	}()
-	err := db.run(ctx, r, io.Discard, script, db.Name, into, rand.Text())
+	err := l.script(ctx, r, io.Discard, script, rand.Text())
 	select {
 	case unread := <-written:
 		return cmp.Or(unread, err)
@@ -97,12 +120,15 @@ func FromServer(address string) (Source, error) {
 		query.Del("password")
 		u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20")
 	}
-	return func(ctx context.Context, db Database, into string) error {
-		err := db.run(ctx, strings.NewReader(password+"\n"), ddCounts(db.Progress), loadServer, db.Name, into, u.String())
+	return func(ctx context.Context, l *load) error {
+		err := l.script(ctx, strings.NewReader(password+"\n"), ddCounts(l.Progress), storeServer, u.String())
 		if err != nil && strings.Contains(err.Error(), "pg_dump: error: connection to server") {
 			return fmt.Errorf("%w\nif only this machine reaches that server, run pg_dump here and import its file", err)
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return l.restoreArchive(ctx)
 	}, nil
 }
 
