@@ -57,6 +57,7 @@ func TestRecoverFromBackup(t *testing.T) {
 	want := describe()
 	s.must(t, "backup", "create")
 	fails("is not lost", "recover", "--yes")
+	s.must(t, "service", "stop", "db", "--yes")
 	s.must(t, "destroy", "--yes")
 	s.home = t.TempDir()
 	fails("--key", "recover", "--yes")
@@ -74,6 +75,8 @@ func TestRecoverFromBackup(t *testing.T) {
 	if r := s.must(t, "up", "--yes"); !strings.Contains(r.stdout, "No changes") {
 		t.Errorf("up has changed the recovered stack: %+v", r)
 	}
+	fails("has no container now", "exec", "db", "--", "true")
+	s.must(t, "service", "start", "db", "--yes")
 	if got := describe(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -20,7 +20,7 @@ const backedUpFile = `services:
     user: root
     stop_signal: SIGKILL
     volumes: ['dumps:/dumps']
-    labels: {devctl.backup.command: 'test ! -e /dumps/broken && echo dumped >/dumps/dump'}
+    labels: {devctl.backup.command: '[ ! -e /dumps/broken ] || cat /missing && echo dumped >/dumps/dump'}
 volumes: {data: {}, dumps: {}, unused: {}}
 `
 
@@ -45,7 +45,9 @@ func TestVolumeBackups(t *testing.T) {
 			t.Fatalf("%v: got %+v, want an error with %q", args, r, want)
 		}
 	}
-	const describe = "sha256sum data/_data/deep/big; stat -c '%u:%g %a' data/_data data/_data/deep/big"
+	const describe = "sha256sum data/_data/deep/big; stat -c '%u:%g %a' data/_data data/_data/deep/big; " +
+		"stat -c %s data/_data/holes; test $(du -sm data/_data | cut -f1) -lt 20"
+	onNode(t, "truncate -s 100M data/_data/holes")
 	want := onNode(t, "mkdir data/_data/deep; head -c 4M /dev/urandom >data/_data/deep/big; printf first >data/_data/note; chown -R 70:71 data/_data; chmod 750 data/_data; "+describe)
 	var all []struct {
 		Name, Where string
@@ -80,6 +82,7 @@ func TestVolumeBackups(t *testing.T) {
 	s.step(t, "a damaged copy replaces nothing", func(t *testing.T, s *stack) {
 		onNode(t, "printf saved >data/_data/note; touch dumps/_data/broken")
 		fails(t, "lacks the volume dumps", "backup", "save")
+		s.prints(t, "/missing: No such file", "logs", "db")
 		onNode(t, "printf newer >data/_data/note")
 		list(t)
 		file := all[0].Where + "/" + all[0].Name + "/shard-1.rdb"
@@ -117,9 +120,22 @@ func TestVolumeBackups(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.must(t, "backup", "restore", "--latest", "--yes")
+		s.must(t, "exec", "db", "--", "true")
 		waitForPage(t, note, "second")
 		if got := onNode(t, describe+"; cat dumps/_data/dump"); got != want+"dumped\n" {
 			t.Errorf("got %q, want %q and the dump", got, want)
+		}
+	})
+	s.step(t, "an archive replaces a volume that is in use", func(t *testing.T, s *stack) {
+		s.must(t, "volume", "export", "data", "data.tar")
+		onNode(t, "printf later >data/_data/note")
+		s.write(t, "empty.tar", strings.Repeat("\x00", 1024))
+		fails(t, "the archive has no files", "volume", "import", "data", "empty.tar", "--replace")
+		said := s.must(t, "volume", "import", "data", "data.tar", "--replace").stderr
+		waitForPage(t, note, "second")
+		old := regexp.MustCompile(`data\.replaced-[\d-]+`).FindString(said)
+		if got := onNode(t, describe+"; cat "+old+"/_data/note"); got != want+"later" {
+			t.Errorf("got %q, want %q", got, want+"later")
 		}
 	})
 	s.step(t, "a volume moves to another node", func(t *testing.T, s *stack) {
