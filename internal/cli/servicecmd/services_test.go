@@ -82,7 +82,7 @@ func TestWatcherWithoutAProgram(t *testing.T) {
 
 // TestServicesOnClouds checks that workers find the images in the bucket, and that clients reach the ports.
 func TestServicesOnClouds(t *testing.T) {
-	memory := s3mem.New()
+	memory := s3mem.New(s3mem.WithTimeSource(gofakes3.FixedTimeSource(time.Now().AddDate(0, -1, 0))))
 	server := httptest.NewServer(gofakes3.New(memory).Server())
 	t.Cleanup(server.Close)
 	awstest.Use(t, server.URL, "")
@@ -173,6 +173,19 @@ func TestServicesOnClouds(t *testing.T) {
 					t.Errorf("with %d older nodes, the index is %+v: %v", older, index, err)
 				}
 			}
+
+			// All objects are a month old. One deployment marks an unused image, and the next one deletes it.
+			w.Cluster.Desired = &sent.Deployment
+			if _, err := memory.PutObject(bucket, "services/old-1.tar.gz", nil, strings.NewReader("x"), 1, nil); err != nil {
+				t.Fatal(err)
+			}
+			w.Cluster.OnDeploy = func() {
+				if len(store.Leased) != 2 {
+					t.Errorf("until the controllers know the images, only %v have a lease", store.Leased)
+				}
+			}
+			w.Run("deploy").Want(t, 0)
+			w.Run("deploy").Want(t, 0, "Deleted 1 old image from the bucket.")
 
 			// An operator without rights in the bucket can only use the images that run.
 			w.Session.Buckets = func(context.Context, api.Platform, string) (bundle.Client, error) {

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/cli/progress"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/bundle"
 	"devctl/internal/ops"
 	"devctl/internal/ops/access"
@@ -199,7 +200,13 @@ func (d *Session) Standing(ctx context.Context) (*stacks.Spec, *stacks.Outputs, 
 
 // Services returns the stack's own services, for operations on them.
 func (d *Session) Services() deploy.Services {
-	return deploy.Services{Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record, Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only}
+	return deploy.Services{
+		Environ: d.Environ, Images: d.ImageStore, Bundles: d.Bundles, Project: d.projectFolder, Record: d.Record,
+		Buckets: d.Buckets, Pull: d.Pull, From: d.From, Only: d.Only,
+		Snapshots: func(ctx context.Context, spec *stacks.Spec) ([]snapshot.Info, error) {
+			return d.Driver(spec.Provider).Snapshots(d.InSession(ctx), spec)
+		},
+	}
 }
 
 // projectFolder returns the absolute folder of the project. It is empty for the built-in one, and after an error.

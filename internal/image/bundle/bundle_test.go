@@ -40,9 +40,9 @@ type buckets struct {
 	put    http.Header
 }
 
-func serve(t *testing.T) *buckets {
+func serve(t *testing.T, options ...s3mem.Option) *buckets {
 	t.Helper()
-	b := &buckets{memory: s3mem.New()}
+	b := &buckets{memory: s3mem.New(options...)}
 	if err := b.memory.CreateBucket("machines"); err != nil {
 		t.Fatal(err)
 	}

@@ -96,6 +96,9 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 	if err := d.saveRecord(ctx, sources, vault); err != nil {
 		d.Stack.Say("Offline previews will not know this deployment: %s", err)
 	}
+	if err := d.cleanBucket(ctx); err != nil {
+		d.Stack.Say("warning: old images stay in the bucket for now: %s", err)
+	}
 	return last, changed, nil
 }
 

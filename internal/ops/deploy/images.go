@@ -52,8 +52,7 @@ func (d Deploy) provide(ctx context.Context, store serviceimages.Store,
 	if err != nil {
 		return nil, nil, err
 	}
-	refs := lists.Map(distinct(sources), func(s images.Service) string { return s.Ref })
-	if err := store.LeaseImages(ctx, refs); err != nil {
+	if err := store.LeaseImages(ctx, refsOf(distinct(sources))); err != nil {
 		return nil, nil, err
 	}
 	build := func(image images.Service) error { return store.MakeImage(ctx, image, d.log) }
@@ -91,19 +90,28 @@ func distinct(sources []images.Service) (wanted []images.Service) {
 	return wanted
 }
 
+func refsOf(all []images.Service) []string {
+	return lists.Map(all, func(s images.Service) string { return s.Ref })
+}
+
 // ship puts images where the nodes get them. used returns those that the stack needs already.
 func (d Deploy) ship(ctx context.Context, store serviceimages.Store, sources []images.Service, used func() ([]string, error), operator bool) error {
 	wanted := distinct(sources)
 	if clouds.Driver(d.Spec.Provider).HostImages {
 		return store.ProvideServices(ctx, d.Spec.Stack, d.Images, wanted, used, d.log)
 	}
+	known, err := used()
+	if err != nil {
+		return err
+	}
+	added := lists.Filter(wanted, func(s images.Service) bool { return !slices.Contains(known, s.Ref) })
+	bundles := bundle.Store{Buckets: d.Services.Buckets}
+	if err := bundles.Reserve(ctx, imageFolder(d.Spec), refsOf(added)); err != nil {
+		return fmt.Errorf("%w: %w", errUpload, err)
+	}
 	// An operator may have no rights in the bucket. An admin checks all images: one may be deleted, or have an old signature.
 	if operator {
-		refs, err := used()
-		if err != nil {
-			return err
-		}
-		wanted = slices.DeleteFunc(wanted, func(s images.Service) bool { return slices.Contains(refs, s.Ref) })
+		wanted = added
 	}
 	return d.upload(ctx, store, wanted)
 }

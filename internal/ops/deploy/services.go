@@ -16,6 +16,7 @@ import (
 	"devctl/images"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/suggest"
+	"devctl/internal/etcd/snapshot"
 	"devctl/internal/image/pins"
 	"devctl/internal/kinds/plan"
 	"devctl/internal/kinds/services/containers"
@@ -36,6 +37,8 @@ type Services struct {
 	Record func(stack string) (file string, err error)
 	// Buckets returns the client for the buckets in a region of a cloud.
 	Buckets serviceimages.Buckets
+	// Snapshots lists a stack's snapshots of etcd, whose images stay in its bucket.
+	Snapshots func(context.Context, *stacks.Spec) ([]snapshot.Info, error)
 	// Pull means that tags get the newest images of their registries, instead of those that the stack has.
 	Pull bool
 	// From is the stack whose images the services get, or nil.
