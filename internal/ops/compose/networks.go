@@ -162,13 +162,19 @@ func (l *reader) fixedAddress(path, address, service string) {
 	}
 }
 
+// dockersResolver is where each container finds its name server.
+const dockersResolver = "127.0.0.11"
+
 // resolver finds the names that only this service knows, and its name servers.
 func (l *reader) resolver(out *Service, s types.ServiceConfig) {
 	path, n := "services."+s.Name, &out.Network
 	for _, server := range s.DNS {
-		address, err := netip.ParseAddr(server)
-		if err != nil || !address.Is4() || address.IsLoopback() {
-			l.report(path+".dns", "has %s, must be an IPv4 address that the nodes reach", server)
+		if server == "" || server == dockersResolver { // both mean the usual name servers
+			continue
+		}
+		address, err := parseAddress(server)
+		if err != nil || !address.Is4() {
+			l.report(path+".dns", "has %s, must be an IPv4 address", server)
 		}
 		out.DNS = append(out.DNS, address)
 	}
@@ -192,7 +198,7 @@ func (l *reader) resolver(out *Service, s types.ServiceConfig) {
 				text = units.Gateway
 				l.note(path+".extra_hosts", "leads %s to the service's node, not to your machine", name)
 			}
-			address, err := netip.ParseAddr(text)
+			address, err := parseAddress(text)
 			if err != nil || address.Zone() != "" || !containers.HostName.MatchString(name) {
 				l.report(path+".extra_hosts", "has %s=%s, must be a host name and an IP address", name, text)
 			}

@@ -30,6 +30,8 @@ type request struct {
 	Hostname   string
 	Namespace  string // the file of its network; podman removes it with the container
 	ResolvConf string // the file with podman's choice of name servers; podman 5 fills it after the hook
+	// DefaultDNS means that the service names no name servers, and has no egress of its own that could forbid them.
+	DefaultDNS bool
 }
 
 // container is a container on this node.

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -9,10 +10,13 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"devctl/api"
 )
 
 const (
-	ttl = 5 // seconds
+	dnsPort = 53
+	ttl     = 5 // seconds
 	// upstreamTimeout leaves time for a second name server before most clients give up.
 	upstreamTimeout = 2 * time.Second
 	// maxForwards is how many queries of one container may wait for other name servers.
@@ -30,7 +34,8 @@ func (n *Node) serveNames(ctx context.Context, fail func(error)) {
 		reply := new(dns.Msg).SetRcode(query, dns.RcodeRefused)
 		if at := slices.IndexFunc(now.containers, func(c container) bool { return c.Bridge == from.Addr() }); at >= 0 && len(query.Question) == 1 {
 			if reply = resolve(query, now.known.records(now.containers[at], now.down)); reply == nil {
-				reply = others.forward(now.containers[at], w.RemoteAddr().Network(), query)
+				c := now.containers[at]
+				reply = others.forward(c.Name, n.upstreams(c, now.known), w.RemoteAddr().Network(), query)
 			}
 		}
 		reply.Compress, reply.RecursionAvailable = true, true
@@ -77,6 +82,48 @@ func readResolvConf(file string) dns.ClientConfig {
 	return dns.ClientConfig{}
 }
 
+// upstream is a name server for the names outside the stack.
+type upstream struct {
+	address   netip.Addr
+	namespace string // the network from which it is asked; "" is the node's
+}
+
+// upstreams returns the name servers of a container. They are asked from inside it, so that its firewall applies.
+//
+// A local node has Docker's name server, which knows those of the user's machine. Containers cannot reach it, and podman
+// gives them public ones instead. So the node asks for each container that may use any name server.
+func (n *Node) upstreams(c container, known Map) (all []upstream) {
+	inDocker := slices.Contains(readResolvConf(cmp.Or(n.ResolvConf, "/etc/resolv.conf")).Servers, resolver)
+	allowed := len(known.Egress) == 0 || slices.ContainsFunc(known.Egress, opensDNS)
+	if inDocker && allowed && c.DefaultDNS {
+		return []upstream{{address: netip.MustParseAddr(resolver)}}
+	}
+	for _, text := range readResolvConf(c.ResolvConf).Servers {
+		if address, err := netip.ParseAddr(text); err == nil && text != resolver { // that would lead back here
+			all = append(all, upstream{address, c.Namespace})
+		}
+	}
+	return all
+}
+
+// opensDNS reports whether a destination includes all name servers.
+func opensDNS(d api.Destination) bool {
+	everywhere := slices.ContainsFunc(d.To, func(to netip.Prefix) bool { return to.Bits() == 0 })
+	return everywhere && d.Ports.UDP && d.Ports.First <= dnsPort && dnsPort <= d.Ports.Last
+}
+
+func (u upstream) dial(client *dns.Client) (conn *dns.Conn, err error) {
+	address := netip.AddrPortFrom(u.address, dnsPort).String()
+	if u.namespace == "" {
+		return client.Dial(address)
+	}
+	err = inNamespace(u.namespace, func() (err error) {
+		conn, err = client.Dial(address)
+		return err
+	})
+	return conn, err
+}
+
 // forwarder passes queries on to other name servers.
 type forwarder struct {
 	mu      sync.Mutex
@@ -92,24 +139,17 @@ func (f *forwarder) count(name string, by int) int {
 	return f.waiting[name]
 }
 
-// forward asks the container's name servers in turn. It asks from inside the container, so that the container's firewall applies.
-func (f *forwarder) forward(c container, protocol string, query *dns.Msg) *dns.Msg {
+// forward asks the name servers of a container in turn.
+func (f *forwarder) forward(name string, servers []upstream, protocol string, query *dns.Msg) *dns.Msg {
 	failure := new(dns.Msg).SetRcode(query, dns.RcodeServerFailure)
-	defer f.count(c.Name, -1)
-	if f.count(c.Name, 1) > maxForwards {
+	defer f.count(name, -1)
+	if f.count(name, 1) > maxForwards {
 		return failure
 	}
 	client := dns.Client{Net: protocol, Timeout: upstreamTimeout}
-	for _, text := range readResolvConf(c.ResolvConf).Servers {
-		server, err := netip.ParseAddr(text)
-		if err != nil || server.IsLoopback() {
-			continue
-		}
-		var conn *dns.Conn
-		if inNamespace(c.Namespace, func() (err error) {
-			conn, err = client.Dial(netip.AddrPortFrom(server, 53).String())
-			return err
-		}) != nil {
+	for _, server := range servers {
+		conn, err := server.dial(&client)
+		if err != nil {
 			continue
 		}
 		reply, _, err := client.ExchangeWithConn(query, conn)

@@ -35,7 +35,7 @@ func Attach(ctx context.Context, socket string, config []byte, podman []string) 
 	if err := errors.Join(json.Unmarshal(config, &all), json.Unmarshal(config, &spec)); err != nil {
 		return nil, fmt.Errorf("read the container's config: %w", err)
 	}
-	r := request{Hostname: spec.Hostname}
+	r := request{Hostname: spec.Hostname, DefaultDNS: !slices.ContainsFunc(podman, limitsDNS)}
 	if at := slices.IndexFunc(podman, func(arg string) bool { return strings.HasPrefix(arg, "--name=") }); at >= 0 {
 		r.Name = strings.TrimPrefix(podman[at], "--name=") // the config does not have it
 	}
@@ -65,6 +65,13 @@ func Attach(ctx context.Context, socket string, config []byte, podman []string) 
 	}
 	all["mounts"], _ = json.Marshal(spec.Mounts) // it was JSON before
 	return json.Marshal(all)
+}
+
+// limitsDNS reports whether an argument of podman decides which name servers a container asks. Only containers with
+// their own egress get a hardware address, see units.Firewall.
+func limitsDNS(arg string) bool {
+	option, _, _ := strings.Cut(arg, "=")
+	return option == "--dns" || option == "--mac-address"
 }
 
 func (r request) send(ctx context.Context, socket string) (folder string, _ error) {

@@ -30,6 +30,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	n := Node{Address: netip.MustParseAddr(os.Args[1]), MapFile: os.Args[2], Dir: dir, Log: slog.Default()}
+	n.ResolvConf = filepath.Join(filepath.Dir(n.MapFile), resolvFile)
 	names := fmt.Sprint(units.Gateway, ":", api.NamesPort)
 	var errs [3]error
 	n.TCP, errs[0] = net.Listen("tcp", names)
@@ -193,7 +194,7 @@ type box struct {
 }
 
 // run creates a container as podman does. It answers with its name at port 7000.
-func (m *machine) run(t *testing.T, name string) box {
+func (m *machine) run(t *testing.T, name string, options ...string) box {
 	t.Helper()
 	m.containers++
 	b := box{namespace: newNamespace(t), bridge: fmt.Sprint("198.19.192.", 1+m.containers)}
@@ -203,9 +204,16 @@ func (m *machine) run(t *testing.T, name string) box {
 	must(t, errors.Join(os.Mkdir(filepath.Dir(resolv), 0o700), os.WriteFile(resolv, nil, 0o600)))
 	config, err := Attach(t.Context(), m.dir+"/socket", fmt.Appendf(nil,
 		`{"hostname": %q, "mounts": [{"source": %q}, {"source": %q}], "linux": {"namespaces": [{"type": "network", "path": %q}]}}`,
-		name, units.Config(units.ServicesProxyName, units.HostsFile), resolv, b.namespace), []string{"podman", "run", "--name=app-" + name})
+		name, units.Config(units.ServicesProxyName, units.HostsFile), resolv, b.namespace),
+		append([]string{"podman", "run", "--name=app-" + name}, options...))
 	must(t, errors.Join(err, json.Unmarshal(config, &struct{ Mounts any }{&b.mounts})))
-	must(t, os.WriteFile(resolv, []byte("nameserver 198.18.0.1\n"), 0o600)) // as late as podman 5
+	server := "198.18.0.1"
+	for _, option := range options {
+		if chosen, found := strings.CutPrefix(option, "--dns="); found {
+			server = chosen
+		}
+	}
+	must(t, os.WriteFile(resolv, []byte("nameserver "+server+"\n"), 0o600)) // as late as podman 5
 	b.serve(t, ":7000", name)
 	return b
 }
@@ -222,13 +230,20 @@ func newWorld(t *testing.T) namespace {
 	t.Helper()
 	world := newNamespace(t)
 	world.sh(t, "ip link add lan address 02:00:00:00:00:02 up type bridge; ip address add 198.18.0.1/24 dev lan")
+	world.serveNames(t, "192.0.2.7")
+	return world
+}
+
+// serveNames answers all DNS queries with one address.
+func (n namespace) serveNames(t *testing.T, address string) {
+	t.Helper()
 	handler := dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
 		reply := new(dns.Msg).SetReply(query)
-		answer, _ := dns.NewRR(query.Question[0].Name + " A 192.0.2.7")
+		answer, _ := dns.NewRR(query.Question[0].Name + " A " + address)
 		reply.Answer = []dns.RR{answer}
 		_ = w.WriteMsg(reply)
 	})
-	must(t, inNamespace(string(world), func() error {
+	must(t, inNamespace(string(n), func() error {
 		tcp, errTCP := net.Listen("tcp4", ":53")
 		udp, errUDP := net.ListenPacket("udp4", ":53")
 		t.Cleanup(func() { _, _ = tcp.Close(), udp.Close() })
@@ -236,7 +251,6 @@ func newWorld(t *testing.T) namespace {
 		go func() { _ = dns.ActivateAndServe(nil, udp, handler) }()
 		return errors.Join(errTCP, errUDP)
 	}))
-	return world
 }
 
 // TestTwoNodes sends real packets between containers on two nodes.

@@ -31,6 +31,8 @@ type Node struct {
 	MapFile string
 	Dir     string // for the files of containers
 	Log     *slog.Logger
+	// ResolvConf names the node's own name servers. By default, it is /etc/resolv.conf.
+	ResolvConf string
 
 	Hooks net.Listener // for Attach
 	TCP   net.Listener // for DNS
