@@ -27,6 +27,7 @@ staticcheck_pkg := honnef.co/go/tools/cmd/staticcheck
 gotestsum_pkg   := gotest.tools/gotestsum
 
 export CGO_ENABLED := 0
+export GOAMD64 := v1
 
 # On a Mac, everything is built for the processor of the Docker engine. That is not Go's if one of them is emulated.
 ifeq ($(shell uname -s),Darwin)
@@ -45,7 +46,7 @@ STEP     := @scripts/step
 SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
-.PHONY: help build devctl client daemons early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
+.PHONY: help build devctl client daemons cloud early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -71,6 +72,29 @@ client:
 
 daemons:
 	$(STEP) "build the daemons" env GOOS=linux $(GO_BUILD) -o $(BIN)/ ./cmd/devctld ./cmd/devctl-supervisor
+
+# Cloud machines are amd64. Other machines build their programs into a folder of its own. Once it exists, devctl uses it,
+# so it must stay up to date.
+ifneq ($(wildcard $(BIN)/cloud),)
+devctl: cloud
+else ifeq ($(filter amd64 x86_64,$(or $(GOARCH),$(shell uname -m))),)
+build: cloud
+endif
+
+FOR_CLOUD := env GOOS=linux GOARCH=amd64
+
+cloud: $(BIN)/cloud/etcd $(BIN)/cloud/etcdctl
+	$(STEP) "build the daemon for clouds" $(FOR_CLOUD) $(GO_BUILD) -o $(BIN)/cloud/ ./cmd/devctld
+
+$(BIN)/cloud/etcd $(BIN)/cloud/etcdctl: $(BIN)/cloud/%: tools/go.mod tools/go.sum
+	$(STEP) "build $* for clouds" $(FOR_CLOUD) go build -C tools -o ../$@ -ldflags '-s -w' $($*_pkg)
+	@touch $@
+
+# etcd is part of a stack's build. One from another version of Go would differ from that of CI, so it is built again.
+BUILT_ETCD := $(wildcard $(ETCD:%=$(BIN)/%) $(BIN)/cloud/etcd*)
+ifneq ($(BUILT_ETCD),)
+.PHONY: $(shell go version $(BUILT_ETCD) 2>/dev/null | awk -F ': ' -v go="$$(go env GOVERSION 2>/dev/null)" '$$2 != go {print $$1}')
+endif
 
 plugin: ## Build devctl's provider for the Pulumi CLI
 	$(STEP) "build the provider" $(GO_BUILD) -o $(BIN)/ ./cmd/pulumi-resource-devctl
@@ -107,6 +131,9 @@ INSTALLED := devctl devctld devctl-supervisor $(TOOLS)
 install: build ## Install devctl in ~/.local, or as root in /usr/local; PREFIX=DIR changes that
 	@mkdir -p "$(DESTDIR)$(PREFIX)/bin" "$(DESTDIR)$(PREFIX)/lib/devctl"
 	@install -m 755 $(INSTALLED:%=$(BIN)/%) "$(DESTDIR)$(PREFIX)/lib/devctl"
+	@rm -rf "$(DESTDIR)$(PREFIX)/lib/devctl/cloud"
+	@[ ! -d $(BIN)/cloud ] || { install -d "$(DESTDIR)$(PREFIX)/lib/devctl/cloud" && \
+	  install -m 755 $(BIN)/cloud/* "$(DESTDIR)$(PREFIX)/lib/devctl/cloud"; }
 	@ln -sf ../lib/devctl/devctl "$(DESTDIR)$(PREFIX)/bin/devctl"
 	@echo "Installed $(DESTDIR)$(PREFIX)/bin/devctl."
 	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo 'To use it, run: export PATH="$(PREFIX)/bin:$$PATH"' ;; esac

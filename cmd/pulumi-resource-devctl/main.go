@@ -19,6 +19,7 @@ import (
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/image/bundle"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 
@@ -35,9 +36,10 @@ func serve(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find the folder of this program: %w", err)
 	}
-	set, err := images.Load(os.DirFS(filepath.Dir(self)), nil)
+	bin := host.CloudDir(filepath.Dir(self))
+	set, err := images.Load(os.DirFS(bin), nil)
 	if err != nil {
-		return fmt.Errorf("load programs from %s: %w; run `make build`", filepath.Dir(self), err)
+		return fmt.Errorf("load programs from %s: %w; run `make build`", bin, err)
 	}
 	sets, refs, err := ofProject(set)
 	if err != nil {

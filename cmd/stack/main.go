@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/clouds/program"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/host"
 	"devctl/stacks"
 )
 
@@ -43,6 +44,10 @@ func run(ctx *pulumi.Context, dir, bin string) error {
 	}
 	if bin == "" {
 		bin = filepath.Join(project.Root, "bin")
+	}
+	bin = host.CloudDir(bin)
+	if err := host.CheckProcessor(bin, spec.Provider); err != nil {
+		return fmt.Errorf("%w; run `make build`", err)
 	}
 	set, err := spec.LoadImages(os.DirFS(bin))
 	if err != nil {

@@ -19,7 +19,6 @@ import (
 	"slices"
 	"strings"
 
-	"devctl/images"
 	"devctl/internal/base/version"
 	"devctl/internal/image/bundle"
 )
@@ -135,9 +134,10 @@ func (c *contents) addImages(folder fs.FS) error {
 			return fmt.Errorf("list the packages of image %s: %w", image.RepoTags[0], err)
 		}
 		var packages []component
+		suite := suiteOf(image.RepoTags[0])
 		for _, found := range debianPackage.FindAllSubmatch(list, -1) {
 			p := component{Name: string(found[1]), Version: string(found[3])}
-			p.URL = fmt.Sprintf("pkg:deb/debian/%s@%s?arch=%s&distro=%s", p.Name, url.QueryEscape(p.Version), found[2], images.Suite)
+			p.URL = fmt.Sprintf("pkg:deb/debian/%s@%s?arch=%s&distro=%s", p.Name, url.QueryEscape(p.Version), found[2], suite)
 			packages = append(packages, p)
 		}
 		config, err := fs.ReadFile(folder, image.Config) // contains the hashes of the layers

@@ -3,6 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,14 +21,32 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/localcloud"
 	"devctl/internal/image/layers"
+	"devctl/internal/kinds"
 )
+
+// allImages returns the images that any stack may need. bin is as for images.Load.
+func allImages(bin fs.FS) (*images.Set, error) {
+	set, err := images.Load(bin)
+	if err != nil {
+		return nil, err
+	}
+	return set.Including(kinds.OptionalImages(), nil)
+}
+
+// suiteOf returns the Debian release of one of these images.
+func suiteOf(ref string) string {
+	name, _, _ := strings.Cut(path.Base(ref), ":")
+	image, _ := lists.Find(kinds.OptionalImages(), func(e images.Extra) bool { return e.Name == name })
+	return cmp.Or(image.Suite, images.Suite)
+}
 
 // saveImages writes the images of cloud machines to a new folder, as bundle.CopyShipped reads them. Docker builds
 // missing images.
 func saveImages(ctx context.Context, dir, bin string, created time.Time) error {
-	set, err := images.Load(os.DirFS(bin), nil)
+	set, err := allImages(os.DirFS(bin))
 	if err != nil {
 		return err
 	}

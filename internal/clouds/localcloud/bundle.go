@@ -12,9 +12,6 @@ import (
 
 // BuildImages builds images that are missing.
 func (c *Cloud) BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error {
-	if err := c.checkProcessor(ctx, c.Architecture); err != nil {
-		return err
-	}
 	unlock, err := c.lockCache(ctx, log)
 	if err != nil {
 		return err
@@ -26,28 +23,14 @@ func (c *Cloud) BuildImages(ctx context.Context, base images.Image, others []ima
 	return c.ensureImages(ctx, base, others, log)
 }
 
-// checkProcessor refuses to build devctl's images for another processor than Docker's. Any is right if wanted is empty.
-func (c *Cloud) checkProcessor(ctx context.Context, wanted string) error {
-	engine, err := c.docker.ServerVersion(ctx)
-	if err != nil {
-		return c.explain(ctx, "ask Docker for its processor type", err)
-	}
-	if wanted != "" && engine.Arch != wanted {
-		return fmt.Errorf("build images: the machines need %s, and Docker runs on %s; run this command once on an %[1]s machine", wanted, engine.Arch)
-	}
-	return nil
-}
-
-// SaveService writes an archive of a service image in podman's format. It first builds all missing images of the set,
-// because the others are usually needed next.
+// SaveService writes an archive of a service image for cloud machines, in podman's format. It first builds all missing
+// images of the set, because the others are usually needed next.
 func (c *Cloud) SaveService(ctx context.Context, set *images.Set, image string, w io.Writer, log func(string)) error {
-	if err := c.checkProcessor(ctx, "amd64"); err != nil {
+	builder := &Cloud{docker: c.docker, Stop: c.Stop, Architecture: "amd64"}
+	if err := builder.BuildImages(ctx, set.Base, set.Services, log); err != nil {
 		return err
 	}
-	if err := c.BuildImages(ctx, set.Base, set.Services, log); err != nil {
-		return err
-	}
-	return c.save(ctx, image, w, log)
+	return builder.saveOwn(ctx, image, w, log)
 }
 
 // SaveImage writes an archive of the image of one of a stack's own services. It first builds the image if it is missing.

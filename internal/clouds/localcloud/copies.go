@@ -34,10 +34,7 @@ func (c *Cloud) importCopies(ctx context.Context, s images.Service, log func(str
 	if err != nil {
 		return err
 	}
-	var options image.ImportOptions
-	if c.Architecture != "" {
-		options.Platform = "linux/" + c.Architecture
-	}
+	options := image.ImportOptions{Platform: c.platformName()}
 	meter := layers.NewMeter("files of "+s.Name+": packing", size, log)
 	progress, err := c.docker.ImageImport(ctx, image.ImportSource{Source: io.NewSectionReader(meter.Reading(file), 0, size), SourceName: "-"}, s.Ref, options)
 	if err == nil {

@@ -50,7 +50,15 @@ func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(stri
 		return err
 	}
 	started := time.Now()
-	registryBase := "docker.io/library/debian:" + base.Release() + "-slim"
+	foreign, err := c.foreign(ctx)
+	if err != nil {
+		return err
+	}
+	publisher := "library"
+	if foreign { // Docker Hub has the same images there. The usual tag must stay that of Docker's own processor.
+		publisher = c.Architecture
+	}
+	registryBase := "docker.io/" + publisher + "/debian:" + base.Release() + "-slim"
 	pullErr := c.pullBase(ctx, registryBase)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -60,9 +68,7 @@ func (c *Cloud) ensureBase(ctx context.Context, base images.Image, log func(stri
 		return err
 	} else if exists {
 		log(fmt.Sprintf("%s image: got %s in %s", base.Name, registryBase, seconds(started)))
-		return c.call(ctx, fmt.Sprintf("tag image %q", base.Ref), func(ctx context.Context) error {
-			return c.docker.ImageTag(ctx, registryBase, base.Ref)
-		})
+		return c.tagBase(ctx, registryBase, base)
 	}
 	log(base.Name + " image: building it from Debian packages, without a registry")
 	if err := c.bootstrapBase(ctx, base); err != nil {
@@ -81,7 +87,7 @@ func (c *Cloud) pullBase(ctx context.Context, registryBase string) error {
 	defer cancel()
 	// Docker answers after the registry has answered. After that, do not give up because of a slow connection.
 	silence := time.AfterFunc(registryTimeout, cancel)
-	answer, err := c.docker.ImagePull(pulling, registryBase, image.PullOptions{})
+	answer, err := c.docker.ImagePull(pulling, registryBase, image.PullOptions{Platform: c.platformName()})
 	if !silence.Stop() && err == nil {
 		err = context.DeadlineExceeded
 		answer.Close()
@@ -125,6 +131,9 @@ func (c *Cloud) bootstrapBase(ctx context.Context, base images.Image) (err error
 	if base.Release() == images.Suite { // otherwise a package with all of Perl merges /usr; later releases need neither
 		options = append(options, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
 	}
+	if c.Architecture != "" {
+		options = append(options, "--architectures="+c.Architecture)
+	}
 	var complaint bytes.Buffer
 	command := exec.CommandContext(ctx, tool, append(options, "--extract-hook="+filepath.Join(dir, "unpacked"), base.Release(), "-")...)
 	command.Stderr = &complaint
@@ -143,13 +152,23 @@ func (c *Cloud) bootstrapBase(ctx context.Context, base images.Image) (err error
 	if importErr != nil {
 		return importErr
 	}
-	return c.call(ctx, fmt.Sprintf("tag image %q", base.Ref), func(ctx context.Context) error {
-		return c.docker.ImageTag(ctx, id, base.Ref)
+	return c.tagBase(ctx, id, base)
+}
+
+// tagBase makes an image the base for the machines' processor.
+func (c *Cloud) tagBase(ctx context.Context, source string, base images.Image) error {
+	name, err := c.nameInDocker(ctx, base.Ref)
+	if err != nil {
+		return err
+	}
+	return c.call(ctx, fmt.Sprintf("tag image %q", name), func(ctx context.Context) error {
+		return c.docker.ImageTag(ctx, source, name)
 	})
 }
 
 func (c *Cloud) importImage(ctx context.Context, rootfs io.Reader) (id string, err error) {
-	answer, err := c.docker.ImageImport(ctx, image.ImportSource{Source: rootfs, SourceName: "-"}, "", image.ImportOptions{})
+	options := image.ImportOptions{Platform: c.platformName()}
+	answer, err := c.docker.ImageImport(ctx, image.ImportSource{Source: rootfs, SourceName: "-"}, "", options)
 	if err != nil {
 		return "", c.explain(ctx, "import the base image", err)
 	}
@@ -165,6 +184,13 @@ func (c *Cloud) importImage(ctx context.Context, rootfs io.Reader) (id string, e
 func (c *Cloud) ensureImage(ctx context.Context, img images.Image, base string, log func(string)) error {
 	if exists, err := c.imageExists(ctx, img.Ref); err != nil || exists {
 		return err
+	}
+	foreign, err := c.foreign(ctx)
+	if err != nil {
+		return err
+	}
+	if foreign {
+		return c.buildForeign(ctx, img, base, log)
 	}
 	started := time.Now()
 	arguments := map[string]*string{"BASE": &base}

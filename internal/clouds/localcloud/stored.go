@@ -44,6 +44,14 @@ func (c *Cloud) platform(ctx context.Context, since string) *ocispec.Platform {
 	return &ocispec.Platform{OS: "linux", Architecture: c.Architecture}
 }
 
+// platformName returns the nodes' platform, or "" for that of Docker.
+func (c *Cloud) platformName() string {
+	if c.Architecture == "" {
+		return ""
+	}
+	return "linux/" + c.Architecture
+}
+
 // inspect describes an image on this machine. Its ID is empty if there is none, or only one for other processors.
 func (c *Cloud) inspect(ctx context.Context, ref string) (found image.InspectResponse, err error) {
 	foreign := func() bool { return c.Architecture != "" && c.Architecture != found.Architecture }
@@ -65,7 +73,11 @@ func (c *Cloud) inspect(ctx context.Context, ref string) (found image.InspectRes
 
 // ImageID returns Docker's ID of an image on this machine. It is empty if there is none, or only one for other processors.
 func (c *Cloud) ImageID(ctx context.Context, ref string) (string, error) {
-	found, err := c.inspect(ctx, ref)
+	name, err := c.nameInDocker(ctx, ref)
+	if err != nil {
+		return "", err
+	}
+	found, err := c.inspect(ctx, name)
 	return found.ID, err
 }
 
@@ -178,10 +190,7 @@ func (c *Cloud) pullAs(ctx context.Context, ref, login string) error {
 	if err != nil {
 		return err
 	}
-	var options image.PullOptions
-	if c.Architecture != "" {
-		options.Platform = "linux/" + c.Architecture
-	}
+	options := image.PullOptions{Platform: c.platformName()}
 	user, password, _ := strings.Cut(login, ":")
 	options.RegistryAuth, err = registry.EncodeAuthConfig(registry.AuthConfig{Username: user, Password: password, ServerAddress: reference.Domain(name)})
 	if err != nil {

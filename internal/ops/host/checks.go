@@ -82,6 +82,9 @@ func checkBinaries(bin, provider string) Finding {
 	if len(missing) > 0 {
 		return Fail("missing: "+strings.Join(missing, ", "), engine.Reinstall(bin))
 	}
+	if err := CheckProcessor(nodes, provider); err != nil {
+		return Fail(err.Error(), engine.Reinstall(bin))
+	}
 	return OK(fmt.Sprintf("%d programs in %s", len(needed), bin))
 }
 

@@ -29,8 +29,16 @@ func BinDir(getenv func(string) string) string {
 // NodeDir returns the folder in bin with the programs for a stack's nodes. An installed devctl has separate programs for
 // cloud machines, because it may run on another platform.
 func NodeDir(bin, provider string) string {
+	if clouds.Driver(provider).HostImages {
+		return bin
+	}
+	return CloudDir(bin)
+}
+
+// CloudDir is NodeDir for any cloud.
+func CloudDir(bin string) string {
 	dir := filepath.Join(bin, "cloud")
-	if info, err := os.Stat(dir); err == nil && info.IsDir() && !clouds.Driver(provider).HostImages {
+	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		return dir
 	}
 	return bin

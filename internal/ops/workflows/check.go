@@ -31,6 +31,9 @@ func (c Config) Check() error {
 	refuse(s.Ref != "" && !gitName.MatchString(s.Ref), "--ref does not take %.80q: use a tag or the full ID of a commit", s.Ref)
 	refuse(!gitName.MatchString(c.Branch), "--branch does not take %.80q: use letters, digits and . _ / -", c.Branch)
 	refuse(!plainText.MatchString(c.Project), "the folder %q has a character that CI would replace: rename it", c.Project)
+	release, _, _ := strings.Cut(s.Go, "-")
+	refuse(s.Git != "" && release != s.Go, "--git cannot rebuild this devctl, because jobs cannot download its Go (%s): "+
+		"install it again with `GOTOOLCHAIN=%s GOEXPERIMENT= make install`, or use --archive", s.Go, release)
 	const badURL = "%s must be an https URL without a login, because it is written into your repository"
 	refuse(s.Archive != "" && !plainURL(s.Archive), badURL, "--archive")
 	refuse(s.Git != "" && !plainURL(s.Git), badURL, "--git")

@@ -1,0 +1,47 @@
+package host
+
+import (
+	"debug/elf"
+	"debug/macho"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"devctl/images"
+	"devctl/internal/ops/serviceimages"
+)
+
+// CheckProcessor refuses programs in a NodeDir that the nodes of a provider cannot run. It ignores missing ones.
+func CheckProcessor(dir, provider string) error {
+	wanted := "linux/" + serviceimages.Architecture(provider)
+	var wrong []string
+	for _, name := range []string{images.DaemonBinary, "etcd", "etcdctl"} {
+		if found := platformOf(filepath.Join(dir, name)); found != "" && found != wanted {
+			wrong = append(wrong, name+" is for "+found)
+		}
+	}
+	if len(wrong) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the nodes need programs for %s, but in %s, %s", wanted, dir, strings.Join(wrong, ", "))
+}
+
+// platformOf returns what a program was compiled for, or "" if that is unknown.
+func platformOf(path string) string {
+	if program, err := macho.Open(path); err == nil {
+		defer program.Close()
+		return "macOS"
+	}
+	program, err := elf.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer program.Close()
+	switch program.Machine {
+	case elf.EM_X86_64:
+		return "linux/amd64"
+	case elf.EM_AARCH64:
+		return "linux/arm64"
+	}
+	return "linux/" + strings.ToLower(strings.TrimPrefix(program.Machine.String(), "EM_"))
+}
