@@ -43,7 +43,6 @@ export GOFLAGS := $(filter-out $(SHARED_FLAGS),$(GOFLAGS)) $(SHARED_FLAGS)
 
 GO_BUILD := go build -buildvcs=false -ldflags '-s -w'
 STEP     := @scripts/step
-SOAK     := go test ./test/e2e -count 1 -timeout 0 -v -soak $(or $(FOR),$(if $(SEED),1s,2h)) -seed $(or $(SEED),0)
 
 .DEFAULT_GOAL := help
 .PHONY: help build devctl client daemons cloud early-pulumi early-etcd plugin tools test-tools install uninstall dist up test test-all soak lint bench docs clean
@@ -175,21 +174,15 @@ test: ## Install missing packages, and run the quick tests and one short end-to-
 	@$(MAKE) --silent build test-tools
 	@scripts/test quick
 
-test-all: ## Run all tests; RUN=redis picks an area, and RUN=TestDrain a test
+test-all: ## Test each behaviour and fault once; RUN=redis picks an area, and RUN=TestDrain a test
 	@scripts/prerequisites test
 	@$(MAKE) --silent build test-tools
 	@scripts/test '$(or $(RUN),all)'
 
-soak: ## Run the long fault tests; FOR=10m changes the time from 2h, SEED=N repeats the faults of a seed
+soak: ## Run all tests with their long forms and repeats; it takes RUN, FOR=10m instead of 2h, and SEED=N
 	@scripts/prerequisites soak
 	@$(MAKE) --silent build test-tools
-	$(if $(SEED),,go test -count 1 -timeout 0 -run TestFlood ./internal/etcd/etcdmember -flood 10m)
-	$(if $(SEED),,go test -count 1 -timeout 0 ./test/clouds -exhaustive)
-	$(SOAK) $(if $(SEED),-run 'Test(Faults|Postgres|WorkDuringFaults)$$/several',-skip 'TestUpgrade|TestDrain|TestRedisServers')
-	@# These need the whole machine.
-	$(if $(SEED),,$(SOAK) -run 'TestUpgrade|TestDrain')
-	$(SOAK) -run TestRedisServers/several
-	$(if $(SEED),,go test -count 1 -timeout 0 -run TestWorkerInQEMU ./test/rehearsal -qemu)
+	@scripts/test soak '$(or $(RUN),all)'
 
 lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
@@ -201,10 +194,10 @@ lint: $(BIN)/staticcheck ## Check format, vet, staticcheck and go.mod
 	cd examples/pulumi && go vet . && $(abspath $(BIN))/staticcheck . && go mod tidy -diff
 	cd examples/shop && go vet . && $(abspath $(BIN))/staticcheck . && go mod tidy -diff
 
-bench: ## Measure speed and memory, and write docs/reference/benchmarks.md
+bench: ## Measure the main figures for docs/reference/benchmarks.md; PARTS=all measures all
 	@scripts/prerequisites bench
 	@$(MAKE) --silent build
-	go run ./test/bench -o docs/reference/benchmarks.md
+	go run ./test/bench -o docs/reference/benchmarks.md $(PARTS)
 
 docs: devctl ## Generate the command reference, docs/reference/cli.md
 	$(BIN)/devctl docs > docs/reference/cli.md
