@@ -58,6 +58,10 @@ func detailed(m apitype.StepEventMetadata) []PropertyChange {
 			continue
 		}
 		old, value := values(m, path)
+		if hasUnknownElement(value) && !strings.HasPrefix(m.Type, "devctl:") { // a cloud's provider then names the whole set
+			lists[path.String()] = lists[path.String()] || replaces
+			continue
+		}
 		changes = append(changes, PropertyChange{Path: name, Kind: kind, Replaces: replaces, Old: text(old), New: text(value)})
 	}
 	for name, replaces := range lists {
@@ -74,6 +78,11 @@ func detailed(m apitype.StepEventMetadata) []PropertyChange {
 	}
 	slices.SortFunc(changes, func(a, b PropertyChange) int { return strings.Compare(a.Path, b.Path) })
 	return changes
+}
+
+func hasUnknownElement(value any) bool {
+	list, _ := value.([]any)
+	return slices.Contains(list, any(unknownPlaceholder))
 }
 
 func isPosition(step any) bool {

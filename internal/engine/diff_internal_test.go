@@ -98,3 +98,16 @@ func TestNewRuleIsNotAChangedOne(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
+
+func TestSetWithAnUnknownElementKeepsTheOthers(t *testing.T) {
+	t.Parallel()
+	got := diff(apitype.StepEventMetadata{
+		Op:           apitype.OpUpdate,
+		Old:          &apitype.StepEventStateMetadata{Inputs: object{"resources": []any{"do:droplet:1"}}},
+		New:          &apitype.StepEventStateMetadata{Inputs: object{"resources": []any{"do:droplet:1", unknownPlaceholder}}},
+		DetailedDiff: map[string]apitype.PropertyDiff{"resources": {Kind: apitype.DiffUpdate}},
+	})
+	if d := cmp.Diff([]PropertyChange{{Path: "resources[1]", Kind: ChangeAdd, New: "[unknown]"}}, got); d != "" {
+		t.Errorf("(-want +got):\n%s", d)
+	}
+}

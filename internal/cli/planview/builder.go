@@ -200,6 +200,9 @@ func (b *builder) group(name string, changes []Change) (Group, bool) {
 		g.Notice, g.Why = NoticeOutage, strings.TrimSuffix(firstFew(pinned)+" cannot run until the node with the data is back; "+g.Why, "; ")
 	case name == string(api.RoleData) && b.disks && len(replaced) > 0 && !b.in.Deployment.knowsServices():
 		g.Why = strings.TrimPrefix(g.Why+"; services with volumes stop until their node is back", "; ")
+		if NoticeOutage.worse(g.Notice) {
+			g.Notice = NoticeOutage
+		}
 	case name == driver.GroupSecrets && changed > g.Resources[engine.OpCreate]:
 		g.Notice, g.Why = passwordNotice(changes)
 	case name == driver.GroupEndpoint && g.Resources[engine.OpReplace]+g.Resources[engine.OpDelete] > 0:

@@ -134,8 +134,7 @@ func runDestroy(ctx context.Context, d *session.Session, opts destroyOptions) er
 		d.Say("Nothing to destroy: stack %s is not up.", stack)
 	}
 	if spec != nil && spec.BackupFolder() != "" && left.Found {
-		d.Say("Its backups stay in %s, until the bucket's rule deletes them.\n  %s creates the stack again with their data.",
-			spec.BackupFolder(), d.Command("recover"))
+		tellOfBucket(ctx, d, spec)
 	}
 	remindOfTrust(d, stack)
 	if opts.purgeCache {

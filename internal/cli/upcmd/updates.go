@@ -32,6 +32,7 @@ type outdatedView struct {
 	Changed  []string         `json:"changed"`            // files that --update wrote
 	Images   []pins.Newer     `json:"images,omitempty"`   // of the stack's own services
 	Unknowns []string         `json:"unknowns,omitempty"` // why images were not checked
+	Caution  string           `json:"caution,omitempty"`
 }
 
 func NewOutdatedCommand(d *session.Session) *cobra.Command {
@@ -82,6 +83,10 @@ func runOutdated(ctx context.Context, d *session.Session, opts outdatedOptions) 
 		return err
 	}
 	v := outdatedView{Stack: spec.Stack, Outdated: append([]images.Package{}, found.Outdated...), Changed: []string{}}
+	if major := found.NewMajorRelease(); major != "" {
+		v.Caution = "Fedora CoreOS " + major + " is a new major release, which can change how containers run. " +
+			"Try it on staging first."
+	}
 	if len(spec.Services) > 0 {
 		show.Wait("the registries")
 		if v.Images, v.Unknowns, err = newerImages(ctx, d, spec); err != nil {
@@ -132,6 +137,9 @@ func newerImages(ctx context.Context, d *session.Session, spec *stacks.Spec) (ne
 }
 
 func (v outdatedView) writeTables(w io.Writer) error {
+	if v.Caution != "" { // not a warning, because the nightly pull request only has this output
+		fmt.Fprintf(w, "%s\n\n", v.Caution)
+	}
 	if len(v.Outdated) > 0 {
 		g := output.NewGrid("IMAGE", "PACKAGE", "VERSION", "NEWEST")
 		for _, p := range v.Outdated {

@@ -118,6 +118,11 @@ func TestOutdatedOnAWS(t *testing.T) {
 			t.Errorf("it does not list %q:\n%s", want, r.Out)
 		}
 	}
+	if strings.Contains(r.Out, "major") {
+		t.Errorf("the first number stays:\n%s", r.Out)
+	}
+	w.Session.Newest = fakeReleases{coreOS: updates.CoreOS{"aws": {"eu-central-1": "45.20261115.3.0"}}}
+	clitest.WantWords(t, w.Run("-s", "aws", "outdated").Want(t, 0).Out, "Fedora CoreOS 45 is a new major release")
 }
 
 func TestOutdatedOutsideAProject(t *testing.T) {

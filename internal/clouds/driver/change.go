@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 
+	"devctl/internal/backup"
 	"devctl/internal/clouds/price"
 	"devctl/stacks"
 )
@@ -51,6 +52,7 @@ type OwnedFolder interface {
 	// Owner returns "" if there is no note.
 	Owner(ctx context.Context) (project string, err error)
 	SetOwner(ctx context.Context, project string) error
+	List(ctx context.Context) ([]backup.Info, error)
 }
 
 // KeyAccount is an Account that must have the SSH keys of new machines.

@@ -56,6 +56,7 @@ type Stack struct {
 
 	provider string
 	unknown  []string // before the preview runs
+	shown    []string // the questions whose placeholders are in the preview
 	served   *standin.Served
 	own      bool // the data folder is only for this preview
 	keep     bool // keep the data folder, because it contains a useful log
@@ -157,7 +158,18 @@ func (s *Stack) Compare(ctx context.Context, p provision.Previewer) (provision.P
 	s.keep = err != nil // the error names the log
 	found.Offline = true
 	found.Placeholders = lists.Map(s.served.Unknown(), standin.Placeholder)
+	s.shown = slices.DeleteFunc(slices.Clone(s.served.Unknown()), func(question string) bool {
+		return !changesTo(found.Events, standin.Placeholder(question))
+	})
 	return found, err
+}
+
+// changesTo reports whether a resource that exists gets this value. A preview does not list the values of new ones.
+func changesTo(events []engine.Event, value string) bool {
+	gets := func(c engine.PropertyChange) bool { return strings.Contains(c.New, value) }
+	return slices.ContainsFunc(events, func(e engine.Event) bool {
+		return e.Op != engine.OpCreate && slices.ContainsFunc(e.Diff, gets)
+	})
 }
 
 // serve serves the stand-ins and devctl's own provider until serving ends, and returns their ports. If world is set,
@@ -264,7 +276,7 @@ func unknownOf(name, missing string) string {
 // Unknowns returns what an offline preview could not find out. The preview must have run.
 func (s *Stack) Unknowns() []string {
 	all := slices.Clone(s.unknown)
-	for _, question := range s.served.Unknown() {
+	for _, question := range s.shown {
 		all = append(all, fmt.Sprintf("The value of %s at %s: it was not looked up yet, and is shown as %q.", question, providerTitle(s.provider), standin.Placeholder(question)))
 	}
 	if clouds.Driver(s.provider).Account != nil {

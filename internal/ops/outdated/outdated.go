@@ -46,6 +46,18 @@ type Found struct {
 	CoreOS   string // the newer value of Spec.CoreOS, or ""
 }
 
+// NewMajorRelease returns the first number of the newer Fedora CoreOS, or "" if that number stays.
+func (f Found) NewMajorRelease() string {
+	for _, p := range f.Outdated {
+		before, _, _ := strings.Cut(p.Old, ".")
+		after, _, _ := strings.Cut(p.New, ".")
+		if p.Image == OperatingSystem && before != after {
+			return after
+		}
+	}
+	return ""
+}
+
 // OperatingSystem stands for the operating system of cloud machines, as the image of a package.
 const OperatingSystem = "machines"
 

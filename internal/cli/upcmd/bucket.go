@@ -1,0 +1,33 @@
+package upcmd
+
+import (
+	"context"
+
+	"devctl/internal/cli/session"
+	"devctl/internal/clouds/driver"
+	"devctl/stacks"
+)
+
+// tellOfBucket says whether the bucket of a destroyed stack has a backup.
+func tellOfBucket(ctx context.Context, d *session.Session, spec *stacks.Spec) {
+	folder := spec.BackupFolder()
+	switch count, known := countBackups(ctx, d, spec); {
+	case !known:
+		d.Say("If it has backups, they stay in %s. %s shows them.", folder, d.Command("backup list"))
+	case count == 0:
+		d.Say("There is no backup of the whole stack in %s.", folder)
+	default:
+		d.Say("Its backups stay in %s, until the bucket's rule deletes them.\n  %s creates the stack again with their data.",
+			folder, d.Command("recover"))
+	}
+}
+
+func countBackups(ctx context.Context, d *session.Session, spec *stacks.Spec) (count int, known bool) {
+	opened, err := d.Account(ctx, spec, "")
+	account, inspects := opened.(driver.Inspector)
+	if err != nil || !inspects {
+		return 0, false
+	}
+	all, err := account.BackupFolder(spec.BackupFolder()).List(ctx)
+	return len(all), err == nil
+}
