@@ -64,6 +64,10 @@ func serverText(s api.RedisServer) string {
 	if s.Copies() == 1 {
 		rules += " +" + readConfig
 	}
+	settings, whenFull := s.Effective(), "refuses writes rather than dropping data"
+	if settings.Eviction != api.NoEviction {
+		whenFull = "evicts keys"
+	}
 	fmt.Fprintf(&b, `# Redis server %s. Rendered by devctl.
 tcp-keepalive 30
 repl-diskless-sync-delay 0
@@ -73,12 +77,13 @@ dir %s
 appendonly yes
 save ""
 
-# A full server refuses writes rather than dropping data.
+# A full server %s.
 maxmemory %d
-maxmemory-policy noeviction
+maxmemory-policy %s
 
 user default reset on %s
-`, s.Name, serverData, s.Memory, rules)
+`, s.Name, serverData, whenFull, s.Memory, settings.Eviction, rules)
+	add(settings.Events != api.NoEvents, "notify-keyspace-events %s", settings.Events)
 	add(s.Manager != "", "user %[1]s reset on #%[2]s ~* &* +@all\nmasteruser %[1]s", managerUser, s.Manager)
 	add(s.Open, "protected-mode no") // Redis would only let its own machine in
 	add(s.Connections > 0, "maxclients %d", s.Connections)
@@ -91,9 +96,10 @@ user default reset on %s
 	return b.String()
 }
 
-// resizable matches what depends on a server's memory and replicas: in its configuration, its JoinFile and its unit. It also
+// resizable matches what depends on a server's memory, settings and replicas: in its configuration, its JoinFile and its unit. It also
 // matches podman's own settings, which can wait for the next start.
-var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |masterauth |min-replicas-to-write |proto-max-bulk-len |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=|.* step-aside ).*)?\n` +
+var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |maxmemory-policy |notify-keyspace-events |masterauth |` +
+	`min-replicas-to-write |proto-max-bulk-len |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=|.* step-aside ).*)?\n` +
 	`| \+config\|get|"server":"[^"]*"`)
 
 // Resizes reports whether a running copy of a server can get the new version of its file without a restart.
@@ -101,7 +107,7 @@ func Resizes(before, after string) bool {
 	return resizable.ReplaceAllString(before, "") == resizable.ReplaceAllString(after, "")
 }
 
-// Resize gives a running copy the memory and the settings for replicas in its files: its configuration and its JoinFile. Its
+// Resize gives a running copy the memory and the settings in its files: its configuration and its JoinFile. Its
 // connections stay open. A ReplyError means that it has to restart.
 func Resize(ctx context.Context, config, join api.File) error {
 	var c ServerCopy
@@ -114,7 +120,9 @@ func Resize(ctx context.Context, config, join api.File) error {
 		settings[name] = value
 	}
 	set := command{"CONFIG", "SET"}
-	for _, name := range []string{"hz", "maxmemory", "masterauth", "min-replicas-to-write", "proto-max-bulk-len"} {
+	for _, name := range []string{
+		"hz", "maxmemory", api.RedisEviction, api.RedisEvents, "masterauth", "min-replicas-to-write", "proto-max-bulk-len",
+	} {
 		set = append(set, name, settings[name])
 	}
 	alone, steps := settings["replicaof"] == "", []command{{"ACL", "SETUSER", "default", "-" + readConfig}, set}

@@ -94,6 +94,7 @@ func singleServer(t *testing.T, s *stack) {
 	s.must(t, "redis", "connect", "cache", "DEL", "large")
 	s.must(t, "redis", "update", "cache", "--memory", "128MiB", "--replicas", "1")
 	s.must(t, "redis", "update", "cache", "--replicas", "0")
+	fillAndEvict(t, s)
 	if after := process(); after != before || after == "" {
 		t.Errorf("the updates have restarted it: %s became %s", before, after)
 	}
@@ -525,4 +526,22 @@ func pageServers(t *testing.T, s *stack) {
 			t.Errorf("connection %d gets %q", i+1, answer)
 		}
 	}
+}
+
+// fillAndEvict fills the server cache, which has 128 MiB, and lets it make room.
+func fillAndEvict(t *testing.T, s *stack) {
+	t.Helper()
+	s.must(t, "redis", "connect", "cache", "SETRANGE", "large", "150000000", "x")
+	s.must(t, "redis", "connect", "cache", "EXPIRE", "large", "3600")
+	poll.Until(t, "status names the full server", func() error {
+		if r := s.run(t, "status"); !strings.Contains(r.stdout, "Redis server cache is full") {
+			return errors.New(r.stdout + r.stderr)
+		}
+		return nil
+	})
+	s.must(t, "redis", "update", "cache", "--set", "maxmemory-policy=volatile-lru")
+	if r := s.must(t, "redis", "connect", "cache", "EXISTS", "large"); strings.TrimSpace(r.stdout) != "0" {
+		t.Errorf("the large key was not evicted: %s", r.stdout)
+	}
+	s.must(t, "redis", "update", "cache", "--reset", "maxmemory-policy")
 }

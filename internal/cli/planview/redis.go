@@ -84,6 +84,11 @@ func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
 	default:
 		r.add(NoticeDataLoss, "%s gets the new, empty Redis server %s. Its data stays in %s.", s.Name, s.Server, old.Server)
 	}
+	policy := s.ServerSettings.Eviction
+	evicts := policy != "" && policy != api.NoEviction
+	if evicts && len(copies) > 0 && policy != old.ServerSettings.Eviction {
+		r.add(NoticeProtection, "Redis server %s of %s deletes keys when it is full (%s).", s.Server, s.Name, policy)
+	}
 	if s.ServerEngine == api.EngineValkey && len(copies) > 0 && !slices.ContainsFunc(copies, valkey.Runs) {
 		r.add(NoticeProtection, "Redis server %s of %s %s", s.Server, s.Name, toValkey)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/api"
+	"devctl/internal/base/bytesize"
 	"devctl/internal/cli/nodecmd"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
@@ -41,6 +42,18 @@ type serverView struct {
 	URL      string      `json:"url"`
 	TLSURL   string      `json:"tlsUrl,omitempty"` // the same with TLS
 	Created  time.Time   `json:"created"`
+
+	Settings api.RedisSettings `json:"settings"`
+	Used     int64             `json:"used,omitempty"` // bytes; not in lists
+	Full     bool              `json:"full,omitempty"`
+}
+
+// stateText returns the state for a table.
+func (v serverView) stateText() string {
+	if v.Full && v.State == api.ServerRunning {
+		return "full"
+	}
+	return v.State
 }
 
 // newServerView describes a server behind the stack's endpoint. If s has no password, the URL hides it.
@@ -49,6 +62,7 @@ func newServerView(endpoint string, s api.RedisServerStatus) serverView {
 	v := serverView{
 		Name: s.Name, State: s.State, Problem: s.Problem, Node: s.Node, Replicas: s.ReplicaNodes, Memory: stacks.Size(s.Memory), Address: endpoint, Port: s.Port,
 		Created: s.Created, Instance: s.Instance, Engine: cmp.Or(s.Engine, api.EngineRedis),
+		Settings: s.Effective(), Used: s.Used, Full: s.Full,
 	}
 	v.URL, v.TLSURL = view.LoginURLs(view.JoinPort(endpoint, s.Port), url.UserPassword(redisops.ServerUser, s.Password), s.TLS, s.Password != "")
 	return v
@@ -59,6 +73,7 @@ func newRedisCreateCommand(d *session.Session) *cobra.Command {
 	var timeout time.Duration
 	var replicas int
 	var durable bool
+	var set []string
 	var engine string
 	memory := stacks.Size(redisservers.DefaultMemory)
 	cmd := &cobra.Command{
@@ -67,8 +82,8 @@ func newRedisCreateCommand(d *session.Session) *cobra.Command {
 		Long: `Creates a Redis server and waits until it answers. Then it prints the URL for clients, with the password. The address
 stays the same as long as the server exists. A service in a Compose file only needs "x-devctl: {redis: NAME}".
 
-The server refuses writes when its data reaches --memory. One node keeps its data on disk. If that machine is lost,
-the server waits until the machine is back.
+The server refuses writes when its data reaches --memory, unless its maxmemory-policy evicts keys. One node keeps its
+data on disk. If that machine is lost, the server waits until the machine is back.
 
 With --replicas, other nodes have replicas of the data. If the machine is lost, one of them takes over within seconds.
 With --durable, each confirmed write is on the disk. With replicas, it refuses writes while none is connected.
@@ -81,8 +96,12 @@ or portCidrs.redisServers.`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			settings, err := parseSettings(cmd, set, nil)
+			if err != nil {
+				return err
+			}
 			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory), Replicas: &replicas, Durable: durable}
-			req.Engine = api.Engine(engine)
+			req.Engine, req.Settings = api.Engine(engine), settings
 			return applyServer(cmd.Context(), d, "Creating", ops.Servers.CreateRedis, req, timeout, format, true)
 		},
 	}
@@ -90,6 +109,7 @@ or portCidrs.redisServers.`,
 	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of replicas that can take over")
 	cmd.Flags().BoolVar(&durable, "durable", false, "write to the disk before a write is confirmed (slower)")
 	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: redis or valkey (default: devctl:redis.engine)")
+	addSetFlag(cmd, &set)
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
 	session.AddFormat(cmd, &format)
 	return cmd
@@ -140,27 +160,33 @@ func newRedisUpdateCommand(d *session.Session) *cobra.Command {
 	var format output.Format
 	var timeout time.Duration
 	var memory stacks.Size
+	var set, reset []string
 	var engine string
 	var replicas int
 	cmd := &cobra.Command{
-		Use:   "update NAME [--memory SIZE] [--replicas N] [--engine valkey]",
-		Short: "Change the memory, the replicas or the engine of a Redis server",
-		Long: `Changes the maximum size of the data or the number of replicas, and waits until the server is as wanted. Clients
-keep their connections, unless their primary is one of the members that go.
+		Use:   "update NAME [--memory SIZE] [--replicas N] [--set SETTING=VALUE] [--engine valkey]",
+		Short: "Change the memory, replicas, settings or engine of a Redis server",
+		Long: `Changes the maximum size of the data, the number of replicas or settings, and waits until the server has them.
+Clients keep their connections, unless their primary is one of the members that go.
 
 With --engine valkey, the members restart one at a time with all keys, and clients reconnect once. The only way back to
 Redis is through a backup.`,
 		Example: `  devctl redis update cache --memory 256MiB
-  devctl redis update cache --replicas 1`,
+  devctl redis update cache --replicas 1
+  devctl redis update cache --set maxmemory-policy=allkeys-lru --set notify-keyspace-events=Ex`,
 		Args:              session.Exactly("NAME"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory), Engine: api.Engine(engine)}
+			settings, err := parseSettings(cmd, set, reset)
+			if err != nil {
+				return err
+			}
+			req := api.RedisServerRequest{Name: args[0], Memory: int64(memory), Engine: api.Engine(engine), Settings: settings}
 			if cmd.Flags().Changed("replicas") {
 				req.Replicas = &replicas
 			}
-			if req.Replicas == nil && memory == 0 && engine == "" {
-				return session.Usagef(cmd, "--engine, --memory or --replicas is missing:\n%s", cmd.Example)
+			if req == (api.RedisServerRequest{Name: req.Name}) {
+				return session.Usagef(cmd, "--set, --reset, --engine, --memory or --replicas is missing:\n%s", cmd.Example)
 			}
 			return applyServer(cmd.Context(), d, "Updating", ops.Servers.UpdateRedis, req, timeout, format, false)
 		},
@@ -168,6 +194,8 @@ Redis is through a backup.`,
 	cmd.Flags().TextVar(&memory, "memory", memory, "maximum `size` of the data")
 	cmd.Flags().IntVar(&replicas, "replicas", 0, "number of replicas that can take over")
 	cmd.Flags().StringVar(&engine, "engine", "", "`program` of the server: valkey")
+	addSetFlag(cmd, &set)
+	cmd.Flags().StringSliceVar(&reset, "reset", nil, "give a `SETTING` its default; can be repeated")
 	session.AddTimeout(cmd, &timeout, serverTimeout, "how long to wait until the server answers")
 	session.AddFormat(cmd, &format)
 	return cmd
@@ -260,10 +288,19 @@ func writeServer(d *session.Session, format output.Format, out *stacks.Outputs, 
 		g.Row("with TLS", s.TLSURL)
 	}
 	g.Row("memory", s.Memory.String())
+	if s.Used > 0 {
+		g.Row("used", bytesize.Rounded(s.Used))
+	}
+	if s.Settings.Eviction != api.NoEviction {
+		g.Row(api.RedisEviction, s.Settings.Eviction)
+	}
+	if s.Settings.Events != api.NoEvents {
+		g.Row(api.RedisEvents, s.Settings.Events)
+	}
 	if s.Engine != api.EngineRedis {
 		g.Row("engine", string(s.Engine))
 	}
-	g.Row("state", s.State)
+	g.Row("state", s.stateText())
 	g.Optional(hostLabel(out), s.Node)
 	g.Optional("replicas", tally(s.Replicas))
 	g.Optional("problem", s.Problem)
@@ -285,7 +322,7 @@ func runRedisList(ctx context.Context, d *session.Session, format output.Format)
 			if s.Instance != "" {
 				s.Name = s.Instance + " (" + s.Name + ")"
 			}
-			g.Row(s.Name, s.State, s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
+			g.Row(s.Name, s.stateText(), s.Memory.String(), s.Node, tally(s.Replicas), view.JoinPort(s.Address, s.Port))
 		}
 		return d.WriteList(format, all, g, "There are no Redis servers yet. %s creates one.", d.Command("redis create NAME"))
 	})

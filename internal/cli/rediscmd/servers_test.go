@@ -70,6 +70,8 @@ func TestRedisServers(t *testing.T) {
 	has(w.Run("redis", "send", "--to", "cache", "PING").Want(t, 0), "PONG")
 	has(w.Run("redis", "update", "cache", "--memory", "2GiB").Want(t, 0), "2GiB", "default:xxxxx@")
 	w.Run("redis", "update", "cache").Want(t, session.ExitUsage, "--memory or --replicas is missing")
+	w.Run("redis", "update", "cache", "--set", "maxmemory-policy=lru", "--set", "Ex", "--reset", "save").
+		Want(t, session.ExitUsage, "allkeys-lru", "must be SETTING=VALUE", `unknown setting "save"`)
 	has(w.Run("redis", "update", "cache", "--replicas", "1").Want(t, 0), "2GiB")
 	w.Run("redis", "update", "other", "--memory", "2GiB").Want(t, 1, "there is no Redis server other")
 	w.Local.Exec = func(_ context.Context, _, node string, o process.Options) (int, error) {

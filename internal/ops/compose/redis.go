@@ -2,6 +2,7 @@ package compose
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -18,8 +19,9 @@ type serverExtension struct {
 
 // serverSetting is a mapping, or only the name.
 type serverSetting struct {
-	Name    string     `json:"name"`
-	Engine  api.Engine `json:"engine"`
+	Name   string     `json:"name"`
+	Engine api.Engine `json:"engine"`
+	api.RedisSettings
 	invalid bool
 }
 
@@ -32,7 +34,8 @@ func (s *serverSetting) UnmarshalJSON(text []byte) error {
 // server checks the Redis server that a service names.
 func (l *reader) server(path string, s types.ServiceConfig, wanted serverSetting) api.ServerLink {
 	if wanted.invalid {
-		l.report(path, "must be NAME or {name: NAME, engine: valkey}; `devctl redis update` sets memory and replicas")
+		l.report(path, "must be NAME or a mapping with name, engine, %s and %s; "+
+			"`devctl redis update` sets memory and replicas", api.RedisEviction, api.RedisEvents)
 		return api.ServerLink{}
 	}
 	if err := api.CheckRedisServer(wanted.Name); err != nil {
@@ -41,8 +44,17 @@ func (l *reader) server(path string, s types.ServiceConfig, wanted serverSetting
 	if err := wanted.Engine.Check(); err != nil {
 		l.report(path+".engine", "has an %s", err)
 	}
+	var settings api.RedisSettings
+	for name, value := range map[string]string{api.RedisEviction: wanted.Eviction, api.RedisEvents: wanted.Events} {
+		if value == "" {
+			continue
+		}
+		if err := settings.Set(name, value); err != nil {
+			l.report(path+"."+name, "%s", strings.TrimPrefix(err.Error(), name+" "))
+		}
+	}
 	if _, own := s.Environment[redishost.URLVariable]; own {
 		l.report(path, "sets %s, which the service's environment has too: remove one of the two", redishost.URLVariable)
 	}
-	return api.ServerLink{Server: wanted.Name, ServerEngine: wanted.Engine}
+	return api.ServerLink{Server: wanted.Name, ServerEngine: wanted.Engine, ServerSettings: settings}
 }

@@ -32,7 +32,8 @@ var composeKeys = map[string]string{
 	"autoscale.downAfter": "autoscale.down_after", "health": "healthcheck", "healthcheck.command": "healthcheck.test",
 	"healthcheck.startPeriod": "healthcheck.start_period", "memory": "mem_limit", "shmSize": "shm_size",
 	"instances": "replicas", "copies.image": "mounted files", "copies.mounts": "mounts",
-	serverKey + "Engine": serverKey + ".engine",
+	serverKey + "Engine": serverKey + ".engine", serverKey + "Settings": serverKey + ".settings",
+	"trigger.timeZone": "schedule.TZ",
 }
 
 // Describe returns everything that defines a service. It starts from the service's JSON, so it cannot miss a new field.

@@ -100,6 +100,7 @@ func (k *keeper) beginServer(ctx context.Context, s state, name string, saved ap
 	switch {
 	case err != nil:
 		req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
+		req.Settings = saved.Settings
 		if s.hasValkey() { // otherwise Redis gets its keys
 			req.Engine = cmp.Or(saved.Engine, api.EngineRedis)
 		}

@@ -15,7 +15,9 @@ const passwordKeys = api.SecretsPrefix + redishost.SecretPrefix
 // keepNamed creates the servers that services name, and lets these services start when they can connect.
 func keepNamed(ctx context.Context, l kind.Leader, s *state) error {
 	d := s.Target()
-	ofServices := func(one server) bool { return one.Linked || one.Environment != "" }
+	ofServices := func(one server) bool {
+		return one.Linked || one.Environment != "" || one.ServiceSettings != api.RedisSettings{}
+	}
 	if !slices.ContainsFunc(d.Services, namesServer) && !slices.ContainsFunc(s.servers.All, ofServices) {
 		return nil
 	}

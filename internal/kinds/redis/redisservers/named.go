@@ -31,7 +31,7 @@ func Arrange(d api.Deployment) []api.RedisServer {
 	return all.Requested()
 }
 
-// arrange adds the servers that services name, and gives them their engines. It deletes those of removed environments.
+// arrange adds the servers that services name, with their engines and settings. It deletes those of removed environments.
 func (all *List) arrange(d api.Deployment, create func(api.RedisServerRequest) server) {
 	all.published, _ = api.PublishedPorts(d.Services)
 	for _, service := range d.Services {
@@ -46,6 +46,7 @@ func (all *List) arrange(d api.Deployment, create func(api.RedisServerRequest) s
 		if namedEngine(d, one.Name) == api.EngineValkey {
 			all.All[i].Engine = api.EngineValkey
 		}
+		all.All[i].ServiceSettings = namedSettings(d, one.Name)
 		keeps := func(e api.Environment) bool { return e.Owns(one.Name) && !e.Removing }
 		if one.Environment != "" && !slices.ContainsFunc(d.Environments, keeps) {
 			all.All[i].Deleted = true
@@ -108,7 +109,7 @@ func obstacles(d api.Deployment, current []api.Assignment) (out []string) {
 
 // checkLink refuses what a service asks for. d has the arranged servers.
 func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) error {
-	if err := cmp.Or(api.CheckRedisServer(link.Server), link.ServerEngine.Check()); err != nil {
+	if err := cmp.Or(api.CheckRedisServer(link.Server), link.ServerEngine.Check(), link.ServerSettings.Check()); err != nil {
 		return err
 	}
 	at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Name == link.Server })
@@ -119,6 +120,8 @@ func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) 
 	switch volume := redishost.Borrowed(d.Services, one); {
 	case link.ServerEngine != "" && link.ServerEngine != namedEngine(d, one.Name):
 		return fmt.Errorf("services name two engines for %s", one.Name)
+	case link.ServerSettings.Contradicts(one.ServiceSettings):
+		return fmt.Errorf("services name different settings for %s", one.Name)
 	case link.ServerEngine == api.EngineRedis && one.Engine == api.EngineValkey && !one.Deleted:
 		return fmt.Errorf("%s %s (remove `engine: redis`)", one.Name, noWayBack)
 	case d.Endpoint.Platform.Cloud() && len(d.Disks) == 0:
@@ -136,6 +139,9 @@ func checkLink(d api.Deployment, current []api.Assignment, link api.ServerLink) 
 
 // supports refuses the first line during an upgrade. An old controller that becomes the leader would drop REDIS_URL.
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
+	if !slices.ContainsFunc(before.Services, namesSettings) && slices.ContainsFunc(after.Services, namesSettings) {
+		return supportSettings(nodes)
+	}
 	if slices.ContainsFunc(before.Services, namesServer) || !slices.ContainsFunc(after.Services, namesServer) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"devctl/api"
+	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
 
@@ -27,12 +28,14 @@ const Key kind.Key[List] = api.KeyRoot + "servers"
 type keeper struct {
 	kind.Controller
 	serving serverChanges
+	present wake.Signal // there are servers to watch
 }
 
 func newKeeper(c kind.Controller) kind.Keeper {
-	k := &keeper{Controller: c}
+	k := &keeper{Controller: c, present: wake.New()}
 	return kind.Keeper{
-		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Pages: k.pages(), Pass: pass,
+		Key: Key, Secrets: []string{api.SecretServers}, Wakes: true, Pages: k.pages(), Pass: k.pass,
+		Work: k.watchMemory, Warnings: warnOfFull,
 		Latest: &kind.Latest{Volumes: api.CopyVolumes, Units: `(.*_redis.*|sentinel|services-proxy)\.service`},
 		Routes: []kind.Route{
 			{Method: http.MethodPost, Path: api.PathRedis, Role: api.Operator, Handle: k.postServer},
@@ -46,11 +49,14 @@ func newKeeper(c kind.Controller) kind.Keeper {
 	}
 }
 
-func pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.Event, error) {
+func (k *keeper) pass(ctx context.Context, l kind.Leader, now kind.State) ([]api.Event, error) {
 	s := stateOf(now)
 	failed := errors.Join(keepNamed(ctx, l, &s), keepServers(ctx, l, &s))
 	news, err := keepReplicas(ctx, l, &s)
 	Key.Set(s.Values, s.servers)
+	if hasWatched(s.State) {
+		k.present.Send()
+	}
 	return news, errors.Join(failed, err)
 }
 

@@ -104,10 +104,12 @@ func (s state) silentHost(one api.RedisServer) string {
 	return silent.Node
 }
 
-// apply sets the memory, the engine and the replicas that a request names.
+// apply sets the memory, the engine, the settings and the replicas that a request names.
 func (one *server) apply(req api.RedisServerRequest) {
 	one.Memory = cmp.Or(req.Memory, one.Memory)
 	one.Engine = cmp.Or(req.Engine.Stored(), one.Engine)
+	one.Settings = req.Settings.Or(one.Settings)
+	one.Full = false // until the next check
 	if req.Replicas != nil {
 		if one.Copies() == 1 && *req.Replicas > 0 { // the Sentinels may remember replicas that it had before
 			one.Group = one.Name + "-" + strings.ToLower(rand.Text()[:8])
@@ -122,6 +124,9 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 		req.Engine = cmp.Or(req.Engine, s.Deployment.Redis.Engine)
 	}
 	if err := s.checkEngine(one.RedisServer, req.Engine); err != nil {
+		return err
+	}
+	if err := s.checkSettings(one.RedisServer, req.Settings); err != nil {
 		return err
 	}
 	ask := sync.OnceValues(func() (redis.Fields, error) { return s.info(ctx, one.RedisServer, patience) })
@@ -193,7 +198,7 @@ func (k *keeper) postServer(w http.ResponseWriter, r *http.Request) error {
 	return httpbody.OK(w, api.RedisServerStatus{RedisServer: one.RedisServer, State: api.ServerStarting, Password: one.Password})
 }
 
-// putServer changes the memory, the engine or the number of replicas of a Redis server.
+// putServer changes the memory, the engine, the settings or the number of replicas of a Redis server.
 func (k *keeper) putServer(w http.ResponseWriter, r *http.Request) error {
 	req, s, err := k.readServer(r)
 	if err != nil {

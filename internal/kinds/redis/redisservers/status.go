@@ -33,6 +33,7 @@ func (k *keeper) getServers(w http.ResponseWriter, r *http.Request, now kind.Sta
 		case name == one.Name:
 			st := s.serverStatus(one.RedisServer)
 			st.Password = one.Password
+			s.addMemory(r.Context(), &st)
 			out = append(out, st)
 		}
 	}

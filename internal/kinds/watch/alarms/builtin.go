@@ -50,7 +50,8 @@ var builtIn = []Rule{
 		Expr:    `max by (node) (devctl_node_memory_used_bytes / devctl_node_memory_size_bytes) > 0.9`,
 		Summary: "{{ $labels.node }} uses {{ $value | humanizePercentage }} of its memory"},
 	{Name: "RedisNearlyFull", Severity: api.SeverityWarning, For: time.Minute,
-		Expr:    `max by (server) (devctl_redis_memory_used_bytes{server!=""} / (devctl_redis_memory_limit_bytes > 0)) > 0.9`,
+		Expr: `max by (server) (devctl_redis_memory_used_bytes{server!=""} / (devctl_redis_memory_limit_bytes > 0)` +
+			` unless devctl_redis_evicts == 1) > 0.9`,
 		Summary: "Redis server {{ $labels.server }} uses {{ $value | humanizePercentage }} of its memory"},
 	{Name: "ShardNearlyFull", Severity: api.SeverityWarning, For: 2 * time.Minute,
 		Expr:    `max by (shard) (devctl_redis_memory_used_bytes{shard!=""} / (devctl_redis_memory_limit_bytes > 0)) > 0.9`,

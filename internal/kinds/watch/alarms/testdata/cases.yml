@@ -141,6 +141,9 @@ tests:
     input_series:
       - {series: 'devctl_redis_memory_used_bytes{server="cache"}', values: 80x4 95x4}
       - {series: 'devctl_redis_memory_limit_bytes{server="cache"}', values: 100x9}
+      - {series: 'devctl_redis_memory_used_bytes{server="lru"}', values: 99x9}
+      - {series: 'devctl_redis_memory_limit_bytes{server="lru"}', values: 100x9}
+      - {series: 'devctl_redis_evicts{server="lru"}', values: 1x9}
     alert_rule_test:
       - {alertname: RedisNearlyFull, eval_time: 4m}
       - alertname: RedisNearlyFull

@@ -1,0 +1,42 @@
+package redisservers
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"devctl/api"
+	"devctl/internal/kinds/kind"
+)
+
+func TestSettingsOfServices(t *testing.T) {
+	t.Parallel()
+	lru, lfu := api.RedisSettings{Eviction: "allkeys-lru"}, api.RedisSettings{Eviction: "allkeys-lfu"}
+	asks := func(settings api.RedisSettings) api.Service {
+		return api.Service{ServerLink: api.ServerLink{Server: "cache", ServerSettings: settings}}
+	}
+	d := api.Deployment{
+		Servers:  []api.RedisServer{{Name: "cache", Settings: lfu}},
+		Services: []api.Service{asks(lru), asks(api.RedisSettings{Events: "Ex"}), asks(api.RedisSettings{})},
+	}
+	d.Servers = Arrange(d)
+	if got := d.Servers[0].Effective(); got != (api.RedisSettings{Eviction: "allkeys-lru", Events: "Ex"}) {
+		t.Errorf("the server gets %+v", got)
+	}
+	old := kind.Nodes{{Identity: api.Identity{Name: "main-1", Role: api.RoleMain}, Version: "0.3.0"}}
+	for want, err := range map[string]error{
+		"different settings":       checkLink(d, nil, asks(lfu).ServerLink),
+		"must be K or E":           checkLink(d, nil, asks(api.RedisSettings{Events: "Ex\nsave\nEx"}).ServerLink),
+		"from a Compose file":      state{}.checkSettings(d.Servers[0], lfu),
+		"must be one of":           state{}.checkSettings(d.Servers[0], api.RedisSettings{Eviction: "lru"}),
+		"main-1 runs devctl 0.3.0": supports(api.Deployment{}, d, old),
+	} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	d.Services = d.Services[2:]
+	if got := Arrange(d)[0].Effective(); got != (api.RedisSettings{Eviction: "allkeys-lfu", Events: api.NoEvents}) {
+		t.Errorf("without the keys, the server gets %+v", got)
+	}
+}
