@@ -56,5 +56,5 @@ func (b Build) Title() string {
 	if len(b.Services) == 0 {
 		return b.Context
 	}
-	return strings.Join(b.Services, ", ")
+	return strings.Join(slices.Sorted(slices.Values(b.Services)), ", ")
 }

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/image/dockerfile"
 	"devctl/internal/image/layers"
 	"devctl/internal/image/registry"
 	"devctl/internal/kinds/plan"
@@ -108,6 +109,16 @@ func (*FakeImages) ImageCheck(context.Context, string) (*api.HealthCheck, error)
 func (*FakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
 
 func (f *FakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.Exposed, nil }
+
+// HashFolder finds no files.
+func (*FakeImages) HashFolder(context.Context, string, string, string) (string, error) {
+	return "", nil
+}
+
+// Builder describes a current Docker.
+func (*FakeImages) Builder(context.Context) (dockerfile.Builder, error) {
+	return dockerfile.Builder{BuildKit: true}, nil
+}
 
 // ImageVolumes returns none.
 func (f *FakeImages) ImageVolumes(context.Context, string) ([]string, error) { return nil, nil }

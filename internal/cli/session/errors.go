@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"devctl/internal/image/dockerfile"
 	"devctl/internal/ops"
 	"devctl/stacks"
 )
@@ -98,6 +99,9 @@ func (d *Session) Explain(err error) {
 		fmt.Fprintln(w, style.Warn("cancelled: ")+err.Error())
 	default:
 		fmt.Fprintln(w, style.Bad("error: ")+strings.TrimSpace(err.Error()))
+	}
+	if unsupported, ok := errors.AsType[*dockerfile.UnsupportedError](err); ok {
+		err = &ops.NextError{Err: err, Next: unsupported.Fix} // it says more than the step of the command
 	}
 	if errors.As(err, &next) {
 		fmt.Fprintln(w, style.Bold("next: ")+next.Text(d.Command))

@@ -30,7 +30,7 @@ func (d *Session) Doctor() host.Doctor {
 			_, err := d.Images()
 			return err
 		},
-		Services: d.CheckServices,
+		Services: d.CheckServices, Images: d.ImageStore,
 	}
 }
 

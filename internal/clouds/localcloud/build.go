@@ -1,20 +1,17 @@
 package localcloud
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/image/layers"
+	"devctl/internal/base/lists"
 )
 
 // MakeImage ensures that Docker has an image under the name that it has on the nodes.
@@ -40,17 +37,62 @@ func (c *Cloud) MakeImage(ctx context.Context, image images.Service, log func(st
 			return err
 		}
 	} else if !exists {
-		started := time.Now()
-		if err := c.buildOnBases(ctx, image); err != nil {
-			return fmt.Errorf("build the image of %s: %w", image.Build.Context, err)
+		if err := c.buildService(ctx, image, log); err != nil {
+			return err
 		}
-		if image.Stale() { // later deployments of the old sources would take this image
-			return errors.Join(fmt.Errorf("build the image of %s: its files have changed meanwhile; try again, and add files that keep changing to .dockerignore",
-				image.Build.Context), c.removeTag(ctx, image.Ref))
-		}
-		log(fmt.Sprintf("image of %s: built in %s", image.Build.Context, seconds(started)))
 	}
 	return c.call(ctx, fmt.Sprintf("tag image %q", image.Ref), func(ctx context.Context) error { return c.claim(ctx, image.Stack, image.Ref) })
+}
+
+// buildService builds the image of a service, after the images that it uses.
+func (c *Cloud) buildService(ctx context.Context, image images.Service, log func(string)) error {
+	if found, err := c.tagSameBuild(ctx, image.Ref); err != nil || found {
+		return err
+	}
+	if err := c.makeInputs(ctx, image, log); err != nil {
+		return err
+	}
+	started, title := time.Now(), image.Build.Title()
+	if err := c.buildOnBases(ctx, image); err != nil {
+		return fmt.Errorf("build the image of %s: %w", title, err)
+	}
+	if image.Stale() { // later deployments of the old sources would take this image
+		return errors.Join(fmt.Errorf("build the image of %s: its files have changed meanwhile; "+
+			"try again, and add files that keep changing to .dockerignore", title), c.removeTag(ctx, image.Ref))
+	}
+	log(fmt.Sprintf("image of %s: built in %s", title, seconds(started)))
+	return nil
+}
+
+// tagSameBuild gives the name ref to an image from the same sources and bases, and reports whether Docker has one.
+// Their hash is the tag, for all services and environments.
+func (c *Cloud) tagSameBuild(ctx context.Context, ref string) (bool, error) {
+	_, version, _ := strings.Cut(strings.TrimSuffix(ref, api.EnvironmentTag), ":")
+	pattern := images.ServicesRepository + "*:" + version
+	same, err := c.listImages(ctx, pattern, pattern+api.EnvironmentTag)
+	for _, other := range same {
+		// It may be for another processor, or another command may just remove it.
+		if usable, _ := c.imageExists(ctx, other.ID); usable && c.docker.ImageTag(ctx, other.ID, ref) == nil {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+func (c *Cloud) makeInputs(ctx context.Context, image images.Service, log func(string)) error {
+	if image.Inputs == nil {
+		return nil
+	}
+	refs := lists.Map(*image.Inputs, func(input images.Service) string { return input.Ref })
+	if err := c.LeaseImages(ctx, refs); err != nil {
+		return err
+	}
+	for _, input := range *image.Inputs {
+		if err := c.MakeImage(ctx, input, log); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fetch returns a name under which Docker has the pinned version of an image. It pulls by digest, so the user's tags stay.
@@ -86,7 +128,7 @@ func (c *Cloud) checkStored(ctx context.Context, pin api.Pin) error {
 // buildOnBases builds an image on its pinned bases.
 func (c *Cloud) buildOnBases(ctx context.Context, image images.Service) error {
 	for _, pin := range image.Origin.Pins() {
-		if pin.Local { // the Dockerfile has no digest for it
+		if pin.Local && !strings.HasPrefix(pin.Name, images.InputPin) { // the Dockerfile has no digest for it
 			if err := c.checkStored(ctx, pin); err != nil {
 				return err
 			}
@@ -102,72 +144,3 @@ func (c *Cloud) buildOnBases(ctx context.Context, image images.Service) error {
 }
 
 var goneBase = regexp.MustCompile(`@sha256:[0-9a-f]{64}"?:? not found`)
-
-// dockersOwn matches the variables that Docker's own program obeys. A build argument of such a name must not change them, so it
-// is passed as an argument, which all users can see. Other names, such as DOCKER_PASSWORD, may hold a secret.
-var dockersOwn = regexp.MustCompile(`^(HOME|PATH|TMPDIR|BUILDKIT_HOST|BUILDX_(BUILDER|CONFIG)|` +
-	`DOCKER_(API_VERSION|BUILDKIT|CERT_PATH|CONFIG|CONTEXT|DEFAULT_PLATFORM|HOST|TLS|TLS_VERIFY))$`)
-
-// buildImage builds an image with Docker's own program. It knows BuildKit and the logins of its user.
-func (c *Cloud) buildImage(ctx context.Context, ref string, b images.Build) error {
-	args := []string{"build", "--quiet", "--network=host", "--tag=" + ref} // the network as in ensureImage
-	env := c.environ()
-	for _, name := range proxyVariables {
-		if _, set := os.LookupEnv(name); set {
-			args = append(args, "--build-arg="+name)
-		}
-	}
-	for name, value := range b.Args {
-		if dockersOwn.MatchString(name) {
-			args = append(args, "--build-arg="+name+"="+value)
-			continue
-		}
-		args, env = append(args, "--build-arg="+name), append(env, name+"="+value) // arguments are visible to all users
-	}
-	if b.Target != "" {
-		args = append(args, "--target="+b.Target)
-	}
-	text, err := b.Text()
-	if err != nil {
-		return err
-	}
-	private, err := os.MkdirTemp(layers.TempDir(), "devctl-build-")
-	if err != nil {
-		return fmt.Errorf("create a temporary folder: %w; set TMPDIR to a writable folder", err)
-	}
-	defer os.RemoveAll(private)
-	// BuildKit reuses the files of an earlier folder with the same name, if their sizes and times are the same.
-	file, folder := filepath.Join(private, "Dockerfile"), filepath.Join(private, api.HashOf(b.Context)[:12])
-	const ignored = "# The copy has no ignored files.\n"
-	if err := cmp.Or(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(file+".dockerignore", []byte(ignored), 0o600), b.Copy(ctx, folder)); err != nil {
-		return fmt.Errorf("copy its files: %w", err)
-	}
-	return runDocker(ctx, env, append(args, "--file="+file, folder)...)
-}
-
-// environ returns the environment of Docker's own program when it gets images for services.
-func (c *Cloud) environ() []string {
-	env := append(os.Environ(), "DOCKER_HOST="+c.docker.DaemonHost()) // its current context may be another engine
-	if c.Architecture == "" {
-		return env
-	}
-	return append(env, "DOCKER_DEFAULT_PLATFORM=linux/"+c.Architecture)
-}
-
-// runDocker runs Docker's own program. Its error contains the last lines of the output.
-func runDocker(ctx context.Context, env []string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "docker", args...)
-	cmd.Env = env
-	var output bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &output, &output
-	err := cmd.Run()
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case errors.Is(err, exec.ErrNotFound):
-		return errors.New("the program docker is missing: install Docker's command line (Debian package docker.io)")
-	case err != nil:
-		return fmt.Errorf("docker %s: %w\n%s", args[0], err, lastLines(output.String(), 15))
-	}
-	return nil
-}

@@ -40,8 +40,9 @@ type stage struct {
 
 var fromFlag = regexp.MustCompile(`^(?:--|--mount=(?:.*,)?)from=([^,]+)`)
 
-// Parse reads a Dockerfile for the build of a target stage. An empty target means the last stage.
-func Parse(text, target, architecture string, args map[string]string) (File, error) {
+// Parse reads a Dockerfile for the build of a target stage. An empty target means the last stage. contexts are
+// names that always count as bases, even if a stage has the same name.
+func Parse(text, target, architecture string, args map[string]string, contexts ...string) (File, error) {
 	parsed, err := parser.Parse(strings.NewReader(text))
 	if err != nil {
 		return File{}, err
@@ -62,7 +63,7 @@ func Parse(text, target, architecture string, args map[string]string) (File, err
 			stages = append(stages, s)
 		case len(stages) > 0:
 			s := &stages[len(stages)-1]
-			s.reads = append(s.reads, reads(node)...)
+			s.reads = append(s.reads, reads(node, "")...)
 			for _, flag := range node.Flags {
 				if found := fromFlag.FindStringSubmatch(flag); found != nil {
 					s.uses = append(s.uses, Base{Name: found[1], node: node, flag: true})
@@ -80,7 +81,7 @@ func Parse(text, target, architecture string, args map[string]string) (File, err
 		return File{text: text}, nil
 	}
 	used := map[int]bool{}
-	file := File{Bases: needed(stages, last, used), text: text}
+	file := File{Bases: needed(stages, last, used, contexts), text: text}
 	// The name of a stage may depend on the machine that builds.
 	unsure := slices.ContainsFunc(stages, func(s stage) bool {
 		return slices.ContainsFunc(s.uses, func(b Base) bool { return strings.ContainsAny(b.Name, "?$") })
@@ -136,7 +137,7 @@ func find(stages []stage, name string) int {
 }
 
 // needed returns the images of stage i, and of the stages that it uses.
-func needed(stages []stage, i int, seen map[int]bool) (out []Base) {
+func needed(stages []stage, i int, seen map[int]bool, contexts []string) (out []Base) {
 	if seen[i] {
 		return nil
 	}
@@ -146,8 +147,10 @@ func needed(stages []stage, i int, seen map[int]bool) (out []Base) {
 		if !use.flag { // as in FROM node AS node
 			visible = stages[:i]
 		}
-		if other := find(visible, use.Name); other >= 0 {
-			out = append(out, needed(stages, other, seen)...)
+		if slices.Contains(contexts, use.Name) {
+			out = append(out, use)
+		} else if other := find(visible, use.Name); other >= 0 {
+			out = append(out, needed(stages, other, seen, contexts)...)
 		} else if _, err := reference.ParseAnyReference(use.Name); err == nil && use.Name != "scratch" {
 			out = append(out, use)
 		}

@@ -12,15 +12,26 @@ import (
 // Everything is the pattern for the whole context.
 const Everything = "."
 
-// reads returns patterns for what an instruction reads in the context. If in doubt, they match too much.
-func reads(node *parser.Node) (patterns []string) {
+// ReadsOf returns patterns for the files and folders that the target takes from one of its bases.
+func (f File) ReadsOf(name string) (patterns []string) {
+	for _, base := range f.Bases {
+		if base.Name == name {
+			patterns = append(patterns, reads(base.node, name)...)
+		}
+	}
+	return patterns
+}
+
+// reads returns patterns for what an instruction reads in a base, or in the context if from is empty. If in doubt, they
+// match too much.
+func reads(node *parser.Node, from string) (patterns []string) {
 	switch strings.ToLower(node.Value) {
 	case "copy", "add":
-		return copied(node)
+		return copied(node, from)
 	case "run":
 		for _, flag := range node.Flags {
 			if options, found := strings.CutPrefix(flag, "--mount="); found {
-				patterns = append(patterns, mounted(options)...)
+				patterns = append(patterns, mounted(options, from)...)
 			}
 		}
 		return patterns
@@ -28,12 +39,13 @@ func reads(node *parser.Node) (patterns []string) {
 		"user", "volume", "workdir":
 		return nil
 	}
-	return []string{Everything} // ONBUILD, or an instruction of another frontend
+	return []string{Everything} // FROM, ONBUILD, or an instruction of another frontend
 }
 
 // copied is reads for COPY and ADD.
-func copied(node *parser.Node) (patterns []string) {
-	if slices.ContainsFunc(node.Flags, func(flag string) bool { return strings.HasPrefix(flag, "--from=") }) {
+func copied(node *parser.Node, from string) (patterns []string) {
+	fromBase := slices.ContainsFunc(node.Flags, func(flag string) bool { return strings.HasPrefix(flag, "--from=") })
+	if fromBase && from == "" {
 		return nil
 	}
 	sources := words(node)
@@ -47,7 +59,7 @@ func copied(node *parser.Node) (patterns []string) {
 }
 
 // mounted is reads for the options of one --mount.
-func mounted(text string) []string {
+func mounted(text, from string) []string {
 	options := map[string]string{}
 	for option := range strings.SplitSeq(text, ",") {
 		key, value, _ := strings.Cut(option, "=")
@@ -57,7 +69,7 @@ func mounted(text string) []string {
 	case "cache", "secret", "ssh", "tmpfs":
 		return nil
 	}
-	if options["from"] != "" {
+	if options["from"] != from {
 		return nil
 	}
 	return []string{pattern(cmp.Or(options["source"], options["src"]))}

@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/base/lists"
 	"devctl/internal/image/dockerfile"
 )
 
@@ -47,10 +48,7 @@ func (c *Chooser) Choose(ctx context.Context, s api.Service, source *images.Serv
 		c.copies, c.newest = map[string]localCopy{}, map[string]lookup{}
 	}
 	old := c.predecessor(s)
-	// A task with the image of a database, such as its backup, needs the same version.
-	volume := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && len(r.Volumes) > 0 })
-	once := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && r.Trigger.Once() })
-	w := wanted{service: s.Name, name: canonical(source.From), login: source.Login, volume: volume, data: volume || once}
+	w := c.want(s.Name, old, source)
 	if c.From != nil {
 		if promoted, err := c.promote(w, source); promoted {
 			return err
@@ -75,6 +73,15 @@ type wanted struct {
 	volume               bool // the running image is used with a volume
 	data                 bool // another version may harm the data in a volume, or run a task again
 	anyPlatform          bool
+	waiting              []*images.Build // the builds that need this one
+}
+
+// want describes the image of a service whose running version is old.
+func (c *Chooser) want(service string, old api.Service, source *images.Service) wanted {
+	// A task with the image of a database, such as its backup, needs the same version.
+	volume := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && len(r.Volumes) > 0 })
+	once := slices.ContainsFunc(c.Running, func(r api.Service) bool { return r.Image == old.Image && r.Trigger.Once() })
+	return wanted{service: service, name: canonical(source.From), login: source.Login, volume: volume, data: volume || once}
 }
 
 // predecessor returns the running version of a service, or the zero value. A renamed service is known by its volumes.
@@ -141,24 +148,21 @@ func (c *Chooser) build(ctx context.Context, w wanted, old api.Service, source *
 	source.Ref, source.Origin = images.ServiceRef(w.service, sources), &api.Origin{Sources: sources}
 	unchanged := builtFrom(old, *source.Build, sources)
 	unpinned := !slices.ContainsFunc(old.Origin.Pins(), func(p api.Pin) bool { return p.ID != "" })
-	if unchanged && unpinned && (!c.Pull || len(file.Bases) == 0) {
+	ofOther := func(base dockerfile.Base) bool { return inputOf(source.Build, base.Name).Build != nil }
+	if unchanged && unpinned && !slices.ContainsFunc(file.Bases, ofOther) && (!c.Pull || len(file.Bases) == 0) {
 		source.Ref = old.Image
 		for _, base := range file.Bases { // an older devctl chose them
 			source.Origin.Bases = append(source.Origin.Bases, api.Pin{Name: canonical(base.Name)})
 		}
 		return nil
 	}
-	var names, ids []string
-	for _, base := range file.Bases {
-		w.name, w.anyPlatform = canonical(base.Name), base.OwnPlatform
-		pin, err := c.base(ctx, w, old)
-		if err != nil {
+	names := make([]string, len(file.Bases))
+	for i, base := range file.Bases {
+		if names[i], err = c.addBase(ctx, w, old, source, file, base); err != nil {
 			return err
 		}
-		source.Origin.Bases = append(source.Origin.Bases, pin)
-		names, ids = append(names, nameInBuild(base, pin)), append(ids, pin.ID)
 	}
-	if len(ids) > 0 {
+	if ids := lists.Map(source.Origin.Bases, func(p api.Pin) string { return p.ID }); len(ids) > 0 {
 		source.Ref += "-" + api.HashOf(strings.Join(ids, " "))[:8]
 		source.Dockerfile = file.Replace(names)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"regexp"
@@ -21,7 +22,7 @@ func (c *Chooser) readBuild(service string, b *images.Build) (file dockerfile.Fi
 	if err != nil {
 		return file, "", fmt.Errorf("read the sources of service %s: %w", service, err)
 	}
-	file, err = dockerfile.Parse(text, b.Target, c.Architecture, b.Args)
+	file, err = dockerfile.Parse(text, b.Target, c.Architecture, b.Args, slices.Collect(maps.Keys(b.Contexts))...)
 	if err != nil { // `# syntax=` allows other languages, and Docker reports real mistakes
 		c.warn("The base images of service %s depend on the machine that builds it: read its Dockerfile: %s.", service, err)
 	}

@@ -157,9 +157,10 @@ type reader struct {
 	computed  map[string]bool // texts that contain values of variables
 	literal   map[string]bool // texts that are in the files
 	vault     *Vault
-	egress    []string           // of services without their own
-	sources   map[string]*source // by their paths on this machine
-	named     map[string]string  // what devctl has named volumes after
+	builds    map[string]*images.Build // by service
+	egress    []string                 // of services without their own
+	sources   map[string]*source       // by their paths on this machine
+	named     map[string]string        // what devctl has named volumes after
 	problems  []stacks.Problem
 	notes     []stacks.Problem        // about adapted keys
 	reported  map[stacks.Problem]bool // the problems and notes

@@ -132,6 +132,8 @@ const prebuild = "build the image with `docker build -t localhost/NAME`, and wri
 var serviceKeys = []rule{
 	obey("/name /include /services extends.file extends.service profiles", ""),
 	obey("image build.args.* build.context build.dockerfile build.dockerfile_inline build.target", ""),
+	obey("build.additional_contexts.*", "a folder, `service:NAME` or `docker-image://NAME`"),
+	obey("build.secrets.[].source build.secrets.[].target", "need [BuildKit](#builders)"),
 	obey("platform", "adapted if the nodes have another processor, and refused if it is not Linux"),
 	obey("command entrypoint user group_add working_dir init tty stdin_open", ""),
 	obey("environment.* env_file.[].format env_file.[].path env_file.[].required", "see [Variables](#variables)"),
@@ -149,6 +151,7 @@ var serviceKeys = []rule{
 	adapt("annotations deploy.labels build.labels /configs.*.labels /secrets.*.labels", "has no effect: containers only get the key labels"),
 	adapt("pull_policy pull_refresh_after build.pull", "the stack keeps its image until `devctl deploy --pull`", "missing", "if_not_present", "false"),
 	adapt("build.cache_from build.cache_to build.no_cache build.no_cache_filter", "devctl builds when the sources change, with your Docker's cache", "false"),
+	adapt("build.secrets.[].uid build.secrets.[].gid build.secrets.[].mode", "has no effect: write it in the Dockerfile's --mount"),
 	adapt("build.platforms build.tags build.provenance build.sbom", "has no effect: the image is only built for the stack's nodes"),
 	adapt("depends_on.*.restart", "the service keeps running when the other one is updated", "false"),
 	adapt("healthcheck.start_interval", "a new instance is checked twice a second"),
@@ -174,6 +177,6 @@ var serviceKeys = []rule{
 	refuse("/secrets.*.driver /secrets.*.driver_opts /secrets.*.external.name", "write external: true and x-devctl: {command: [PROGRAM, ARGUMENT]}, which prints the secret"),
 	refuse("volumes.[].image", "write COPY --from=IMAGE in the service's Dockerfile"),
 	refuse("pre_stop", "let the program do this when it gets its signal, and give it time with stop_grace_period: 1m"),
-	refuse("build.additional_contexts build.entitlements build.extra_hosts build.isolation build.network build.privileged build.secrets build.shm_size build.ssh build.ulimits",
+	refuse("build.entitlements build.extra_hosts build.isolation build.network build.privileged build.shm_size build.ssh build.ulimits",
 		prebuild, "default", "false"),
 }

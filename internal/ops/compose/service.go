@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
-	"github.com/distribution/reference"
 
 	"devctl/api"
 	"devctl/images"
@@ -101,46 +97,6 @@ func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	if out.Global = s.Deploy.Mode == "global"; !out.Global && !slices.Contains([]string{"", "replicated"}, s.Deploy.Mode) {
 		l.report(path+".deploy.mode", "is %s, must be replicated or global: services of a stack run all the time", s.Deploy.Mode)
 	}
-}
-
-// image finds out where the image comes from. Another service may build it.
-func (l *reader) image(out *Service, s types.ServiceConfig) {
-	for _, name := range slices.Sorted(maps.Keys(l.project.Services)) {
-		other := l.project.Services[name]
-		if s.Build == nil && other.Build != nil && strings.TrimSuffix(other.Image, ":latest") == strings.TrimSuffix(s.Image, ":latest") {
-			s = other
-		}
-	}
-	if s.Build == nil {
-		if _, err := reference.ParseAnyReference(s.Image); err != nil {
-			l.report("services."+s.Name+".image", "is %q, must be the name of an image, for example nginx:1.29", s.Image)
-		}
-		out.Source.From = s.Image
-		return
-	}
-	b := &images.Build{Context: s.Build.Context, Inline: s.Build.DockerfileInline, Target: s.Build.Target, Args: map[string]string{}}
-	if strings.Contains(b.Context, "://") || strings.HasPrefix(b.Context, "git@") {
-		l.report("services."+s.Name+".build", "is a URL, must be a folder: clone the repository first")
-	} else if b.Inline == "" {
-		b.Dockerfile = cmp.Or(s.Build.Dockerfile, "Dockerfile")
-		if !filepath.IsAbs(b.Dockerfile) {
-			b.Dockerfile = filepath.Join(b.Context, b.Dockerfile)
-		}
-		if _, err := os.Stat(b.Dockerfile); err != nil {
-			l.report("services."+s.Name+".build", "needs a Dockerfile: %s", err)
-		}
-	}
-	for name, value := range s.Build.Args {
-		switch inherited, set := l.env[name]; {
-		case value != nil:
-			b.Args[name] = *value
-		case set:
-			b.Args[name] = inherited
-		default:
-			l.absent("services." + s.Name + ".build.args." + name)
-		}
-	}
-	out.Source.Build = b
 }
 
 // checks reports whether the file has a command that checks a service.

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
+	"devctl/internal/ops/serviceimages"
 	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
 )
@@ -34,6 +35,7 @@ type Doctor struct {
 	Secrets     func(context.Context, *stacks.Spec) error // names the missing ones
 	Credentials func(context.Context, *stacks.Spec) error
 	Host        *driver.Host // nil unless the stack's nodes run on this machine
+	Images      func(provider string) (serviceimages.Store, error)
 	Leftovers   func(ctx context.Context, stack string) ([]string, error)
 	List        func(context.Context) ([]engine.StackInfo, error)
 	Exists      func(stack string) bool
@@ -81,6 +83,7 @@ func (d Doctor) Checks() []Check {
 	case d.Spec != nil:
 		checks, provider = append(checks, Check{"credentials", d.checkCredentials}), d.Spec.Provider
 	}
+	checks = append(checks, d.buildChecks()...)
 	home, err := DataDir(d.Getenv)
 	if err != nil {
 		return append(checks, Check{"data folder", func(context.Context) Finding { return Fail(err.Error(), "set DEVCTL_HOME to a folder") }})

@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/clouds"
+	"devctl/internal/image/dockerfile"
 	"devctl/internal/image/pins"
 	"devctl/internal/ops"
 	"devctl/stacks"
@@ -32,6 +33,10 @@ type Store interface {
 	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
 	// LeaseImages keeps other commands from removing images until Close.
 	LeaseImages(ctx context.Context, refs []string) error
+	// HashFolder returns a hash of the files in a folder of an image on this machine, or "" if there are none.
+	HashFolder(ctx context.Context, stack, ref, folder string) (string, error)
+	// Builder describes what builds images on this machine.
+	Builder(ctx context.Context) (dockerfile.Builder, error)
 	MakeImage(ctx context.Context, image images.Service, log func(string)) error
 	BuildImages(ctx context.Context, base images.Image, others []images.Image, log func(string)) error
 	// PackageList returns dpkg's list of the packages in an image.
@@ -63,6 +68,7 @@ type Inheritance struct {
 
 // Apply changes the services. It returns what the user should know, one sentence each.
 func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources []images.Service) ([]string, error) {
+	covered := v.coveredFolders(ctx, services, sources)
 	guessed, err := v.expose(ctx, services, sources)
 	if err != nil {
 		return nil, err
@@ -74,7 +80,7 @@ func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources 
 	if len(guessed) > 0 {
 		notes = append(notes, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
 	}
-	return notes, err
+	return append(notes, v.warnOfHidden(ctx, services, covered)...), err
 }
 
 // checkReader returns the HEALTHCHECK of an image, and whether this machine has the image.
