@@ -25,7 +25,9 @@ func IsServiceSecret(name string) bool { return containers.SecretName.MatchStrin
 func IsVolumeName(name string) bool { return containers.VolumeName.MatchString(name) }
 
 // Times returns when a task with this trigger runs. It fails for one without a valid schedule.
-func Times(t api.Trigger) (cron.Schedule, error) { return containers.ParseSchedule(t.Schedule) }
+func Times(t api.Trigger) (cron.Schedule, error) {
+	return containers.ParseSchedule(t.Schedule, t.TimeZone)
+}
 
 // CheckCounts refuses too many instances or ports. old is nil for a new stack.
 func CheckCounts(old *api.Deployment, d api.Deployment) error { return containers.CheckCounts(old, d) }

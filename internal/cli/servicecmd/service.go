@@ -2,6 +2,7 @@
 package servicecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -216,7 +217,7 @@ func serviceLines(d *session.Session, v serviceView) []string {
 		state = view.RunText(v.ServiceStatus, d.Now(), d.OutStyle())
 		switch {
 		case v.Trigger.Schedule != "":
-			head.Row("schedule", v.Trigger.Schedule+" (UTC)")
+			head.Row("schedule", v.Trigger.Schedule+" ("+cmp.Or(v.Trigger.TimeZone, "UTC")+")")
 		case len(v.Trigger.Watches) > 0:
 			head.Row("watches", strings.Join(v.Trigger.Watches, ", "))
 		}

@@ -144,8 +144,12 @@ func addScheduled(r *state.Runs, s state.State, now time.Time) {
 			continue
 		}
 		t := r.Schedules[service.Name]
-		if t.Schedule != service.Trigger.Schedule || t.Until.After(now) { // the clock was wrong
-			t.Schedule, t.Until = service.Trigger.Schedule, now
+		schedule := service.Trigger.Schedule
+		if zone := service.Trigger.TimeZone; zone != "" {
+			schedule += " " + zone // in another zone, it starts from now too
+		}
+		if t.Schedule != schedule || t.Until.After(now) { // the clock was wrong
+			t.Schedule, t.Until = schedule, now
 		}
 		due := times.Next(t.Until)
 		if !due.After(t.Ran) && t.Ran.Sub(now) < maxJump { // the clock has jumped back

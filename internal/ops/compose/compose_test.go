@@ -166,7 +166,8 @@ configs:
 				DependsOn: []api.Dependency{{Service: "db"}}, StopGrace: 90, Ulimits: []string{"nofile=10:20", "nproc=5:5"},
 			},
 			Source: images.Service{Build: &images.Build{
-				Context: filepath.Join(dir, "web"), Dockerfile: filepath.Join(dir, "web", "Dockerfile"), Args: map[string]string{"VERSION": "2", "SIZE": "small"},
+				Services: []string{"web"},
+				Context:  filepath.Join(dir, "web"), Dockerfile: filepath.Join(dir, "web", "Dockerfile"), Args: map[string]string{"VERSION": "2", "SIZE": "small"},
 			}},
 		},
 	}
@@ -370,20 +371,20 @@ team.yaml:5:12: x-devctl.egress: has "10.0.0.1/8", must be 10.0.0.0/8: the bits 
   d: {image: d, x-devctl: {schedule: "0 3 * * *", watch: [a]}}
   e: {image: e, x-devctl: {wach: [a]}}
   f: {image: f, x-devctl: {watch: [b, x], timeout: soon}}
-  g: {image: g, x-devctl: {schedule: "TZ=Europe/Berlin 0 3 * * *"}}
+  g: {image: g, x-devctl: {schedule: "TZ=Berlin 0 3 * * *"}}
   h: {image: h, x-devctl: {schedule: "0 3 31 4 *"}}
 `, `team.yaml:2:17: services.a.depends_on.b: has a schedule or watch, so nothing can wait for it: remove it from depends_on
 team.yaml:2:17: services.a.depends_on.c: ends by itself, so it needs the condition service_completed_successfully. If it is a server, give it restart: always
 team.yaml:3:17: services.b.restart: is always, must be "no", on-failure or on-failure:TIMES for a service that ends by itself
 team.yaml:3:34: services.b.ports: has no meaning for a service that ends by itself: remove it
-team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
+team.yaml:3:63: services.b.x-devctl.schedule: is "every day", must be minute, hour, day of the month, month and day of the week, for example "30 3 * * *" in UTC or "TZ=Europe/Berlin 30 3 * * *"
 team.yaml:5:17: services.d.x-devctl: has a schedule and watch, must have only one of them
 team.yaml:6:17: services.e.x-devctl: must only have the keys alarm.cooldown, alarm.names, alarm.resolved, auth, autoscale.cpu, autoscale.down_after, autoscale.max, autoscale.min, certificate, check.expect, check.interval, check.tolerance, check.url, egress, host, login, metrics, port, postgres, redis, schedule, singleton, timeout, watch
 team.yaml:7:28: services.f.x-devctl.watch: has "b", must be services that run all the time
 team.yaml:7:28: services.f.x-devctl.watch: has "x", must be services that run all the time
 team.yaml:7:43: services.f.x-devctl.timeout: is "soon", must be a time of 1s or more, for example 5m
-team.yaml:8:28: services.g.x-devctl.schedule: is "TZ=Europe/Berlin 0 3 * * *", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
-team.yaml:9:28: services.h.x-devctl.schedule: is "0 3 31 4 *", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
+team.yaml:8:28: services.g.x-devctl.schedule: has the unknown time zone "Berlin", must have one like Europe/Berlin or America/New_York
+team.yaml:9:28: services.h.x-devctl.schedule: is "0 3 31 4 *", must be minute, hour, day of the month, month and day of the week, for example "30 3 * * *" in UTC or "TZ=Europe/Berlin 30 3 * * *"
 `},
 		"what would be misread": {`services:
   a: {image: a, x-devctl: {schedule: "${CRON:-}"}}
@@ -392,7 +393,7 @@ team.yaml:9:28: services.h.x-devctl.schedule: is "0 3 31 4 *", must be minute, h
   d: {build: "https://example.com/d.git", volumes: [{type: npipe, target: /t}]}
   e: {image: e, x-devctl: {watch: []}}
 x-devctl: {egress: }
-`, `team.yaml:2:28: services.a.x-devctl.schedule: is "", must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"
+`, `team.yaml:2:28: services.a.x-devctl.schedule: is "", must be minute, hour, day of the month, month and day of the week, for example "30 3 * * *" in UTC or "TZ=Europe/Berlin 30 3 * * *"
 team.yaml:3:31: services.b.healthcheck.test: has several words after CMD-SHELL: write the command as one text, or use CMD
 team.yaml:4:28: services.c.x-devctl.singleton: has the wrong type, must be like true
 team.yaml:5:7: services.d.build: is a URL, must be a folder: clone the repository first

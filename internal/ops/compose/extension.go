@@ -279,10 +279,7 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 			l.report(service+"."+key, "has no meaning for a service that ends by itself: remove it")
 		}
 	}
-	schedule := *cmp.Or(e.Schedule, new(""))
-	if _, err := containers.ParseSchedule(schedule); e.Schedule != nil && err != nil {
-		l.report(path+".schedule", `is %q, must be minute, hour, day of the month, month and day of the week (0 is Sunday), in UTC, for example "30 3 * * *"`, schedule)
-	}
+	schedule, zone := l.schedule(path+".schedule", e.Schedule)
 	if e.Schedule != nil && len(e.Watch) > 0 {
 		l.report(path, "has a schedule and watch, must have only one of them")
 	}
@@ -294,7 +291,8 @@ func (l *reader) trigger(s types.ServiceConfig, e extension) *api.Trigger {
 	}
 	policy, _ := restartOf(s)
 	return &api.Trigger{
-		Schedule: schedule, Watches: e.Watch, Alarm: l.alarm(path+".alarm", e), Attempts: l.attempts(service, policy),
+		Schedule: schedule, TimeZone: zone,
+		Watches: e.Watch, Alarm: l.alarm(path+".alarm", e), Attempts: l.attempts(service, policy),
 		Timeout: int(l.period(path+".timeout", e.Timeout, defaultTimeout).Seconds()),
 	}
 }

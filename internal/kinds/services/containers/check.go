@@ -6,11 +6,8 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-
-	"github.com/robfig/cron/v3"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -36,19 +33,6 @@ var (
 // harmless are the capabilities that podman gives to every container.
 var harmless = []string{
 	"CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "NET_BIND_SERVICE", "SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT",
-}
-
-// ParseSchedule accepts only what means the same on every node. The library reads a time zone before an equals sign. It also
-// accepts days that do not exist.
-func ParseSchedule(text string) (cron.Schedule, error) {
-	if strings.Contains(text, "=") {
-		return nil, strconv.ErrSyntax
-	}
-	times, err := cron.ParseStandard(text)
-	if err == nil && times.Next(time.Unix(0, 0).UTC()).IsZero() {
-		return nil, strconv.ErrRange
-	}
-	return times, err
 }
 
 // Refusals returns why an operator may not run these services instead of those in d, one sentence each. A client can send
@@ -174,7 +158,7 @@ func unsafe(s api.Service) []string {
 		bad["check"] = !listens || !strings.HasPrefix(c.Path, "/") || c.Interval < time.Second || c.Tolerance < 1
 	}
 	if t := s.Trigger; t != nil {
-		_, err := ParseSchedule(t.Schedule)
+		_, err := ParseSchedule(t.Schedule, t.TimeZone)
 		bad["trigger"] = t.Schedule != "" && err != nil || t.Timeout < 1 || t.Attempts < 1
 	}
 	maps.DeleteFunc(bad, func(_ string, is bool) bool { return !is })

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -19,12 +20,18 @@ func ignoringEgress(d api.Deployment, nodes kind.Nodes) (names []string) {
 	return names
 }
 
-// supports refuses a new egress that a node would ignore.
+// supports refuses a new egress or time zone that a node would ignore.
 func supports(before, after api.Deployment, nodes kind.Nodes) error {
 	if old := ignoringEgress(after, nodes); len(old) > 0 && !reflect.DeepEqual(before.Egress, after.Egress) {
 		return fmt.Errorf("%s runs devctl %s, which would ignore devctl:egress", old[0], api.FirstVersion)
 	}
-	return nil
+	hasZone := func(s api.Service) bool { return s.Trigger != nil && s.Trigger.TimeZone != "" }
+	if slices.ContainsFunc(before.Services, hasZone) || !slices.ContainsFunc(after.Services, hasZone) {
+		return nil
+	}
+	return nodes.RefuseOld("would ignore the time zone of a schedule", func(n api.NodeRecord) bool {
+		return n.Role == api.RoleMain && version.Before(n.Version, "0.4.0")
+	})
 }
 
 // status names the old nodes that were silent when the egress was deployed.

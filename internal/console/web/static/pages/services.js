@@ -55,7 +55,7 @@ export function Services({ stack }) {
 function Task({ task: { name, state, image, trigger, running, last } }) {
   const facts = {
     Image: code(image),
-    "Schedule (UTC)": code(trigger.schedule),
+    [`Schedule (${trigger.timeZone ?? "UTC"})`]: code(trigger.schedule),
     Watches: list(trigger.watches),
     Alarms: list(trigger.alarm?.names),
     "Runs on": link("nodes", running?.node),
