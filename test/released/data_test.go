@@ -17,6 +17,7 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/snapshot"
 	"devctl/internal/etcd/snapshot/amend"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/etcdrestore"
 	"devctl/stacks"
 	"devctl/test/program"
@@ -31,14 +32,11 @@ func TestBackups(t *testing.T) {
 		}
 		info := all[0]
 		check(t, backup.Verify(t.Context(), store, info))
-		backupKey := func(id string) (string, error) {
-			return string(bytes.TrimSpace(read(t, dir+"/home/backup-keys/"+stack+"/"+id+".key"))), nil
-		}
 		var keys []string
 		for n, file := range info.Files()[:len(info.Shards)+len(info.Servers)] {
 			open := func() (io.ReadCloser, error) { return store.Open(t.Context(), info, n) }
 			check(t, file.Check(backup.FileName(n), open))
-			f, err := backup.OpenPlain(t.Context(), store, info, n, backupKey)
+			f, err := backup.OpenPlain(t.Context(), store, info, n, backups.KeysOf(dir+"/home", stack).Read)
 			check(t, err)
 			e, err := rdb.NewReader(f).Next()
 			check(t, errors.Join(err, f.Close()))
