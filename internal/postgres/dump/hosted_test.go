@@ -42,7 +42,7 @@ psql -c 'DROP DATABASE old' -c 'DROP ROLE visitor'`
 
 var (
 	leftObjects = []string{
-		"event trigger note", "extension pg_buffercache", "extension postgres_fdw",
+		"event trigger note", "extension pageinspect", "extension postgres_fdw",
 		"extension supabase_vault, with all that is in its schema vault", "foreign table app.remote",
 		"policy visitors ON app.people, whose roles do not exist here", "publication changes", "server far",
 		"the log settings of function _platform.note", "user mapping for visitor",

@@ -8,6 +8,7 @@ COMMENT ON SCHEMA public IS 'changed';
 
 CREATE SCHEMA heroku_ext;
 CREATE EXTENSION citext SCHEMA heroku_ext;
+CREATE EXTENSION pageinspect;
 CREATE EXTENSION pg_buffercache;
 CREATE EXTENSION pg_stat_statements;
 CREATE EXTENSION postgres_fdw;
